@@ -1,6 +1,6 @@
 /**
- * Writes the reference of all commands, `lib/cli/COMMANDS.md`, from what their help is made of, and
- * their summaries, which the help of all shows without loading them:
+ * Writes the reference of all commands, `docs/reference/cli.md`, from what their help is made of,
+ * and their summaries, which the help of all shows without loading them:
  *
  *     deno run --allow-read --allow-write scripts/commands.ts
  *
@@ -8,10 +8,10 @@
  */
 import type { Catalog, Command } from "../lib/cli/command.ts";
 import { CATALOG } from "../lib/cli/commands/mod.ts";
-import { helpOf } from "../lib/cli/help_text.ts";
+import { helpOf } from "../lib/cli/output/help_text.ts";
 
 /** The page that is written. */
-export const PAGE = new URL("../lib/cli/COMMANDS.md", import.meta.url);
+export const PAGE = new URL("../docs/reference/cli.md", import.meta.url);
 
 const HEAD = `# Commands
 

@@ -8,7 +8,7 @@ const TOP = new URL("../", import.meta.url);
 
 /** What is made, by the path in the tree; a page keeps what people wrote in it. */
 export function madeFiles(): Record<string, string> {
-  const page = "lib/metrics/README.md";
+  const page = "docs/reference/metrics.md";
   return {
     "scripts/monitoring/alerts.yml": alertsFile(),
     "scripts/monitoring/grafana.json": dashboardFile(),

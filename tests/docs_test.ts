@@ -9,7 +9,7 @@ const PAGES = [
   "README.md",
   ".github/CHANGELOG.md",
   ".github/CONTRIBUTING.md",
-  ".github/OPERATING.md",
+  ...pagesIn("docs/"),
   ...pagesIn("lib/"),
   ...pagesIn("scripts/"),
 ];
@@ -47,6 +47,6 @@ function anchorOf(heading: string): string {
 }
 
 Deno.test("the page for operators says of every error what to look at", () => {
-  const page = read(".github/OPERATING.md");
+  const page = read("docs/operations.md");
   assertEquals(Object.keys(CODES).filter((code) => !page.includes(`\`${code}\``)), []);
 });

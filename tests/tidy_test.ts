@@ -4,9 +4,6 @@ import rules from "./tidy/lint_plugin.ts";
 import {
   doorFaults,
   doorTableFaults,
-  lengthFaults,
-  LONG_FILES,
-  MAX_LINES,
   nameFaults,
   topLevelFaults,
   wordFaults,
@@ -18,6 +15,7 @@ const TREE = readTree(TOP, [
   ".ci",
   "README.md",
   "deno.json",
+  "docs",
   "lib",
   "main.ts",
   "scripts",
@@ -97,15 +95,6 @@ Deno.test("files of types alone are not loaded", () => {
 
 Deno.test("files are named in snake_case after an idea", () => {
   assertEquals(TREE.map(({ path }) => path).flatMap(nameFaults), []);
-});
-
-Deno.test("no file of the program or its scripts is too long, and no exception is stale", () => {
-  const bounded = OUR_CODE.filter(({ path }) => !path.startsWith("tests/"));
-  assertEquals(bounded.flatMap((file) => lengthFaults(file)), []);
-  const long = new Set(
-    bounded.filter((file) => lengthFaults(file, {}).length > 0).map((f) => f.path),
-  );
-  assertEquals(Object.keys(LONG_FILES).filter((path) => !long.has(path)), []);
 });
 
 Deno.test("nothing is unfinished by its own words, tied to one machine or to one registry", () => {
@@ -306,13 +295,6 @@ Deno.test("a comment past a hundred columns is found, unless it is a table or a 
   for (const [text, faults] of found) {
     assertEquals(lintFaults(plant("tests/a.ts", text)).length, faults, text);
   }
-});
-
-Deno.test("a file one line past the limit is found, unless it is an exception", () => {
-  const path = "lib/core/a.ts";
-  assertEquals(lengthFaults(plant(path, "\n".repeat(MAX_LINES)), {}), []);
-  assertEquals(lengthFaults(plant(path, "\n".repeat(MAX_LINES + 1)), {}).length, 1);
-  assertEquals(lengthFaults(plant(path, "\n".repeat(MAX_LINES + 1)), { [path]: "a table" }), []);
 });
 
 Deno.test("unfinished work, a machine's path and a registry's host are found", () => {

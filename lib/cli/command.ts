@@ -1,5 +1,5 @@
 import type { CommandContext } from "./context.ts";
-import type { Flag, ParsedArguments } from "./flags.ts";
+import type { Flag, ParsedArguments } from "./arguments/flags.ts";
 
 /** One thing that the program does when it is asked to. */
 export interface Command {

@@ -1,16 +1,16 @@
 import { ClusterError } from "../core/mod.ts";
-import { flagsOf, withAccess, withAddresses } from "./cluster_access.ts";
+import { flagsOf, withAccess, withAddresses } from "./access/cluster_access.ts";
 import type { Command } from "./command.ts";
 import { CATALOG, COMMANDS, nodeCommand } from "./commands/mod.ts";
 import type { CommandContext } from "./context.ts";
 import { EXIT, exitCodeOf, UsageError } from "./exit_code.ts";
-import { findCommand, meantBy } from "./find_command.ts";
-import { CLIENT_FLAGS, JSON_FLAG } from "./flag_values.ts";
-import { asksFor, type ParsedArguments, parseFlags, withoutAliases } from "./flags.ts";
+import { findCommand, meantBy } from "./arguments/find_command.ts";
+import { CLIENT_FLAGS, JSON_FLAG } from "./arguments/flag_values.ts";
+import { asksFor, type ParsedArguments, parseFlags, withoutAliases } from "./arguments/flags.ts";
 import { exitCodeOfSignal } from "./process/mod.ts";
-import { unreadFlags, withVariableHint } from "./unread_variables.ts";
-import { versionText } from "./version_text.ts";
-import { reportError } from "./error_report.ts";
+import { unreadFlags, withVariableHint } from "./arguments/unread_variables.ts";
+import { versionText } from "./output/version_text.ts";
+import { reportError } from "./output/error_report.ts";
 
 const CLIENT_FLAG_SHAPE = new RegExp(
   `^--?(${CLIENT_FLAGS.map(({ name }) => name).join("|")})(=.*)?$`,
@@ -64,7 +64,7 @@ async function perform(
       ? { command: await nodeCommand(), rest: args }
       : await findCommand(CATALOG, args, isHelp);
     if (isHelp) {
-      const { helpOf } = await import("./help_text.ts");
+      const { helpOf } = await import("./output/help_text.ts");
       context.output.out(await helpOf(command, CATALOG));
       return EXIT.done;
     }

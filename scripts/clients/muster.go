@@ -8,7 +8,7 @@
 //		},
 //	})
 //
-// Go 1.18 or later. All that is sent is described in Muster's lib/wire/PROTOCOL.md.
+// Go 1.18 or later. All that is sent is described in Muster's docs/reference/protocol.md.
 package muster
 
 import (

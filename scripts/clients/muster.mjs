@@ -5,7 +5,7 @@
  *     const cluster = new Client("127.0.0.1:8001", "127.0.0.1:8002"); // whichever answers first
  *     console.log(await cluster.call("greet", "Ada", { timeoutMs: 2_000 }));
  *
- * Node.js 18 or later. All that is sent is described in Muster's lib/wire/PROTOCOL.md.
+ * Node.js 18 or later. All that is sent is described in Muster's docs/reference/protocol.md.
  */
 import { Buffer } from "node:buffer";
 import { connect } from "node:net";

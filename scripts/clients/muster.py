@@ -4,7 +4,7 @@
     with muster.Client("127.0.0.1:8001", "127.0.0.1:8002") as cluster:  # whichever answers first
         print(cluster.call("greet", "Ada", timeout=2))
 
-Python 3.8 or later. All that is sent is described in Muster's lib/wire/PROTOCOL.md.
+Python 3.8 or later. All that is sent is described in Muster's docs/reference/protocol.md.
 """
 from __future__ import annotations
 

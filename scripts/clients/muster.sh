@@ -10,7 +10,7 @@
 #     muster serve upper --plain -- jq -c --unbuffered ascii_upcase
 #
 # For any POSIX shell, and for small bodies: it takes seconds to read a megabyte. What is sent is
-# described in Muster's lib/wire/PROTOCOL.md.
+# described in Muster's docs/reference/protocol.md.
 
 # Characters of the longest message.
 MUSTER_MESSAGE=1048576

@@ -24,7 +24,7 @@ const (
 	offerPause   = time.Second      // between two rounds of dialling for what is offered
 )
 
-// Fields are what a request says beside its type, as lib/wire/PROTOCOL.md has it.
+// Fields are what a request says beside its type, as docs/reference/protocol.md has it.
 type Fields map[string]any
 
 // A Client is a way into a cluster, through one member at a time. Goroutines may share it.

@@ -28,7 +28,7 @@ const PROGRAM_TYPES = `/**
 export {};
 `;
 /** What a person reads beside them. */
-const DOCUMENTS = ["LICENSE", "README.md", "lib/wire/PROTOCOL.md"];
+const DOCUMENTS = ["LICENSE", "README.md", "docs/reference/protocol.md"];
 
 const MANIFEST = {
   name: NAME,

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { nodeCommand, nodeOptionsOf } from "../../lib/cli/commands/node_command.ts";
-import { parseFlags } from "../../lib/cli/flags.ts";
+import { parseFlags } from "../../lib/cli/arguments/flags.ts";
 import { MUSTER } from "../../scripts/bench/idle.ts";
 
 Deno.test("the benchmark's node joins nobody, whatever runs at the usual port", () => {

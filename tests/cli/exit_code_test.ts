@@ -3,7 +3,7 @@ import { ClusterError, type ErrorCode, VERSION } from "../../lib/core/mod.ts";
 import { exitCodeOf, UsageError } from "../../lib/cli/exit_code.ts";
 import manifest from "../../deno.json" with { type: "json" };
 import { found, NOBODY, run } from "./harness.ts";
-import { errorData } from "../../lib/cli/error_report.ts";
+import { errorData } from "../../lib/cli/output/error_report.ts";
 
 Deno.test("exit codes stand for what was thrown", () => {
   const table: [thrown: unknown, code: number][] = [

@@ -1,11 +1,11 @@
 import { assertEquals } from "@std/assert";
-import { NodeLog } from "../../lib/cli/node_log.ts";
+import { NodeLog } from "../../lib/cli/startup/node_log.ts";
 import type { MemberView, NodeEvent } from "../../lib/wire/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 import { Paper } from "./paper.ts";
 
 /** The page, with its tables. */
-const PAGE = Deno.readTextFileSync(new URL("../../lib/cli/LOG.md", import.meta.url));
+const PAGE = Deno.readTextFileSync(new URL("../../docs/reference/log-events.md", import.meta.url));
 
 const MEMBER: MemberView = {
   id: "0193",

@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { UsageError } from "../../lib/cli/exit_code.ts";
-import { parseFlags } from "../../lib/cli/flags.ts";
-import { planOf, REHEARSAL_FLAGS } from "../../lib/cli/rehearsal_flags.ts";
+import { parseFlags } from "../../lib/cli/arguments/flags.ts";
+import { planOf, REHEARSAL_FLAGS } from "../../lib/cli/arguments/rehearsal_flags.ts";
 
 /** What is rehearsed when that is typed, or why nothing is. */
 function planned(typed: string) {

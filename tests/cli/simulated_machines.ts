@@ -15,10 +15,10 @@ import { filesIn } from "./played_machine.ts";
 import { nextTurn } from "./played_member.ts";
 import { COMMANDS, nodeCommand } from "../../lib/cli/commands/mod.ts";
 // What is loaded when it is needed takes real time, in which simulated minutes would pass.
-import "../../lib/cli/given_programs.ts";
-import "../../lib/cli/secured_start.ts";
-import "../../lib/cli/shown_token.ts";
-import "../../lib/cli/state_choice.ts";
+import "../../lib/cli/startup/given_programs.ts";
+import "../../lib/cli/startup/secured_start.ts";
+import "../../lib/cli/access/shown_token.ts";
+import "../../lib/cli/startup/state_choice.ts";
 import "../../lib/metrics/own_numbers.ts";
 import "../../lib/security/mod.ts";
 import "../../lib/workers/programs/mod.ts";

@@ -1,8 +1,12 @@
 import { assertEquals } from "@std/assert";
 import type { CommandContext } from "../../lib/cli/context.ts";
 import { UsageError } from "../../lib/cli/exit_code.ts";
-import { parseFlags } from "../../lib/cli/flags.ts";
-import { unreadFlags, variableHint, withVariableHint } from "../../lib/cli/unread_variables.ts";
+import { parseFlags } from "../../lib/cli/arguments/flags.ts";
+import {
+  unreadFlags,
+  variableHint,
+  withVariableHint,
+} from "../../lib/cli/arguments/unread_variables.ts";
 import { ClusterError } from "../../lib/core/mod.ts";
 
 const FLAGS = [

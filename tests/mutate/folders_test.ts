@@ -27,7 +27,7 @@ Deno.test("what is not a code of ours is not mutated", () => {
     ["lib/wire/mod.ts", undefined],
     ["lib/mod.ts", undefined],
     ["lib/std/cli/parse_args.ts", undefined],
-    ["lib/wire/PROTOCOL.md", undefined],
+    ["docs/reference/protocol.md", undefined],
     ["tests/wire/a.ts", undefined],
   ];
   for (const [path, folder] of table) assertEquals(folderOf(path), folder, path);

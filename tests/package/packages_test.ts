@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import { flagsOf } from "../../lib/cli/cluster_access.ts";
+import { flagsOf } from "../../lib/cli/access/cluster_access.ts";
 import { COMMANDS, nodeCommand } from "../../lib/cli/commands/mod.ts";
-import { type ParsedArguments, parseFlags, variableOf } from "../../lib/cli/flags.ts";
+import { type ParsedArguments, parseFlags, variableOf } from "../../lib/cli/arguments/flags.ts";
 import { formulaOf } from "../../scripts/package/formula.ts";
 import { binaryName, TARGETS } from "../../scripts/package/targets.ts";
 

@@ -32,7 +32,7 @@ function blocksOf(page: string): Block[] {
 /** Pages whose blocks are typed, each with what it needs that not every machine has. */
 const PAGES: Readonly<Record<string, readonly string[]>> = {
   "README.md": [],
-  "lib/workers/README.md": ["python3", "node", "jq"],
+  "docs/services.md": ["python3", "node", "jq"],
 };
 
 /** The page has addresses that people type: those of a network of the test's own. */

@@ -43,6 +43,14 @@ export const COMPOSITION_ROOTS: ReadonlySet<string> = new Set([
   "lib/cli/compose.ts",
 ]);
 
+/**
+ * Directories that only group the CLI's files by job. They have no entry point, so that a command
+ * loads just the files that it uses.
+ */
+export const FILE_GROUPS: ReadonlySet<string> = new Set(
+  ["access", "arguments", "output", "programs", "startup"].map((name) => `lib/cli/${name}`),
+);
+
 // From the bottom up: each row may import what the rows before it may, and those rows themselves.
 const RPC = ["core", "wire", "transport"];
 const PART = [...RPC, "rpc"];
@@ -157,6 +165,7 @@ export function importFaults(path: string, specifier: string): string[] {
 function isPastDoor(from: string, target: string): boolean {
   if (!target.startsWith("lib/") || target.endsWith("/mod.ts")) return false;
   if (/\.(?:json|html|css|js|svg)$/.test(target)) return false;
+  if (FILE_GROUPS.has(folderOf(target))) return layerOf(from) !== "cli";
   return !`${folderOf(from)}/`.startsWith(`${folderOf(target)}/`);
 }
 

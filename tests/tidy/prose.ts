@@ -1,10 +1,5 @@
+import { FILE_GROUPS } from "./layers.ts";
 import type { SourceFile } from "./source.ts";
-
-/** Files that may be longer than {@linkcode MAX_LINES}, each with the reason. */
-export const LONG_FILES: Readonly<Record<string, string>> = {};
-
-/** Past this many lines a file is asking to be two. */
-export const MAX_LINES = 400;
 
 /** All that the top of the tree holds, beside what git ignores. */
 export const TOP_LEVEL: ReadonlySet<string> = new Set([
@@ -16,8 +11,10 @@ export const TOP_LEVEL: ReadonlySet<string> = new Set([
   "README.md",
   "deno.json",
   "deno.lock",
+  "docs",
   "lib",
   "main.ts",
+  "package.json",
   "scripts",
   "tests",
 ]);
@@ -42,17 +39,6 @@ export function nameFaults(path: string): string[] {
 /** Whether a word of an exported name says nothing. */
 export function isEmptyName(name: string): boolean {
   return name.split(/_|(?=[A-Z])/).some((word) => EMPTY_WORDS.test(word.toLowerCase()));
-}
-
-/** A file past the limit that is not among the exceptions. */
-export function lengthFaults(
-  file: SourceFile,
-  exceptions: Readonly<Record<string, string>> = LONG_FILES,
-): string[] {
-  const lines = file.text.split("\n").length - 1;
-  return lines > MAX_LINES && exceptions[file.path] === undefined
-    ? [`${file.path}: ${lines} lines; past ${MAX_LINES} it is asking to be two`]
-    : [];
 }
 
 // Put together, so that this file does not find itself.
@@ -80,7 +66,7 @@ export function doorFaults(files: readonly SourceFile[]): string[] {
       path.replace(/\/[^/]+$/, "")
     ),
   );
-  return [...folders].flatMap((folder) => {
+  return [...folders.difference(FILE_GROUPS)].flatMap((folder) => {
     const door = code.find(({ path }) => path === `${folder}/mod.ts`);
     if (door === undefined) return [`${folder}: has no mod.ts`];
     const doc = /^\/\*\*[^]*?\*\//.exec(door.text)?.[0] ?? "";

@@ -1,4 +1,4 @@
-"""A client that knows lib/wire/PROTOCOL.md and nothing else: prints what it was answered, as one JSON object."""
+"""A client that knows docs/reference/protocol.md and nothing else: prints what it was answered, as one JSON object."""
 import json
 import socket
 import struct

@@ -149,7 +149,7 @@ Deno.test({
   ignore: isIgnored,
   async fn() {
     const document = Deno.readTextFileSync(
-      new URL("../../lib/wire/PROTOCOL.md", import.meta.url),
+      new URL("../../docs/reference/protocol.md", import.meta.url),
     );
     const client = /```python\n([^`]*)```/.exec(document)?.[1] ?? "";
     assert(client.length > 0, "the document gives a client");
@@ -167,7 +167,7 @@ Deno.test({
   ignore: isIgnored,
   async fn() {
     const document = Deno.readTextFileSync(
-      new URL("../../lib/wire/PROTOCOL.md", import.meta.url),
+      new URL("../../docs/reference/protocol.md", import.meta.url),
     );
     const [, client = ""] = [...document.matchAll(/```python\n([^`]*)```/g)].at(-1) ?? [];
     assert(client.includes("ssl"), "the document gives another client for secured clusters");

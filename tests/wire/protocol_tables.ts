@@ -1,7 +1,7 @@
 import { type RegisteredParts, registeredParts } from "../support/registered_parts.ts";
 
 /** The document that holds the tables. */
-export const DOCUMENT = new URL("../../lib/wire/PROTOCOL.md", import.meta.url);
+export const DOCUMENT = new URL("../../docs/reference/protocol.md", import.meta.url);
 
 const SENDERS = {
   member: "members",

@@ -8,7 +8,7 @@ import { WireClient } from "./wire_client.ts";
 
 const TRANSCRIPT = Deno.readTextFileSync(new URL("transcript.txt", import.meta.url));
 const DOCUMENT = Deno.readTextFileSync(
-  new URL("../../lib/wire/PROTOCOL.md", import.meta.url),
+  new URL("../../docs/reference/protocol.md", import.meta.url),
 );
 
 interface Step {

@@ -4,10 +4,10 @@ import { BackupWriter } from "../backup_file.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, FileSink } from "../context.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { formatBytes, jsonLine, type ProgressLine } from "../terminal/mod.ts";
-import { shutdownSignal } from "../shutdown_signal.ts";
-import { withClient } from "../with_client.ts";
+import { shutdownSignal } from "../programs/shutdown_signal.ts";
+import { withClient } from "../access/with_client.ts";
 
 /** `muster backup FILE`: the whole shared state as of one moment. */
 export const backupCommand: Command = {

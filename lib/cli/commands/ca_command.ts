@@ -1,8 +1,8 @@
 import { isJsonObject, type JsonObject } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS, durationOf } from "../flag_values.ts";
-import { askSecurity } from "../security_request.ts";
+import { CLIENT_FLAGS, durationOf } from "../arguments/flag_values.ts";
+import { askSecurity } from "../access/security_request.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 
 /** `muster ca`: the authority that signs the members' certificates, and its replacement. */

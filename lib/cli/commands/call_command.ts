@@ -3,10 +3,10 @@ import { namingServices } from "../../client/surveys/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../flag_values.ts";
-import { isMeantAsJson, parseBody } from "../json_body.ts";
+import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../arguments/flag_values.ts";
+import { isMeantAsJson, parseBody } from "../arguments/json_body.ts";
 import { jsonLine, jsonLines } from "../terminal/mod.ts";
-import { withClient } from "../with_client.ts";
+import { withClient } from "../access/with_client.ts";
 
 /** What a person wants called. */
 export interface CallRequest {

@@ -1,7 +1,7 @@
 import type { Command } from "../command.ts";
-import { readContexts, writeContexts } from "../contexts.ts";
+import { readContexts, writeContexts } from "../access/contexts.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { JSON_FLAG } from "../flag_values.ts";
+import { JSON_FLAG } from "../arguments/flag_values.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 
 /** `muster context [NAME]`: the clusters that a person logged in to, and which one is meant. */

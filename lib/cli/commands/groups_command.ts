@@ -1,10 +1,10 @@
 import { isJsonObject, type JsonObject } from "../../core/mod.ts";
 import type { GroupView } from "../../workers/mod.ts";
 import { type AskedMember, askMembers } from "../../client/surveys/mod.ts";
-import { askServing, silentLines } from "../serving_members.ts";
+import { askServing, silentLines } from "../programs/serving_members.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import {
   formatAge,
   formatTable,
@@ -13,7 +13,7 @@ import {
   paletteFor,
   sanitize,
 } from "../terminal/mod.ts";
-import { withClient } from "../with_client.ts";
+import { withClient } from "../access/with_client.ts";
 
 const HEADER = ["GROUP", "MEMBER", "TOKEN", "SINCE", "PROGRAMS", "WAITING"];
 const RIGHT_ALIGNED = [2, 3];

@@ -14,12 +14,18 @@ import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { nameAndAddress } from "../../client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLUSTER_FLAG, integerOf, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../flag_values.ts";
-import type { ParsedArguments } from "../flags.ts";
-import { readMembersView } from "../members_table.ts";
-import { programsOf } from "../serving_members.ts";
+import {
+  CLUSTER_FLAG,
+  integerOf,
+  JSON_FLAG,
+  TIMEOUT_FLAG,
+  timeoutOf,
+} from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import { readMembersView } from "../output/members_table.ts";
+import { programsOf } from "../programs/serving_members.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
-import { type ClusterAccess, withClient } from "../with_client.ts";
+import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
 /** How the asked node is: what `--json` prints. */
 interface Health extends JsonObject {

@@ -1,7 +1,7 @@
 import type { Catalog, Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { findCommand } from "../find_command.ts";
-import { helpOf } from "../help_text.ts";
+import { findCommand } from "../arguments/find_command.ts";
+import { helpOf } from "../output/help_text.ts";
 
 /** `muster help [COMMAND]`, of these commands. */
 export function helpCommandOf(catalog: Catalog): Command {

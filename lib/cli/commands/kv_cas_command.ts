@@ -2,12 +2,18 @@ import type { CompareAndSet, CompareAndSetResult } from "../../state/access/mod.
 import type { Json } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { CLIENT_FLAGS, integerOf } from "../flag_values.ts";
-import type { ParsedArguments } from "../flags.ts";
+import { CLIENT_FLAGS, integerOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
 import { askState, entryView } from "../../client/mod.ts";
-import { readValue, showValue, VALUE_DETAILS, VALUE_FLAGS, valueTextOf } from "../kv_value.ts";
+import {
+  readValue,
+  showValue,
+  VALUE_DETAILS,
+  VALUE_FLAGS,
+  valueTextOf,
+} from "../arguments/kv_value.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
-import { withClient } from "../with_client.ts";
+import { withClient } from "../access/with_client.ts";
 
 /** `muster kv cas KEY EXPECTED NEW`: writes a key if it is as expected. */
 export const kvCasCommand: Command = {

@@ -1,11 +1,11 @@
 import type { DeleteResult } from "../../state/access/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { askState } from "../../client/mod.ts";
-import { selectorOf } from "../kv_value.ts";
+import { selectorOf } from "../arguments/kv_value.ts";
 import { jsonLine } from "../terminal/mod.ts";
-import { withClient } from "../with_client.ts";
+import { withClient } from "../access/with_client.ts";
 
 /** `muster kv del KEY`: deletes a key, or all with a prefix. */
 export const kvDelCommand: Command = {

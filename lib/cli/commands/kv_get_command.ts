@@ -1,11 +1,11 @@
 import type { KeyValue } from "../../state/access/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../flag_values.ts";
+import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../arguments/flag_values.ts";
 import { askState, entryView } from "../../client/mod.ts";
-import { readFields, REVISION_FLAG, STALE_FLAG, valueText } from "../kv_value.ts";
+import { readFields, REVISION_FLAG, STALE_FLAG, valueText } from "../arguments/kv_value.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
-import { withClient } from "../with_client.ts";
+import { withClient } from "../access/with_client.ts";
 
 /** `muster kv get KEY`: one key. */
 export const kvGetCommand: Command = {

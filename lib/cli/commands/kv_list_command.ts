@@ -10,11 +10,11 @@ import {
   sanitize,
 } from "../terminal/mod.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS, integerOf } from "../flag_values.ts";
-import type { ParsedArguments } from "../flags.ts";
+import { CLIENT_FLAGS, integerOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
 import { askState, entryView } from "../../client/mod.ts";
-import { readFields, REVISION_FLAG, showValue, STALE_FLAG } from "../kv_value.ts";
-import { type ClusterAccess, withClient } from "../with_client.ts";
+import { readFields, REVISION_FLAG, showValue, STALE_FLAG } from "../arguments/kv_value.ts";
+import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
 const HEADER = ["KEY", "VALUE", "REVISION", "VERSION", "LEASE"];
 const RIGHT_ALIGNED = [2, 3, 4];

@@ -1,11 +1,11 @@
 import type { PutResult } from "../../state/access/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS, integerOf } from "../flag_values.ts";
+import { CLIENT_FLAGS, integerOf } from "../arguments/flag_values.ts";
 import { askState } from "../../client/mod.ts";
-import { readValue, VALUE_DETAILS, VALUE_FLAGS, valueTextOf } from "../kv_value.ts";
+import { readValue, VALUE_DETAILS, VALUE_FLAGS, valueTextOf } from "../arguments/kv_value.ts";
 import { jsonLine } from "../terminal/mod.ts";
-import { withClient } from "../with_client.ts";
+import { withClient } from "../access/with_client.ts";
 
 /** `muster kv put KEY VALUE`: writes a key. */
 export const kvPutCommand: Command = {

@@ -2,11 +2,11 @@ import { FRAME_BYTES, isJsonObject, type JsonObject } from "../../core/mod.ts";
 import type { OperationResult, TransactionResult } from "../../state/access/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
-import { parseBody } from "../json_body.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
+import { parseBody } from "../arguments/json_body.ts";
 import { askState, entryView } from "../../client/mod.ts";
 import { jsonLine, jsonLines } from "../terminal/mod.ts";
-import { withClient } from "../with_client.ts";
+import { withClient } from "../access/with_client.ts";
 
 const PARTS: ReadonlySet<string> = new Set(["if", "then", "else"]);
 

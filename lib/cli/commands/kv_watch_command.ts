@@ -9,12 +9,18 @@ import {
 } from "../../state/access/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLUSTER_FLAG, integerOf, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../flag_values.ts";
-import { selectorOf, showValue } from "../kv_value.ts";
-import { outputRoom } from "../output_room.ts";
+import {
+  CLUSTER_FLAG,
+  integerOf,
+  JSON_FLAG,
+  TIMEOUT_FLAG,
+  timeoutOf,
+} from "../arguments/flag_values.ts";
+import { selectorOf, showValue } from "../arguments/kv_value.ts";
+import { outputRoom } from "../output/output_room.ts";
 import { jsonLine, type Paint, paletteFor, sanitize } from "../terminal/mod.ts";
-import { shutdownSignal } from "../shutdown_signal.ts";
-import { membersOf } from "../with_client.ts";
+import { shutdownSignal } from "../programs/shutdown_signal.ts";
+import { membersOf } from "../access/with_client.ts";
 
 /** Milliseconds that one question waits for news; a member that died silently costs so long. */
 const POLL_MS: Millis = 5_000;

@@ -2,9 +2,15 @@ import type { Command } from "../command.ts";
 import { DEPARTURE_MS } from "../limits.ts";
 import { nameAndAddress } from "../../client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLUSTER_FLAG, FORCE_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../flag_values.ts";
+import {
+  CLUSTER_FLAG,
+  FORCE_FLAG,
+  JSON_FLAG,
+  TIMEOUT_FLAG,
+  timeoutOf,
+} from "../arguments/flag_values.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
-import { askedNodeOf, type ClusterAccess, withClient } from "../with_client.ts";
+import { askedNodeOf, type ClusterAccess, withClient } from "../access/with_client.ts";
 import { type JsonObject, LEAVING_SAY_MS, type Message } from "../../core/mod.ts";
 import type { CommandContext } from "../context.ts";
 

@@ -13,12 +13,12 @@ import { ClientEngine, FailoverClient } from "../../client/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { parseDuration, sanitize } from "../terminal/mod.ts";
-import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../flag_values.ts";
-import type { ParsedArguments } from "../flags.ts";
-import { checkProgram, PROGRAM_DETAILS, supervise } from "../supervise.ts";
-import { shutdownSignal } from "../shutdown_signal.ts";
+import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import { checkProgram, PROGRAM_DETAILS, supervise } from "../programs/supervise.ts";
+import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import { UsageError } from "../exit_code.ts";
-import { membersOf } from "../with_client.ts";
+import { membersOf } from "../access/with_client.ts";
 
 /** Milliseconds of waiting after which a person is told what for. */
 const NOTICE_MS: Millis = 1_000;

@@ -1,9 +1,9 @@
 import { clusterLeases, clusterLocks } from "../../client/surveys/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { formatTable, jsonLine, type Paint, paletteFor, sanitize } from "../terminal/mod.ts";
-import { withClient } from "../with_client.ts";
+import { withClient } from "../access/with_client.ts";
 import type { LeaseView, LeaseWithKeys, LockView } from "../../wire/mod.ts";
 import { formatAge } from "../../core/mod.ts";
 

@@ -1,14 +1,14 @@
 import { formatAddress } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
-import { readContexts, writeContexts } from "../contexts.ts";
+import { readContexts, writeContexts } from "../access/contexts.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../flag_values.ts";
-import { readMembersView } from "../members_table.ts";
-import { readToken } from "../security_flags.ts";
+import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../arguments/flag_values.ts";
+import { readMembersView } from "../output/members_table.ts";
+import { readToken } from "../startup/security_flags.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { tokenText } from "../../security/rules/mod.ts";
-import { voterAddresses } from "../voter_addresses.ts";
-import { membersOf, withClient } from "../with_client.ts";
+import { voterAddresses } from "../access/voter_addresses.ts";
+import { membersOf, withClient } from "../access/with_client.ts";
 
 /** `muster login`: remembers how to use a secured cluster. */
 export const loginCommand: Command = {

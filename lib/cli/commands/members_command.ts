@@ -9,8 +9,8 @@ import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { describeEvent, MemberNames } from "../../client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
-import { choiceOf, CLIENT_FLAGS, tagsOf, timeoutOf } from "../flag_values.ts";
-import type { ParsedArguments } from "../flags.ts";
+import { choiceOf, CLIENT_FLAGS, tagsOf, timeoutOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
 import type { MembersView } from "../../wire/mod.ts";
 import {
   filterMembers,
@@ -21,11 +21,11 @@ import {
   NO_MASTER,
   readMembersView,
   readMemberView,
-} from "../members_table.ts";
-import { onScreen } from "../on_screen.ts";
+} from "../output/members_table.ts";
+import { onScreen } from "../output/on_screen.ts";
 import { jsonLine, LineTimes, type Paint, paletteFor, sanitize } from "../terminal/mod.ts";
-import { watchMember } from "../member_watch.ts";
-import { type ClusterAccess, withClient } from "../with_client.ts";
+import { watchMember } from "../access/member_watch.ts";
+import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
 /** `muster members`: who is here. */
 export const membersCommand: Command = {

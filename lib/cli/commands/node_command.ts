@@ -11,13 +11,13 @@ import {
   durationOf,
   portOf,
   tagsOf,
-} from "../flag_values.ts";
-import type { Flag, ParsedArguments } from "../flags.ts";
-import { LOG_MODES } from "../node_log.ts";
-import { untilStopped } from "../until_stopped.ts";
-import { SECURITY_FLAGS, securityOf } from "../security_flags.ts";
-import type { StartEngine } from "../state_choice.ts";
-import { TRACE_FLAG, tracingOf } from "../trace_flag.ts";
+} from "../arguments/flag_values.ts";
+import type { Flag, ParsedArguments } from "../arguments/flags.ts";
+import { LOG_MODES } from "../startup/node_log.ts";
+import { untilStopped } from "../startup/until_stopped.ts";
+import { SECURITY_FLAGS, securityOf } from "../startup/security_flags.ts";
+import type { StartEngine } from "../startup/state_choice.ts";
+import { TRACE_FLAG, tracingOf } from "../startup/trace_flag.ts";
 
 const PROFILES = ["lan", "wan", "local"] as const;
 
@@ -191,20 +191,20 @@ export async function engineOf(
   context: CommandContext,
 ): Promise<StartEngine | undefined> {
   if (!STATE_FLAGS.some(({ name }) => args.text(name) !== undefined)) return undefined;
-  const { stateOf } = await import("../state_choice.ts");
+  const { stateOf } = await import("../startup/state_choice.ts");
   return await stateOf(args, context);
 }
 
 /** What speaks HTTP; loaded only where it is wanted. */
 async function httpParts(args: ParsedArguments, context: CommandContext): Promise<FurtherPart[]> {
   if (args.text("http") === undefined && args.texts("http-name").length === 0) return [];
-  const { httpOf } = await import("../http_part.ts");
+  const { httpOf } = await import("../startup/http_part.ts");
   return await httpOf(args, context);
 }
 
 /** What runs the programs of a file; loaded only where there are some. */
 async function programsIn(path: string, context: CommandContext): Promise<FurtherPart> {
-  const { readServicesFile, runPrograms } = await import("../given_programs.ts");
+  const { readServicesFile, runPrograms } = await import("../startup/given_programs.ts");
   const read = () => readServicesFile(path, context);
   return await runPrograms(context, await read(), read);
 }

@@ -1,6 +1,6 @@
 import type { Command } from "../command.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
-import { GROUP_FLAG, operatePrograms, orderPrograms } from "../operate_programs.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
+import { GROUP_FLAG, operatePrograms, orderPrograms } from "../programs/operate_programs.ts";
 import { NODE_FLAG } from "./ps_command.ts";
 import { workerRange, WORKERS_RULE } from "../../workers/configuration/mod.ts";
 import { UsageError } from "../exit_code.ts";

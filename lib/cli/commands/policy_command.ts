@@ -1,9 +1,9 @@
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
-import { parseBody } from "../json_body.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
+import { parseBody } from "../arguments/json_body.ts";
 import { formatTable, jsonLine, jsonLines, paletteFor, sanitize } from "../terminal/mod.ts";
-import { type ClusterAccess, withClient } from "../with_client.ts";
+import { type ClusterAccess, withClient } from "../access/with_client.ts";
 import { POLICY_KEYS, policyOf } from "../../client/surveys/mod.ts";
 import type { Json, JsonObject } from "../../core/mod.ts";
 import type { KeyValue } from "../../state/access/mod.ts";

@@ -1,16 +1,16 @@
 import { CALL_TIMEOUT_MS, type Millis, sleep } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
-import { onScreen } from "../on_screen.ts";
+import { onScreen } from "../output/on_screen.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS, timeoutOf } from "../flag_values.ts";
+import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
 import { PS_WATCH_MS } from "../limits.ts";
 import {
   type ClusterPrograms,
   clusterPrograms,
   type MemberProgram,
 } from "../../client/surveys/mod.ts";
-import { silentLines } from "../serving_members.ts";
-import { shutdownSignal } from "../shutdown_signal.ts";
+import { silentLines } from "../programs/serving_members.ts";
+import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import {
   formatAge,
   formatTable,
@@ -20,7 +20,7 @@ import {
   sanitize,
   type Tone,
 } from "../terminal/mod.ts";
-import { type ClusterAccess, withClient } from "../with_client.ts";
+import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
 /** `--node`, of the commands that reach the programs of all members. */
 export const NODE_FLAG = {

@@ -10,10 +10,10 @@ import {
 } from "../../rehearsal/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { JSON_FLAG } from "../flag_values.ts";
+import { JSON_FLAG } from "../arguments/flag_values.ts";
 import { jsonLine, type Paint, paletteFor, toneOfState } from "../terminal/mod.ts";
-import { planOf, REHEARSAL_FLAGS } from "../rehearsal_flags.ts";
-import { checkMemory, MemoryWatch, ownHeap } from "../rehearsal_memory.ts";
+import { planOf, REHEARSAL_FLAGS } from "../arguments/rehearsal_flags.ts";
+import { checkMemory, MemoryWatch, ownHeap } from "../arguments/rehearsal_memory.ts";
 import type { Millis } from "../../core/mod.ts";
 
 /** `muster rehearse`: what would happen, before it does. */

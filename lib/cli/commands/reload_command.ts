@@ -2,11 +2,11 @@ import { CALL_TIMEOUT_MAX_MS, type JsonObject } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, type ExitCode, UsageError } from "../exit_code.ts";
-import { CLIENT_FLAGS, timeoutOf } from "../flag_values.ts";
-import type { ParsedArguments } from "../flags.ts";
-import { operatePrograms } from "../operate_programs.ts";
+import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import { operatePrograms } from "../programs/operate_programs.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
-import { askedNodeOf, withClient } from "../with_client.ts";
+import { askedNodeOf, withClient } from "../access/with_client.ts";
 import { NODE_FLAG } from "./ps_command.ts";
 
 /** What may become of a program by its file, and how a person is told. */

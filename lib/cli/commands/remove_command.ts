@@ -10,9 +10,15 @@ import { DEPARTURE_MS } from "../limits.ts";
 import type { Command } from "../command.ts";
 import { nameAndAddress } from "../../client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLUSTER_FLAG, FORCE_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../flag_values.ts";
+import {
+  CLUSTER_FLAG,
+  FORCE_FLAG,
+  JSON_FLAG,
+  TIMEOUT_FLAG,
+  timeoutOf,
+} from "../arguments/flag_values.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
-import { type ClusterAccess, withClient } from "../with_client.ts";
+import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
 /** `muster remove NODE`: a member is forced out. */
 export const removeCommand: Command = {

@@ -3,7 +3,7 @@ import { restoreState } from "../../node/mod.ts";
 import { readBackup } from "../backup_file.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { JSON_FLAG } from "../flag_values.ts";
+import { JSON_FLAG } from "../arguments/flag_values.ts";
 import { jsonLine } from "../terminal/mod.ts";
 
 /** What a file of gzip begins with. */

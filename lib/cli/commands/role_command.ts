@@ -1,8 +1,8 @@
 import { isJsonObject } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
-import { askSecurity } from "../security_request.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
+import { askSecurity } from "../access/security_request.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 
 /** `muster role [NAME [RULE…]]`: what tokens allow. */

@@ -1,8 +1,8 @@
 import type { Command } from "../command.ts";
 import { formatRoundTrip, jsonLine, sanitize } from "../terminal/mod.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
-import { withClient } from "../with_client.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
+import { withClient } from "../access/with_client.ts";
 
 /** `muster rtt [FROM] TO`: how far apart two members are. */
 export const rttCommand: Command = {

@@ -12,11 +12,16 @@ import { type Client, PinnedCluster } from "../../client/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { CLUSTER_FLAG, JSON_FLAG } from "../flag_values.ts";
-import { checkProgram, PROGRAM_DETAILS, supervise, type SupervisingContext } from "../supervise.ts";
-import { type ShutdownSignal, shutdownSignal } from "../shutdown_signal.ts";
-import { unreadFlags, variableHint } from "../unread_variables.ts";
-import { membersOf } from "../with_client.ts";
+import { CLUSTER_FLAG, JSON_FLAG } from "../arguments/flag_values.ts";
+import {
+  checkProgram,
+  PROGRAM_DETAILS,
+  supervise,
+  type SupervisingContext,
+} from "../programs/supervise.ts";
+import { type ShutdownSignal, shutdownSignal } from "../programs/shutdown_signal.ts";
+import { unreadFlags, variableHint } from "../arguments/unread_variables.ts";
+import { membersOf } from "../access/with_client.ts";
 
 /** `muster run --on-master -- CMD…`: a program that runs where the master is. */
 export const runCommand: Command = {

@@ -1,7 +1,7 @@
 import type { Command } from "../command.ts";
-import { silentLines } from "../serving_members.ts";
+import { silentLines } from "../programs/serving_members.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import {
   clusterStats,
   type ServiceDocument,
@@ -10,9 +10,9 @@ import {
   type SilentMember,
   silentView,
 } from "../../client/surveys/mod.ts";
-import { servicesTable, servingTable } from "../services_table.ts";
+import { servicesTable, servingTable } from "../output/services_table.ts";
 import { jsonLine, type Paint, paletteFor, sanitize } from "../terminal/mod.ts";
-import { type ClusterAccess, withClient } from "../with_client.ts";
+import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
 /** `muster services [NAME]`: what the cluster does. */
 export const servicesCommand: Command = {

@@ -1,12 +1,12 @@
 import type { Command } from "../command.ts";
 import type { Json } from "../../core/mod.ts";
-import { silentLines } from "../serving_members.ts";
+import { silentLines } from "../programs/serving_members.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { clusterStats, silentView } from "../../client/surveys/mod.ts";
-import { statsTable } from "../services_table.ts";
+import { statsTable } from "../output/services_table.ts";
 import { jsonLine, paletteFor } from "../terminal/mod.ts";
-import { withClient } from "../with_client.ts";
+import { withClient } from "../access/with_client.ts";
 import { NODE_FLAG } from "./ps_command.ts";
 
 /** `muster stats`: what members counted of their calls. */

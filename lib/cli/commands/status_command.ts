@@ -6,7 +6,7 @@ import {
   type MemberNumbers,
   type MemberStatus,
 } from "../../client/surveys/mod.ts";
-import { filterMembers, healthLines, NO_MASTER, readMembersView } from "../members_table.ts";
+import { filterMembers, healthLines, NO_MASTER, readMembersView } from "../output/members_table.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import {
@@ -22,9 +22,9 @@ import {
   toneOfState,
 } from "../terminal/mod.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
-import type { ParsedArguments } from "../flags.ts";
-import { withClient } from "../with_client.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import { withClient } from "../access/with_client.ts";
 
 /** `muster status`: how the asked node is. */
 export const statusCommand: Command = {

@@ -1,8 +1,8 @@
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { CLIENT_FLAGS, durationOf, integerOf } from "../flag_values.ts";
-import type { ParsedArguments } from "../flags.ts";
-import { askSecurity } from "../security_request.ts";
+import { CLIENT_FLAGS, durationOf, integerOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import { askSecurity } from "../access/security_request.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 import { isInteger, isJsonObject, type JsonObject } from "../../core/mod.ts";
 

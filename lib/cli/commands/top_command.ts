@@ -1,11 +1,11 @@
 import { FailoverClient } from "../../client/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS, timeoutOf } from "../flag_values.ts";
-import { shutdownSignal } from "../shutdown_signal.ts";
+import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
+import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import { jsonLine, paletteFor } from "../terminal/mod.ts";
 import { plainTopLines, TopWatch } from "../top/mod.ts";
-import { membersOf } from "../with_client.ts";
+import { membersOf } from "../access/with_client.ts";
 
 /** `muster top`: the cluster on one screen. */
 export const topCommand: Command = {

@@ -2,10 +2,10 @@ import { ClusterError, findMember, type Json, type NodeId } from "../../core/mod
 import type { MembersView, MemberView } from "../../wire/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
-import { readMembersView } from "../members_table.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
+import { readMembersView } from "../output/members_table.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
-import { withClient } from "../with_client.ts";
+import { withClient } from "../access/with_client.ts";
 
 /** `muster transfer [NODE]`: hands the master's part over. */
 export const transferCommand: Command = {

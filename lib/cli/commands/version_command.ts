@@ -1,8 +1,8 @@
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
-import { JSON_FLAG } from "../flag_values.ts";
+import { JSON_FLAG } from "../arguments/flag_values.ts";
 import { jsonLine } from "../terminal/mod.ts";
-import { versionText } from "../version_text.ts";
+import { versionText } from "../output/version_text.ts";
 import { COMMIT, VERSION } from "../../core/mod.ts";
 
 /** `muster version`, as `muster --version`. */

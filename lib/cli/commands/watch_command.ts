@@ -3,11 +3,11 @@ import type { MembersView } from "../../wire/mod.ts";
 import type { Command } from "../command.ts";
 import { describeEvent, MemberNames } from "../../client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../flag_values.ts";
+import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../arguments/flag_values.ts";
 import { jsonLine, LineTimes, paletteFor, sanitize } from "../terminal/mod.ts";
-import { watchMember } from "../member_watch.ts";
-import { readMembersView } from "../members_table.ts";
-import { withClient } from "../with_client.ts";
+import { watchMember } from "../access/member_watch.ts";
+import { readMembersView } from "../output/members_table.ts";
+import { withClient } from "../access/with_client.ts";
 
 /** `muster watch`: what happens, as it happens. */
 export const watchCommand: Command = {

@@ -1,11 +1,11 @@
 import type { Command } from "../command.ts";
 import { MemberNames } from "../../client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
-import { readMembersView } from "../members_table.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
+import { readMembersView } from "../output/members_table.ts";
 import { jsonLine, paletteFor } from "../terminal/mod.ts";
-import { historyText, leaderText } from "../why_text.ts";
-import { withClient } from "../with_client.ts";
+import { historyText, leaderText } from "../output/why_text.ts";
+import { withClient } from "../access/with_client.ts";
 
 /** `muster why NODE|master`: what led to a member's present state, or to the present master. */
 export const whyCommand: Command = {

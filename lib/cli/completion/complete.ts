@@ -1,13 +1,13 @@
-import { flagsOf, withAccess, withAddresses } from "../cluster_access.ts";
+import { flagsOf, withAccess, withAddresses } from "../access/cluster_access.ts";
 import type { Catalog, Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
-import { readContexts } from "../contexts.ts";
+import { readContexts } from "../access/contexts.ts";
 import { EXIT } from "../exit_code.ts";
-import { CLIENT_FLAGS } from "../flag_values.ts";
-import { parseFlags } from "../flags.ts";
+import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
+import { parseFlags } from "../arguments/flags.ts";
 import { COMPLETION_MS } from "../limits.ts";
 import { sanitize } from "../terminal/mod.ts";
-import { type ClusterAccess, withClient } from "../with_client.ts";
+import { type ClusterAccess, withClient } from "../access/with_client.ts";
 import { commandWords, flagWords, type Word } from "./known_words.ts";
 import { type LastWord, readTyped } from "./typed_words.ts";
 import type { WordKind } from "./usage_places.ts";
@@ -15,8 +15,8 @@ import { isJsonObject, type JsonObject, LIST_ENTRIES } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { askState } from "../../client/mod.ts";
 import { clusterLocks, clusterPrograms } from "../../client/surveys/mod.ts";
-import { readMembersView } from "../members_table.ts";
-import { SECURITY_SERVICE } from "../security_request.ts";
+import { readMembersView } from "../output/members_table.ts";
+import { SECURITY_SERVICE } from "../access/security_request.ts";
 
 /** What a shell knows best itself: it gets an empty word with this behind it. */
 const OF_THE_SHELL: readonly WordKind[] = ["files", "shell commands"];

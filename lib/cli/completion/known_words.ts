@@ -1,4 +1,4 @@
-import { flagsOf } from "../cluster_access.ts";
+import { flagsOf } from "../access/cluster_access.ts";
 import type { Catalog, Command } from "../command.ts";
 
 /** What may be typed, and a few words on it. */

@@ -1,7 +1,7 @@
-import { flagsOf } from "../cluster_access.ts";
+import { flagsOf } from "../access/cluster_access.ts";
 import type { Catalog, Command } from "../command.ts";
-import { findCommand } from "../find_command.ts";
-import { type Flag, flagNamed } from "../flags.ts";
+import { findCommand } from "../arguments/find_command.ts";
+import { type Flag, flagNamed } from "../arguments/flags.ts";
 import { argumentMeaning, type Meaning, meaningOf } from "./usage_places.ts";
 
 /** What the last word is, of those that a person has typed so far. */

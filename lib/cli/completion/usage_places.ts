@@ -1,5 +1,5 @@
 import type { Command } from "../command.ts";
-import { type Flag, flagNamed } from "../flags.ts";
+import { type Flag, flagNamed } from "../arguments/flags.ts";
 
 /** What a word may name, in the cluster, on this machine or in the program. */
 export type WordKind =

@@ -1,7 +1,7 @@
 import { ClusterError, formatAge, type Millis } from "../../core/mod.ts";
 import type { NumberedMember, NumbersView } from "../../client/surveys/mod.ts";
 import { MemberNames } from "../../client/events/mod.ts";
-import { healthLines } from "../members_table.ts";
+import { healthLines } from "../output/members_table.ts";
 import {
   formatBytes,
   formatLatency,
@@ -13,7 +13,7 @@ import {
   toneOfState,
   wrapText,
 } from "../terminal/mod.ts";
-import { historyText } from "../why_text.ts";
+import { historyText } from "../output/why_text.ts";
 import { chosenPlace, ORDERS, shownMembers, type TopState } from "./top_model.ts";
 
 const HEADER = [

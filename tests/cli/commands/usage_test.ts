@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { flagsOf } from "../../../lib/cli/cluster_access.ts";
+import { flagsOf } from "../../../lib/cli/access/cluster_access.ts";
 import type { Command } from "../../../lib/cli/command.ts";
 import { CATALOG } from "../../../lib/cli/commands/mod.ts";
 

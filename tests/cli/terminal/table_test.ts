@@ -7,7 +7,7 @@ import {
   memberLine,
   membersTable,
   readMembersView,
-} from "../../../lib/cli/members_table.ts";
+} from "../../../lib/cli/output/members_table.ts";
 import { paletteFor } from "../../../lib/cli/terminal/palette.ts";
 import { jsonLine, jsonLines } from "../../../lib/cli/terminal/json_lines.ts";
 import { sanitize } from "../../../lib/core/mod.ts";

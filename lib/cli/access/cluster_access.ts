@@ -1,0 +1,49 @@
+import type { Command } from "../command.ts";
+import type { CommandContext } from "../context.ts";
+import type { Flag, ParsedArguments } from "../arguments/flags.ts";
+import type { Access } from "./shown_token.ts";
+
+/** What lets a command use a secured cluster. */
+const ACCESS_FLAGS: readonly Flag[] = [
+  {
+    name: "token",
+    value: "@FILE",
+    summary: "of a secured cluster: the token, a file that holds it, or - for the input",
+  },
+  { name: "context", value: "CONTEXT", summary: "a secured cluster that you logged in to" },
+];
+
+/** All flags of a command: one that asks a cluster may have to show who asks. */
+export function flagsOf({ name, flags }: Command): readonly Flag[] {
+  const asksCluster = name !== "" && flags.some((flag) => flag.name === "clusterip");
+  const hasToken = flags.some((flag) => flag.name === "token");
+  return asksCluster && !hasToken ? [...flags, ...ACCESS_FLAGS] : flags;
+}
+
+/**
+ * Lets a command use the cluster that its flags mean: with `--token`, or as a person who logged in.
+ *
+ * @returns the context to run it in, and the addresses of a cluster that is known from a login.
+ * @throws {UsageError} when it is not a token, or no such cluster is known.
+ */
+export async function withAccess(
+  command: Command,
+  args: ParsedArguments,
+  context: CommandContext,
+): Promise<Access> {
+  const isPlain = flagsOf(command) === command.flags || args.text("context") === "none";
+  if (isPlain) return { context, addresses: [] };
+  // A node needs nothing of it.
+  const { accessOf } = await import("./shown_token.ts");
+  return await accessOf(args, context);
+}
+
+/** The members of a login stand for `--clusterip` where that was not said. */
+export function withAddresses(
+  given: ParsedArguments,
+  addresses: readonly string[],
+): ParsedArguments {
+  if (addresses.length === 0 || given.texts("clusterip").length > 0) return given;
+  const texts = (name: string) => name === "clusterip" ? [...addresses] : given.texts(name);
+  return { ...given, texts };
+}

@@ -1,0 +1,51 @@
+import { type Millis, parseTypedAddress } from "../../core/mod.ts";
+import { Client } from "../../client/mod.ts";
+import type { MembersView } from "../../wire/mod.ts";
+import type { CommandContext } from "../context.ts";
+import { readContexts, type SavedCluster, writeContexts } from "./contexts.ts";
+import { VOTERS_KNOWN, VOTERS_LOOK_MS, VOTERS_WAIT_MS } from "../limits.ts";
+import { readMembersView } from "../output/members_table.ts";
+
+/**
+ * Where a cluster's voters are: an admin's token is shown to no others, and they outlive whoever
+ * was named.
+ *
+ * @param named members that answered: the voters among them come first, the others last.
+ */
+export function voterAddresses({ members }: MembersView, named: readonly string[]): string[] {
+  const voters = members.filter(({ role, state }) =>
+    state === "alive" && (role === "master" || role === "voter")
+  ).map(({ address }) => address);
+  return [...new Set([...named.filter((each) => voters.includes(each)), ...voters, ...named])];
+}
+
+/**
+ * Looks up where the voters of a cluster are by now, for the next command: the one that was named
+ * at the login may be gone then. It is done now and then, and nothing is said when it fails.
+ *
+ * @param context in which the cluster can be used.
+ */
+export async function lookUpVoters(
+  name: string,
+  saved: SavedCluster,
+  context: CommandContext,
+): Promise<void> {
+  const ports = context.ports();
+  const now: Millis = ports.clock.wallTime();
+  const { addresses, seenAt = 0 } = saved;
+  if (addresses.length >= VOTERS_KNOWN && now - seenAt < VOTERS_LOOK_MS) return;
+  try {
+    const named = addresses.map((text) => parseTypedAddress(text));
+    const withinMs = VOTERS_WAIT_MS;
+    await using client = await Client.connect(ports, named, withinMs, { withinMs });
+    const view = readMembersView(await client.request({ type: "members" }, withinMs));
+    const found = voterAddresses(view, [client.node.address]);
+    const { current, contexts } = await readContexts(context);
+    const isNews = found.length > 0 && `${found}` !== `${addresses}`;
+    if (!isNews && addresses.length < VOTERS_KNOWN) return;
+    const seen = { ...saved, addresses: isNews ? found : addresses, seenAt: now };
+    await writeContexts(context, { current, contexts: { ...contexts, [name]: seen } });
+  } catch {
+    // The command itself is done, and the next one looks again.
+  }
+}

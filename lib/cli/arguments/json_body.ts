@@ -1,0 +1,164 @@
+import { type Json, lossIn, messageOf } from "../../core/mod.ts";
+import { displayWidth, sanitize } from "../terminal/mod.ts";
+import { UsageError } from "../exit_code.ts";
+
+/** Characters that are shown on either side of a fault. */
+const AROUND_FAULT = 30;
+
+/**
+ * Reads the JSON of a file.
+ *
+ * @throws {UsageError} naming the file, and showing where it stops being JSON, or what would be
+ * lost of it.
+ */
+export function parseFile(path: string, written: string): Json {
+  const text = withoutMark(written);
+  let found: Json;
+  try {
+    found = JSON.parse(text) as Json;
+  } catch (error) {
+    throw new UsageError(`${sanitize(path)} is not JSON: ${faultIn(text)}`, { cause: error });
+  }
+  const loss = lossIn(text);
+  if (loss !== undefined) throw new UsageError(`${sanitize(path)}: ${loss}`);
+  return found;
+}
+
+/**
+ * Reads JSON that a person typed.
+ *
+ * @param what it is, for the error.
+ * @param advice what else the person may have meant, when it is not JSON.
+ * @throws {UsageError} showing where it stops being JSON, or what would be lost of it.
+ */
+export function parseBody(typed: string, what = "body", advice = ""): Json {
+  const text = withoutMark(typed);
+  const body = parse(text, what, advice);
+  const loss = lossIn(text);
+  if (loss !== undefined) throw new UsageError(loss);
+  return body;
+}
+
+/** Some editors put a byte order mark before JSON (RFC 8259, 8.1). */
+function withoutMark(text: string): string {
+  return text.replace(/^\ufeff/, "");
+}
+
+function parse(text: string, what: string, advice: string): Json {
+  try {
+    return JSON.parse(text) as Json;
+  } catch (error) {
+    throw new UsageError(
+      `The ${what} is not JSON: ${faultIn(text)}` +
+        '\nTexts and keys stand in double quotes, the whole in single quotes: \'{"name":"Ada"}\'' +
+        advice,
+      { cause: messageOf(error) },
+    );
+  }
+}
+
+/** What keeps a text from being JSON, where, and the place itself on a line of its own. */
+function faultIn(text: string): string {
+  const at = jsonFaultAt(text);
+  const line = text.slice(0, at).split("\n").length;
+  const lineStart = text.lastIndexOf("\n", at - 1) + 1;
+  const lineEnd = text.indexOf("\n", at) === -1 ? text.length : text.indexOf("\n", at);
+  // Characters as people count them: an emoji is one.
+  const before = Array.from(text.slice(lineStart, at));
+  const after = Array.from(text.slice(at, lineEnd));
+  const found = at >= text.length
+    ? "it ends too early"
+    : `unexpected "${sanitize(after[0] ?? "\n")}"`;
+  const place = `character ${before.length + 1}`;
+  const where = line > 1 ? `line ${line}, ${place}` : place;
+  return `${found} at ${where}\n${excerpt(before, after)}`;
+}
+
+/**
+ * Whether an argument is meant as JSON: it is JSON, or begins as an object, an array or a text
+ * does.
+ */
+export function isMeantAsJson(text: string): boolean {
+  if (/^\s*[{["]/.test(text)) return true;
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** What stands in the line on both sides of a fault, with a mark below it. */
+function excerpt(before: readonly string[], after: readonly string[]): string {
+  const near = (before.length > AROUND_FAULT ? "…" : "") +
+    sanitize(before.slice(-AROUND_FAULT).join(""));
+  const rest = sanitize(after.slice(0, AROUND_FAULT).join("")) +
+    (after.length > AROUND_FAULT ? "…" : "");
+  return `  ${near}${rest}\n  ${" ".repeat(displayWidth(near))}^`;
+}
+
+const SPACE = /[ \t\n\r]*/y;
+const STRING = /"(?:[^"\\\p{Cc}]|[\x7f-\x9f]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*"?/uy;
+const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
+const WORDS = ["true", "false", "null"];
+
+/**
+ * Where a text stops being JSON, as the index of the first character that cannot stand there. The
+ * engine's own message names the place only for some of the faults.
+ */
+export function jsonFaultAt(text: string): number {
+  // What may come next, innermost last: a stack of our own, so that no depth overflows.
+  const closers: string[] = [];
+  let at = 0;
+  let wants: "value" | "value-or-end" | "key" | "key-or-end" | "more" = "value";
+  while (true) {
+    at += lengthOf(SPACE, text, at);
+    const next = text.charAt(at);
+    if (next === "") return at;
+    if (wants === "more") {
+      const closer = closers.at(-1);
+      if (closer === undefined) return at;
+      if (next === ",") wants = closer === "}" ? "key" : "value";
+      else if (next === closer) closers.pop();
+      else return at;
+      at++;
+    } else if (wants.endsWith("-or-end") && next === closers.at(-1)) {
+      closers.pop();
+      at++;
+      wants = "more";
+    } else if (wants.startsWith("key")) {
+      if (next !== '"') return at;
+      const end = at + lengthOf(STRING, text, at);
+      if (!isWholeString(text, at, end)) return end;
+      at = end + lengthOf(SPACE, text, end);
+      if (text.charAt(at) !== ":") return at;
+      at++;
+      wants = "value";
+    } else if (next === "{" || next === "[") {
+      closers.push(next === "{" ? "}" : "]");
+      wants = next === "{" ? "key-or-end" : "value-or-end";
+      at++;
+    } else {
+      const end = at + scalarLength(text, at);
+      if (end === at || (next === '"' && !isWholeString(text, at, end))) return end;
+      at = end;
+      wants = "more";
+    }
+  }
+}
+
+function scalarLength(text: string, at: number): number {
+  if (text.charAt(at) === '"') return lengthOf(STRING, text, at);
+  const word = WORDS.find((each) => text.startsWith(each, at));
+  return word === undefined ? lengthOf(NUMBER, text, at) : word.length;
+}
+
+function isWholeString(text: string, from: number, end: number): boolean {
+  return end - from >= 2 && text.charAt(end - 1) === '"' &&
+    (/\\*$/.exec(text.slice(from, end - 1)) as RegExpExecArray)[0].length % 2 === 0;
+}
+
+function lengthOf(shape: RegExp, text: string, at: number): number {
+  shape.lastIndex = at;
+  return shape.exec(text)?.[0].length ?? 0;
+}

@@ -1,0 +1,82 @@
+import { DEFAULT_PORT, VERSION } from "../../core/mod.ts";
+import type { Catalog, Command } from "../command.ts";
+import { flagsOf } from "../access/cluster_access.ts";
+import { type Flag, variableOf } from "../arguments/flags.ts";
+import { formatTable } from "../terminal/mod.ts";
+
+const EXIT_CODES = "0 done, 1 failed, 2 usage, 3 no cluster reachable, 4 refused by the cluster";
+
+/** The help of a command; that of the node, which has no name, is the help of the whole program. */
+export async function helpOf(
+  command: Command,
+  { aliases, summaries }: Catalog,
+): Promise<string> {
+  const isNode = command.name === "";
+  const blocks = [
+    isNode ? `muster ${VERSION}: ${command.summary}` : `muster ${command.name}: ${command.summary}`,
+    section("Usage", command.usage.map((form) => `muster ${form}`.trimEnd())),
+  ];
+  const others = Object.keys(aliases).filter((typed) => aliases[typed] === command.name);
+  if (others.length > 0) {
+    blocks.push(`Also typed as: ${others.map((typed) => `muster ${typed}`).join(", ")}.`);
+  }
+  const commands = isNode ? Object.entries(summaries) : await summariesOf(command);
+  if (commands.length > 0) blocks.push(section("Commands", tableLines(commands)));
+  blocks.push(section(isNode ? "Flags of a node" : "Flags", flagLines(flagsOf(command))));
+  if (command.details !== undefined) blocks.push(wrapped(command.details));
+  blocks.push(section("Examples", tableLines(command.examples)));
+  blocks.push(
+    isNode
+      ? wrapped(
+        `An address without a port has port ${DEFAULT_PORT}; that of --advertise has the node's own.\n` +
+          "Every flag can also be set in the environment, if the program may read it: --myport as " +
+          `${variableOf("myport")}, --makeMasterOnError as ${variableOf("makeMasterOnError")}.\n` +
+          `Exit codes: ${EXIT_CODES}.\n"muster help COMMAND" says more about each command.`,
+      )
+      : `Exit codes: ${EXIT_CODES}.`,
+  );
+  return blocks.join("\n\n");
+}
+
+/** Columns of a paragraph: what a wide terminal shows, and people still read. */
+const TEXT_COLUMNS = 110;
+
+/** Breaks the lines of a text that are too long, but for those that are indented. */
+function wrapped(text: string): string {
+  const tooLong = new RegExp(`(.{1,${TEXT_COLUMNS}})(?: +|$)`, "g");
+  return text.split("\n")
+    .map((line) => line.startsWith(" ") ? line : line.replace(tooLong, "$1\n").trimEnd())
+    .join("\n");
+}
+
+async function summariesOf({ subcommands = {} }: Command): Promise<string[][]> {
+  const commands = await Promise.all(Object.values(subcommands).map((load) => load()));
+  return commands.map(({ name, summary }) => [name, summary]);
+}
+
+function flagLines(flags: readonly Flag[]): string[] {
+  const rows = flags.map((flag) => [
+    flag.value === undefined ? `--${flag.name}` : `--${flag.name} ${flag.value}`,
+    `${flag.summary}${alsoText(flag)}`,
+  ]);
+  return tableLines([...rows, ["-h, --help", "this text"]]);
+}
+
+function alsoText({ aliases = [], choice }: Flag): string {
+  const dashed = (name: string) => name.length === 1 ? `-${name}` : `--${name}`;
+  const name = choice?.names[0];
+  const value = choice?.on[0];
+  const others = [
+    ...aliases.map(dashed),
+    ...(name === undefined || value === undefined ? [] : [`${dashed(name)} ${value}`]),
+  ];
+  return others.length === 0 ? "" : `; also ${others.join(", ")}`;
+}
+
+function tableLines(rows: readonly (readonly string[])[]): string[] {
+  return formatTable(rows).split("\n");
+}
+
+function section(title: string, lines: readonly string[]): string {
+  return [`${title}:`, ...lines.map((line) => `  ${line}`)].join("\n");
+}

@@ -1,0 +1,55 @@
+import { isJsonObject, type JsonObject } from "../../core/mod.ts";
+import { byText, type MemberNames, nameAndAddress, shown } from "../../client/events/mod.ts";
+import { readMemberView } from "./members_table.ts";
+import { formatTable, type Paint, toneOfState } from "../terminal/mod.ts";
+
+const HEADER = ["TIME", "STATE", "INCARNATION", "CAUSE", "BY"];
+const MASTER_HEADER = ["TIME", "TERM", "MASTER", "REASON"];
+
+/** Who leads and why, and what became of the master before: an answer to `why master`. */
+export function leaderText(answer: JsonObject, names: MemberNames, paint: Paint): string {
+  const { member, events, predecessor, recordedBy } = answer;
+  const changes = Array.isArray(events) ? events.filter(isJsonObject) : [];
+  const title = isJsonObject(member)
+    ? `${paint("name", nameAndAddress(member))} is the master, term ${shown(answer["term"])}`
+    : paint("bad", "there is no master");
+  const rows = changes.map((change) => [
+    shown(change["time"]),
+    shown(change["term"]),
+    change["master"] === null ? "-" : shown(change["name"] ?? names.of(change["master"])),
+    shown(change["reason"]),
+  ]);
+  const header = MASTER_HEADER.map((heading) => paint("heading", heading));
+  const text = `${title} (recorded by ${shown(recordedBy)})\n${
+    formatTable([header, ...rows], [1], {
+      columns: paint.columns,
+      leaveOut: [],
+      whole: [0],
+      wrap: 3,
+    })
+  }`;
+  return isJsonObject(predecessor)
+    ? `${text}\n\nBefore it: ${historyText(predecessor, names, paint)}`
+    : text;
+}
+
+/** What led to a member's present state: an answer to `why NODE`. */
+export function historyText(answer: JsonObject, names: MemberNames, paint: Paint): string {
+  const member = isJsonObject(answer["member"]) ? answer["member"] : {};
+  const { state } = readMemberView(member);
+  const events = Array.isArray(answer["events"]) ? answer["events"].filter(isJsonObject) : [];
+  const rows = events.map((event) => {
+    const state = shown(event["state"]);
+    return [
+      shown(event["time"]),
+      paint(toneOfState(state), state),
+      shown(event["incarnation"]),
+      shown(event["cause"]),
+      byText(event["by"], names).replace(/^by /, ""),
+    ];
+  });
+  const title = `${nameAndAddress(member)}: ${paint(toneOfState(state), state)}`;
+  const header = HEADER.map((heading) => paint("heading", heading));
+  const fit = { columns: paint.columns, leaveOut: [2, 4], whole: [0], wrap: 3 };
+  return `${title}\n${formatTable([header, ...rows], [2], fit)}`;
+}

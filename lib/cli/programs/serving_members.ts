@@ -1,0 +1,101 @@
+import {
+  ClusterError,
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  type Millis,
+  nearestOf,
+} from "../../core/mod.ts";
+import type {
+  AskedMember,
+  ClusterPrograms,
+  MemberProgram,
+  SilentMember,
+} from "../../client/surveys/mod.ts";
+import { type ProgramView, readPrograms } from "../../wire/mod.ts";
+import type { ServingRequest } from "../../workers/mod.ts";
+import type { ClusterAccess } from "../access/with_client.ts";
+import { type Paint, sanitize } from "../terminal/mod.ts";
+
+/**
+ * Those of the programs that have that name.
+ *
+ * @param node the only member that was asked, if it was one.
+ * @throws {ClusterError} `BAD_REQUEST` naming the nearest when nobody runs one.
+ */
+export function programsNamed(
+  { programs, silent }: ClusterPrograms,
+  name: string,
+  node: string | undefined,
+): readonly MemberProgram[] {
+  const found = programs.filter(({ program }) => program === name);
+  if (found.length > 0) return found;
+  const others = silent.length === 0
+    ? ""
+    : `; ${silent.map(({ member }) => member.name).join(", ")} did not answer`;
+  const missing = `${
+    node === undefined ? "No member runs a" : `${node} runs no`
+  } program "${name}"`;
+  throw new ClusterError("BAD_REQUEST", `${missing}: ${hintFor(name, programs)}${others}`);
+}
+
+/**
+ * The members that have programs of a group.
+ *
+ * @throws {ClusterError} `BAD_REQUEST` when there is none.
+ */
+export function membersOfGroup({ programs }: ClusterPrograms, name: string): AskedMember[] {
+  const members = new Map(
+    programs.filter(({ group }) => group === name).map(({ member }) => [member.id, member]),
+  );
+  if (members.size > 0) return [...members.values()];
+  const groups = [...new Set(programs.flatMap(({ group }) => group ?? []))];
+  const hint = groups.length === 0 ? "there are no groups" : `there are ${groups.join(", ")}`;
+  throw new ClusterError("BAD_REQUEST", `No member has programs of a group "${name}": ${hint}`);
+}
+
+/** What a person may have meant who names a program that is not there. */
+function hintFor(name: string, programs: readonly MemberProgram[]): string {
+  const owner = programs.find(({ services }) => services.includes(name));
+  if (owner !== undefined) return `it is a service of "${owner.program}"`;
+  const names = [...new Set(programs.map(({ program }) => program))];
+  const nearest = nearestOf(name, names);
+  if (nearest !== undefined) return `did you mean "${nearest}"?`;
+  return names.length === 0 ? "no program serves" : `there are ${names.join(", ")}`;
+}
+
+/**
+ * Asks one member's `muster.serving`.
+ *
+ * @throws {ClusterError} what it refuses with, or that it does not answer.
+ */
+export async function askServing(
+  { client }: Pick<ClusterAccess, "client">,
+  { id }: AskedMember,
+  request: ServingRequest,
+  timeoutMs: Millis,
+): Promise<JsonObject> {
+  const body = request as unknown as Json;
+  const answer = await client.call({ service: "muster.serving", node: id, body, timeoutMs });
+  return isJsonObject(answer) ? answer : {};
+}
+
+/**
+ * The programs of one member.
+ *
+ * @throws {ClusterError} as `askServing`.
+ */
+export async function programsOf(
+  access: Pick<ClusterAccess, "client">,
+  member: AskedMember,
+  timeoutMs: Millis,
+): Promise<ProgramView[]> {
+  return readPrograms(await askServing(access, member, { op: "ps" }, timeoutMs));
+}
+
+/** A line for each member that did not answer. */
+export function silentLines(silent: readonly SilentMember[], paint: Paint): string[] {
+  return silent.map(({ member, error }) =>
+    paint("bad", `${sanitize(member.name)} did not answer: ${sanitize(error.message)}`)
+  );
+}

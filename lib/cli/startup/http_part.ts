@@ -1,0 +1,35 @@
+import { connectAs } from "../../client/mod.ts";
+import type { HttpPlan } from "../../http/mod.ts";
+import type { CommandContext } from "../context.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import type { FurtherPart } from "../../node/mod.ts";
+import { aboutFlags, UsageError } from "../exit_code.ts";
+
+/**
+ * What makes a node speak HTTP, by `--http` and `--http-name`, if a person wants that; loaded only
+ * then.
+ *
+ * @throws {UsageError} when the address makes no sense, or others could read tokens on their way.
+ */
+export async function httpOf(
+  args: ParsedArguments,
+  context: Pick<CommandContext, "listenForHttp" | "ports" | "securedPorts">,
+): Promise<FurtherPart[]> {
+  const text = args.text("http");
+  const names = args.texts("http-name");
+  if (text === undefined) {
+    if (names.length === 0) return [];
+    throw new UsageError("--http-name is by which --http is asked for: say --http PORT, too");
+  }
+  const { HttpPart, readHttpPlan } = await import("../../http/mod.ts");
+  const sources = { text: args.sourceOf("http"), names: args.sourceOf("http-name") };
+  let plan: HttpPlan;
+  try {
+    plan = readHttpPlan(text, names, sources);
+  } catch (error) {
+    throw aboutFlags(error);
+  }
+  const listen = await context.listenForHttp();
+  const connect = connectAs(() => context.ports(), () => context.securedPorts());
+  return [(below, node) => new HttpPart(node, below, plan, { listen, connect })];
+}

@@ -1,0 +1,125 @@
+import type { FoundedSecurity, Node, SecuredStart } from "../../node/mod.ts";
+import type { CommandContext } from "../context.ts";
+import type { SecurityChoice } from "./security_flags.ts";
+import { isJsonObject, isLoopback, isWildcard, parseAddress } from "../../core/mod.ts";
+import { tokenText } from "../../security/rules/mod.ts";
+import { SECURITY_SERVICE } from "../access/security_request.ts";
+import { UsageError } from "../exit_code.ts";
+
+/** What a founder is told of its tokens. */
+type Founded = Parameters<NonNullable<SecuredStart["founded"]>>[0];
+
+/**
+ * Starts a node of a secured cluster, and hands out the tokens that were asked for.
+ *
+ * @param folder where the tokens go that no terminal shows.
+ * @param note tells a person where they are.
+ * @param start starts it, once it is known how.
+ */
+export async function startSecured(
+  context: CommandContext,
+  { founds = false, token, newAdminToken }: Partial<SecurityChoice>,
+  folder: string | undefined,
+  note: (text: string) => void,
+  start: (how: SecuredStart) => Promise<Node>,
+): Promise<Node> {
+  const place = founds ? tokenPlace(context, folder) : undefined;
+  const founded = Promise.withResolvers<Founded>();
+  const secured = await context.securedPorts();
+  const node = await start({ secured, founds, token, founded: founded.resolve });
+  if (place !== undefined) {
+    void founded.promise.then((tokens) => giveFirstTokens(context, place, tokens, node, note));
+  }
+  if (newAdminToken !== undefined) await giveAdminToken(context, newAdminToken, node, note);
+  return node;
+}
+
+/** Where the first tokens of a secured cluster go. */
+type TokenPlace = { readonly folder: string } | "terminal";
+
+/**
+ * Chooses where the founder of a secured cluster finds its first tokens, before it founds.
+ *
+ * What a service prints is kept in a journal that many may read: hence only a terminal shows them,
+ * and elsewhere they are in the data folder, in files that only this user may read.
+ *
+ * @throws {UsageError} when there is neither.
+ */
+function tokenPlace({ output }: CommandContext, folder: string | undefined): TokenPlace {
+  if (output.isTerminal) return "terminal";
+  if (folder !== undefined) return { folder };
+  throw new UsageError(
+    "--secure prints the cluster's first tokens on a terminal, or keeps them in --data DIR: here is " +
+      "neither",
+    { missing: "data" },
+  );
+}
+
+/**
+ * Gives the founder the first tokens: one to do everything with, and one for the next machine.
+ *
+ * @param founder where it is, for the command that joins it.
+ * @param note says where they are, when they are in files.
+ */
+async function giveFirstTokens(
+  { output, replaceFile }: Pick<CommandContext, "output" | "replaceFile">,
+  place: TokenPlace,
+  { admin, voter }: Pick<FoundedSecurity, "admin" | "voter">,
+  founder: Pick<Node, "address" | "listening">,
+  note: (text: string) => void,
+): Promise<void> {
+  const { who, join } = nextMachine(founder);
+  if (place === "terminal") {
+    output.out(`secured by authority ${admin.pin.slice(0, 12)}. Keep this, it may do everything:`);
+    output.out(tokenText(admin));
+    output.out(`${who} joins within the hour with ${join} @FILE, and in FILE:`);
+    output.out(tokenText(voter));
+    return;
+  }
+  const files = { "admin.token": admin, "join.token": voter };
+  for (const [name, token] of Object.entries(files)) {
+    await using file = await replaceFile(`${place.folder}/${name}`, true);
+    await file.write(`${tokenText(token)}\n`);
+    await file.finish();
+  }
+  note(
+    `secured by authority ${admin.pin.slice(0, 12)}: who has ${place.folder}/admin.token may do ` +
+      `everything; ${who} joins within the hour with ${join} @join.token`,
+  );
+}
+
+/** Who can join a founder, and the command for it: nobody else can dial its loopback address. */
+function nextMachine(
+  { address, listening }: Pick<Node, "address" | "listening">,
+): { who: string; join: string } {
+  const { host, port } = parseAddress(address);
+  const join = (at: string) => `muster --clusterip ${at} --token`;
+  if (!isLoopback(host)) return { who: "the next machine", join: join(address) };
+  return isWildcard(parseAddress(listening).host)
+    ? { who: "the next machine", join: join(`ADDRESS-OF-THIS-MACHINE:${port}`) }
+    : {
+      who:
+        "this node listens on its own machine alone (--host opens it to others): another one there",
+      join: join(address),
+    };
+}
+
+/**
+ * Writes another admin's token: anybody who may read the folder of a voter can do everything
+ * anyway.
+ *
+ * @throws {ClusterError} `FORBIDDEN` when the node is not a voter, `NO_QUORUM` without a master.
+ */
+async function giveAdminToken(
+  { replaceFile }: Pick<CommandContext, "replaceFile">,
+  path: string,
+  node: Pick<Node, "call" | "id">,
+  note: (text: string) => void,
+): Promise<void> {
+  await using file = await replaceFile(path, true);
+  const wish = { op: "token-create", kind: "admin", roles: ["admin"], note: "--new-admin-token" };
+  const made = await node.call(SECURITY_SERVICE, wish, { node: node.id });
+  await file.write(`${isJsonObject(made) ? made["token"] : ""}\n`);
+  await file.finish();
+  note(`wrote an admin's token into ${path}: revoke those that are lost`);
+}

@@ -1,0 +1,51 @@
+import { ClusterError } from "../../core/mod.ts";
+import type { Engine } from "../../state/mod.ts";
+import { engineOnEtcd, readEtcdAccess } from "../../state/on_etcd/mod.ts";
+import type { CommandContext } from "../context.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import { aboutFlags, UsageError } from "../exit_code.ts";
+
+/** Where the password may be, for who has it in no file. */
+const PASSWORD_VARIABLE = "MUSTER_STATE_PASSWORD";
+
+/** What makes the engine of a node, once it starts. */
+export type StartEngine = () => Promise<Engine>;
+
+/**
+ * What has a node keep its state on an etcd, as its flags say.
+ *
+ * @returns `undefined` when they name the members.
+ * @throws {UsageError} when what is said of it makes no sense.
+ */
+export async function stateOf(
+  args: ParsedArguments,
+  context: Pick<CommandContext, "environment" | "readFile" | "connectEtcd" | "ports">,
+): Promise<StartEngine | undefined> {
+  const file = args.text("state-password-file");
+  const user = args.text("state-user");
+  if (file !== undefined && user === undefined) {
+    throw new UsageError("--state-password-file is of a user: name it with --state-user");
+  }
+  const password = user === undefined
+    ? undefined
+    : file === undefined
+    ? context.environment(PASSWORD_VARIABLE)
+    : (await context.readFile(file)).replace(/\r?\n$/, "");
+  const choice = {
+    url: args.text("state") ?? "embedded",
+    ca: args.text("state-ca"),
+    cert: args.text("state-cert"),
+    key: args.text("state-key"),
+    user,
+    password,
+  };
+  const found = await readEtcdAccess(choice, (path) => context.readFile(path)).catch((error) => {
+    throw aboutFlags(error);
+  });
+  if (found === undefined) return undefined;
+  if (args.isOn("force-new-cluster")) {
+    throw new ClusterError("NOT_SUPPORTED", "The state is etcd's: use etcdctl snapshot");
+  }
+  const connect = await context.connectEtcd();
+  return async () => await engineOnEtcd(connect(found.access), context.ports(), found.prefix);
+}

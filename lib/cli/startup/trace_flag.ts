@@ -1,0 +1,35 @@
+import type { CommandContext } from "../context.ts";
+import type { Flag, ParsedArguments } from "../arguments/flags.ts";
+import type { FurtherPart } from "../../node/mod.ts";
+import { aboutFlags } from "../exit_code.ts";
+
+/** By which other programs are told of their collector, too. */
+const USUAL_VARIABLE = "OTEL_EXPORTER_OTLP_ENDPOINT";
+
+/** `--trace`: the collector, and the part of the calls that is traced. */
+export const TRACE_FLAG: Flag = {
+  name: "trace",
+  value: "URL[,RATIO]",
+  summary: "trace calls (0.01 of them) for an OpenTelemetry collector, http://HOST:4318",
+};
+
+/**
+ * What traces the calls of a node, if a person wants that; loaded only then.
+ *
+ * @throws {UsageError} when what is said of it makes no sense.
+ */
+export async function tracingOf(
+  args: ParsedArguments,
+  context: Pick<CommandContext, "environment" | "postJson">,
+): Promise<FurtherPart[]> {
+  const given = args.text(TRACE_FLAG.name);
+  const text = given ?? context.environment(USUAL_VARIABLE) ?? "";
+  if (text === "") return [];
+  const { readTracePlan, tracingBy } = await import("../../tracing/mod.ts");
+  const source = given === undefined ? USUAL_VARIABLE : args.sourceOf(TRACE_FLAG.name);
+  try {
+    return [tracingBy(readTracePlan(text, source), await context.postJson())];
+  } catch (error) {
+    throw aboutFlags(error);
+  }
+}

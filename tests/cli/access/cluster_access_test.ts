@@ -1,0 +1,47 @@
+import { assertEquals } from "@std/assert";
+import { flagsOf, withAccess, withAddresses } from "../../../lib/cli/access/cluster_access.ts";
+import type { Command } from "../../../lib/cli/command.ts";
+import type { CommandContext } from "../../../lib/cli/context.ts";
+import { CLUSTER_FLAG, JSON_FLAG } from "../../../lib/cli/arguments/flag_values.ts";
+import { type Flag, parseFlags } from "../../../lib/cli/arguments/flags.ts";
+
+const TOKEN: Flag = { name: "token", value: "T", summary: "" };
+
+function commandOf(name: string, ...flags: Flag[]): Command {
+  return { name, flags } as unknown as Command;
+}
+
+Deno.test("a command that asks a cluster can say who asks, unless it has a token of its own", () => {
+  const names = (command: Command) => flagsOf(command).map(({ name }) => name);
+  assertEquals(names(commandOf("members", CLUSTER_FLAG)), ["clusterip", "token", "context"]);
+  assertEquals(names(commandOf("login", CLUSTER_FLAG, TOKEN)), ["clusterip", "token"]);
+  assertEquals(names(commandOf("version", JSON_FLAG)), ["json"]);
+  assertEquals(names(commandOf("", CLUSTER_FLAG)), ["clusterip"]);
+});
+
+Deno.test("members of a login are gone through where nobody named others", () => {
+  const flags = [CLUSTER_FLAG, { ...TOKEN, isRepeatable: true }];
+  const reached = (typed: string[], addresses: string[]) =>
+    withAddresses(parseFlags(typed, flags), addresses).texts("clusterip");
+  assertEquals(reached([], ["a:1", "b:1"]), ["a:1", "b:1"]);
+  assertEquals(reached(["--clusterip", "c:1"], ["a:1"]), ["c:1"]);
+  assertEquals(reached([], []), []);
+  const args = withAddresses(parseFlags(["--token", "x", "key"], flags), ["a:1"]);
+  assertEquals([args.texts("token"), args.positionals], [["x"], ["key"]]);
+});
+
+Deno.test("no login is looked for where none is meant", async () => {
+  const members = commandOf("members", CLUSTER_FLAG);
+  let looked = 0;
+  const context = { environment: () => void looked++ } as unknown as CommandContext;
+  const access = async (command: Command, ...typed: string[]) => {
+    looked = 0;
+    const found = await withAccess(command, parseFlags(typed, flagsOf(command)), context);
+    assertEquals([found.context, found.addresses], [context, []]);
+    return looked > 0;
+  };
+  assertEquals(await access(members), true);
+  assertEquals(await access(members, "--context", "none"), false);
+  assertEquals(await access(members, "--clusterip", "a:1"), false);
+  assertEquals(await access(commandOf("version", JSON_FLAG)), false);
+});

@@ -1,0 +1,56 @@
+import { assertEquals, assertThrows } from "@std/assert";
+import { membersOfGroup, programsNamed } from "../../../lib/cli/programs/serving_members.ts";
+import type { ClusterPrograms, MemberProgram } from "../../../lib/client/surveys/mod.ts";
+import { ClusterError } from "../../../lib/core/mod.ts";
+
+const [ADA, BOB] = ["ada", "bob"].map((name) => ({ id: name, name }));
+
+function program(
+  member: typeof ADA,
+  name: string,
+  services: string[],
+  group: string | null = null,
+) {
+  return { member, program: name, services, group, workers: [] } as unknown as MemberProgram;
+}
+
+const FOUND: ClusterPrograms = {
+  programs: [
+    program(ADA, "greeter", ["greet"]),
+    program(BOB, "greeter", ["greet"]),
+    program(ADA, "bill", ["bill"], "money"),
+    program(ADA, "pay", ["pay"], "money"),
+    program(BOB, "pay", ["pay"], "money"),
+  ],
+  silent: [],
+};
+
+function refusal(look: () => unknown): string {
+  return assertThrows(look, ClusterError).message;
+}
+
+Deno.test("a program is found wherever it runs, and a wrong name says what was meant", () => {
+  assertEquals(programsNamed(FOUND, "greeter", undefined).map(({ member }) => member), [ADA, BOB]);
+  const named = (name: string, node?: string, found = FOUND) =>
+    refusal(() => programsNamed(found, name, node));
+  assertEquals(named("greet"), 'No member runs a program "greet": it is a service of "greeter"');
+  assertEquals(named("greter"), 'No member runs a program "greter": did you mean "greeter"?');
+  assertEquals(named("x", "ada"), 'ada runs no program "x": there are greeter, bill, pay');
+  const error = new ClusterError("TIMEOUT", "slow");
+  const silent = {
+    programs: [],
+    silent: [{ member: BOB as typeof ADA, error }],
+  } as ClusterPrograms;
+  assertEquals(
+    named("x", undefined, silent),
+    'No member runs a program "x": no program serves; bob did not answer',
+  );
+});
+
+Deno.test("the members of a group are those that have one of its programs, each once", () => {
+  assertEquals(membersOfGroup(FOUND, "money"), [ADA, BOB]);
+  const cost = 'No member has programs of a group "other"';
+  assertEquals(refusal(() => membersOfGroup(FOUND, "other")), `${cost}: there are money`);
+  const none = { programs: [program(ADA, "a", ["a"])], silent: [] };
+  assertEquals(refusal(() => membersOfGroup(none, "other")), `${cost}: there are no groups`);
+});

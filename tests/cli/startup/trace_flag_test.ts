@@ -1,0 +1,70 @@
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { UsageError } from "../../../lib/cli/exit_code.ts";
+import { parseFlags } from "../../../lib/cli/arguments/flags.ts";
+import { TRACE_FLAG, tracingOf } from "../../../lib/cli/startup/trace_flag.ts";
+import { OtelCollector } from "../../tracing/otel_collector.ts";
+import { run, startProgram } from "../harness.ts";
+
+const NODE = [
+  "--myport",
+  "0",
+  "--clusterip",
+  "127.0.0.1:1",
+  "--makeMasterOnError",
+  "--log",
+  "json",
+];
+
+/** Runs a node until a client has called it once, and gives what the collector was told. */
+async function spansOf(
+  collector: OtelCollector,
+  args: readonly string[],
+  environment: Record<string, string> = {},
+): Promise<string[]> {
+  const node = startProgram([...NODE, ...args], { environment });
+  const { address } = JSON.parse(await node.line(/"event":"ready"/));
+  const { code, err } = await run(["call", "echo", "1", "--clusterip", address]);
+  assertEquals([code, err], [0, ""]);
+  node.signal();
+  assertEquals((await node.done).code, 0);
+  return collector.spans.splice(0).map(({ name }) => name);
+}
+
+Deno.test("--trace tells a collector of calls, and so does the variable that other programs know", async () => {
+  await using collector = new OtelCollector();
+  const variable = "OTEL_EXPORTER_OTLP_ENDPOINT";
+  assertEquals(await spansOf(collector, ["--trace", `${collector.url},1`]), ["serve echo"]);
+  assertEquals(await spansOf(collector, [], { [variable]: `${collector.url},1` }), ["serve echo"]);
+  const other = { [variable]: "http://127.0.0.1:2" };
+  assertEquals(await spansOf(collector, ["--trace", `${collector.url},0`], other), []);
+  assertEquals(await spansOf(collector, []), []);
+});
+
+Deno.test("a collector's address that makes no sense is an error of usage, by the name that gave it", async () => {
+  for (const command of [[], ["serve", "upper", "--", "cat"]]) {
+    const { code, err } = await run([
+      ...command.slice(0, 2),
+      "--trace",
+      "localhost:4318",
+      ...command.slice(2),
+    ]);
+    assertEquals(code, 2);
+    assertStringIncludes(err, 'Invalid --trace "localhost:4318": it is the address of a collector');
+  }
+  const environment = { OTEL_EXPORTER_OTLP_ENDPOINT: "http://127.0.0.1:4318,two" };
+  const { code, err } = await run([], { environment });
+  assertEquals(code, 2);
+  assertStringIncludes(err, 'Invalid ratio "two" in OTEL_EXPORTER_OTLP_ENDPOINT');
+});
+
+Deno.test("only what a person typed is an error of usage", async () => {
+  const traced = (...typed: string[]) =>
+    tracingOf(parseFlags(typed, [TRACE_FLAG]), {
+      environment: () => undefined,
+      postJson: () => Promise.reject(new Error("it cannot be loaded")),
+    });
+  assertEquals(await traced(), []);
+  await assertRejects(() => traced("--trace", "localhost"), UsageError);
+  const error = await assertRejects(() => traced("--trace", "http://127.0.0.1:1"), Error);
+  assertEquals([error.message, error instanceof UsageError], ["it cannot be loaded", false]);
+});
