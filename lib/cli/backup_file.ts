@@ -4,6 +4,12 @@ import { ClusterError, isJsonObject, type Json, type JsonObject } from "../core/
 const FORMAT = 1;
 
 /**
+ * Marks a secured backup. Release 9ed6436e would restore one as an open cluster, but it refuses
+ * this empty section, which it does not know. A higher format would shut out be12f763 too.
+ */
+const SECURED_MARK: Json = { type: "policies", items: [] };
+
+/**
  * A backup as lines of JSON: `{type: "muster-backup", format, …}`, then `{part, checksum, chunk}`
  * for each chunk, then `{type: "end", parts, checksum}`. A checksum is the CRC-32 of the chunk's
  * JSON, the last one that of all chunks' JSON in a row.
@@ -11,9 +17,11 @@ const FORMAT = 1;
 export class BackupWriter {
   #parts = 0;
   #checksum = 0;
+  #isSecured = false;
 
   /** The first line. */
   header(about: JsonObject): string {
+    this.#isSecured = about["secured"] === true;
     return line({ type: "muster-backup", format: FORMAT, ...about });
   }
 
@@ -21,7 +29,8 @@ export class BackupWriter {
   chunk(chunk: Json): string {
     const text = JSON.stringify(chunk);
     this.#checksum = crc32(text, this.#checksum);
-    return line({ part: this.#parts++, checksum: crc32(text), chunk });
+    const own = line({ part: this.#parts++, checksum: crc32(text), chunk });
+    return this.#isSecured && this.#parts === 1 ? own + this.chunk(SECURED_MARK) : own;
   }
 
   /** The last line. */

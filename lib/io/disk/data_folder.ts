@@ -14,7 +14,7 @@ import {
   RECORD_FILE,
   UNFINISHED,
 } from "./folder_files.ts";
-import { syncFolder } from "./file_access.ts";
+import { mayUse, syncFolder } from "./file_access.ts";
 
 /** Milliseconds that a folder in use is waited for: a node that ends lets go of its own soon. */
 const IN_USE_MS: Millis = 5_000;
@@ -131,12 +131,23 @@ export async function makeDataFolder<T>(folder: string, fill: (store: Store) => 
 function makeFolder(folder: string): string | undefined {
   const parts = folder.replace(/[/\\]+$/, "").split(/(?<=[^/\\])[/\\]+/);
   const paths = parts.map((_, at) => parts.slice(0, at + 1).join("/"));
-  const made = paths.find((path) => namesIn(path) === undefined);
+  const made = paths.find(isMissing);
   try {
     Deno.mkdirSync(folder, { recursive: true, mode: 0o700 });
     return made;
   } catch (error) {
     throw folderError(folder, error);
+  }
+}
+
+/** An ancestor that we may not inspect is not one that we would create or remove. */
+function isMissing(path: string): boolean {
+  if (!mayUse("read", path)) return false;
+  try {
+    Deno.statSync(path);
+    return false;
+  } catch (error) {
+    return error instanceof Deno.errors.NotFound;
   }
 }
 

@@ -10,6 +10,7 @@ import {
   UNFINISHED,
 } from "./folder_files.ts";
 import { FolderRecord } from "./folder_record.ts";
+import { checkFormat } from "./format.ts";
 import { checksumOf } from "./rows.ts";
 import { findWalDamage, WalFile } from "./wal_file.ts";
 
@@ -165,6 +166,7 @@ function readTables(folder: string, database: DatabaseSync): Inside {
     }
     return JSON.parse(row.value);
   };
+  checkFormat(folder, read("format"));
   const get = (name: string) => (read(name) ?? {}) as Record<string, Json>;
   const { term, votedFor } = get("vote");
   const snapshot = get("snapshot")["meta"];

@@ -23,7 +23,7 @@
  * |-----------------------------------------------------|-----------------------------------------|
  * | a data folder, opened or made                       | `data_folder.ts`                        |
  * | its files, and the rows of its database             | `folder_files.ts`, `rows.ts`            |
- * | what it is known to hold, and what it has lost      | `folder_record.ts`, `inspect_folder.ts` |
+ * | what it is known to hold, and what it has lost      | `folder_record.ts`, `inspect_folder.ts`, `format.ts` |
  * | the database, and the log beside it                 | `open_database.ts`, `wal_file.ts`       |
  * | why it cannot be used, where SQLite does not say    | `disk_reason.ts`                        |
  * | the store of a node                                 | `sqlite_store.ts`                       |

@@ -17,13 +17,11 @@ import {
 import { diskReason } from "./disk_reason.ts";
 import { folderDamage, folderFailure, inUse } from "./folder_files.ts";
 import { FolderRecord } from "./folder_record.ts";
+import { BASE_FORMAT } from "./format.ts";
 import { IN_USE, inspectFolder } from "./inspect_folder.ts";
 import { openDatabase } from "./open_database.ts";
 import { checksumOf, type LogRow, type SnapshotRow } from "./rows.ts";
 import type { WalFile } from "./wal_file.ts";
-
-/** The layout of the folder, for later versions to tell apart. */
-const FORMAT = 1;
 
 /**
  * A data folder: one SQLite database in WAL mode, synced at each commit. SQLite would do that with
@@ -88,15 +86,8 @@ export class SqliteStore implements Store {
       // What a torn write left behind the end would look like damage beside the next one that is
       // torn.
       this.#emptyLog();
-      const format = this.#get("format") ?? FORMAT;
-      if (format !== FORMAT) {
-        throw folderFailure(
-          folder,
-          `its format is ${format}, and this version reads ${FORMAT}: use the version that made it`,
-        );
-      }
       this.#transaction(() => {
-        this.#put("format", FORMAT);
+        this.#put("format", BASE_FORMAT);
         this.#put(IN_USE, true);
         this.#dropOldChunks();
       });
