@@ -41,12 +41,14 @@ import {
   type FirstTokens,
   type FurtherPart,
   isSecuredNode,
-  type Node,
+  type Node as NodeInterface,
   type NodeOptions,
+  RunningNode,
   startNode,
   startSecuredNode,
 } from "./node/mod.ts";
 import type { EventListener } from "./wire/mod.ts";
+import type { CommandBody, KeyValue, RequestId } from "./state/access/mod.ts";
 import type { Engine } from "./state/mod.ts";
 import type { StateChoice } from "./state/on_etcd/mod.ts";
 import { parseToken, type Token, tokenText } from "./security/rules/mod.ts";
@@ -58,7 +60,6 @@ export type {
   CallOptions,
   HandleOptions,
   LeaveOptions,
-  Node,
   NodeOptions,
   ProfileName,
   ServiceHandler,
@@ -157,6 +158,27 @@ export type {
   Transaction,
   TransactionResult,
 } from "./state/access/mod.ts";
+
+/** A member of a cluster, as `join` returns it. */
+export interface Node extends NodeInterface {}
+
+/**
+ * The class of nodes, for `instanceof` and `Node.start`.
+ *
+ * @deprecated Start a node with `join`, and import `Node` as a type.
+ */
+export const Node: (abstract new (...args: never) => Node) & {
+  start(ports: Ports, options: NodeOptions, listener?: EventListener): Promise<Node>;
+} = RunningNode;
+
+/** @deprecated Use {@linkcode KeyValue}. */
+export type Entry = KeyValue;
+
+/** @deprecated Use {@linkcode CommandBody}. */
+export type Request = CommandBody;
+
+/** @deprecated Use {@linkcode RequestId}. */
+export type SessionStamp = Partial<RequestId>;
 
 /** How to join; the names are those of the command line. */
 export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {

@@ -24,8 +24,13 @@ const INTERNAL = [
 const HELD = [
   ...["CallContext", "ClusterClient", "KvClient", "Lease", "Lock", "Node", "ServedProgram"],
 ];
-/** Where such a name is what a program itself asks for. */
-const MEANT: ReadonlySet<string> = new Set(["Node.serve", "ServedProgram.stop"]);
+/** Where such a name is what a program itself asks for, or was released. */
+const MEANT: ReadonlySet<string> = new Set([
+  "Node.serve",
+  "ServedProgram.stop",
+  "CallContext.abandon",
+  "Lease.lose",
+]);
 
 async function exportsOf(path: string): Promise<Exported[]> {
   const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {

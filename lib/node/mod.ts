@@ -21,7 +21,7 @@
 export type * from "./node.ts";
 export * from "./options.ts";
 export * from "./restore.ts";
-export { type FurtherParts, startNode } from "./running_node.ts";
+export { type FurtherParts, RunningNode, startNode } from "./running_node.ts";
 export {
   type FirstTokens,
   isSecuredNode,

@@ -86,7 +86,9 @@ function givenUp({ reason }: AbortSignal): ClusterError {
 }
 
 /** The node that runs in this process, behind its {@linkcode Node}. */
-class RunningNode implements Node {
+export class RunningNode implements Node {
+  /** `Node.start` of the public API, from when `Node` was a class. */
+  static readonly start: typeof startNode = startNode;
   readonly id: NodeId;
   readonly stopped: Promise<Stopped>;
   /** Its phase. */

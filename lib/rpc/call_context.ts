@@ -84,6 +84,12 @@ export interface CallContext {
    * @throws {ClusterError} as `Node.call`.
    */
   call(service: string, body?: Json, options?: CallOptions): Promise<Json>;
+  /**
+   * Aborts `signal` with that reason, as if the caller had stopped waiting.
+   *
+   * @deprecated Throw from the handler to end a call.
+   */
+  abandon(reason: ClusterError): void;
 }
 
 /** Whether a service is the cluster's own: it is there for as long as the node is a member. */

@@ -38,6 +38,12 @@ export interface Lease extends AsyncDisposable {
    * silent. Otherwise the lease ends after its TTL.
    */
   revoke(): Promise<boolean>;
+  /**
+   * Stops renewing the lease and reports it as lost, without telling the cluster.
+   *
+   * @deprecated Use `revoke`, which frees its keys and locks at once.
+   */
+  lose(error: ClusterError): void;
 }
 
 /**
