@@ -50,7 +50,7 @@ import {
 import type { EventListener } from "./wire/mod.ts";
 import type { CommandBody, KeyValue, RequestId } from "./state/access/mod.ts";
 import type { Engine } from "./state/mod.ts";
-import type { StateChoice } from "./state/on_etcd/mod.ts";
+import type { StateChoice } from "./etcd/mod.ts";
 import { parseToken, type Token, tokenText } from "./security/rules/mod.ts";
 
 // A node, and a client without one: what `join` and `connect` give, and how calls are made and
@@ -90,7 +90,7 @@ export type {
 } from "./wire/mod.ts";
 export type { MemberState } from "./node/mod.ts";
 
-export type { StateChoice } from "./state/on_etcd/mod.ts";
+export type { StateChoice } from "./etcd/mod.ts";
 
 // The shared state: keys, watches, leases and locks.
 export type {
@@ -319,7 +319,7 @@ async function portsWithFolder(data: string, onEvent?: EventListener): Promise<P
 async function engineFor(
   state: string | StateChoice,
 ): Promise<(() => Promise<Engine>) | undefined> {
-  const { engineOnEtcd, readEtcdAccess } = await import("./state/on_etcd/mod.ts");
+  const { engineOnEtcd, readEtcdAccess } = await import("./etcd/mod.ts");
   const { readFile } = await import("./io/disk/mod.ts");
   const choice = typeof state === "string" ? { url: state } : state;
   const found = await readEtcdAccess(choice, readFile);

@@ -51,7 +51,7 @@ Deno.test("each file keeps the linter's rules of the tree, with no exception", (
 });
 
 Deno.test("no file imports itself, by however many steps", () => {
-  const ours = PROGRAM.filter(({ path }) => !path.startsWith("lib/std/"));
+  const ours = OUR_CODE.filter(({ path }) => !path.startsWith("tests/"));
   assertEquals(circularFiles(ours), []);
 });
 

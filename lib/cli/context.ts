@@ -1,7 +1,7 @@
 import type { ChildProgram, FolderWait, Millis, Ports, Store } from "../core/mod.ts";
 import type { HttpWorld } from "../http/mod.ts";
 import type { SecuredPorts } from "../node/mod.ts";
-import type { ConnectEtcd } from "../state/on_etcd/mod.ts";
+import type { ConnectEtcd } from "../etcd/mod.ts";
 import type { PostJson } from "../tracing/mod.ts";
 import type { SignalChoice } from "./process/mod.ts";
 import type { LostLines, ProgressLine, Terminal } from "./terminal/mod.ts";

@@ -25,7 +25,6 @@
  * | what a part measures                                 | `metric.ts`, `loop_lag.ts`        |
  * | what a data folder is known to hold                  | `held.ts`                         |
  * | bounds that several folders share; the version       | `limits.ts`, `version.ts`         |
- * | the port to an etcd                                  | `etcd/`                           |
  *
  * @module
  */

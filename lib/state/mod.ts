@@ -40,7 +40,6 @@
  * | all of it, as a part of a node, whoever keeps it  | `shared_state.ts`                           |
  * | the same where the members keep it themselves     | `embedded_state.ts`                         |
  * | what programs ask, recorded where the node traces | `traced_engine.ts`                          |
- * | all of that where an etcd keeps the state         | `etcd/` asks it, `on_etcd/` are the parts   |
  * | bounds                                            | `limits.ts`                                 |
  *
  * To add a command or a table, see `store/`.
@@ -49,6 +48,10 @@
  */
 export * from "./access/mod.ts";
 export * from "./backups.ts";
+export { needsOf } from "./access_needs.ts";
+export { LEASE_KEYS_SHOWN } from "./limits.ts";
+export * from "./lock_report.ts";
+export { TracedEngine } from "./traced_engine.ts";
 export { LeaderCalls } from "./leader_calls.ts";
 export { KeyMirror } from "./key_mirror.ts";
 export { type AgreedTable, PartTable } from "./part_table.ts";

@@ -1,7 +1,19 @@
 import { Contender } from "./contender.ts";
 import type { Sample } from "./measure.ts";
 import { medianSample } from "./statistics.ts";
-import type { CallResult } from "./table.ts";
+
+/** The calls of one kind, of both contenders: the medians of all rounds. */
+export interface CallResult {
+  outstanding: number;
+  bodyBytes: number;
+  muster: Sample;
+  /** Of the faster of the bare framers. */
+  bare: Sample;
+  /** Muster's calls a second by that framer's. */
+  rateRatio: number;
+  /** Muster's p50 by that framer's. */
+  p50Ratio: number;
+}
 
 /** How many calls are under way at once, one measurement after the other. */
 export const OUTSTANDING: readonly number[] = [1, 64, 1_024];

@@ -8,13 +8,12 @@
  * @module
  */
 import { compareWith } from "./against.ts";
-import { measureCalls, measureSecured } from "./calls.ts";
+import { type CallResult, measureCalls, measureSecured } from "./calls.ts";
 import { measureEngines } from "./engines.ts";
 import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts";
 import { measureIdle, measureStarts } from "./idle.ts";
 import { measurePrograms } from "./programs/mod.ts";
 import {
-  type CallResult,
   callTable,
   comparedTable,
   engineTable,

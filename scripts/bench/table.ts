@@ -1,51 +1,10 @@
 import type { ComparedFigure } from "./against.ts";
 import type { EngineReport } from "./engines.ts";
+import type { CallResult } from "./calls.ts";
+import type { WorkerResult } from "./workers.ts";
+import type { WriteReport } from "./writes.ts";
 import type { Pair } from "./idle.ts";
-import type { Sample } from "./measure.ts";
 import type { ProgramFigure } from "./programs/mod.ts";
-import type { WriteSample } from "./write_load.ts";
-
-/** The calls of one kind, of both contenders: the medians of all rounds. */
-export interface CallResult {
-  outstanding: number;
-  bodyBytes: number;
-  muster: Sample;
-  /** Of the faster of the bare framers. */
-  bare: Sample;
-  /** Muster's calls a second by that framer's. */
-  rateRatio: number;
-  /** Muster's p50 by that framer's. */
-  p50Ratio: number;
-}
-
-/** Calls through one worker, beside the same program on a bare pipe: the medians of all rounds. */
-export interface WorkerResult {
-  language: string;
-  outstanding: number;
-  muster: Sample;
-  bare: Sample;
-  /** Muster's calls a second by the bare pipe's. */
-  rateRatio: number;
-  /** What Muster adds to the p50, in microseconds. */
-  addedUs: number;
-}
-
-/** The writes of so many clients: the medians of all rounds; etcd's where it is installed. */
-export interface WriteResult {
-  clients: number;
-  muster: WriteSample;
-  etcd: WriteSample | null;
-  /** Muster's writes a second by etcd's. */
-  rateRatio: number | null;
-}
-
-/** All that was measured of writes. */
-export interface WriteReport {
-  /** What one sync of the disk takes; null when nothing was written to it. */
-  syncMs: number | null;
-  etcdVersion: string | null;
-  results: readonly WriteResult[];
-}
 
 /** Lays out cells in columns, aligned to the right. */
 function layOut(rows: readonly (readonly string[])[]): string {

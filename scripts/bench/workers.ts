@@ -1,7 +1,18 @@
 import { Process } from "./contender.ts";
 import type { Request, Sample } from "./measure.ts";
 import { medianSample } from "./statistics.ts";
-import type { WorkerResult } from "./table.ts";
+
+/** Calls through one worker, beside the same program on a bare pipe: the medians of all rounds. */
+export interface WorkerResult {
+  language: string;
+  outstanding: number;
+  muster: Sample;
+  bare: Sample;
+  /** Muster's calls a second by the bare pipe's. */
+  rateRatio: number;
+  /** What Muster adds to the p50, in microseconds. */
+  addedUs: number;
+}
 
 const OUTSTANDING = [1, 64];
 const BODY_BYTES = 100;

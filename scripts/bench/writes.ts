@@ -2,8 +2,24 @@ import { AgreeingCluster } from "../../tests/chaos/agreeing_cluster.ts";
 import { ETCD_VERSION, EtcdServer } from "../../tests/support/etcd_server.ts";
 import { Process } from "./contender.ts";
 import { median, medianSample, quantile } from "./statistics.ts";
-import type { WriteReport } from "./table.ts";
 import type { WriteRequest, WriteSample } from "./write_load.ts";
+
+/** The writes of so many clients: the medians of all rounds; etcd's where it is installed. */
+export interface WriteResult {
+  clients: number;
+  muster: WriteSample;
+  etcd: WriteSample | null;
+  /** Muster's writes a second by etcd's. */
+  rateRatio: number | null;
+}
+
+/** All that was measured of writes. */
+export interface WriteReport {
+  /** What one sync of the disk takes; null when nothing was written to it. */
+  syncMs: number | null;
+  etcdVersion: string | null;
+  results: readonly WriteResult[];
+}
 
 const CLIENT = "scripts/bench/write_client.ts";
 /** Clients that write at once, one measurement after the other. */

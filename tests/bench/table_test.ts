@@ -7,9 +7,9 @@ import {
   engineTable,
   idleTable,
   startTable,
-  type WriteReport,
   writeTable,
 } from "../../scripts/bench/table.ts";
+import type { WriteReport } from "../../scripts/bench/writes.ts";
 
 const OURS = { writesPerSecond: 6_000, p50Ms: 1.25, p99Ms: 4, failed: 0 };
 const THEIRS = { writesPerSecond: 5_000, p50Ms: 1.5, p99Ms: 3, failed: 2 };

@@ -4,8 +4,8 @@ import { LeaseReview } from "../../lib/security/lease_review.ts";
 import { LEASE_REVIEW_MS, TOKEN_LOOK_MS } from "../../lib/security/rules/mod.ts";
 import { TokenBook } from "../../lib/security/token_book.ts";
 import { resultOf } from "../../lib/state/mod.ts";
-import { FalseEngines } from "../state/etcd/false_engines.ts";
-import { LeapingClock } from "../state/etcd/leaping_clock.ts";
+import { FalseEngines } from "../etcd/engine/false_engines.ts";
+import { LeapingClock } from "../etcd/engine/leaping_clock.ts";
 import { AgreedSecurity, settle } from "./agreed_security.ts";
 
 Deno.test("leases on etcd end with the token of their program, also after a silence", async () => {

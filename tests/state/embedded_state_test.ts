@@ -4,7 +4,7 @@ import type { CallTracer } from "../../lib/rpc/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { engineConformance } from "./engine_conformance.ts";
 import { EMBEDDED_LIMITS } from "./engines_under_test.ts";
-import { LeapingClock } from "./etcd/leaping_clock.ts";
+import { LeapingClock } from "../etcd/engine/leaping_clock.ts";
 import { turn } from "./scripted_state.ts";
 import { type Asking, StateOfOne, stateOfOne } from "./state_of_one.ts";
 import { TALLY } from "./store/tally_table.ts";

@@ -8,7 +8,7 @@ import * as raft from "../../lib/consensus/raft/limits.ts";
 import * as core from "../../lib/core/limits.ts";
 import * as http from "../../lib/http/limits.ts";
 import * as io from "../../lib/io/limits.ts";
-import * as etcd from "../../lib/io/etcd/limits.ts";
+import * as etcd from "../../lib/etcd/protocol/limits.ts";
 import * as tls from "../../lib/io/tls/limits.ts";
 import * as swim from "../../lib/membership/swim/limits.ts";
 import * as rehearsal from "../../lib/rehearsal/limits.ts";
@@ -17,7 +17,7 @@ import * as security from "../../lib/security/rules/limits.ts";
 import * as services from "../../lib/services/limits.ts";
 import * as routing from "../../lib/services/routing/limits.ts";
 import * as access from "../../lib/state/access/limits.ts";
-import * as stateOnEtcd from "../../lib/state/etcd/limits.ts";
+import * as stateOnEtcd from "../../lib/etcd/engine/limits.ts";
 import * as state from "../../lib/state/limits.ts";
 import * as store from "../../lib/state/store/limits.ts";
 import * as tracing from "../../lib/tracing/limits.ts";
@@ -39,7 +39,7 @@ export const LIMIT_FILES: Readonly<Record<string, Readonly<Record<string, number
   "lib/consensus/raft/limits.ts": raft,
   "lib/core/limits.ts": core,
   "lib/http/limits.ts": http,
-  "lib/io/etcd/limits.ts": etcd,
+  "lib/etcd/protocol/limits.ts": etcd,
   "lib/io/limits.ts": io,
   "lib/io/tls/limits.ts": tls,
   "lib/membership/swim/limits.ts": swim,
@@ -49,7 +49,7 @@ export const LIMIT_FILES: Readonly<Record<string, Readonly<Record<string, number
   "lib/services/limits.ts": services,
   "lib/services/routing/limits.ts": routing,
   "lib/state/access/limits.ts": access,
-  "lib/state/etcd/limits.ts": stateOnEtcd,
+  "lib/etcd/engine/limits.ts": stateOnEtcd,
   "lib/state/limits.ts": state,
   "lib/state/store/limits.ts": store,
   "lib/tracing/limits.ts": tracing,

@@ -24,16 +24,16 @@ export const PURE_LAYERS: ReadonlySet<string> = new Set([
 /** Pure files of folders that are not: the same rule as for a pure folder. */
 const PURE_FILES: ReadonlySet<string> = new Set([
   "lib/rpc/pending_calls.ts",
-  "lib/state/etcd/election.ts",
-  "lib/state/etcd/errors.ts",
-  "lib/state/etcd/key_names.ts",
-  "lib/state/etcd/operations.ts",
-  "lib/state/etcd/order_compares.ts",
-  "lib/state/etcd/plans.ts",
-  "lib/state/etcd/replay.ts",
-  "lib/state/etcd/stamps.ts",
-  "lib/state/etcd/values.ts",
-  "lib/state/etcd/watch_feed.ts",
+  "lib/etcd/engine/election.ts",
+  "lib/etcd/engine/errors.ts",
+  "lib/etcd/engine/key_names.ts",
+  "lib/etcd/engine/operations.ts",
+  "lib/etcd/engine/order_compares.ts",
+  "lib/etcd/engine/plans.ts",
+  "lib/etcd/engine/replay.ts",
+  "lib/etcd/engine/stamps.ts",
+  "lib/etcd/engine/values.ts",
+  "lib/etcd/engine/watch_feed.ts",
 ]);
 
 /** The only files that choose real sockets, disks and clocks: they alone import `io`. */
@@ -75,13 +75,15 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   core: [],
   wire: ["core"],
   ...Object.fromEntries(MACHINES.map((machine) => [machine, ["core"]])),
-  io: ["core", "wire"],
+  "etcd/protocol": ["core"],
+  io: ["core", "wire", "etcd/protocol"],
   transport: ["core", "wire"],
   rpc: RPC,
   part: PART,
   membership: [...MEMBERSHIP, "membership/swim"],
   consensus: [...CONSENSUS, "consensus/raft"],
   state: [...STATE, "state/store"],
+  etcd: [...SERVICES, "etcd/protocol"],
   services: [...SERVICES, "services/routing"],
   security: [...SERVICES, "security/rules"],
   workers: [...CAPABILITY, "workers/supervision"],
@@ -102,24 +104,23 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   node: NODE,
   cli: [
     ...["core", "wire", "client", "node", "state", "workers", "admin", "http", "rehearsal", "door"],
+    "etcd",
     "tracing",
     "security/rules",
   ],
-  door: ["core", "wire", "state", "node", "client", "http", "tracing", "security/rules"],
+  door: ["core", "wire", "state", "etcd", "node", "client", "http", "tracing", "security/rules"],
   main: ["cli"],
 };
 
 /**
- * The layer that a path belongs to: a folder of `lib/`, a pure machine in one, `door` for
+ * The layer that a path belongs to: a folder of `lib/`, a layer of its own in one, `door` for
  * `lib/mod.ts`, `main`.
  */
 export function layerOf(path: string): string | undefined {
   if (path === "main.ts") return "main";
   if (path === "lib/mod.ts") return "door";
   const [, folder, inner] = /^lib\/([^/]+)\/(?:([^/]+)\/)?/.exec(path) ?? [];
-  return inner !== undefined && MACHINES.includes(`${folder}/${inner}`)
-    ? `${folder}/${inner}`
-    : folder;
+  return `${folder}/${inner}` in MAY_IMPORT ? `${folder}/${inner}` : folder;
 }
 
 /** Whether a file may touch no IO, time, randomness or event loop. */

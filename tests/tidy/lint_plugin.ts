@@ -42,10 +42,8 @@ const COMMENT_COLUMNS = 100;
 
 /**
  * Files of `core` that wait on the clock that they are given: to that end they may make a promise.
- * So may a port that answers with one.
  */
 const WAITING_FILES: ReadonlySet<string> = new Set([
-  "lib/core/etcd/client.ts",
   "lib/core/load_soon.ts",
   "lib/core/ending.ts",
   "lib/core/retry.ts",

@@ -1,6 +1,6 @@
 import { ClusterError } from "../../core/mod.ts";
 import type { Engine } from "../../state/mod.ts";
-import { engineOnEtcd, readEtcdAccess } from "../../state/on_etcd/mod.ts";
+import { engineOnEtcd, readEtcdAccess } from "../../etcd/mod.ts";
 import type { CommandContext } from "../context.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { aboutFlags, UsageError } from "../exit_code.ts";

@@ -1,6 +1,5 @@
 import { onAbort } from "../../core/mod.ts";
-import { ETCD_CODES, EtcdError } from "../../core/etcd/mod.ts";
-import { ETCD_CALLS, ETCD_WAITING_BYTES } from "./limits.ts";
+import { ETCD_CALLS, ETCD_CODES, ETCD_WAITING_BYTES, EtcdError } from "../../etcd/protocol/mod.ts";
 import { givenUp } from "./single_call.ts";
 
 interface Waiting {

@@ -1,8 +1,13 @@
 import type { Buffer } from "node:buffer";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from "node:http2";
 import { onAbort } from "../../core/mod.ts";
-import { ETCD_CODES, EtcdError } from "../../core/etcd/mod.ts";
-import { ETCD_CONNECT_MS, ETCD_IDLE_MS, ETCD_SILENCE_MS } from "./limits.ts";
+import {
+  ETCD_CODES,
+  ETCD_CONNECT_MS,
+  ETCD_IDLE_MS,
+  ETCD_SILENCE_MS,
+  EtcdError,
+} from "../../etcd/protocol/mod.ts";
 
 /** Bytes that the other side may send before it is told that we read: an answer of usual size. */
 const WINDOW_BYTES = 1_048_576;

@@ -4,7 +4,7 @@ import type {
   EtcdMemberView,
   EtcdStatusResponse,
   EtcdStreams,
-} from "../../core/etcd/mod.ts";
+} from "../../etcd/protocol/mod.ts";
 import { Connection, type EtcdTls } from "./connection.ts";
 
 /**

@@ -1,5 +1,8 @@
 import {
+  encodeMessage,
+  ETCD_CALL_MS,
   ETCD_CODES,
+  ETCD_CONNECT_MS,
   type EtcdCallOptions,
   type EtcdCalls,
   type EtcdClient,
@@ -9,14 +12,12 @@ import {
   type EtcdStreamHandler,
   type EtcdStreams,
   isEtcdRead,
-} from "../../core/etcd/mod.ts";
+  METHODS,
+} from "../../etcd/protocol/mod.ts";
 import { CallTurns } from "./call_turns.ts";
 import type { Connection, EtcdTls } from "./connection.ts";
 import { Endpoint, type Purpose } from "./endpoint.ts";
-import { ETCD_CALL_MS, ETCD_CONNECT_MS } from "./limits.ts";
 import { MessageStream } from "./message_stream.ts";
-import { encodeMessage } from "./protobuf.ts";
-import { METHODS } from "./schemas.ts";
 import { askOnce, givenUp, type SingleCall } from "./single_call.ts";
 
 /** Where etcd is, and who asks it. */

@@ -1,15 +1,17 @@
 import { type ClientHttp2Stream, constants } from "node:http2";
 import {
+  AnswerReader,
+  encodeMessage,
   ETCD_CODES,
+  ETCD_WAITING_BYTES,
   EtcdError,
   type EtcdStream,
   type EtcdStreamHandler,
-} from "../../core/etcd/mod.ts";
-import { AnswerReader, notEtcd, statusOf } from "./answer_reader.ts";
+  type Method,
+  notEtcd,
+  statusOf,
+} from "../../etcd/protocol/mod.ts";
 import type { Connection } from "./connection.ts";
-import { ETCD_WAITING_BYTES } from "./limits.ts";
-import { encodeMessage } from "./protobuf.ts";
-import type { Method } from "./schemas.ts";
 import { broken, decodeAnswer } from "./single_call.ts";
 
 /** What a stream tells of its endpoint. */

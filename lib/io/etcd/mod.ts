@@ -1,5 +1,5 @@
 /**
- * A real etcd behind the port of `lib/core/etcd`: gRPC over the platform's HTTP/2, with nothing but
+ * The sockets behind `lib/etcd/protocol`: gRPC over the platform's HTTP/2, with nothing but
  * the permission to connect. Only a node whose state is on etcd loads this folder.
  *
  *     HttpEtcdClient ─┬─ CallTurns: 1,000 requests under way
@@ -17,10 +17,7 @@
  * | a connection, and whether the other side lives          | `connection.ts`              |
  * | a request with one answer                               | `single_call.ts`             |
  * | a stream both ways                                      | `message_stream.ts`          |
- * | messages cut out of what comes, and the status behind them | `answer_reader.ts`           |
- * | how messages are laid out                               | `schemas.ts`                 |
- * | protobuf                                                | `protobuf.ts`                |
- * | how much is under way                                   | `call_turns.ts`, `limits.ts` |
+ * | how much is under way                                   | `call_turns.ts`              |
  *
  * @module
  */

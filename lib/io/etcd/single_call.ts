@@ -1,10 +1,16 @@
 import { constants } from "node:http2";
 import { onAbort } from "../../core/mod.ts";
-import { ETCD_CODES, EtcdError, isEtcdRefusal } from "../../core/etcd/mod.ts";
-import { AnswerReader, notEtcd, statusOf } from "./answer_reader.ts";
+import {
+  AnswerReader,
+  decodeMessage,
+  ETCD_CODES,
+  EtcdError,
+  isEtcdRefusal,
+  type Method,
+  notEtcd,
+  statusOf,
+} from "../../etcd/protocol/mod.ts";
 import type { Connection } from "./connection.ts";
-import { decodeMessage } from "./protobuf.ts";
-import type { Method } from "./schemas.ts";
 
 /** A request that is answered once. */
 export interface SingleCall {

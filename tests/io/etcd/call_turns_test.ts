@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { ETCD_CODES, EtcdError } from "../../../lib/core/etcd/mod.ts";
+import { ETCD_CODES, EtcdError } from "../../../lib/etcd/protocol/mod.ts";
 import { CallTurns } from "../../../lib/io/etcd/call_turns.ts";
-import { ETCD_CALLS, ETCD_WAITING_BYTES } from "../../../lib/io/etcd/limits.ts";
+import { ETCD_CALLS, ETCD_WAITING_BYTES } from "../../../lib/etcd/protocol/limits.ts";
 import { listenersOf } from "../../support/listeners_of.ts";
 
 /** Longer than any test. */

@@ -1,12 +1,12 @@
 import { createSecureServer } from "node:http2";
 import { assertEquals, assertRejects } from "@std/assert";
-import { ETCD_CODES, EtcdError } from "../../../lib/core/etcd/mod.ts";
+import { ETCD_CODES, EtcdError } from "../../../lib/etcd/protocol/mod.ts";
 import { type EtcdClientOptions, HttpEtcdClient } from "../../../lib/io/etcd/mod.ts";
-import { ETCD_WAITING_BYTES } from "../../../lib/io/etcd/limits.ts";
-import { encodeMessage } from "../../../lib/io/etcd/protobuf.ts";
-import { METHODS } from "../../../lib/io/etcd/schemas.ts";
+import { ETCD_WAITING_BYTES } from "../../../lib/etcd/protocol/limits.ts";
+import { encodeMessage } from "../../../lib/etcd/protocol/protobuf.ts";
+import { METHODS } from "../../../lib/etcd/protocol/schemas.ts";
 import { newAuthority } from "../../../lib/io/tls/authority.ts";
-import { bytesOf as b } from "../../state/etcd/key_text.ts";
+import { bytesOf as b } from "../../etcd/engine/key_text.ts";
 import { listenersOf } from "../../support/listeners_of.ts";
 import { around } from "../../support/secured_members.ts";
 import { until } from "../until.ts";

@@ -1,7 +1,11 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { ETCD_CODES, EtcdError } from "../../../lib/core/etcd/mod.ts";
+import { ETCD_CODES, EtcdError } from "../../../lib/etcd/protocol/mod.ts";
 import { Connection, connectionError } from "../../../lib/io/etcd/connection.ts";
-import { ETCD_CONNECT_MS, ETCD_IDLE_MS, ETCD_SILENCE_MS } from "../../../lib/io/etcd/limits.ts";
+import {
+  ETCD_CONNECT_MS,
+  ETCD_IDLE_MS,
+  ETCD_SILENCE_MS,
+} from "../../../lib/etcd/protocol/limits.ts";
 import { HeldTime } from "../../support/held_time.ts";
 import { listenersOf } from "../../support/listeners_of.ts";
 import { Greeter } from "./greeter.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { ETCD_CODES, EtcdError } from "../../../lib/core/etcd/mod.ts";
+import { ETCD_CODES, EtcdError } from "../../../lib/etcd/protocol/mod.ts";
 import { HttpEtcdClient } from "../../../lib/io/etcd/mod.ts";
-import { bytesOf as b } from "../../state/etcd/key_text.ts";
+import { bytesOf as b } from "../../etcd/engine/key_text.ts";
 import { until } from "../until.ts";
 import { EMPTY, Impostor } from "./impostor.ts";
 

@@ -1,9 +1,9 @@
 import { HttpEtcdClient } from "../../../lib/io/etcd/mod.ts";
-import { checkEtcdClient } from "../../state/etcd/client_compliance.ts";
+import { checkEtcdClient } from "../../etcd/engine/client_compliance.ts";
 import { EtcdServer, WHY_NO_ETCD } from "../../support/etcd_server.ts";
 import { until } from "../until.ts";
 import { assertEquals, assertRejects } from "@std/assert";
-import { ETCD_CODES, EtcdError } from "../../../lib/core/etcd/mod.ts";
+import { ETCD_CODES, EtcdError } from "../../../lib/etcd/protocol/mod.ts";
 import { Credentials } from "../../../lib/io/etcd/http_client.ts";
 
 for (const members of [1, 3]) {

@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
-import { ETCD_CODES, EtcdError } from "../../../lib/core/etcd/mod.ts";
+import { ETCD_CODES, EtcdError } from "../../../lib/etcd/protocol/mod.ts";
 import { MessageStream } from "../../../lib/io/etcd/message_stream.ts";
-import { encodeMessage } from "../../../lib/io/etcd/protobuf.ts";
-import { METHODS } from "../../../lib/io/etcd/schemas.ts";
+import { encodeMessage } from "../../../lib/etcd/protocol/protobuf.ts";
+import { METHODS } from "../../../lib/etcd/protocol/schemas.ts";
 import { PlayedConnection } from "./played_connection.ts";
 
 const METHOD = METHODS.leaseKeepAlive;

@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
 import { constants } from "node:http2";
-import type { EtcdError } from "../../../lib/core/etcd/mod.ts";
+import type { EtcdError } from "../../../lib/etcd/protocol/mod.ts";
 import type { Connection } from "../../../lib/io/etcd/connection.ts";
 
 /** A connection to an etcd, with one stream of HTTP/2, whose other side the test plays. */

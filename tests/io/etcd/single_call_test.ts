@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { ETCD_CODES, EtcdError } from "../../../lib/core/etcd/mod.ts";
-import { encodeMessage } from "../../../lib/io/etcd/protobuf.ts";
-import { METHODS } from "../../../lib/io/etcd/schemas.ts";
+import { ETCD_CODES, EtcdError } from "../../../lib/etcd/protocol/mod.ts";
+import { encodeMessage } from "../../../lib/etcd/protocol/protobuf.ts";
+import { METHODS } from "../../../lib/etcd/protocol/schemas.ts";
 import { askOnce, type SingleCall } from "../../../lib/io/etcd/single_call.ts";
 import { HeldTime } from "../../support/held_time.ts";
 import { listenersOf } from "../../support/listeners_of.ts";

@@ -1,0 +1,86 @@
+import type { EtcdCompare, EtcdDeleteRangeRequest } from "../protocol/mod.ts";
+import type { CallerDeadline, Doubt } from "../../state/access/mod.ts";
+import { CommandError } from "../../state/store/mod.ts";
+import { isFull, mayBeDone, noAnswer } from "./errors.ts";
+import { ROUNDS } from "./limits.ts";
+import { rangeOf } from "./operations.ts";
+import type { EtcdRequests } from "./requests.ts";
+
+/**
+ * Deletes keys of an etcd that is full, and takes no stamp.
+ *
+ * @param doubt is set as soon as some may have been deleted.
+ * @returns how many there were.
+ * @throws {EtcdError} what etcd refused it with.
+ */
+export async function deleteFromFull(
+  requests: EtcdRequests,
+  ranges: readonly EtcdDeleteRangeRequest[],
+  caller: CallerDeadline,
+  doubt: Doubt,
+): Promise<number | CommandError> {
+  try {
+    return await deleteCounted(requests, ranges, caller, doubt);
+  } catch (error) {
+    if (!isFull(error)) throw error;
+  }
+  // Before 3.4.20 and 3.5.7 a full etcd takes no transaction at all, and deletions still.
+  let deleted = 0;
+  for (const range of ranges) deleted += await deleteOnce(requests, range, caller, doubt);
+  return deleted;
+}
+
+/**
+ * The keys go on condition that they are as they were counted: so a late second sending finds none
+ * of those that were put since.
+ */
+async function deleteCounted(
+  requests: EtcdRequests,
+  ranges: readonly EtcdDeleteRangeRequest[],
+  caller: CallerDeadline,
+  doubt: Doubt,
+): Promise<number | CommandError> {
+  const count = ranges.map((range) => ({ requestRange: { ...range, countOnly: true } }));
+  const success = ranges.map((range) => ({ requestDeleteRange: range }));
+  for (let round = 0; round < ROUNDS; round++) {
+    const { responses, header } = await requests.ask("txn", { success: count }, caller);
+    const compare = ranges.map((range): EtcdCompare => ({
+      ...range,
+      ...{ result: "LESS", target: "MOD", modRevision: header.revision + 1 },
+    }));
+    const done = await requests.ask("txn", { compare, success }, caller, doubt);
+    if (!done.succeeded) continue;
+    const deleted = done.responses.reduce(
+      (sum, each) => sum + ("responseDeleteRange" in each ? each.responseDeleteRange.deleted : 0),
+      0,
+    );
+    // An earlier try may have deleted them, and its answer was lost.
+    return deleted > 0 || !doubt.isUnknown
+      ? deleted
+      : responses.reduce((sum, each) => sum + rangeOf(each).count, 0);
+  }
+  return new CommandError("OVERLOADED", "Others change the same keys all the time");
+}
+
+/** It has no condition: when its answer is lost, it is not made again, and the caller is told. */
+async function deleteOnce(
+  requests: EtcdRequests,
+  range: EtcdDeleteRangeRequest,
+  caller: CallerDeadline,
+  doubt: Doubt,
+): Promise<number> {
+  return await requests.repeat(
+    async (timeoutMs) => {
+      try {
+        const { deleted } = await requests.once("deleteRange", range, caller, timeoutMs);
+        // Others may still have to go.
+        doubt.isUnknown = true;
+        return deleted;
+      } catch (error) {
+        throw mayBeDone(error) ? noAnswer(requests.client.endpoints(), error) : error;
+      }
+    },
+    caller,
+    doubt,
+  );
+}

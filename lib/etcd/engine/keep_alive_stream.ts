@@ -1,0 +1,95 @@
+import {
+  ETCD_CODES,
+  EtcdError,
+  type EtcdLeaseRequest,
+  type EtcdLeaseResponse,
+  type EtcdStream,
+} from "../protocol/mod.ts";
+import { type Clock, invariant, type Millis, type Timer } from "../../core/mod.ts";
+import type { CallerDeadline } from "../../state/access/mod.ts";
+import type { EtcdRequests } from "./requests.ts";
+
+/** A keep-alive that has no answer yet. */
+interface Waiting {
+  readonly timer: Timer;
+  resolve(ttl: number): void;
+  reject(error: EtcdError): void;
+}
+
+/** Keeps leases alive over one stream, which is opened for the first of them. */
+export class KeepAliveStream {
+  readonly #requests: EtcdRequests;
+  readonly #clock: Clock;
+  #stream: EtcdStream<EtcdLeaseRequest> | undefined;
+  /** In the order in which they were sent, which is that of the answers. */
+  #waiting: Waiting[] = [];
+
+  /** Opens nothing yet. */
+  constructor(requests: EtcdRequests, clock: Clock) {
+    this.#requests = requests;
+    this.#clock = clock;
+  }
+
+  /**
+   * Gives a lease its full time again.
+   *
+   * @returns the seconds that it has from now on; 0 when there is no such lease.
+   */
+  async keepAlive(lease: number, caller: CallerDeadline): Promise<number> {
+    return await this.#requests.repeat(async (timeoutMs) => {
+      const ttl = await caller.wait(this.#send(lease, timeoutMs));
+      if (ttl !== undefined) return ttl;
+      throw new EtcdError(ETCD_CODES.DEADLINE_EXCEEDED, "the caller's time is over");
+    }, caller);
+  }
+
+  /** Ends it. */
+  stop(): void {
+    this.#break(new EtcdError(ETCD_CODES.CANCELLED, "this node is leaving the cluster"));
+  }
+
+  #send(lease: number, timeoutMs: Millis): Promise<number> {
+    const { promise, resolve, reject } = Promise.withResolvers<number>();
+    const silent = new EtcdError(ETCD_CODES.DEADLINE_EXCEEDED, "no answer to a keep-alive");
+    const timer = this.#clock.setTimer(timeoutMs, () => this.#break(silent));
+    this.#waiting.push({ timer, resolve, reject });
+    this.#stream ??= this.#open();
+    this.#stream.send({ id: lease });
+    return promise;
+  }
+
+  #open(): EtcdStream<EtcdLeaseRequest> {
+    const stream = this.#requests.client.open("leaseKeepAlive", {
+      onMessage: (answer) => this.#answered(answer),
+      onEnd: (error) => {
+        if (this.#stream !== stream) return;
+        this.#break(error ?? new EtcdError(ETCD_CODES.UNAVAILABLE, "etcd ended the stream"));
+      },
+    });
+    return stream;
+  }
+
+  #answered({ header, ttl }: EtcdLeaseResponse): void {
+    const first = this.#waiting.shift();
+    invariant(first !== undefined, "each answer is to a keep-alive");
+    first.timer.cancel();
+    try {
+      this.#requests.heed(header, 0);
+      first.resolve(ttl);
+    } catch (error) {
+      first.reject(error as EtcdError);
+    }
+  }
+
+  /** Those that wait try again, over another stream. */
+  #break(error: EtcdError): void {
+    this.#stream?.close();
+    this.#stream = undefined;
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const { timer, reject } of waiting) {
+      timer.cancel();
+      reject(error);
+    }
+  }
+}

@@ -1,0 +1,166 @@
+import { RenewedMap } from "../../core/mod.ts";
+import type { CallerDeadline } from "../../state/access/mod.ts";
+import {
+  type Command,
+  type CommandError,
+  type KeepAlive,
+  leaseNotFound,
+  leasesOf,
+  LOCK_PREFIX,
+  lockOf,
+  type Outcome,
+  type OwnedLease,
+} from "../../state/store/mod.ts";
+import type { KeyNames } from "./key_names.ts";
+import { KNOWN_SESSIONS } from "./limits.ts";
+import type { EtcdRequests } from "./requests.ts";
+import { sessionExpired } from "./stamped_requests.ts";
+
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder();
+
+/**
+ * Whose leases and sessions are: in a secured cluster one that a program was given is that
+ * program's alone, and to others it is as if there were none.
+ *
+ * etcd knows no programs, so a key says it that lives by the lease itself. It is written before the
+ * program hears of its lease, and never changes.
+ */
+export class LeaseOwners {
+  readonly #names: KeyNames;
+  readonly #requests: EtcdRequests;
+  /** Those that were looked up, by the lease. */
+  readonly #known = new RenewedMap<number, string>();
+
+  /** Knows of none yet. */
+  constructor(names: KeyNames, requests: EtcdRequests) {
+    this.#names = names;
+    this.#requests = requests;
+  }
+
+  /**
+   * Executes a command for its principal, as far as it names what is theirs.
+   *
+   * @param apply executes a command.
+   */
+  apply(
+    command: Command,
+    caller: CallerDeadline,
+    apply: (command: Command) => Promise<Outcome>,
+  ): Promise<Outcome> {
+    const { principal } = command;
+    return principal === undefined
+      ? apply(command)
+      : this.#applyFor(principal, command, caller, apply);
+  }
+
+  async #applyFor(
+    principal: string,
+    command: Command,
+    caller: CallerDeadline,
+    apply: (command: Command) => Promise<Outcome>,
+  ): Promise<Outcome> {
+    const { session, sequence } = command;
+    // The sessions of members take commands of programs, too.
+    const owner = sequence === undefined ? undefined : await this.#find(session ?? 0, caller);
+    if (owner !== undefined && owner !== principal) {
+      return this.#failed(sessionExpired(session ?? 0));
+    }
+    const named = [...namedBy(command)];
+    const owners = await Promise.all(named.map((lease) => this.#find(lease, caller)));
+    const foreign = new Set(named.filter((_, at) => owners[at] !== principal));
+    if (command.type === "keep-alive") return await keepOwn(command, foreign, apply);
+    const [lease] = foreign;
+    if (lease !== undefined) {
+      const isDone = command.type === "lock-release" || command.type === "session-close";
+      return isDone
+        ? { ok: true, revision: this.#requests.revision, result: { type: "done", changed: false } }
+        : this.#failed(leaseNotFound(lease));
+    }
+    const outcome = await apply(command);
+    if (outcome.ok && outcome.result.type === "lease") {
+      await this.#record(outcome.result.lease, principal, caller);
+    }
+    if (outcome.ok && outcome.result.type === "session") {
+      await this.#record(outcome.result.session, principal, caller);
+    }
+    return outcome;
+  }
+
+  /** The leases of programs, and the locks that they hold or wait for. */
+  async all(caller: CallerDeadline): Promise<OwnedLease[]> {
+    const key = this.#names.owner("");
+    const claims = this.#names.under(LOCK_PREFIX);
+    // `0` follows `/`.
+    const rangeEnd = ENCODER.encode(`${this.#names.prefix}l0`);
+    const [owned, claimed] = await Promise.all([
+      this.#requests.all({ key, rangeEnd }, caller),
+      this.#requests.all({ ...claims, keysOnly: true }, caller),
+    ]);
+    const locks = Map.groupBy(claimed, (kv) => kv.lease);
+    return owned.map(({ lease, value }) => ({
+      lease: Number(lease),
+      owner: DECODER.decode(value),
+      locks: (locks.get(lease) ?? []).map((kv) => lockOf(this.#names.nameOf(kv.key)) ?? ""),
+    }));
+  }
+
+  async #record(lease: number, principal: string, caller: CallerDeadline): Promise<void> {
+    const put = { key: this.#names.owner(lease), value: ENCODER.encode(principal), lease };
+    await this.#requests.ask("put", put, caller);
+    this.#keep(lease, principal);
+  }
+
+  async #find(lease: number, caller: CallerDeadline): Promise<string | undefined> {
+    const known = this.#known.get(lease);
+    if (known !== undefined) return known;
+    const { kvs: [kv] } = await this.#requests.ask(
+      "range",
+      { key: this.#names.owner(lease) },
+      caller,
+    );
+    if (kv === undefined) return undefined;
+    const owner = DECODER.decode(kv.value);
+    this.#keep(lease, owner);
+    return owner;
+  }
+
+  #keep(lease: number, owner: string): void {
+    if (this.#known.size >= KNOWN_SESSIONS) this.#known.clear();
+    this.#known.set(lease, owner);
+  }
+
+  #failed({ error }: CommandError): Outcome {
+    return { ok: false, revision: this.#requests.revision, error };
+  }
+}
+
+/** The leases, and sessions, that a command is about. */
+function namedBy(command: Command): ReadonlySet<number> {
+  switch (command.type) {
+    case "keep-alive":
+      return new Set([...command.leases ?? [], ...command.sessions ?? []]);
+    case "session-close":
+      return new Set([command.session]);
+    default:
+      return leasesOf(command);
+  }
+}
+
+/** Keeps alive what is not another's; the others count as lost. */
+async function keepOwn(
+  command: KeepAlive,
+  foreign: ReadonlySet<number>,
+  apply: (command: Command) => Promise<Outcome>,
+): Promise<Outcome> {
+  const isOwn = (id: number) => !foreign.has(id);
+  const { leases = [], sessions = [] } = command;
+  const own = { leases: leases.filter(isOwn), sessions: sessions.filter(isOwn) };
+  const outcome = await apply({ type: "keep-alive", ...own });
+  if (!outcome.ok || outcome.result.type !== "keep-alive") return outcome;
+  const { lost } = outcome.result;
+  const isLost = (id: number) =>
+    foreign.has(id) || lost.leases.includes(id) || lost.sessions.includes(id);
+  const all = { leases: leases.filter(isLost), sessions: sessions.filter(isLost) };
+  return { ...outcome, result: { type: "keep-alive", lost: all } };
+}

@@ -1,0 +1,71 @@
+import type { EtcdCalls } from "../protocol/mod.ts";
+import { ClusterError } from "../../core/mod.ts";
+import { type CallerDeadline, errorOf } from "../../state/access/mod.ts";
+import { refusalOf } from "./errors.ts";
+import { KeyNames } from "./key_names.ts";
+import type { EtcdRequests } from "./requests.ts";
+
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder();
+
+/** The prefix below which all keys of a cluster are: it is one cluster's alone. */
+export class OwnedPrefix {
+  readonly #names: KeyNames;
+  readonly #requests: EtcdRequests;
+
+  /** Asks nothing yet. */
+  constructor(names: KeyNames, requests: EtcdRequests) {
+    this.#names = names;
+    this.#requests = requests;
+  }
+
+  /** The cluster whose it is; `undefined`: nobody's yet. */
+  async owner(caller: CallerDeadline): Promise<string | undefined> {
+    const { kvs: [owner] } = await this.#ask("range", { key: this.#names.cluster }, caller);
+    return owner === undefined ? undefined : DECODER.decode(owner.value);
+  }
+
+  /** See `EtcdEngine.claim`. */
+  async claim(cluster: string, caller: CallerDeadline): Promise<void> {
+    const key = this.#names.cluster;
+    await this.#ask("txn", {
+      compare: [{ key, result: "EQUAL", target: "VERSION", version: 0 }],
+      success: [{ requestPut: { key, value: ENCODER.encode(cluster) } }],
+    }, caller);
+    const owner = await this.owner(caller);
+    if (owner === cluster) return;
+    const { prefix } = this.#names;
+    throw new ClusterError(
+      "OTHER_CLUSTER",
+      `What begins with "${prefix}" in etcd is the cluster ${owner}'s, and this one is ` +
+        `${cluster}: give this one a prefix of its own (--state etcd://HOST:PORT/PREFIX/)`,
+      { details: { cluster: owner ?? null } },
+    );
+  }
+
+  /** The names of the further tables that there are below it. */
+  async tables(caller: CallerDeadline): Promise<string[]> {
+    const names = new KeyNames(this.#names.prefix, "t/");
+    const { kvs } = await this.#ask("range", { ...names.under(""), keysOnly: true }, caller);
+    return kvs.map(({ key }) => names.nameOf(key));
+  }
+
+  /** The latest revision; with `isStale` that of the member of etcd that answers. */
+  async revision(caller: CallerDeadline, isStale?: boolean): Promise<number> {
+    const about = { key: this.#names.cluster, countOnly: true, serializable: isStale };
+    return (await this.#ask("range", about, caller)).header.revision;
+  }
+
+  /** Asks what etcd has no reason to refuse, but for want of rights or space. */
+  async #ask<Name extends keyof EtcdCalls>(
+    name: Name,
+    request: EtcdCalls[Name]["request"],
+    caller: CallerDeadline,
+  ): Promise<EtcdCalls[Name]["response"]> {
+    try {
+      return await this.#requests.ask(name, request, caller);
+    } catch (error) {
+      throw errorOf(refusalOf(error, this.#names.prefix).error);
+    }
+  }
+}

@@ -1,0 +1,61 @@
+import type { Clock } from "../../core/mod.ts";
+import {
+  CallerDeadline,
+  type Doubt,
+  errorOf,
+  NumberedCommands,
+  sendInDoubt,
+} from "../../state/access/mod.ts";
+import type { Outcome } from "../../state/store/mod.ts";
+import { noAnswer, refusalOf } from "./errors.ts";
+import type { EtcdLeases } from "./leases.ts";
+import { OWN_SESSION_MS } from "./limits.ts";
+import type { EtcdRequests } from "./requests.ts";
+import type { StampId } from "./stamps.ts";
+
+/** Has commands sent by their numbers, and says what it means that etcd refuses one. */
+export class SentCommands {
+  readonly #requests: EtcdRequests;
+  readonly #prefix: string;
+  readonly #numbered: NumberedCommands;
+
+  /**
+   * Sends nothing yet.
+   *
+   * @param prefix what all keys of the cluster begin with, for the errors.
+   */
+  constructor(requests: EtcdRequests, leases: EtcdLeases, clock: Clock, prefix: string) {
+    this.#requests = requests;
+    this.#prefix = prefix;
+    this.#numbered = new NumberedCommands({
+      openSession: async () =>
+        (await leases.openSession(OWN_SESSION_MS, new CallerDeadline(clock, {}))).lease,
+      timeoutError: () => noAnswer(requests.client.endpoints(), undefined),
+    });
+  }
+
+  /**
+   * Sends a command by its number, or else by one of this engine's own session.
+   *
+   * @param send notes in `doubt` what it learns of its tries.
+   */
+  send(
+    id: StampId | undefined,
+    caller: CallerDeadline,
+    send: (id: StampId, doubt: Doubt) => Promise<Outcome>,
+  ): Promise<Outcome> {
+    const answered = (id: StampId, doubt: Doubt) => this.answered(send(id, doubt), doubt);
+    return id === undefined
+      ? this.#numbered.run(caller, answered)
+      : sendInDoubt((doubt) => answered(id, doubt));
+  }
+
+  /** What etcd refuses is an answer, too, unless an earlier try may have done the command. */
+  answered(work: Promise<Outcome>, doubt?: Doubt): Promise<Outcome> {
+    return work.catch((thrown) => {
+      const { error } = refusalOf(thrown, this.#prefix);
+      if (doubt?.isUnknown === true) throw errorOf(error);
+      return { ok: false, revision: this.#requests.revision, error };
+    });
+  }
+}

@@ -1,0 +1,88 @@
+import { ETCD_CODES, type EtcdClient, EtcdError } from "./protocol/mod.ts";
+import { ClusterError, type ErrorCode, type Ports } from "../core/mod.ts";
+import type { Engine } from "../state/mod.ts";
+import { EtcdEngine } from "./engine/mod.ts";
+import { endpointText } from "./endpoint_notes.ts";
+import { EtcdLeadership } from "./etcd_leadership.ts";
+import { EtcdLockReport } from "./etcd_lock_report.ts";
+import { EtcdState } from "./etcd_state.ts";
+
+/** What etcd refuses for good, and what that means for the user who started the node. */
+const REFUSALS: Readonly<Record<number, ErrorCode>> = {
+  [ETCD_CODES.UNAUTHENTICATED]: "UNAUTHENTICATED",
+  [ETCD_CODES.INVALID_ARGUMENT]: "UNAUTHENTICATED",
+  [ETCD_CODES.PERMISSION_DENIED]: "FORBIDDEN",
+};
+
+/**
+ * Makes sure that an etcd can be used, and gives what has a node keep its state there.
+ *
+ * @param client is closed when the node stops, or this fails.
+ * @param prefix what all keys of the cluster begin with.
+ * @throws {ClusterError} `NO_CLUSTER` when no endpoint answers in 5 s, with what each said;
+ * `UNAUTHENTICATED` or `FORBIDDEN` when etcd refuses this node.
+ */
+export async function engineOnEtcd(
+  client: EtcdClient,
+  { clock, random }: Pick<Ports, "clock" | "random">,
+  prefix: string,
+): Promise<Engine> {
+  let failed = (_: ClusterError) => {};
+  const onFailed = (error: ClusterError) => failed(error);
+  const engine = new EtcdEngine({ client, clock, random, prefix, onFailed });
+  try {
+    await checkRights(client, prefix);
+    await engine.start();
+  } catch (error) {
+    engine.stop();
+    const found = startError(error, client, prefix);
+    client.close();
+    throw found;
+  }
+  return ({ node, profile, names, membership, rpc, tables }) => {
+    failed = (error) => node.fail(error);
+    const ground = { client, engine, prefix, tables };
+    const consensus = new EtcdLeadership(node, profile, names, membership, rpc, ground);
+    const locks = new EtcdLockReport(engine);
+    const close = () => client.close();
+    const state = new EtcdState(node.ports, consensus, rpc, engine, locks, tables, close);
+    return { consensus, state, identity: { kind: "etcd", id: engine.id ?? prefix } };
+  };
+}
+
+/** A caller that is refused need not wait for what will not come. */
+async function checkRights(client: EtcdClient, prefix: string): Promise<void> {
+  const key = new TextEncoder().encode(`${prefix}cluster`);
+  try {
+    await client.call("range", { key, countOnly: true, serializable: true });
+  } catch (error) {
+    if (error instanceof EtcdError && error.code in REFUSALS) throw error;
+  }
+}
+
+/** What a person is told whose node cannot use its etcd. */
+function startError(error: unknown, client: EtcdClient, prefix: string): unknown {
+  const refusal = refusalBehind(error);
+  const tried = client.endpoints().map(endpointText).join(", ");
+  if (refusal !== undefined) {
+    const code = REFUSALS[refusal.code] as ErrorCode;
+    const advice = code === "FORBIDDEN"
+      ? `grant that user readwrite on the prefix "${prefix}"`
+      : "look at --state-user and its password, or at --state-ca, --state-cert and --state-key";
+    return new ClusterError(code, `etcd refuses this node: ${refusal.message}; ${advice}`);
+  }
+  if (!(error instanceof ClusterError)) return error;
+  if (error.code !== "NO_QUORUM" && error.code !== "TIMEOUT") return error;
+  return new ClusterError(
+    "NO_CLUSTER",
+    `No etcd answers at ${tried}: look whether it runs there, and whether it has a leader`,
+    { details: { tried: client.endpoints() } },
+  );
+}
+
+function refusalBehind(error: unknown): EtcdError | undefined {
+  if (error instanceof EtcdError) return error.code in REFUSALS ? error : undefined;
+  return error instanceof Error && error.cause !== undefined
+    ? refusalBehind(error.cause)
+    : undefined;
+}

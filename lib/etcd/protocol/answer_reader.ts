@@ -1,0 +1,98 @@
+import { ETCD_CODES, EtcdError } from "./client.ts";
+import { ETCD_ANSWER_BYTES, ETCD_REASON_CHARACTERS } from "./limits.ts";
+
+/** A flag, and the length of the message: what gRPC puts before each. */
+const HEADER_BYTES = 5;
+
+/** Cuts what comes on a stream of HTTP/2 into messages of gRPC, and never keeps more than one. */
+export class AnswerReader {
+  readonly #onMessage: (message: Uint8Array) => void;
+  #parts: Uint8Array[] = [];
+  #bytes = 0;
+
+  /** @param onMessage gets each message; it may throw. */
+  constructor(onMessage: (message: Uint8Array) => void) {
+    this.#onMessage = onMessage;
+  }
+
+  /** Whether part of a message has come whose rest has not. */
+  get isCutOff(): boolean {
+    return this.#bytes > 0;
+  }
+
+  /**
+   * Takes what came.
+   *
+   * @throws {EtcdError} when it is larger than allowed, or not of gRPC.
+   */
+  push(buffer: Uint8Array): void {
+    // Callers must not get a `Buffer`, which does some things in another way.
+    const chunk = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
+    this.#parts.push(chunk);
+    this.#bytes += chunk.length;
+    while (this.#bytes >= HEADER_BYTES) {
+      const [first = chunk] = this.#parts;
+      const start = first.length < HEADER_BYTES ? this.#joined() : first;
+      const size = HEADER_BYTES + sizeOf(start);
+      if (this.#bytes < size) return;
+      const all = start.length < size ? this.#joined() : start;
+      const rest = this.#bytes - size;
+      this.#parts = rest > 0 ? [this.#joined().subarray(size)] : [];
+      this.#bytes = rest;
+      this.#onMessage(all.subarray(HEADER_BYTES, size));
+    }
+  }
+
+  #joined(): Uint8Array {
+    if (this.#parts.length === 1) return this.#parts[0] as Uint8Array;
+    const joined = new Uint8Array(this.#bytes);
+    let at = 0;
+    for (const part of this.#parts) {
+      joined.set(part, at);
+      at += part.length;
+    }
+    this.#parts = [joined];
+    return joined;
+  }
+}
+
+function sizeOf(bytes: Uint8Array): number {
+  if (bytes[0] !== 0) throw notEtcd("a message is compressed, which was not asked for");
+  const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
+  if (size <= ETCD_ANSWER_BYTES) return size;
+  const text = `the answer has ${size} bytes, more than ${ETCD_ANSWER_BYTES}`;
+  throw new EtcdError(ETCD_CODES.RESOURCE_EXHAUSTED, text, { answerBytes: size });
+}
+
+/** The error of an answer that etcd would not give. */
+export function notEtcd(what: string, cause?: unknown): EtcdError {
+  return new EtcdError(ETCD_CODES.INTERNAL, `this is not an answer of etcd: ${what}`, { cause });
+}
+
+/**
+ * What etcd says when it wants to know who asks: by its codes such a request would make no sense.
+ */
+const UNKNOWN_USER: ReadonlySet<string> = new Set([
+  "etcdserver: authentication failed, invalid user ID or password",
+  "etcdserver: revision of auth store is old",
+  "etcdserver: user name is empty",
+]);
+
+/** The status by which gRPC ends an answer, from its headers or trailers. */
+export function statusOf(headers: Readonly<Record<string, unknown>>): EtcdError | undefined {
+  const code = Number(headers["grpc-status"] ?? NaN);
+  if (code === 0) return undefined;
+  if (!Number.isSafeInteger(code)) return notEtcd("it ends without a status");
+  const reason = reasonOf(String(headers["grpc-message"] ?? `status ${code}`));
+  return new EtcdError(UNKNOWN_USER.has(reason) ? ETCD_CODES.UNAUTHENTICATED : code, reason);
+}
+
+/** gRPC writes what is not plain ASCII as `%` and two digits. */
+function reasonOf(text: string): string {
+  const short = text.slice(0, ETCD_REASON_CHARACTERS);
+  try {
+    return decodeURIComponent(short);
+  } catch {
+    return short;
+  }
+}

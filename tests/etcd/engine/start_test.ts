@@ -1,0 +1,84 @@
+import { assertEquals } from "@std/assert";
+import { ETCD_CODES, EtcdError } from "../../../lib/etcd/protocol/mod.ts";
+import { sleep } from "../../../lib/core/mod.ts";
+import { type Command, kvClientOf, resultOf } from "../../../lib/state/mod.ts";
+import { failureOf } from "../../support/local_cluster.ts";
+import { FalseEngines } from "./false_engines.ts";
+import { LeapingClock } from "./leaping_clock.ts";
+
+Deno.test("an engine waits five seconds for an etcd that starts, and says what it heard", async () => {
+  const clock = new LeapingClock();
+  using engines = new FalseEngines({ clock }, "/m/");
+  const { first, second, etcd } = engines;
+  etcd.kill();
+  const since = clock.now();
+  const { code, message } = await failureOf(first.start());
+  assertEquals([code, message.includes("(connection refused)")], ["NO_QUORUM", true]);
+  const tookMs = clock.now() - since;
+  assertEquals([tookMs > 4_500, tookMs <= 5_000], [true, true], `${tookMs} ms`);
+  const starting = second.start();
+  await sleep(clock, 4_000);
+  etcd.restart();
+  assertEquals(await starting, undefined);
+  assertEquals(second.id, "14841639068965178418/m/");
+});
+
+Deno.test("an engine that may not read its prefix is told so at once", async () => {
+  const clock = new LeapingClock();
+  using engines = new FalseEngines({ clock }, "/m/");
+  const denied = new EtcdError(ETCD_CODES.PERMISSION_DENIED, "etcdserver: permission denied");
+  engines.etcd.refuse = () => denied;
+  const { code, message } = await failureOf(engines.first.start());
+  assertEquals([code, clock.now()], ["NOT_PERMITTED", 0]);
+  assertEquals(message.includes('grant the user readwrite with the prefix "/m/"'), true);
+});
+
+Deno.test("what nobody may ask for is named", async () => {
+  using engines = new FalseEngines({ clock: new LeapingClock() });
+  const say = async (command: object) => {
+    const outcome = await engines.first.apply(command as Command);
+    return outcome.ok || [outcome.error.code, outcome.error.message];
+  };
+  assertEquals(await say({ type: "none" }), ["BAD_REQUEST", 'Unknown command "none"']);
+  assertEquals(await say({ type: "expire", leases: [] }), [
+    "BAD_REQUEST",
+    'Nobody may ask for "expire"',
+  ]);
+  assertEquals(engines.etcd.requests, 0);
+});
+
+Deno.test("history is forgotten once, and only where all of etcd is the cluster's", async () => {
+  using engines = new FalseEngines({ clock: new LeapingClock() });
+  const { first } = engines;
+  const { revision } = await kvClientOf(first).put("a", 1);
+  for (const changed of [true, false]) {
+    const done = resultOf(await first.apply({ type: "compact", revision }));
+    assertEquals(done, { type: "done", changed });
+  }
+  const ahead = await first.apply({ type: "compact", revision: revision + 100 });
+  assertEquals(ahead.ok || ahead.error.code, "FUTURE_REVISION");
+  const shared = engines.another(3, "/m/");
+  const { code, message } = await failureOf(shared.apply({ type: "compact", revision }));
+  assertEquals([code, message.includes("etcdctl compaction")], ["NOT_SUPPORTED", true]);
+});
+
+Deno.test("a caller that has no time for a first command leaves no doubt about it", async () => {
+  const clock = new LeapingClock();
+  using engines = new FalseEngines({ clock });
+  const { first, etcd } = engines;
+  etcd.pause();
+  const put = { type: "put", key: "a", value: 1 } as const;
+  const { code, details } = await failureOf(first.apply(put, { timeoutMs: 500 }));
+  assertEquals([code, details?.["outcome"], clock.now()], ["NO_QUORUM", undefined, 400]);
+});
+
+Deno.test("a numbered command that etcd refuses was not done, and says so", async () => {
+  using engines = new FalseEngines({ clock: new LeapingClock() });
+  const { first, etcd } = engines;
+  const { session } = resultOf(await first.apply({ type: "session-open", ttlMs: 60_000 }));
+  const busy = new EtcdError(ETCD_CODES.RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+  etcd.refuse = () => busy;
+  const put = { type: "put", key: "a", value: 1, session, sequence: 1 } as const;
+  const { code, details } = await failureOf(first.apply(put));
+  assertEquals([code, details], ["OVERLOADED", undefined]);
+});

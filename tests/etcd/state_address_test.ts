@@ -1,0 +1,68 @@
+import { assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { readEtcdAccess } from "../../lib/etcd/mod.ts";
+import { readStateAddress } from "../../lib/etcd/state_address.ts";
+
+Deno.test("an address of a state names endpoints, TLS and the place of one cluster", () => {
+  const table: [string, [string[], boolean, string]][] = [
+    ["etcd://10.0.0.5", [["10.0.0.5:2379"], false, "/muster/"]],
+    ["etcd://a:1,b:2,a:1/", [["a:1", "b:2"], false, "/muster/"]],
+    ["etcds://[::1]:7/team/a/", [["[::1]:7"], true, "/team/a/"]],
+    ["etcd://a/team", [["a:2379"], false, "/team/"]],
+  ];
+  for (const [text, [endpoints, isSecured, prefix]] of table) {
+    assertEquals(readStateAddress(text), { endpoints, isSecured, prefix });
+  }
+  assertEquals(readStateAddress("embedded"), undefined);
+  assertEquals(readStateAddress(`etcd://a/${"x".repeat(256)}`)?.prefix.length, 258);
+});
+
+Deno.test("an address of a state that makes no sense is refused with what to write", () => {
+  const table = [
+    ["etcd", "etcd://HOST:PORT"],
+    ["http://a:1", "etcd://HOST:PORT"],
+    ["etcd://", "names no endpoint"],
+    ["etcd://a:x", "port"],
+    ["etcd://a/b c", "without spaces"],
+    [`etcd://a/${"x".repeat(257)}`, "1 to 256 characters"],
+    ["etcd://me:secret@a", "--state-user"],
+  ] as const;
+  for (const [text, part] of table) {
+    const { message } = assertThrows(() => readStateAddress(text), TypeError, part);
+    assertEquals(message.includes("secret"), false);
+  }
+});
+
+Deno.test("files and a user belong to the state that they are for", async () => {
+  const read = (path: string) => Promise.resolve(`text of ${path}`);
+  const found = await readEtcdAccess(
+    { url: "etcds://a", ca: "ca", cert: "c", key: "k", user: "ada", password: "x" },
+    read,
+  );
+  assertEquals(found?.access, {
+    endpoints: ["a:2379"],
+    tls: { ca: "text of ca", cert: "text of c", key: "text of k" },
+    user: { name: "ada", password: "x" },
+  });
+  assertEquals(await readEtcdAccess({ url: "etcd://a/m" }, read), {
+    prefix: "/m/",
+    access: { endpoints: ["a:2379"] },
+  });
+  const tls = { ca: undefined, cert: undefined, key: undefined };
+  const secured = await readEtcdAccess({ url: "etcds://a" }, read);
+  assertEquals(secured?.access, { endpoints: ["a:2379"], tls });
+  assertEquals(await readEtcdAccess({ url: "embedded" }, read), undefined);
+  const table = [
+    [{ url: "embedded", key: "k" }, "about an etcd"],
+    [{ url: "etcd://a", key: "k" }, "etcds://"],
+    [{ url: "etcd://a", cert: "c", key: "k" }, "etcds://"],
+    [{ url: "etcds://a", key: "k" }, "belong together"],
+    [{ url: "etcd://a", user: "ada", password: "" }, "--state-password-file"],
+    [{ url: "embedded", user: "ada" }, "about an etcd"],
+    [{ url: "etcd://a", ca: "ca" }, "etcds://"],
+    [{ url: "etcds://a", cert: "c" }, "belong together"],
+    [{ url: "etcd://a", user: "ada" }, "--state-password-file"],
+  ] as const;
+  for (const [choice, part] of table) {
+    await assertRejects(() => readEtcdAccess(choice, read), TypeError, part);
+  }
+});
