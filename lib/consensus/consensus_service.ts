@@ -1,4 +1,11 @@
-import type { JsonObject, Metric, Millis, NodeId, Signal } from "../core/mod.ts";
+import {
+  ClusterError,
+  type JsonObject,
+  type Metric,
+  type Millis,
+  type NodeId,
+  type Signal,
+} from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import { isLive, type ProfileName } from "../membership/swim/mod.ts";
 import type { ClusterIdentity, NodeContext } from "../part/mod.ts";
@@ -20,7 +27,7 @@ import {
 } from "./leader_info.ts";
 import { LeaderTracker } from "./leader_tracker.ts";
 import type { Leadership } from "./leadership.ts";
-import { LEAVING_GRACE_MS } from "./limits.ts";
+import { LEAVING_GRACE_MS, MEMORY_BLOB_BYTES } from "./limits.ts";
 import { memberServices } from "./member_services.ts";
 import { type MissingVoters, missingVoters, silentSince } from "./missing_voters.ts";
 import { type PaceAdvice, PaceWatch } from "./pace.ts";
@@ -193,6 +200,17 @@ export class ConsensusService implements Leadership {
   /** In how many places acknowledged writes are, as the master told last, if there is one. */
   get counts(): Counts | undefined {
     return this.#leaders.counts;
+  }
+
+  /**
+   * Checks that the replicas can store more blobs. The leader calls it before it proposes them.
+   *
+   * @throws {ClusterError} `NO_SPACE` when one cannot.
+   */
+  checkRoom(bytes: number): void {
+    if (this.#context.store.isDurable) return;
+    if ((this.#raft.machine.blobBytes ?? 0) + bytes <= MEMORY_BLOB_BYTES) return;
+    throw new ClusterError("NO_SPACE", "The memory for jobs is full: start the nodes with --data");
   }
 
   /** What a member is in the agreement. */

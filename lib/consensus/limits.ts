@@ -73,3 +73,5 @@ export const HANDOVER_MS = 8_000;
  * Bytes of one command as JSON: an `append` with it alone fits a frame, whatever its numbers are.
  */
 export const COMMAND_BYTES = 1_044_480;
+/** Bytes of blobs that a node without a data directory accepts: half of what keys may take. */
+export const MEMORY_BLOB_BYTES = 134_217_728;

@@ -30,6 +30,8 @@ export interface ReplicatedMachine {
   apply(index: number, command: Json, table?: string): unknown;
   /** Bytes of all of it, about: what a snapshot costs. */
   readonly bytes: number;
+  /** Bytes of blobs that it holds in memory, which `bytes` leaves out. Default: 0. */
+  readonly blobBytes?: number;
   /** All of it as of now, chunk by chunk, whatever is applied while the chunks are read. */
   snapshot(): Iterable<Json>;
   /**

@@ -104,6 +104,10 @@ export class StateReplica implements ReplicatedMachine {
     return this.#state.status().bytes;
   }
 
+  get blobBytes(): number {
+    return this.#state.blobs.memoryBytes;
+  }
+
   snapshot(): Iterable<Json> {
     return this.#state.snapshot() as Iterable<Json>;
   }

@@ -1,5 +1,6 @@
 import { LEASE_KEYS, STATE_BYTES } from "./limits.ts";
 import { Batch } from "./batch.ts";
+import type { Blobs } from "./blobs.ts";
 import type { ExpiryChange } from "./command_result.ts";
 import { CommandError } from "./checks.ts";
 import type { KeyEvent } from "./key_value.ts";
@@ -132,6 +133,8 @@ export interface Tables {
   readonly locks: LockTable;
   /** Sessions, and the outcomes of their latest commands. */
   readonly sessions: SessionTable;
+  /** Strings that tables keep outside their index, such as job bodies. */
+  readonly blobs: Blobs;
   /** What all tables of the state count against `STATE_BYTES`. */
   readonly bytes: number;
 }

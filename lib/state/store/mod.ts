@@ -147,6 +147,7 @@
  * | the time of leases and sessions                     | `lessor.ts`                               |
  * | old history, forgotten                              | `compaction.ts`                           |
  * | snapshots: written and read; their chunks           | `snapshot.ts`, `snapshot_chunk.ts`        |
+ * | large tables: their payloads and their index        | `blobs.ts`, `paged_array.ts`              |
  * | bounds                                              | `limits.ts`                               |
  *
  * @module
@@ -164,6 +165,8 @@ export {
   type Selector,
   type Version,
 } from "./key_value.ts";
+export type { Blobs } from "./blobs.ts";
+export { fillArrays, type NumberArray, PagedArray, sectionOfArrays } from "./paged_array.ts";
 export { proposeCompaction } from "./compaction.ts";
 export { evaluate, type Evaluation, leasesOf } from "./evaluate.ts";
 export { type History, KeySpace, type Page, pageOf } from "./key_space.ts";

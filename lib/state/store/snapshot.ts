@@ -43,6 +43,7 @@ export function capture(
   const sections = all.filter(({ kind }) => kept(kind)).flatMap(({ kind, table }) =>
     table.snapshot().filter(({ count }) => count > 0 || used.has(kind.name))
   );
+  sections.push(...tables.blobs.snapshot());
   const count = sections.reduce((sum, section) => sum + section.count, 0);
   return Object.assign(chunks(header, sections), { count });
 }
@@ -114,19 +115,18 @@ export class SnapshotReader {
     const tables = this.#tables;
     if (header === undefined || this.#end !== this.#count) throw malformed("it is not whole");
     const contents = new SnapshotContents(header, this.#items);
-    for (const { kind, table } of tables.all) {
-      table.restore(contents);
-      const isFurther = this.registry.further.includes(kind.name);
-      if (isFurther && kind.sections.some((type) => this.#items.has(type))) tables.use(kind.name);
-    }
+    for (const { table } of tables.all) table.restore(contents);
     return { index: header.index, tables };
   }
 
   #takeItems({ type, items }: Record<string, unknown>, header: SnapshotHeader): void {
     if (typeof type !== "string" || !Array.isArray(items)) throw malformed("an unknown chunk");
-    const { table } = this.#tables.all.find(({ kind }) => kind.sections.includes(type)) ?? {};
-    if (table === undefined) throw newerCluster(`a table "${type.slice(0, 64)}"`);
     this.#count += items.length;
+    if (this.#tables.blobs.fill(type, items)) return;
+    const owner = this.#tables.all.find(({ kind }) => kind.sections.includes(type));
+    if (owner === undefined) throw newerCluster(`a table "${type.slice(0, 64)}"`);
+    const { kind, table } = owner;
+    if (this.registry.further.includes(kind.name)) this.#tables.use(kind.name);
     if (table.fill !== undefined) return table.fill(type, items, header);
     const gathered = this.#items.get(type) ?? [];
     this.#items.set(type, gathered);

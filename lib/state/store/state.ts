@@ -6,6 +6,7 @@ import {
   type JsonObject,
   OWNER_CHARACTERS,
 } from "../../core/mod.ts";
+import type { Blobs } from "./blobs.ts";
 import { bad, checkKey, CommandError } from "./checks.ts";
 import type { Command } from "./command.ts";
 import {
@@ -157,6 +158,11 @@ export class State {
    */
   hasUsed(table: string): boolean {
     return this.#tables.used.has(table);
+  }
+
+  /** The strings that tables keep outside their index. */
+  get blobs(): Blobs {
+    return this.#tables.blobs;
   }
 
   /** The replicated table of that name, to be read. */

@@ -1,4 +1,5 @@
 import { ClusterError, isInteger, isJsonObject, type JsonObject } from "../../core/mod.ts";
+import { Blobs } from "./blobs.ts";
 import { bad, type CommandError } from "./checks.ts";
 import { KeySpace } from "./key_space.ts";
 import { LeaseTable } from "./lease_table.ts";
@@ -125,6 +126,7 @@ export class StateTables implements Tables {
   readonly leases: LeaseTable = new LeaseTable();
   readonly locks: LockTable = new LockTable();
   readonly sessions: SessionTable = new SessionTable();
+  readonly blobs: Blobs = new Blobs();
   /** The tables in the order in which snapshots hold them. */
   readonly all: readonly { readonly kind: TableKind; readonly table: ReplicatedTable }[];
   /**
