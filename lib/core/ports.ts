@@ -137,6 +137,8 @@ export interface Link {
   resume(): void;
   /** Sends what is queued, then closes in order; `closed` follows with kind `local`. */
   close(reason?: string): void;
+  /** Closes at once and drops what is queued; absent where `close` never waits for the peer. */
+  abort?(failure: LinkFailure): void;
 }
 
 /** An address that is being listened at. */

@@ -52,8 +52,13 @@ export interface Securing {
    * Secures one that was accepted.
    *
    * @param judged called once, unless the connection was closed before anybody knew who it is.
+   * @param closed ends an unfinished handshake: the listener was closed.
    */
-  accept(conn: Deno.TcpConn, judged: (connection: JudgedConnection) => void): void;
+  accept(
+    conn: Deno.TcpConn,
+    judged: (connection: JudgedConnection) => void,
+    closed?: AbortSignal,
+  ): void;
   /**
    * Secures one that was dialled.
    *

@@ -107,6 +107,7 @@ export class TcpNetwork implements Network {
         securing.accept(
           conn,
           ({ connection, standing }) => this.#accepted(accept, connection, standing),
+          closed.signal,
         );
     void acceptAll(listener, { accepted, outOfFiles, closed: closed.signal });
     return {

@@ -97,6 +97,7 @@ export class RunningNode implements Node {
   readonly parts: NodeParts;
   readonly #turns: SharedTurns;
 
+  /** Composes the parts; `startNode` runs them. */
   constructor(ports: Ports, options: NodeOptions, further: Omit<Composition, "target">) {
     const store = ports.store ?? new MemoryStore();
     try {
@@ -192,6 +193,7 @@ export class RunningNode implements Node {
     await this.stopped;
   }
 
+  /** Leaves, even if the others need its vote. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.leave("left", { isForced: true });
   }

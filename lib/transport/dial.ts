@@ -99,7 +99,7 @@ class Handshake implements DialAttempt {
     this.#end();
     this.#isCancelled = true;
     this.#connecting.cancel();
-    this.#link?.close("given up");
+    this.#drop("given up");
   }
 
   #greet(link: Link, hello: Message): void {
@@ -143,8 +143,14 @@ class Handshake implements DialAttempt {
   #fail(failure: LinkFailure): void {
     if (this.#isOver) return;
     this.#end();
-    this.#link?.close(failure.message);
+    this.#drop(failure.message);
     this.#handler.failed(failure, failure.error);
+  }
+
+  /** Nobody awaits this connection's end, so an orderly close could outlive the node or client. */
+  #drop(message: string): void {
+    this.#link?.close(message);
+    this.#link?.abort?.({ kind: "local", message });
   }
 
   #end(): void {

@@ -6,6 +6,7 @@ import {
   type LinkSecurity,
   messageOf,
   type NodeId,
+  onAbort,
 } from "../../core/mod.ts";
 import type { JudgedConnection, Securing, SecuringHandler, TcpConnection } from "../securing.ts";
 import { ConnDuplex, type RawConnection } from "./conn_duplex.ts";
@@ -40,11 +41,15 @@ export class TlsSecuring implements Securing {
   }
 
   /** Secures a connection that was accepted. */
-  accept(conn: Deno.TcpConn, judged: (connection: JudgedConnection) => void): void {
+  accept(
+    conn: Deno.TcpConn,
+    judged: (connection: JudgedConnection) => void,
+    closed?: AbortSignal,
+  ): void {
     const host = conn.remoteAddr.hostname;
     const isMember = this.#security.isMemberHost(host);
     // A node that is still to be let in has nothing to show itself with.
-    const mayBegin = this.#security.credentials.key !== undefined &&
+    const mayBegin = closed?.aborted !== true && this.#security.credentials.key !== undefined &&
       this.#underWay.begin(host, isMember);
     if (!mayBegin) {
       this.handshakes["turned-away"]++;
@@ -56,6 +61,7 @@ export class TlsSecuring implements Securing {
       if (isOver) return;
       isOver = true;
       clearTimeout(timer);
+      stopListening();
       this.#underWay.heard(giveUp);
       this.#underWay.ended(host);
       if (connection !== undefined) return judged(connection);
@@ -65,6 +71,7 @@ export class TlsSecuring implements Securing {
     };
     const giveUp = () => end();
     let timer = setTimeout(end, TLS_FIRST_BYTE_MS);
+    const stopListening = onAbort(closed, giveUp);
     const word = async <Read>(read: Promise<Read>): Promise<Read> => {
       if (!isMember && !isOver) this.#underWay.waitFor(giveUp);
       return await read.finally(() => this.#underWay.heard(giveUp));
