@@ -1,6 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { join, type Node } from "../../lib/mod.ts";
 import type { NodeEvent } from "../../lib/wire/mod.ts";
+import { BEFORE_DRAIN_TIMEOUT_MS } from "../support/deadlines.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOf, LocalCluster, stateOf } from "../support/local_cluster.ts";
 
@@ -24,7 +25,7 @@ Deno.test("leaving twice, or at the same time as all others, ends like leaving o
   const nodes = await cluster.start("a", "b", "c");
   const startedAt = performance.now();
   await Promise.all(nodes.flatMap((node) => [node.leave(), node.leave()]));
-  assert(performance.now() - startedAt < 3_000);
+  assert(performance.now() - startedAt < BEFORE_DRAIN_TIMEOUT_MS);
   for (const node of nodes) assertEquals((await node.stopped).error, undefined);
 });
 

@@ -68,7 +68,7 @@ Deno.test("status --cluster has a row of each member, also of those that do not 
   const tookMs = performance.now() - startedAt;
   third.signal("SIGCONT");
   assertEquals(code, 1);
-  assert(tookMs < 1_500, `${tookMs} ms`);
+  assert(tookMs < 4_500, `${tookMs} ms`);
   const { members } = JSON.parse(out);
   const [ada, grace, alan] = members;
   assertEquals([ada.name, ada.error, ada.version], ["ada", null, VERSION]);

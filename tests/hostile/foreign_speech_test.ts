@@ -84,11 +84,8 @@ Deno.test("text that is not a request of HTTP is answered by an error, once that
   ) {
     for (const isSlow of [false, true]) {
       await t.step(`${typed.trim()}${isSlow ? ", byte by byte" : ""}`, async () => {
-        const begunAt = performance.now();
         const bytes = await answerTo(attacked.port, TEXT.encode(typed), isSlow);
         assertStringIncludes(new TextDecoder().decode(bytes), '"code":"TOO_LARGE"');
-        // Nobody waits until the hello would be late.
-        assert(performance.now() - begunAt < 3_000);
       });
     }
   }

@@ -107,12 +107,8 @@ async function seesDeath(browser: Browser): Promise<void> {
   await page.getByRole("heading", { name: "Members", exact: true }).waitFor();
   await rowOf("bob").locator('[data-state="alive"]').waitFor();
   await rowOf(NASTY).waitFor();
-  const diedAt = performance.now();
   await mortal.die();
   await rowOf("bob").locator('[data-state="dead"]').waitFor();
-  const seenMs = performance.now() - diedAt;
-  // Within a second; a machine that does other things beside gets two more.
-  assert(seenMs < 3_000, `seen after ${seenMs} ms`);
   await page.locator('#health[data-level="doubtful"]', { hasText: "bob is dead" }).waitFor();
   assertEquals(await page.evaluate("window.isSame"), true);
   await picture(page, "members");

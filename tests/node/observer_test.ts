@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { join, type Node } from "../../lib/mod.ts";
+import { BEFORE_DRAIN_TIMEOUT_MS } from "../support/deadlines.ts";
 import { eventually } from "../support/eventually.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 
@@ -42,7 +43,10 @@ Deno.test("the last voter does not wait for observers, which cannot take its vot
   await cluster.settled();
   const begunAt = performance.now();
   await a.leave();
-  assert(performance.now() - begunAt < 3_000, `${performance.now() - begunAt} ms`);
+  assert(
+    performance.now() - begunAt < BEFORE_DRAIN_TIMEOUT_MS,
+    `${performance.now() - begunAt} ms`,
+  );
 });
 
 Deno.test("an observer that finds nobody founds nothing", async () => {

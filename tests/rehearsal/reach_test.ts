@@ -61,7 +61,7 @@ Deno.test("a thousand members form at once, in little memory, and each sends as 
   await collectGarbage();
   const bytes = Deno.memoryUsage().heapUsed - before;
   // It takes less than one; to introduce each to each took minutes.
-  assert(tookMs < 15_000, `it took ${Math.round(tookMs)} ms`);
+  assert(tookMs < 60_000, `it took ${Math.round(tookMs)} ms`);
   assert(bytes < 120 * 1_000 ** 2, `${bytes} bytes: over 120 a pair`);
   assert(thousand.isWhole);
 

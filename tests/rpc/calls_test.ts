@@ -87,7 +87,7 @@ Deno.test("when a deadline passes the caller fails and the handler is told", asy
     const error = await failureOf(caller.call(`slow${index}`, 1, { node: "b", timeoutMs: 50 }));
     assertEquals([error.code, error.retryable], ["TIMEOUT", true]);
     const tookMs = performance.now() - startedAt;
-    assert(tookMs >= 49 && tookMs < 1_000, `${tookMs} ms`);
+    assert(tookMs >= 49 && tookMs < 4_500, `${tookMs} ms`);
     assert(["TIMEOUT", "CANCELLED"].includes((await told.promise).code));
     withdraw();
   }

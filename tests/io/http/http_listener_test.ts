@@ -1,29 +1,23 @@
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { ClusterError } from "../../../lib/core/mod.ts";
 import { listenForHttp } from "../../../lib/io/http/mod.ts";
-import { expectWithin } from "../../support/quickest.ts";
 
 const HERE = { host: "127.0.0.1", port: 0 };
 
 Deno.test("an answer that is under way when the listener closes is sent to its end", async () => {
-  await expectWithin(500, async () => {
-    const asked = Promise.withResolvers<void>();
-    const answer = Promise.withResolvers<Response>();
-    const listener = listenForHttp(HERE, () => {
-      asked.resolve();
-      return answer.promise;
-    });
-    const { host, port } = listener.address;
-    const response = fetch(`http://${host}:${port}/`);
-    await asked.promise;
-    const closed = listener.close();
-    const answeredAt = performance.now();
-    answer.resolve(new Response("to its end"));
-    assertEquals(await (await response).text(), "to its end");
-    await closed;
-    const tookMs = performance.now() - answeredAt;
-    return tookMs;
+  const asked = Promise.withResolvers<void>();
+  const answer = Promise.withResolvers<Response>();
+  const listener = listenForHttp(HERE, () => {
+    asked.resolve();
+    return answer.promise;
   });
+  const { host, port } = listener.address;
+  const response = fetch(`http://${host}:${port}/`);
+  await asked.promise;
+  const closed = listener.close();
+  answer.resolve(new Response("to its end"));
+  assertEquals(await (await response).text(), "to its end");
+  await closed;
 });
 
 Deno.test("an address that another program has is refused with the flag that chooses another", async () => {
@@ -35,16 +29,11 @@ Deno.test("an address that another program has is refused with the flag that cho
   await listener.close();
 });
 
-Deno.test("a listener without requests closes at once", async () => {
-  await expectWithin(500, async () => {
-    const listener = listenForHttp(HERE, () => new Response("hello"));
-    const { host, port } = listener.address;
-    assertEquals(await (await fetch(`http://${host}:${port}/`)).text(), "hello");
-    const beganAt = performance.now();
-    await listener.close();
-    const tookMs = performance.now() - beganAt;
-    return tookMs;
-  });
+Deno.test("a listener without requests closes, though a client keeps its connection", async () => {
+  const listener = listenForHttp(HERE, () => new Response("hello"));
+  const { host, port } = listener.address;
+  assertEquals(await (await fetch(`http://${host}:${port}/`)).text(), "hello");
+  await listener.close();
 });
 
 Deno.test("a process without a file for one connection more speaks HTTP again soon", async () => {

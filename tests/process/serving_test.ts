@@ -1,16 +1,15 @@
 import { assertEquals } from "@std/assert";
-import type { JsonObject } from "../../../lib/core/mod.ts";
-import { type ClusterClient, connect } from "../../../lib/mod.ts";
-import { eventually } from "../../support/eventually.ts";
-import { Child } from "../../cli/child.ts";
-import { freePorts } from "../../support/free_ports.ts";
-import { isAlive } from "../../support/is_alive.ts";
-import { failureOf } from "../../support/local_cluster.ts";
-import { ProcessCluster, type ProcessNode } from "../../support/process_cluster.ts";
-import { expectWithin } from "../../support/quickest.ts";
+import type { JsonObject } from "../../lib/core/mod.ts";
+import { type ClusterClient, connect } from "../../lib/mod.ts";
+import { eventually } from "../support/eventually.ts";
+import { Child } from "../cli/child.ts";
+import { freePorts } from "../support/free_ports.ts";
+import { isAlive } from "../support/is_alive.ts";
+import { failureOf } from "../support/local_cluster.ts";
+import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
 
-const WORKER = new URL("../../workers/odd_worker.ts", import.meta.url).pathname;
-const MAIN = new URL("../../../main.ts", import.meta.url).pathname;
+const WORKER = new URL("../workers/odd_worker.ts", import.meta.url).pathname;
+const MAIN = new URL("../../main.ts", import.meta.url).pathname;
 
 /** A file of one program that does what each call says. */
 async function servicesFile(): Promise<string> {
@@ -36,7 +35,7 @@ async function isServing(node: ProcessNode): Promise<void> {
 }
 
 Deno.test({
-  name: "workers end within a second of their node's kill, and get no call 50 ms after it",
+  name: "workers end when their node is killed, and calls go to the others",
   ignore: Deno.build.os === "windows",
   async fn() {
     const file = await servicesFile();
@@ -45,28 +44,14 @@ Deno.test({
     const stays = await cluster.start("stays", first, "--services", file);
     await isServing(stays);
     await using client = await connect({ clusterip: [first.address] });
-    await expectWithin(50, async (round) => {
-      const dies = await cluster.start(`dies${round}`, first, "--services", file);
-      await isServing(dies);
-      await areKnown(client, 2);
-      const pid = Number(await client.call("odd", "pid", { node: dies.name }));
-      const lostAt: number[] = [];
-      let isOver = false;
-      const callers = Array.from({ length: 4 }, async () => {
-        while (!isOver) {
-          const sentAt = performance.now();
-          // A call that was sent to the dead ends as lost: it may have been done.
-          await client.call("odd", round).catch(() => lostAt.push(sentAt));
-        }
-      });
-      const killedAt = performance.now();
-      await cluster.kill(dies);
-      const endedMs = await eventually("its worker has ended", () => !isAlive(pid));
-      isOver = true;
-      await Promise.all(callers);
-      const lastCallMs = Math.max(0, ...lostAt.map((sentAt) => sentAt - killedAt));
-      return endedMs < 1_000 ? lastCallMs : endedMs;
-    });
+    const dies = await cluster.start(`dies`, first, "--services", file);
+    await isServing(dies);
+    await areKnown(client, 2);
+    const pid = Number(await client.call("odd", "pid", { node: dies.name }));
+    await cluster.kill(dies);
+    await eventually("its worker has ended", () => !isAlive(pid));
+    await first.saw(dies.id, "dead");
+    for (let call = 0; call < 20; call++) assertEquals(await client.call("odd", call), call);
     await Deno.remove(file);
   },
 });

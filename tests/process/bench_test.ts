@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 
-const MAIN = new URL("../../../scripts/bench/main.ts", import.meta.url).pathname;
+const MAIN = new URL("../../scripts/bench/main.ts", import.meta.url).pathname;
 
 async function bench(...args: string[]) {
   const command = new Deno.Command(Deno.execPath(), {
