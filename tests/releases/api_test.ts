@@ -1,0 +1,37 @@
+import { assert, assertEquals } from "@std/assert";
+import { systemPorts } from "../../lib/io/mod.ts";
+import * as api from "../../lib/mod.ts";
+import { run } from "../cli/harness.ts";
+import { RELEASES } from "../support/release.ts";
+
+for (const commit of RELEASES) {
+  Deno.test(`the values, error codes, commands and flags of ${commit} still exist`, async () => {
+    const { VALUES, CODES, FLAGS } = await import(`./api_${commit}.ts`);
+    assertEquals(VALUES.filter((name: string) => !(name in api)), []);
+    assertEquals(CODES.filter((code: string) => !(code in api.CODES)), []);
+    for (const [command, flags] of Object.entries<string>(FLAGS)) {
+      const { code, out } = await run([...command.split(" ").filter(Boolean), "--help"]);
+      const known = new Set(out.match(/--[\w-]+/g));
+      const lost = flags.split(" ").filter((flag) => flag !== "" && !known.has(flag));
+      assertEquals([code, lost], [0, []], command);
+    }
+  });
+}
+
+Deno.test("the deprecated Node class, Lease.lose and CallContext.abandon work", async () => {
+  const options = { port: 0, join: [], makeMasterOnError: true };
+  await using node = await api.Node.start(systemPorts(), options);
+  assert(node instanceof api.Node);
+  const reason = new api.ClusterError("CANCELLED", "No longer needed");
+  const lease = await node.lease();
+  lease.lose(reason);
+  assertEquals([lease.isHeld, await lease.lost], [false, reason]);
+  const seen = Promise.withResolvers();
+  node.handle("quit", (_, context) => {
+    context.abandon(reason);
+    seen.resolve(context.signal.reason);
+    return null;
+  });
+  await node.call("quit", null, { timeoutMs: 100 }).catch(() => {});
+  assertEquals(await seen.promise, reason);
+});
