@@ -1,11 +1,12 @@
 import type { Millis } from "../core/mod.ts";
 import { missingNetFlag } from "./net_access.ts";
+import { IS_DENO } from "./runtime.ts";
 
 /**
  * Milliseconds of turns one after the other past which all sockets are looked at: a message over
- * another link waits no longer.
+ * another link waits no longer. Node.js polls its sockets in every turn.
  */
-const LOOK_MS = 8;
+const LOOK_MS = IS_DENO ? 8 : Infinity;
 
 /**
  * Lets others have their turn of the event loop.

@@ -5,7 +5,7 @@
  * command line) imports this folder: a node that is given other ports runs in a simulator.
  *
  * What only some nodes need is loaded when they do: `disk/` (data folders and files), `tls/`
- * (secured links), `http/`, `etcd/`, and `processes/` (other programs).
+ * (secured links), `http/`, `nodejs/`, `etcd/`, and `processes/` (other programs).
  *
  * @module
  */
@@ -15,6 +15,8 @@ import { TcpNetwork } from "./tcp_network.ts";
 
 export type * from "./securing.ts";
 export * from "./clock_and_entropy.ts";
+export * from "./runtime.ts";
+export type { Sockets } from "./sockets.ts";
 export * from "./tcp_limits.ts";
 export * from "./tcp_link.ts";
 export * from "./tcp_network.ts";

@@ -1,4 +1,5 @@
 import { type Address, ClusterError, formatAddress, messageOf } from "../core/mod.ts";
+import { IS_DENO } from "./runtime.ts";
 
 /**
  * The flag without which Deno would refuse to listen at an address, or to connect to it;
@@ -6,6 +7,7 @@ import { type Address, ClusterError, formatAddress, messageOf } from "../core/mo
  * program with a question, and nothing would come through any more, no message and no signal.
  */
 export function missingNetFlag(address: Address): string | undefined {
+  if (!IS_DENO) return undefined;
   const host = formatAddress(address);
   const { state } = Deno.permissions.querySync({ name: "net", host });
   return state === "granted" ? undefined : `--allow-net=${host}`;

@@ -55,7 +55,7 @@ export interface Securing {
    * @param closed ends an unfinished handshake: the listener was closed.
    */
   accept(
-    conn: Deno.TcpConn,
+    conn: TcpConnection,
     judged: (connection: JudgedConnection) => void,
     closed?: AbortSignal,
   ): void;
@@ -65,7 +65,7 @@ export interface Securing {
    * @param expected whom it is to lead to, where that is known.
    * @returns gives it up, without a call back.
    */
-  dial(conn: Deno.TcpConn, expected: NodeId | undefined, handler: SecuringHandler): () => void;
+  dial(conn: TcpConnection, expected: NodeId | undefined, handler: SecuringHandler): () => void;
 }
 
 /**

@@ -1,5 +1,6 @@
 import { LINGER_MS, LINK_HIGH_WATER_BYTES, LINK_QUEUE_BYTES, type Millis } from "../core/mod.ts";
 import { CONNECTIONS, STRANGERS_AT_ONCE, WRITE_STALL_MS } from "./limits.ts";
+import { IS_DENO } from "./runtime.ts";
 
 /**
  * The share of the time that one link may make this process parse: a link that carries calls at
@@ -72,5 +73,5 @@ export const TCP_LIMITS: TcpLimits = {
   lingerMs: LINGER_MS,
   connections: CONNECTIONS,
   strangers: STRANGERS_AT_ONCE,
-  waitsWhenDrained: Deno.build.os !== "windows",
+  waitsWhenDrained: !IS_DENO || Deno.build.os !== "windows",
 };

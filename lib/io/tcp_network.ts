@@ -15,14 +15,16 @@ import {
   type Traffic,
 } from "../core/mod.ts";
 import { errorMessage } from "../wire/mod.ts";
-import { acceptAll, isOutOfFiles } from "./accept_loop.ts";
-import { checkMayListen, listenError, missingNetFlag } from "./net_access.ts";
+import { isOutOfFiles } from "./accept_loop.ts";
+import { missingNetFlag } from "./net_access.ts";
 import { ReadingTurns } from "./reading_turns.ts";
 import { SelfPipe } from "./loop_turns.ts";
 import { SystemClock } from "./clock_and_entropy.ts";
 import { TCP_LIMITS, type TcpLimits } from "./tcp_limits.ts";
 import type { Securing, TcpConnection } from "./securing.ts";
 import { TcpLink } from "./tcp_link.ts";
+import { IS_DENO } from "./runtime.ts";
+import { type Sockets, SYSTEM_SOCKETS } from "./sockets.ts";
 
 /**
  * Milliseconds between two looks at writes that wait, and at buffers that rest: one timer for all
@@ -40,6 +42,8 @@ export interface TcpOptions {
   readonly token?: string | undefined;
   /** What ends attempts to connect. Default: a clock of its own. */
   readonly clock?: Pick<Clock, "setTimer">;
+  /** Default: those of this runtime. */
+  readonly sockets?: Sockets;
 }
 
 /** Links over TCP. */
@@ -55,6 +59,7 @@ export class TcpNetwork implements Network {
   readonly #turns = new ReadingTurns(this.#pipe);
   readonly #securing: Securing | undefined;
   readonly #clock: Pick<Clock, "setTimer">;
+  readonly #sockets: Sockets;
   /** What links carried that are over. */
   #past = { receivedBytes: 0, sentBytes: 0 };
   #sweepTimer: ReturnType<typeof setInterval> | undefined;
@@ -70,6 +75,7 @@ export class TcpNetwork implements Network {
     this.#limits = { ...TCP_LIMITS, ...limits };
     this.#securing = securing;
     this.#clock = clock;
+    this.#sockets = options.sockets ?? SYSTEM_SOCKETS;
   }
 
   /** Handshakes, by what came of them; absent where links are plain. */
@@ -92,26 +98,19 @@ export class TcpNetwork implements Network {
     accept: (link: Link) => void,
     outOfFiles: () => void = () => {},
   ): Listener {
-    checkMayListen(address);
-    let listener: Deno.TcpListener;
-    try {
-      listener = Deno.listen({ hostname: address.host, port: address.port, transport: "tcp" });
-    } catch (error) {
-      throw listenError(error, address);
-    }
     const closed = new AbortController();
     const securing = this.#securing;
     const accepted = securing === undefined
-      ? (conn: Deno.TcpConn) => this.#accepted(accept, conn)
-      : (conn: Deno.TcpConn) =>
+      ? (conn: TcpConnection) => this.#accepted(accept, conn)
+      : (conn: TcpConnection) =>
         securing.accept(
           conn,
           ({ connection, standing }) => this.#accepted(accept, connection, standing),
           closed.signal,
         );
-    void acceptAll(listener, { accepted, outOfFiles, closed: closed.signal });
+    const listener = this.#sockets.listen(address, { accepted, outOfFiles, closed: closed.signal });
     return {
-      address: { host: address.host, port: listener.addr.port },
+      address: listener.address,
       close: () => {
         listener.close();
         closed.abort();
@@ -137,7 +136,7 @@ export class TcpNetwork implements Network {
       giveUp();
       handler.failed({ kind: "timeout", message: `no answer within ${timeout} ms` });
     });
-    Deno.connect({ hostname: address.host, port: address.port, signal: abort.signal }).then(
+    this.#sockets.connect(address, abort.signal).then(
       (conn) => {
         if (isOver) {
           timer.cancel();
@@ -245,16 +244,17 @@ function refuseToDial(flag: string, handler: DialHandler): Timer {
 }
 
 function dialFailure(error: unknown): LinkFailure {
-  if (error instanceof Deno.errors.ConnectionRefused) {
+  const { code, syscall } = error as { code?: string; syscall?: string };
+  if (IS_DENO ? error instanceof Deno.errors.ConnectionRefused : code === "ECONNREFUSED") {
     return { kind: "refused", message: "connection refused: nothing listens there" };
   }
-  if (error instanceof Deno.errors.ConnectionReset) {
+  if (IS_DENO ? error instanceof Deno.errors.ConnectionReset : code === "ECONNRESET") {
     return { kind: "reset", message: "the connection was reset" };
   }
   if (isOutOfFiles(error)) {
     return { kind: "unreachable", message: "this process has no file left for a connection" };
   }
-  // Only a failed name lookup has an error without the system's code.
-  const isNameUnknown = (error as { code?: string }).code === undefined;
+  // On Deno only a failed name lookup has an error without the system's code.
+  const isNameUnknown = code === undefined || syscall === "getaddrinfo";
   return { kind: "unreachable", message: messageOf(error), isNameUnknown };
 }

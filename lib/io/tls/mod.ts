@@ -2,7 +2,7 @@
  * Secured links: mutual TLS 1.3 below the same frames, queues and limits.
  *
  *     TcpNetwork ─ each connection ─► TlsSecuring ─ handshake, certificates as facts ─► judge
- *                                          └─► TlsConnection ─► TcpLink, as for a plain one
+ *                                          └─► StreamConnection ─► TcpLink, as for a plain one
  *
  * Nothing outside of this folder loads it but for a node or client that is secured.
  *
@@ -11,7 +11,6 @@
  * | a connection until it is judged                         | `tls_securing.ts`       |
  * | which connections may begin a handshake, and when it goes on | `handshakes.ts`         |
  * | a stream of `node:tls` whose reading can be held        | `conn_duplex.ts`        |
- * | a TLS socket as a TCP connection, with back-pressure    | `tls_connection.ts`     |
  * | the accepting side, one handshake at a time             | `handshake_server.ts`   |
  * | whether TLS of this runtime may be trusted at all       | `self_check.ts`         |
  * | certificates as facts for a judge                       | `shown_certificates.ts` |

@@ -14,7 +14,7 @@ import { HandshakeServers, tlsOptions } from "./handshake_server.ts";
 import { Handshakes, StrangerTurns } from "./handshakes.ts";
 import { TLS_FIRST_BYTE_MS } from "./limits.ts";
 import { shownCertificates } from "./shown_certificates.ts";
-import { TlsConnection } from "./tls_connection.ts";
+import { StreamConnection } from "../stream_connection.ts";
 
 /** The first byte of every TLS connection: a record of the handshake (RFC 8446, 5.1). */
 const TLS_FIRST_BYTE = 0x16;
@@ -42,7 +42,7 @@ export class TlsSecuring implements Securing {
 
   /** Secures a connection that was accepted. */
   accept(
-    conn: Deno.TcpConn,
+    conn: TcpConnection,
     judged: (connection: JudgedConnection) => void,
     closed?: AbortSignal,
   ): void {
@@ -114,7 +114,7 @@ export class TlsSecuring implements Securing {
   }
 
   /** Secures a connection that was dialled. */
-  dial(conn: Deno.TcpConn, expected: NodeId | undefined, handler: SecuringHandler): () => void {
+  dial(conn: TcpConnection, expected: NodeId | undefined, handler: SecuringHandler): () => void {
     const duplex = new ConnDuplex(conn);
     const socket = connect({
       ...tlsOptions(this.#security.credentials),
@@ -153,13 +153,13 @@ export class TlsSecuring implements Securing {
   }
 
   #judged(
-    conn: Deno.TcpConn,
+    conn: TcpConnection,
     socket: TLSSocket,
     duplex: ConnDuplex,
     dialled: { expected: NodeId | undefined } | undefined,
   ): JudgedConnection {
     this.handshakes.done++;
-    const connection = new TlsConnection(conn, socket, duplex);
+    const connection = new StreamConnection(conn, socket, duplex);
     try {
       const standing = this.#security.judge(shownCertificates(socket), dialled);
       return { connection, standing };
@@ -171,7 +171,7 @@ export class TlsSecuring implements Securing {
 }
 
 /** What the other side says first; `undefined` when it says nothing. */
-async function firstBytes(conn: Deno.TcpConn): Promise<Uint8Array | undefined> {
+async function firstBytes(conn: TcpConnection): Promise<Uint8Array | undefined> {
   const buffer = new Uint8Array(FIRST_READ_BYTES);
   const bytes = await conn.read(buffer).catch(() => null);
   return bytes === null ? undefined : buffer.subarray(0, bytes);
@@ -207,7 +207,7 @@ function handshakeFailure(error: Error | undefined): LinkFailure {
   return { kind: "rejected", message: refusal.message, error: refusal };
 }
 
-function close(conn: Deno.TcpConn): void {
+function close(conn: TcpConnection): void {
   try {
     conn.close();
   } catch {
@@ -216,7 +216,7 @@ function close(conn: Deno.TcpConn): void {
 }
 
 /** A connection of which something was read already: its reader gets that first. */
-export function withFirstBytes(conn: Deno.TcpConn, first: Uint8Array): TcpConnection {
+export function withFirstBytes(conn: TcpConnection, first: Uint8Array): TcpConnection {
   let rest = first;
   return {
     remoteAddr: conn.remoteAddr,

@@ -3,7 +3,7 @@ import type { TLSSocket } from "node:tls";
 import { assertEquals, assertRejects } from "@std/assert";
 import { STRANGER_BYTES } from "../../../lib/io/limits.ts";
 import type { ConnDuplex } from "../../../lib/io/tls/conn_duplex.ts";
-import { TlsConnection } from "../../../lib/io/tls/tls_connection.ts";
+import { StreamConnection } from "../../../lib/io/stream_connection.ts";
 
 /** A connection over a socket that the test plays; what it writes is never taken. */
 function connection() {
@@ -27,7 +27,7 @@ function connection() {
     setNoDelay: (isOn: boolean) => below.push(`noDelay ${isOn}`),
     setKeepAlive: (isOn: boolean) => below.push(`keepAlive ${isOn}`),
   };
-  const made = new TlsConnection(
+  const made = new StreamConnection(
     conn as unknown as Deno.TcpConn,
     socket as unknown as TLSSocket,
     duplex as unknown as ConnDuplex,

@@ -1,7 +1,17 @@
-import type { TLSSocket } from "node:tls";
-import type { TcpConnection } from "../securing.ts";
-import type { ConnDuplex } from "./conn_duplex.ts";
-import { STRANGER_BYTES } from "../limits.ts";
+import type { Duplex } from "node:stream";
+import type { TcpConnection } from "./securing.ts";
+import { STRANGER_BYTES } from "./limits.ts";
+
+/** The addresses and options of the TCP connection below a stream. */
+type Endpoint = Pick<TcpConnection, "remoteAddr" | "localAddr" | "setNoDelay" | "setKeepAlive">;
+
+/** Where a stream's bytes come from, and where backpressure stops them. */
+interface Source {
+  readonly isDrained: boolean;
+  hold(): void;
+  release(): void;
+  destroy(): void;
+}
 
 /** What a reader waits with for bytes. */
 interface Reader {
@@ -11,17 +21,17 @@ interface Reader {
 }
 
 /**
- * A TLS socket with the methods of a TCP connection, so that a link reads and writes it as one.
+ * A `node:tls` or `node:net` socket with the methods that a link reads and writes. With TLS:
  *
- *     TcpLink ── read, write ──► TlsConnection ──► TLSSocket ──► ConnDuplex ──► Deno.TcpConn
+ *     TcpLink ── read, write ──► StreamConnection ──► TLSSocket ──► ConnDuplex ──► Deno.TcpConn
  *                                      └── nobody reads: hold; somebody does: release ──┘
  */
-export class TlsConnection implements TcpConnection {
+export class StreamConnection implements TcpConnection {
   readonly remoteAddr: Deno.NetAddr;
   readonly localAddr: Deno.NetAddr;
-  readonly #conn: Deno.TcpConn;
-  readonly #socket: TLSSocket;
-  readonly #duplex: ConnDuplex;
+  readonly #conn: Endpoint;
+  readonly #socket: Duplex;
+  readonly #source: Source;
   /** What came and nobody took, in order; of the first a part may be gone. */
   readonly #waiting: Uint8Array[] = [];
   /** Bytes in the clear that may still come; without end once it is known who says them. */
@@ -34,12 +44,12 @@ export class TlsConnection implements TcpConnection {
   readonly #failed = new Set<(error: Error) => void>();
 
   /** Takes over a socket whose handshake is done, with the streams below it. */
-  constructor(conn: Deno.TcpConn, socket: TLSSocket, duplex: ConnDuplex) {
+  constructor(conn: Endpoint, socket: Duplex, source: Source) {
     this.#conn = conn;
     this.remoteAddr = conn.remoteAddr;
     this.localAddr = conn.localAddr;
     this.#socket = socket;
-    this.#duplex = duplex;
+    this.#source = source;
     socket.on("data", (chunk: Uint8Array) => this.#received(chunk));
     socket.on("end", () => this.#ended());
     socket.on("error", (error: Error) => this.#fail(error));
@@ -54,7 +64,7 @@ export class TlsConnection implements TcpConnection {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
       this.#reader = { into, resolve, reject };
-      if (this.#allowance > 0) this.#duplex.release();
+      if (this.#allowance > 0) this.#source.release();
     });
   }
 
@@ -87,18 +97,18 @@ export class TlsConnection implements TcpConnection {
   close(): void {
     this.#fail(new Error("the connection was closed here"));
     this.#socket.destroy();
-    this.#duplex.destroy();
+    this.#source.destroy();
   }
 
   /** Until then it reads a few bytes, and no more. */
   trust(): void {
     this.#allowance = Infinity;
-    if (this.#reader !== undefined) this.#duplex.release();
+    if (this.#reader !== undefined) this.#source.release();
   }
 
   /** Whether it has given all that there was: the next read waits for bytes. */
   get isDrained(): boolean {
-    return this.#waiting.length === 0 && this.#duplex.isDrained;
+    return this.#waiting.length === 0 && this.#source.isDrained;
   }
 
   /** As of the connection below. */
@@ -118,7 +128,7 @@ export class TlsConnection implements TcpConnection {
 
   #received(chunk: Uint8Array): void {
     this.#allowance -= chunk.length;
-    this.#duplex.hold();
+    this.#source.hold();
     this.#waiting.push(chunk);
     const reader = this.#reader;
     if (reader === undefined) return;

@@ -1,0 +1,16 @@
+import { readFile as readWithNode } from "node:fs/promises";
+import { ClusterError, diskMessageOf } from "../../core/mod.ts";
+
+/**
+ * Reads a text file on Node.js.
+ *
+ * @throws {ClusterError} `NOT_PERMITTED` with the reason, as on Deno.
+ */
+export async function readFile(path: string): Promise<string> {
+  try {
+    return await readWithNode(path, "utf8");
+  } catch (cause) {
+    const reason = `Cannot use the file ${path}: ${diskMessageOf(cause)}`;
+    throw new ClusterError("NOT_PERMITTED", reason, { cause });
+  }
+}
