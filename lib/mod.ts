@@ -2,7 +2,7 @@
  * Muster for programs: be a member of a cluster, offer services, call those of others; or use a
  * cluster without being of it (`connect`).
  *
- * Needs `--allow-net`, and nothing else.
+ * On Deno it needs `--allow-net`, and nothing else. `connect` and `serve` also run on Node.js.
  *
  * ```ts
  * import { join } from "./mod.ts";
@@ -10,7 +10,7 @@
  * await using first = await join({ port: 0, clusterip: [], makeMasterOnError: true });
  * await using second = await join({ port: 0, clusterip: [first.address] });
  *
- * second.handle("greet", (body) => `Hello ${(body as { name: string }).name}`);
+ * second.handle("greet", (body: { name: string }) => `Hello ${body.name}`);
  * first.on((event) => console.log(event.event));
  *
  * console.log(await first.call("greet", { name: "Ada" }, { node: second.name })); // Hello Ada
@@ -30,12 +30,19 @@ import {
   ClusterError,
   CODES,
   DEFAULT_PORT,
-  JOIN_MS,
   parseTypedAddress,
   type Ports,
 } from "./core/mod.ts";
-import { systemPorts } from "./io/mod.ts";
-import { type ClusterClient, connectAs, connectTo, portsWithToken } from "./client/mod.ts";
+import { environmentVariable, IS_DENO, SystemClock, systemPorts } from "./io/mod.ts";
+import {
+  type ClusterClient,
+  connectAs,
+  type ConnectOptions,
+  connectTarget,
+  connectTo,
+  portsWithToken,
+} from "./client/mod.ts";
+import { type Handlers, runWorker } from "./client/serving/mod.ts";
 import {
   completeOptions,
   type FirstTokens,
@@ -65,7 +72,8 @@ export type {
   ServiceHandler,
   Stopped,
 } from "./node/mod.ts";
-export type { ClusterClient } from "./client/mod.ts";
+export type { ClusterClient, ConnectOptions } from "./client/mod.ts";
+export type { Handler, Handlers, Offer, OfferOptions } from "./client/serving/mod.ts";
 
 // Programs of this machine that serve.
 export type {
@@ -236,7 +244,8 @@ export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {
 }
 
 /**
- * Joins a cluster, or founds one with `makeMasterOnError` when nobody answers.
+ * Joins a cluster, or founds one with `makeMasterOnError` when nobody answers. Deno only: on
+ * Node.js it fails with `NOT_SUPPORTED`.
  *
  * @returns the node: leave with `await node.leave()`, or by `await using`.
  * @throws {TypeError} when an option makes no sense.
@@ -244,6 +253,12 @@ export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {
  * `NOT_PERMITTED` (which names the missing permission) or `STORE_FAILED`.
  */
 export async function join(options: JoinOptions = {}): Promise<Node> {
+  if (!IS_DENO) {
+    throw new ClusterError(
+      "NOT_SUPPORTED",
+      "join() needs Deno: on Node.js, start a node with the muster command and connect() to it",
+    );
+  }
   const { clusterip, advertise, onEvent, data, secure, token, onTokens, ...others } = options;
   const { trace, http, httpName = [], state, ...rest } = others;
   const nodeOptions: NodeOptions = { ...rest };
@@ -354,16 +369,6 @@ function tokenOf(text: string, ...kinds: readonly Token["kind"][]): Token {
   throw new TypeError(`Invalid token: one of the kind ${kinds.join(" or ")} has 126 characters`);
 }
 
-/** How to connect; the names are those of the command line. */
-export interface ConnectOptions {
-  /** Members to go through, as `HOST[:PORT]`. Default `["127.0.0.1:8001"]`. */
-  clusterip?: readonly string[];
-  /** How long connecting may take, in milliseconds. Default 10,000. */
-  timeoutMs?: number;
-  /** For a secured cluster: a token for programs, as `muster token create --role` prints it. */
-  token?: string;
-}
-
 /**
  * Connects to a cluster without becoming a member of it.
  *
@@ -373,24 +378,37 @@ export interface ConnectOptions {
  * await cluster.kv.put("colour", "blue");
  * console.log(await cluster.call("greet", { name: "Ada" }), await cluster.members());
  * ```
+ * @param options or just the addresses, as for `clusterip`.
  * @returns the client: close it with `await cluster.close()`, or by `await using`.
  * @throws {TypeError} when an option makes no sense.
  * @throws {ClusterError} `NO_CLUSTER`, with what came of each address; of a secured cluster
  * `SECURED` without a token, and `TOKEN_INVALID`, `TOKEN_EXPIRED` or `WRONG_AUTHORITY`.
  */
-export async function connect(options: ConnectOptions = {}): Promise<ClusterClient> {
-  const { clusterip = [`127.0.0.1:${DEFAULT_PORT}`], timeoutMs = JOIN_MS, token } = options;
-  if (!Number.isInteger(timeoutMs) || timeoutMs < 1) {
-    throw new TypeError(`Invalid timeoutMs ${timeoutMs}: it is a whole number from 1`);
-  }
-  if (clusterip.length === 0) throw new TypeError("clusterip names no member to connect to");
+export async function connect(options: string | ConnectOptions = {}): Promise<ClusterClient> {
+  const { addresses, token, timeoutMs } = await connectTarget(options, {
+    environment: environmentVariable,
+    readFile: async (path) =>
+      (await (IS_DENO ? import("./io/disk/mod.ts") : import("./io/nodejs/mod.ts"))).readFile(path),
+  });
   let ports = systemPorts();
   if (token !== undefined) {
     const shown = tokenOf(token, "admin", "client");
     const { securedPorts } = await import("./io/tls/mod.ts");
     ports = await portsWithToken(securedPorts(), ports, shown);
   }
-  return await connectTo(ports, addressesOf(clusterip), timeoutMs);
+  return await connectTo(ports, addresses, timeoutMs);
+}
+
+/**
+ * Makes this program a worker of `muster serve`. It takes over the standard input and output; what
+ * the program prints goes to the node's log. It needs no permissions.
+ *
+ * @returns resolves when the node stops the worker; the process exits within 500 ms of that.
+ * @throws {TypeError} when a handler is not a function, or `serve` was called before.
+ */
+export async function serve(handlers: Handlers): Promise<void> {
+  const { WorkerStreams } = await import("./io/nodejs/mod.ts");
+  await runWorker(new SystemClock(), new WorkerStreams(), handlers);
 }
 
 /** Reads the members to go through. */

@@ -51,6 +51,8 @@ export class Client implements AsyncDisposable {
   readonly cluster: ClusterId | undefined;
   /** Resolves when the link is over, whichever side ended it. */
   readonly closed: Promise<void>;
+  /** Sees each message of the member first, and returns whether it has handled it. */
+  intercept: ((message: Message) => boolean) | undefined;
   readonly #clock: Clock;
   readonly #connection: Connection;
   readonly #silence: SilenceWatch;
@@ -129,6 +131,11 @@ export class Client implements AsyncDisposable {
   async request(message: Message, timeout: Millis): Promise<Message> {
     const first = await this.#ask(message, timeout);
     return await wholeAnswer(first, (after) => this.#ask({ type: "members", after }, timeout));
+  }
+
+  /** Sends a message that gets no answer. */
+  send(message: Message): void {
+    this.#connection.send(message);
   }
 
   #ask(message: Message, timeout: Millis): Promise<Message> {
@@ -229,6 +236,7 @@ export class Client implements AsyncDisposable {
   }
 
   #receive(message: Message): void {
+    if (this.intercept?.(message) === true) return;
     if (message.type === "ping") return void this.#connection.send({ type: "pong" });
     if (message.type === "bye") return this.#hearBye();
     const id = message["id"];

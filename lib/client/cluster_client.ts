@@ -30,6 +30,7 @@ import {
 } from "../state/access/mod.ts";
 import { FailoverClient } from "./failover_client.ts";
 import { ClientEngine } from "./client_engine.ts";
+import { type Handlers, type Offer, type OfferOptions, StandingOffer } from "./serving/mod.ts";
 
 /** Milliseconds for which one member may be silent before another is asked. */
 const TRY_MS: Millis = 1_000;
@@ -74,7 +75,19 @@ export interface ClusterClient extends AsyncDisposable {
    * @throws {ClusterError} the handler's error, `UNKNOWN_SERVICE`, `UNKNOWN_MEMBER`, `TIMEOUT`, …;
    * with `outcome: "unknown"` in its details it may have been done all the same.
    */
-  call(service: string, body?: Json, options?: CallOptions): Promise<Json>;
+  call<Reply = Json, Body = unknown>(
+    service: string,
+    body?: Body,
+    options?: CallOptions,
+  ): Promise<NoInfer<Reply>>;
+  /**
+   * Offers services from this program until they are withdrawn. When the member that forwards their
+   * calls is gone, the offer moves to another.
+   *
+   * @returns the offer, once a member has accepted it.
+   * @throws {ClusterError} `BAD_REQUEST` for a name that is invalid or taken, `FORBIDDEN`.
+   */
+  offer(handlers: Handlers, options?: OfferOptions): Promise<Offer>;
   /**
    * Acquires a lock that one holder in the cluster has at a time; see `Node.lock`.
    *
@@ -95,7 +108,7 @@ export interface ClusterClient extends AsyncDisposable {
    * @throws {ClusterError} `NO_CLUSTER` when no member answers for 30 s, `OTHER_CLUSTER`.
    */
   watch(options?: { signal?: AbortSignal | undefined }): AsyncGenerator<ClusterEvent, void, void>;
-  /** Releases locks and leases, and closes the link. */
+  /** Withdraws offers, releases locks and leases, and closes the link. */
   close(): Promise<void>;
 }
 
@@ -121,10 +134,13 @@ class MemberlessClient implements ClusterClient {
   readonly #client: FailoverClient;
   readonly #leases: HeldLeases;
   readonly #turns: SharedTurns;
+  readonly #ports: Ports;
+  readonly #offers = new Set<Offer>();
   readonly #closing = new AbortController();
   #closed: Promise<void> | undefined;
 
   constructor(ports: Ports, client: FailoverClient) {
+    this.#ports = ports;
     this.#client = client;
     this.cluster = client.cluster as ClusterId;
     const engine = new ClientEngine(ports.clock, client);
@@ -139,9 +155,23 @@ class MemberlessClient implements ClusterClient {
     return this.#client.member;
   }
 
-  async call(service: string, body: Json = null, options: CallOptions = {}): Promise<Json> {
+  async call<Reply>(
+    service: string,
+    body: unknown = null,
+    options: CallOptions = {},
+  ): Promise<Reply> {
     checkCall(service, options);
-    return await this.#turns.take(() => this.#client.call({ service, body, ...options }));
+    const request = { service, body: body as Json, ...options };
+    return await this.#turns.take(() => this.#client.call(request)) as Reply;
+  }
+
+  async offer(handlers: Handlers, options: OfferOptions = {}): Promise<Offer> {
+    if (this.#closed !== undefined) throw new ClusterError("SHUTTING_DOWN", CLOSED);
+    const offer = new StandingOffer(this.#ports, this.#client, handlers, options);
+    this.#offers.add(offer);
+    void offer.ended.then(() => this.#offers.delete(offer));
+    await offer.accepted;
+    return offer;
   }
 
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
@@ -178,6 +208,8 @@ class MemberlessClient implements ClusterClient {
   }
 
   async #close(): Promise<void> {
+    // Handlers that are still running may need the rest of the client.
+    if (this.#offers.size > 0) await Promise.all([...this.#offers].map((each) => each.withdraw()));
     await Promise.all([this.#leases.releaseAll(), this.#engine.endSession(TRY_MS)]);
     this.#closing.abort();
     this.#engine.stop();

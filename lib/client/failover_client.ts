@@ -293,6 +293,14 @@ export class FailoverClient implements AsyncDisposable {
     });
   }
 
+  /** Opens a separate connection, which the caller closes. Members take turns. */
+  async openConnection(signal: AbortSignal): Promise<Client> {
+    const client = await this.#cluster.connect(this.#addresses, DIAL_MS, { signal });
+    await this.#learn(client);
+    this.#postpone(parseAddress(client.node.address));
+    return client;
+  }
+
   /** Closes the link, and gives up what is asked. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true;

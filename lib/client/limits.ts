@@ -43,3 +43,9 @@ export const LEADER_LINK_LONGEST_REST_MS = 60_000;
  * the members wait before they choose another.
  */
 export const LEADER_LINK_SILENCE_MS = 450;
+/** Calls that an offer runs at once by default: JavaScript handlers mostly wait for IO. */
+export const OFFER_CONCURRENCY = 64;
+/** Milliseconds before an offer that no member took is made again; the pause then doubles. */
+export const OFFER_RETRY_MS = 100;
+/** Milliseconds to which that pause grows: services return soon after their cluster does. */
+export const OFFER_LONGEST_RETRY_MS = 1_000;

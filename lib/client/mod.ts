@@ -14,6 +14,8 @@
  * | when a member falls silent          | `silence_watch.ts`                        |
  * | the second link of who asks often   | `leader_link.ts`                          |
  * | how long one answer is waited for   | `answer_times.ts`                         |
+ * | options, variables and saved logins | `connect_options.ts`, `saved_clusters.ts` |
+ * | offered services, and workers       | `serving/mod.ts`                          |
  * | bounds                              | `limits.ts`                               |
  *
  * @module
@@ -25,4 +27,6 @@ export type { AskTimeouts } from "./answer_times.ts";
 export * from "./failover_client.ts";
 export * from "./client_engine.ts";
 export * from "./pinned_cluster.ts";
+export * from "./connect_options.ts";
+export * from "./saved_clusters.ts";
 export * from "./state_answers.ts";

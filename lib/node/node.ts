@@ -1,5 +1,5 @@
 import type { ClusterError, ClusterId, Json, JsonObject, Millis, NodeId } from "../core/mod.ts";
-import type { CallOptions, HandleOptions, ServiceHandler } from "../rpc/mod.ts";
+import type { CallContext, CallOptions, HandleOptions } from "../rpc/mod.ts";
 import type { KvClient, Lease, Lock, LockOptions } from "../state/mod.ts";
 import type { ProgramOptions, ServedProgram } from "../workers/mod.ts";
 import type { EventListener, MembersView, MemberView, NodeEvent } from "../wire/mod.ts";
@@ -56,7 +56,11 @@ export interface Node extends AsyncDisposable {
    * @returns a function that withdraws the service.
    * @throws {TypeError} when the name is not usable, or taken on this node.
    */
-  handle(service: string, handler: ServiceHandler, options?: HandleOptions): () => void;
+  handle<Body = Json>(
+    service: string,
+    handler: (body: Body, context: CallContext) => unknown,
+    options?: HandleOptions,
+  ): () => void;
   /**
    * Runs a program on this machine as a service: its workers are kept running, and share the calls.
    * It needs `--allow-run=` of the program.
@@ -84,7 +88,11 @@ export interface Node extends AsyncDisposable {
    * @throws {ClusterError} the handler's error as the same class, or `UNKNOWN_SERVICE`,
    * `UNKNOWN_MEMBER`, `UNREACHABLE`, `TIMEOUT`, `CANCELLED`, `OVERLOADED`, `TOO_LARGE`.
    */
-  call(service: string, body?: Json, options?: CallOptions): Promise<Json>;
+  call<Reply = Json, Body = unknown>(
+    service: string,
+    body?: Body,
+    options?: CallOptions,
+  ): Promise<NoInfer<Reply>>;
   /** The small consistent state that the members share. */
   readonly kv: KvClient;
   /**

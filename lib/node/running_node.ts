@@ -13,7 +13,7 @@ import {
 } from "../core/mod.ts";
 import { checkDrainTimeout, removeMember, statusOf } from "../admin/mod.ts";
 import { GIVE_UP_MS } from "../bootstrap/mod.ts";
-import type { CallOptions, HandleOptions, ServiceHandler } from "../rpc/mod.ts";
+import type { CallContext, CallOptions, HandleOptions, ServiceHandler } from "../rpc/mod.ts";
 import type { Engine, KvClient, Lease, Lock, LockOptions } from "../state/mod.ts";
 import { MemoryStore } from "../consensus/mod.ts";
 import type { ProgramOptions, ServedProgram } from "../workers/mod.ts";
@@ -136,17 +136,28 @@ export class RunningNode implements Node {
     return this.parts.consensus.leader;
   }
 
-  handle(service: string, handler: ServiceHandler, options: HandleOptions = {}): () => void {
+  handle<Body = Json>(
+    service: string,
+    handler: (body: Body, context: CallContext) => unknown,
+    options: HandleOptions = {},
+  ): () => void {
     const { concurrency, queue } = options;
-    return this.parts.rpc.registry.handle(service, handler, { concurrency, queue });
+    return this.parts.rpc.registry.handle(service, handler as ServiceHandler, {
+      concurrency,
+      queue,
+    });
   }
 
   serve(name: string, options: ProgramOptions): Promise<ServedProgram> {
     return this.parts.workers.serve(name, options);
   }
 
-  call(service: string, body: Json = null, options: CallOptions = {}): Promise<Json> {
-    return this.parts.services.call(service, body, options);
+  call<Reply = Json>(
+    service: string,
+    body: unknown = null,
+    options: CallOptions = {},
+  ): Promise<Reply> {
+    return this.parts.services.call(service, body as Json, options) as Promise<Reply>;
   }
 
   get kv(): KvClient {

@@ -3,6 +3,7 @@ import {
   CALL_TIMEOUT_MAX_MS,
   checkSignal,
   ClusterError,
+  hasNonFiniteNumber,
   isInteger,
   isNonEmptyString,
   type Json,
@@ -83,7 +84,11 @@ export interface CallContext {
    * @returns the reply's body.
    * @throws {ClusterError} as `Node.call`.
    */
-  call(service: string, body?: Json, options?: CallOptions): Promise<Json>;
+  call<Reply = Json, Body = unknown>(
+    service: string,
+    body?: Body,
+    options?: CallOptions,
+  ): Promise<NoInfer<Reply>>;
   /**
    * Aborts `signal` with that reason, as if the caller had stopped waiting.
    *
@@ -161,11 +166,19 @@ const BODY_LEVELS = MESSAGE_DEPTH - 1;
  * Checks that a body, of a call or of a reply, may travel.
  *
  * @param what and `service` name it in the error.
- * @throws {ClusterError} `BAD_REQUEST` when it is nested too deep or has a key `__proto__`.
+ * @throws {ClusterError} `BAD_REQUEST` when it is nested too deep, has a key `__proto__`, or has a
+ * number that JSON cannot carry.
  */
 export function checkBody(what: string, service: string, body: unknown): void {
   const fault = nestingFault(body, BODY_LEVELS);
-  if (fault === undefined) return;
+  if (fault === undefined) {
+    // The cluster's own reports may send an unknown figure as null.
+    if (!hasNonFiniteNumber(body) || isClusterService(service)) return;
+    throw new ClusterError(
+      "BAD_REQUEST",
+      `${what} "${service}" is not JSON: it has NaN or Infinity`,
+    );
+  }
   const how = fault === "too-deep"
     ? `is nested deeper than ${BODY_LEVELS} levels`
     : 'has a key named "__proto__"';

@@ -38,10 +38,12 @@ export {
   type CallContext,
   type CallFate,
   type CallOptions,
+  checkBody,
   checkCall,
   type ClientWish,
   isClusterService,
   type ServiceHandler,
+  unsendable,
 } from "./call_context.ts";
 export * from "./call_tracer.ts";
 export * from "./calls_under_way.ts";

@@ -57,7 +57,7 @@ export class ServedCall implements CallContext {
   rights: Rights | undefined;
   /** What it takes of the program that called, where that shows a token. */
   needs: readonly Need[] = NO_NEEDS;
-  readonly #chooser: ServiceChooser | undefined;
+  readonly #chooser: Pick<ServiceChooser, "callWithin"> | undefined;
   /**
    * Called back when nobody waits any more, for one part that serves many calls: it costs less than
    * the `signal`.
@@ -77,7 +77,7 @@ export class ServedCall implements CallContext {
     deadline: Millis,
     body: unknown,
     trace?: string,
-    chooser?: ServiceChooser,
+    chooser?: Pick<ServiceChooser, "callWithin">,
   ) {
     this.service = service;
     this.from = from;
@@ -105,9 +105,13 @@ export class ServedCall implements CallContext {
     return this.#reason?.code;
   }
 
-  call(service: string, body?: Json, options?: CallOptions): Promise<Json> {
+  call<Reply = Json>(
+    service: string,
+    body?: unknown,
+    options?: CallOptions,
+  ): Promise<Reply> {
     invariant(this.#chooser !== undefined, "a node that serves calls can make them");
-    return this.#chooser.callWithin(this, service, body, options);
+    return this.#chooser.callWithin(this, service, body as Json, options) as Promise<Reply>;
   }
 
   /** Tells the handler that nobody waits any more. */

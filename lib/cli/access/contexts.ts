@@ -1,57 +1,16 @@
-import { ClusterError, isJsonObject, type JsonObject, type Millis } from "../../core/mod.ts";
+import { ClusterError } from "../../core/mod.ts";
+import { contextsPath, type SavedClusters } from "../../client/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { jsonLine } from "../terminal/mod.ts";
 
-/** A cluster that a person logged in to. */
-export interface SavedCluster {
-  /** Members to go through. */
-  readonly addresses: readonly string[];
-  /** The token to use it with. */
-  readonly token: string;
-  /** When the members were last looked up, in milliseconds since 1970. */
-  readonly seenAt?: Millis;
-}
+export {
+  contextsPath,
+  readContexts,
+  type SavedCluster,
+  type SavedClusters,
+} from "../../client/mod.ts";
 
-/** The clusters that a person logged in to, and which one is meant without a word. */
-export interface SavedClusters {
-  /** The name of the one that is meant by default. */
-  readonly current?: string | undefined;
-  /** By their names. */
-  readonly contexts: Readonly<Record<string, SavedCluster>>;
-}
-
-type Machine = Pick<CommandContext, "environment" | "readFile" | "replaceFile">;
-
-/** Where a person's configuration is; `undefined` where the environment may not be read. */
-export function contextsPath({ environment }: Pick<Machine, "environment">): string | undefined {
-  // One that is empty says nothing (XDG Base Directory Specification).
-  const given = (name: string) => environment(name) || undefined;
-  const home = given("HOME");
-  const folder = given("XDG_CONFIG_HOME") ?? given("APPDATA") ??
-    (home === undefined ? undefined : `${home}/.config`);
-  return folder === undefined ? undefined : `${folder}/muster.contexts.json`;
-}
-
-/**
- * Reads the clusters that a person logged in to: none where that may not be read, or is not there.
- *
- * @throws {ClusterError} `BAD_REQUEST` when the file is no such file.
- */
-export async function readContexts(machine: Machine): Promise<SavedClusters> {
-  const path = contextsPath(machine);
-  const text = path === undefined ? "" : await machine.readFile(path).catch(unlessDamaged);
-  if (text === "") return { contexts: {} };
-  const found = parsed(text);
-  const contexts = isJsonObject(found) ? found["contexts"] : undefined;
-  if (!isJsonObject(contexts) || !Object.values(contexts).every(isSavedCluster)) {
-    throw new ClusterError("BAD_REQUEST", `${path} is damaged: remove it, and log in again`);
-  }
-  const current = (found as JsonObject)["current"];
-  return {
-    contexts: contexts as unknown as SavedClusters["contexts"],
-    ...(typeof current === "string" ? { current } : {}),
-  };
-}
+type Machine = Pick<CommandContext, "environment" | "replaceFile">;
 
 /**
  * Keeps the clusters that a person logged in to, in a file for this user only.
@@ -69,22 +28,4 @@ export async function writeContexts(machine: Machine, clusters: SavedClusters): 
   await using file = await machine.replaceFile(path, true);
   await file.write(`${jsonLine(clusters)}\n`);
   await file.finish();
-}
-
-function unlessDamaged(error: ClusterError): string {
-  if (error.code === "NOT_PERMITTED") return "";
-  throw error;
-}
-
-function isSavedCluster(value: unknown): boolean {
-  return isJsonObject(value) && typeof value["token"] === "string" &&
-    Array.isArray(value["addresses"]);
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

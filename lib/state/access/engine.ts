@@ -125,9 +125,9 @@ export interface ApplyAllAnswer {
 }
 
 /** Changes of watched keys. */
-export interface WatchBatch {
+export interface WatchBatch<Value = Json> {
   /** The changes in order, with all those of a revision together. */
-  events: KeyEvent[];
+  events: KeyEvent<Value>[];
   /** The revision from which to go on: all changes before it have been told. */
   nextRevision: number;
 }

@@ -1,4 +1,11 @@
-import { type Json, SharedTurns, WATCH_POLL_MS } from "../../core/mod.ts";
+import {
+  ClusterError,
+  hasNonFiniteNumber,
+  type Json,
+  messageOf,
+  SharedTurns,
+  WATCH_POLL_MS,
+} from "../../core/mod.ts";
 import type { AskOptions, StateEngine, WatchBatch, WatchOutcome, WatchRequest } from "./engine.ts";
 import { errorOf, resultOf } from "./outcomes.ts";
 import type {
@@ -46,21 +53,24 @@ export interface KvClient {
    * @throws {ClusterError} `NO_QUORUM` when no leader answers, `COMPACTED` for a forgotten
    * revision.
    */
-  get(key: string, options?: ReadKeyOptions): Promise<KeyValue | undefined>;
+  get<Value = Json>(
+    key: string,
+    options?: ReadKeyOptions,
+  ): Promise<KeyValue<NoInfer<Value>> | undefined>;
   /** Lists the keys with a prefix, in the order of their code points: one page. */
-  list(
+  list<Value = Json>(
     prefix: string,
     options?: ListKeysOptions,
-  ): Promise<{ entries: KeyValue[]; more: boolean }>;
+  ): Promise<{ entries: KeyValue<NoInfer<Value>>[]; more: boolean }>;
   /**
    * Writes a key.
    *
    * @param options beside how to ask, the `lease` that the key lives with, when it has one.
    * @returns the revision of the write, and the key's version.
    */
-  put(
+  put<Value = Json>(
     key: string,
-    value: Json,
+    value: Value,
     options?: { lease?: number } & AskOptions,
   ): Promise<{ revision: number; version: number }>;
   /**
@@ -70,10 +80,10 @@ export interface KvClient {
    */
   delete(what: string | { prefix: string }, options?: AskOptions): Promise<number>;
   /** Writes a key if it is as expected: see `CompareAndSet`. */
-  compareAndSet(
+  compareAndSet<Value = Json>(
     key: string,
     expect: CompareAndSet["expect"],
-    value: Json,
+    value: Value,
     options?: AskOptions,
   ): Promise<CompareAndSetResult>;
   /** Does one of two lists of operations, depending on compares: all of them or none. */
@@ -89,10 +99,10 @@ export interface KvClient {
    * @param options `fromRevision`: the first revision of interest. Default: the next one.
    * @throws {ClusterError} `COMPACTED` when that revision is forgotten.
    */
-  watch(
+  watch<Value = Json>(
     what: string | { prefix: string },
     options?: { fromRevision?: number; signal?: AbortSignal },
-  ): AsyncGenerator<WatchBatch, void, void>;
+  ): AsyncGenerator<WatchBatch<NoInfer<Value>>, void, void>;
   /**
    * Executes any command of the state, exactly once. A command that already has a session of its
    * caller's own is sent as it is, and the caller may send it again through another member.
@@ -127,7 +137,10 @@ class EngineKvClient implements KvClient {
     return this.#turns.take(() => ask(this.#engine));
   }
 
-  async get(key: string, options: ReadKeyOptions = {}): Promise<KeyValue | undefined> {
+  async get<Value = Json>(
+    key: string,
+    options: ReadKeyOptions = {},
+  ): Promise<KeyValue<Value> | undefined> {
     const { signal, timeoutMs, traceparent, ...where } = options;
     const about = { signal, timeoutMs, traceparent };
     const answer = await this.#ask((engine) => engine.get({ op: "get", key, ...where }, about));
@@ -135,25 +148,25 @@ class EngineKvClient implements KvClient {
     return entry === null ? undefined : copyOfEntry(entry);
   }
 
-  async list(
+  async list<Value = Json>(
     prefix: string,
     options: ListKeysOptions = {},
-  ): Promise<{ entries: KeyValue[]; more: boolean }> {
+  ): Promise<{ entries: KeyValue<Value>[]; more: boolean }> {
     const { signal, timeoutMs, traceparent, ...where } = options;
     const about = { signal, timeoutMs, traceparent };
     const answer = await this.#ask((engine) =>
       engine.list({ op: "list", prefix, ...where }, about)
     );
     const { entries, more } = resultOf(answer);
-    return { entries: entries.map(copyOfEntry), more };
+    return { entries: entries.map(copyOfEntry<Value>), more };
   }
 
-  async put(
+  async put<Value = Json>(
     key: string,
-    value: Json,
+    value: Value,
     { lease, ...options }: { lease?: number } & AskOptions = {},
   ): Promise<{ revision: number; version: number }> {
-    const put = { type: "put", key, value: copyOfValue(value) } as const;
+    const put = { type: "put", key, value: copyToSend(value as Json) } as const;
     const command = lease === undefined ? put : { ...put, lease };
     const outcome = await this.#ask((engine) => engine.apply(command, options));
     const { version } = resultOf(outcome);
@@ -166,13 +179,13 @@ class EngineKvClient implements KvClient {
     return resultOf(outcome).deleted;
   }
 
-  async compareAndSet(
+  async compareAndSet<Value = Json>(
     key: string,
     expect: CompareAndSet["expect"],
-    value: Json,
+    value: Value,
     options: AskOptions = {},
   ): Promise<CompareAndSetResult> {
-    return resultOf(await this.apply({ type: "cas", key, expect, value }, options));
+    return resultOf(await this.apply({ type: "cas", key, expect, value: value as Json }, options));
   }
 
   async transaction(
@@ -182,10 +195,10 @@ class EngineKvClient implements KvClient {
     return resultOf(await this.apply({ type: "transaction", ...transaction }, options));
   }
 
-  async *watch(
+  async *watch<Value = Json>(
     what: string | { prefix: string },
     options: { fromRevision?: number; signal?: AbortSignal } = {},
-  ): AsyncGenerator<WatchBatch, void, void> {
+  ): AsyncGenerator<WatchBatch<Value>, void, void> {
     const { signal } = options;
     const selector = selectorOf(what);
     let { fromRevision } = options;
@@ -215,13 +228,13 @@ class EngineKvClient implements KvClient {
       fromRevision = nextRevision;
       skip = outcome.skip ?? 0;
       if (skip > 0 || parts.length === 0) continue;
-      yield { events: parts, nextRevision };
+      yield { events: parts as KeyEvent<Value>[], nextRevision };
       parts = [];
     }
   }
 
   async apply<C extends Command>(command: C, options: AskOptions = {}): Promise<OutcomeOf<C>> {
-    return copyOf(await this.#ask((engine) => engine.apply(copyOf(command), options)));
+    return copyOf(await this.#ask((engine) => engine.apply(copyToSend(command), options)));
   }
 }
 
@@ -233,6 +246,17 @@ function copyOf<T>(json: T): T {
   return JSON.parse(JSON.stringify(json)) as T;
 }
 
+/** A copy of what a program writes. It refuses what JSON cannot carry. */
+function copyToSend<T>(value: T): T {
+  try {
+    const copy = copyOfValue(value as Json) as T;
+    if (hasNonFiniteNumber(value)) throw new TypeError("it has NaN or Infinity");
+    return copy;
+  } catch (cause) {
+    throw new ClusterError("BAD_REQUEST", `The value is not JSON: ${messageOf(cause)}`, { cause });
+  }
+}
+
 /** A copy of a value. Most values are texts and numbers, which nobody can change anyway. */
 function copyOfValue(value: Json): Json {
   if (typeof value === "string" || typeof value === "boolean") return value;
@@ -241,8 +265,8 @@ function copyOfValue(value: Json): Json {
   return text === undefined ? value : JSON.parse(text) as Json;
 }
 
-function copyOfEntry(entry: KeyValue): KeyValue {
-  return { ...entry, value: copyOfValue(entry.value) };
+function copyOfEntry<Value>(entry: KeyValue): KeyValue<Value> {
+  return { ...entry, value: copyOfValue(entry.value) as Value };
 }
 
 function copyOfEvent(event: KeyEvent): KeyEvent {

@@ -1,11 +1,11 @@
 import type { Json } from "../../core/mod.ts";
 
 /** A key as it is, or was at some revision. Its value is shared with the store: never change it. */
-export interface KeyValue {
+export interface KeyValue<Value = Json> {
   /** Its name: well-formed text of at most `KEY_BYTES` in UTF-8. */
   key: string;
   /** What was put: JSON of at most `VALUE_BYTES`. */
-  value: Json;
+  value: Value;
   /** The revision that created the key (since it was last deleted). */
   createRevision: number;
   /** The revision that wrote this value; `createRevision <= modRevision`. */
@@ -20,7 +20,7 @@ export interface KeyValue {
 export type Selector = { key: string; prefix?: undefined } | { prefix: string; key?: undefined };
 
 /** A key was put: the event of a watch. */
-export interface PutEvent {
+export interface PutEvent<Value = Json> {
   /** Told apart from a {@linkcode DeleteEvent} by this. */
   readonly type: "put";
   /** The key that was put. */
@@ -28,7 +28,7 @@ export interface PutEvent {
   /** The revision that did it: the entry's `modRevision`. */
   readonly revision: number;
   /** Shared with the store: never change it. */
-  readonly value: Json;
+  readonly value: Value;
   /** As in an {@linkcode KvClient}. */
   readonly createRevision: number;
   /** As in an {@linkcode KvClient}: 1 means that the key was created. */
@@ -51,7 +51,7 @@ export interface DeleteEvent {
  * One change of one key; one revision changes a key at most once. The same change is always the
  * same object, so that who sends it to many watches may encode it once.
  */
-export type KeyEvent = PutEvent | DeleteEvent;
+export type KeyEvent<Value = Json> = PutEvent<Value> | DeleteEvent;
 
 /**
  * One version of a key as the store keeps it: shared by the key's history, the log of changes and

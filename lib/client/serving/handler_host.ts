@@ -1,0 +1,145 @@
+import {
+  CALL_TIMEOUT_MS,
+  checkCallback,
+  type Clock,
+  ClusterError,
+  isJsonObject,
+  type Json,
+  type Message,
+  type Millis,
+  type NodeId,
+} from "../../core/mod.ts";
+import {
+  type CallContext,
+  type CallOptions,
+  checkBody,
+  checkCall,
+  type OutgoingRequest,
+  ServedCall,
+} from "../../rpc/mod.ts";
+import { errorMessage, failureOf } from "../../wire/mod.ts";
+
+/**
+ * Serves one call: the caller gets its result, or the error that it throws. Annotate `body` with
+ * the type that you expect; nothing validates it at run time.
+ */
+export type Handler = { handle(body: unknown, context: CallContext): unknown }["handle"];
+
+/** Handlers by service name. */
+export type Handlers = Readonly<Record<string, Handler>>;
+
+/** How a host reaches the node that sends it calls. */
+export interface HostChannel {
+  /** Sends an answer; throws if it cannot be encoded. */
+  send(message: Message): void;
+  /** Makes a call on behalf of the call with the id `parent`. */
+  call(request: OutgoingRequest, parent: number): Promise<Json>;
+  /** Reports an exception of a handler that is not a `ClusterError`. */
+  report?(thrown: unknown): void;
+}
+
+/** A `call` message, which the node has validated. */
+interface CallMessage extends Message {
+  id: number;
+  service: string;
+  body?: Json;
+  timeoutMs?: Millis;
+  from?: NodeId;
+  trace?: string;
+  traceparent?: string;
+  /** Workers get the principal as `client`. */
+  client?: string;
+  principal?: string;
+}
+
+/**
+ * The service names of a program's handlers.
+ *
+ * @throws {TypeError} unless `handlers` is an object of one or more functions.
+ */
+export function servicesOf(handlers: Handlers): string[] {
+  const names = isJsonObject(handlers) ? Object.keys(handlers) : [];
+  if (names.length === 0) {
+    throw new TypeError("Invalid handlers: pass functions by service name, like { greet }");
+  }
+  for (const name of names) checkCallback(`handler "${name}"`, handlers[name]);
+  return names;
+}
+
+/** Runs handlers for the calls of one node, which bounds their number and enforces deadlines. */
+export class HandlerHost {
+  readonly #clock: Clock;
+  readonly #handlers: Handlers;
+  readonly #channel: HostChannel;
+  readonly #running = new Map<unknown, ServedCall>();
+
+  constructor(clock: Clock, handlers: Handlers, channel: HostChannel) {
+    this.#clock = clock;
+    this.#handlers = handlers;
+    this.#channel = channel;
+  }
+
+  /** Handles `call` and `cancel`, and returns whether the message was one of them. */
+  receive(message: Message): boolean {
+    if (message.type === "call") void this.#serve(message as CallMessage);
+    else if (message.type === "cancel") {
+      this.#running.get(message["id"])?.abandon(
+        message["reason"] === "timeout"
+          ? new ClusterError("TIMEOUT", "The caller's deadline passed")
+          : new ClusterError("CANCELLED", "The caller gave up"),
+      );
+    } else return false;
+    return true;
+  }
+
+  /** Aborts the running handlers, because the node is gone. */
+  end(): void {
+    const reason = new ClusterError("UNREACHABLE", "The connection to the node is closed");
+    for (const context of this.#running.values()) context.abandon(reason);
+  }
+
+  /** A cancelled call is answered too: it occupies a worker's slot until then. */
+  async #serve(message: CallMessage): Promise<void> {
+    const { id, service, body = null, timeoutMs = CALL_TIMEOUT_MS, from, trace } = message;
+    const context = new ServedCall(service, from, this.#clock.now() + timeoutMs, body, trace, {
+      callWithin: (...call) => this.#callWithin(id, ...call),
+    });
+    context.traceparent = message.traceparent;
+    context.principal = message.client ?? message.principal;
+    this.#running.set(id, context);
+    try {
+      if (!Object.hasOwn(this.#handlers, service)) {
+        throw new ClusterError("UNKNOWN_SERVICE", `This program has no handler for "${service}"`);
+      }
+      const reply = await this.#handlers[service]?.(body, context) ?? null;
+      checkBody("The reply of", service, reply);
+      this.#channel.send({ type: "reply", id, body: reply });
+    } catch (thrown) {
+      if (!(thrown instanceof ClusterError || context.isAbandoned)) this.#channel.report?.(thrown);
+      this.#channel.send(errorMessage(failureOf(`Service "${service}"`, thrown), { id }));
+    } finally {
+      this.#running.delete(id);
+    }
+  }
+
+  async #callWithin(
+    parent: number,
+    context: CallContext,
+    service: string,
+    body: Json = null,
+    options: CallOptions = {},
+  ): Promise<Json> {
+    checkCall(service, options);
+    const leftMs = Math.max(1, Math.ceil(context.deadline - this.#clock.now()));
+    const { signal, timeoutMs = leftMs } = options;
+    return await this.#channel.call({
+      ...options,
+      service,
+      body,
+      trace: options.trace ?? context.trace,
+      traceparent: options.traceparent ?? context.traceparent,
+      timeoutMs: Math.min(timeoutMs, leftMs),
+      signal: signal === undefined ? context.signal : AbortSignal.any([signal, context.signal]),
+    }, parent);
+  }
+}

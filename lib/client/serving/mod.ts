@@ -1,0 +1,11 @@
+/**
+ * Services in programs that are not members.
+ *
+ *     worker.ts: standard input and output ─┬─► handler_host.ts ──► the program's handlers
+ *     offer.ts: a connection to a member ───┘
+ *
+ * @module
+ */
+export type { Handler, Handlers } from "./handler_host.ts";
+export * from "./offer.ts";
+export * from "./worker.ts";

@@ -1,0 +1,96 @@
+import {
+  type Clock,
+  ClusterError,
+  type Json,
+  type Message,
+  onAbort,
+  OUTCOME_UNKNOWN,
+} from "../../core/mod.ts";
+import { cancelled, checkBody, type OutgoingRequest, unsendable } from "../../rpc/mod.ts";
+import { HandlerHost, type Handlers, servicesOf } from "./handler_host.ts";
+
+/** The messages between a worker and the node that runs it. */
+export interface WorkerChannel {
+  /** Sends a message; throws if it cannot be encoded. */
+  send(message: Message): void;
+  /** Delivers messages, and resolves when there are no more. */
+  read(receive: (message: Message) => void): Promise<void>;
+}
+
+/** Speaks the worker protocol until the node ends the input. */
+export async function runWorker(
+  clock: Clock,
+  channel: WorkerChannel,
+  handlers: Handlers,
+): Promise<void> {
+  const names = servicesOf(handlers);
+  const calls = new CallsThroughNode(channel);
+  const host = new HandlerHost(clock, handlers, {
+    send: (message) => channel.send(message),
+    call: (request, parent) => calls.call(request, parent),
+    report: (thrown) => console.error(thrown),
+  });
+  await channel.read((message) => {
+    if (host.receive(message)) return;
+    const { type } = message;
+    if (type === "reply" || type === "error") calls.receive(message);
+    else if (type === "ping") channel.send({ type: "pong" });
+    else if (type === "hello") {
+      const wanted = (message["services"] as string[]).filter((name) => names.includes(name));
+      // If no name matches, the node refuses ours and tells the operator why.
+      channel.send({ type: "ready", services: wanted.length > 0 ? wanted : names, ping: true });
+    }
+  });
+  calls.end();
+  host.end();
+}
+
+/** A worker's own calls. They need no timers, because the node answers each by its deadline. */
+class CallsThroughNode {
+  readonly #channel: WorkerChannel;
+  readonly #pending = new Map<unknown, PromiseWithResolvers<Json>>();
+  #lastId = 0;
+
+  constructor(channel: WorkerChannel) {
+    this.#channel = channel;
+  }
+
+  async call({ signal, ...request }: OutgoingRequest, parent: number): Promise<Json> {
+    const { service, body } = request;
+    if (signal?.aborted === true) throw cancelled(service, signal, false);
+    const id = ++this.#lastId;
+    try {
+      checkBody("The body for", service, body);
+      this.#channel.send({ ...request, type: "call", id, parent });
+    } catch (error) {
+      throw unsendable(service, error);
+    }
+    const answer = Promise.withResolvers<Json>();
+    this.#pending.set(id, answer);
+    const stopListening = onAbort(signal, () => {
+      this.#channel.send({ type: "cancel", id });
+      answer.reject(cancelled(service, signal as AbortSignal, true));
+    });
+    try {
+      return await answer.promise;
+    } finally {
+      stopListening();
+      this.#pending.delete(id);
+    }
+  }
+
+  receive(message: Message): void {
+    const answer = this.#pending.get(message["id"]);
+    if (message.type === "reply") answer?.resolve((message["body"] ?? null) as Json);
+    else answer?.reject(ClusterError.from(message));
+  }
+
+  end(): void {
+    const error = new ClusterError(
+      "UNREACHABLE",
+      "The node has stopped this worker",
+      OUTCOME_UNKNOWN,
+    );
+    for (const { reject } of this.#pending.values()) reject(error);
+  }
+}
