@@ -7,8 +7,8 @@
  */
 import { VERSION } from "../../lib/core/mod.ts";
 import { readArguments } from "../read_arguments.ts";
-import { bundleDoors, commitOfTree, TOP } from "./bundle.ts";
-import { declarationsOf } from "./declarations.ts";
+import { TOP } from "./bundle.ts";
+import { buildModules } from "./modules.ts";
 
 const HELP = `Makes the package for JSR, which deno publish sends.
 
@@ -46,10 +46,9 @@ const MANIFEST = {
  * @throws {Error} when the sources cannot be bundled, or a type that they export has no name.
  */
 export async function packForJsr(folder: string): Promise<void> {
-  await Deno.remove(folder, { recursive: true }).catch(() => {});
-  await bundleDoors(folder, await commitOfTree(), "main.ts", "lib/mod.ts");
+  const types = await buildModules(folder);
   const library = await Deno.readTextFile(new URL("lib/mod.ts", TOP));
-  await addTypes(`${folder}/lib/mod`, docOf(library) + await declarationsOf("lib/mod.ts"));
+  await addTypes(`${folder}/lib/mod`, docOf(library) + types);
   await addTypes(`${folder}/main`, PROGRAM_TYPES);
   for (const path of DOCUMENTS) {
     const to = `${folder}/${path}`;

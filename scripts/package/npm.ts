@@ -1,19 +1,24 @@
 /**
- * Makes npm packages of the binaries: one for each platform, with nothing but the binary, and one
- * that everybody installs. It names the others as optional dependencies, of which npm installs the
- * one that fits. No package runs anything when it is installed.
+ * Makes the npm packages. `@muster/muster` has the library and the command as bundled code, as
+ * `package.json` describes it. Each compiled binary gets a package too, as an optional dependency
+ * that npm installs where it fits. None of these tarballs has an install script.
  *
  * @module
  */
+import { existsSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import MANIFEST from "../../package.json" with { type: "json" };
 import { VERSION } from "../../lib/core/mod.ts";
 import { readArguments } from "../read_arguments.ts";
 import { TOP } from "./bundle.ts";
+import { buildModules } from "./modules.ts";
 import { binaryName, type Target, TARGETS } from "./targets.ts";
 
-const HELP = `Makes npm packages of the binaries that deno task compile has built.
+const HELP = `Makes the npm package, and one more for each binary that deno task compile has built.
 
-Usage: deno run --allow-read --allow-write --allow-run scripts/package/npm.ts [--from DIR] [--output DIR]
+Usage: deno task npm [--from DIR] [--output DIR] [--prepare]
 
+  --prepare     only build dist/bundle, as npm does when it installs from a git URL
   --from DIR    where the binaries are (default: dist)
   --output DIR  where the packages go, as files that npm install and npm publish take (default: dist/npm)
   -h, --help    this text`;
@@ -21,12 +26,10 @@ Usage: deno run --allow-read --allow-write --allow-run scripts/package/npm.ts [-
 /** The scope of the packages; the one that people install is called as it is on JSR. */
 const SCOPE = "@muster";
 
-const COMMON = {
-  version: VERSION,
-  license: "MIT",
-  description: "One program that turns a handful of machines into a cluster",
-  keywords: ["cluster", "raft", "swim", "rpc", "service discovery"],
-};
+/** Where the bundled code is, from the top of the package. */
+const BUNDLE = "dist/bundle";
+
+const COMMON = { version: VERSION, license: MANIFEST.license, keywords: MANIFEST.keywords };
 
 /** What `package.json` of a platform's package says. */
 function platformManifest({ os, cpu }: Target): Record<string, unknown> {
@@ -46,12 +49,21 @@ function platformManifest({ os, cpu }: Target): Record<string, unknown> {
 function mainManifest(targets: readonly Target[]): Record<string, unknown> {
   const binaries = targets.map(({ os, cpu }) => [`${SCOPE}/${os}-${cpu}`, VERSION]);
   return {
-    name: `${SCOPE}/muster`,
+    ...MANIFEST,
     ...COMMON,
-    bin: { muster: "bin/muster.js" },
-    engines: { node: ">=18" },
-    optionalDependencies: Object.fromEntries(binaries),
+    scripts: undefined,
+    optionalDependencies: { ...MANIFEST.optionalDependencies, ...Object.fromEntries(binaries) },
   };
+}
+
+/** Builds the bundled code and its types below the top of a package. */
+async function buildBundle(top: string): Promise<void> {
+  const directory = `${top}/${BUNDLE}`;
+  const types = await buildModules(directory);
+  // Few projects have `Symbol.asyncDispose` in their `lib` setting.
+  const reference = '/// <reference lib="esnext.disposable" />\n';
+  await Deno.writeTextFile(`${directory}/lib/mod.d.ts`, reference + types);
+  await Deno.writeTextFile(`${directory}/package.json`, '{ "type": "module" }\n');
 }
 
 /** Lays a package into a folder, each file under its name there, and packs it. */
@@ -59,6 +71,7 @@ async function pack(
   manifest: Record<string, unknown>,
   files: Readonly<Record<string, string | URL>>,
   output: string,
+  build?: (top: string) => Promise<void>,
 ): Promise<string> {
   const folder = await Deno.makeTempDir({ dir: output, prefix: ".package-" });
   try {
@@ -67,10 +80,11 @@ async function pack(
       const to = `${folder}/${name}`;
       await Deno.mkdir(to.slice(0, to.lastIndexOf("/")), { recursive: true });
       await Deno.copyFile(from, to);
-      if (Deno.build.os !== "windows" && /^(?:bin\/|muster)/.test(name)) {
+      if (Deno.build.os !== "windows" && name.includes("muster")) {
         await Deno.chmod(to, 0o755);
       }
     }
+    await build?.(folder);
     const isWindows = Deno.build.os === "windows";
     const { success, stdout, stderr } = await new Deno.Command(isWindows ? "npm.cmd" : "npm", {
       args: ["pack", "--json", "--ignore-scripts", "--pack-destination", output],
@@ -86,17 +100,13 @@ async function pack(
 }
 
 /**
- * Makes the packages of all binaries in a folder.
+ * Makes the main package, and those of the binaries in a folder, if it has any.
  *
  * @returns the files, the package that people install last: it needs the others to be published.
- * @throws {Error} when there is no binary, or npm fails.
+ * @throws {Error} when the build or npm fails.
  */
 export async function packForNpm(from: string, output: string): Promise<string[]> {
-  const names = new Set([...Deno.readDirSync(from)].map(({ name }) => name));
-  const targets = TARGETS.filter((target) => names.has(binaryName(target)));
-  if (targets.length === 0) {
-    throw new Error(`There is no binary in ${from}: deno task compile makes them`);
-  }
+  const targets = TARGETS.filter((target) => existsSync(`${from}/${binaryName(target)}`));
   await Deno.mkdir(output, { recursive: true });
   const folder = await Deno.realPath(output);
   const packed: string[] = [];
@@ -106,15 +116,16 @@ export async function packForNpm(from: string, output: string): Promise<string[]
     packed.push(await pack(platformManifest(target), { [file]: binary }, folder));
   }
   const files = {
-    "bin/muster.js": new URL("scripts/package/npm/muster.js", TOP),
+    [MANIFEST.bin.muster]: new URL(MANIFEST.bin.muster, TOP),
     "README.md": new URL("README.md", TOP),
   };
-  return [...packed, await pack(mainManifest(targets), files, folder)];
+  return [...packed, await pack(mainManifest(targets), files, folder, buildBundle)];
 }
 
 async function main(args: readonly string[]): Promise<void> {
   if (args.includes("--help") || args.includes("-h")) return console.log(HELP);
   const flags = readArguments(args, {
+    boolean: ["prepare"],
     string: ["from", "output"],
     default: { from: "dist", output: "dist/npm" },
   });
@@ -123,6 +134,7 @@ async function main(args: readonly string[]): Promise<void> {
     Deno.exit(2);
   }
   try {
+    if (flags["prepare"] === true) return await buildBundle(fileURLToPath(TOP));
     const packed = await packForNpm(String(flags["from"]), String(flags["output"]));
     for (const file of packed) console.log(file);
   } catch (error) {

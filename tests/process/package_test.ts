@@ -40,10 +40,10 @@ Deno.test("another project imports it by path, with Deno's own compiler options 
   try {
     const commands = new URL("lib/cli/commands/mod.ts", TREE).href;
     const checked = await deno(
-      ["check", "main.ts", door, new URL("main.ts", TREE).href, commands],
+      ["check", "--quiet", "main.ts", door, new URL("main.ts", TREE).href, commands],
       project,
     );
-    assertEquals([checked.code, checked.err.replaceAll(/^Check .*\n/gm, "")], [0, ""]);
+    assertEquals([checked.code, checked.err], [0, ""]);
     const ran = await deno(["run", "--no-prompt", "--allow-net", "main.ts"], project);
     assertEquals([ran.code, ran.out], [0, "Hello Ada\n"], ran.err);
   } finally {
