@@ -32,7 +32,7 @@ export interface Offer extends AsyncDisposable {
 /** An offer as one member has accepted it. */
 interface Registration {
   readonly client: Client;
-  /** Resolves when the member leaves or is lost, or to the error with which it revokes the offer. */
+  /** Resolves when the member leaves or is lost, or to its reason for revoking the offer. */
   readonly lost: Promise<ClusterError | undefined>;
 }
 
