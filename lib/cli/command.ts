@@ -33,6 +33,8 @@ export interface Command {
 export interface Catalog {
   /** The commands in the order of the help, each loaded only when it is used. */
   readonly commands: Readonly<Record<string, () => Promise<Command>>>;
+  /** The same commands under their headings in `muster -h`. */
+  readonly topics: Readonly<Record<string, Catalog["commands"]>>;
   /** The `summary` of each, for the help of all: to load them takes four times as long. */
   readonly summaries: Readonly<Record<string, string>>;
   /** What people type instead, and the own name of what they mean. */

@@ -1,4 +1,4 @@
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { commandReference, MODULE, PAGE, summariesModule } from "../../scripts/commands.ts";
 
 Deno.test("the page of all commands, and their summaries, are what their help says now", async () => {
@@ -8,4 +8,10 @@ Deno.test("the page of all commands, and their summaries, are what their help sa
     true,
     "write it anew: deno run --allow-read --allow-write scripts/commands.ts",
   );
+});
+
+Deno.test("the help lists the three starting flags first, then the commands by topic", async () => {
+  const start =
+    /Start a node:\n +--myport .*\n +--clusterip .*\n +--makeMasterOnError .*\n\nMonitoring:\n +members /;
+  assert(start.test(await commandReference()));
 });

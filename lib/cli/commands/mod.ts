@@ -14,52 +14,67 @@
 import type { Catalog, Command } from "../command.ts";
 import { SUMMARIES } from "./summaries.ts";
 
-/**
- * The commands in the order of the help, each loaded only when it is used: a node starts without
- * them.
- */
-export const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
-  members: async () => (await import("./members_command.ts")).membersCommand,
-  status: async () => (await import("./status_command.ts")).statusCommand,
-  health: async () => (await import("./health_command.ts")).healthCommand,
-  top: async () => (await import("./top_command.ts")).topCommand,
-  watch: async () => (await import("./watch_command.ts")).watchCommand,
-  call: async () => (await import("./call_command.ts")).callCommand,
-  serve: async () => (await import("./serve_command.ts")).serveCommand,
-  ps: async () => (await import("./ps_command.ts")).psCommand,
-  groups: async () => (await import("./groups_command.ts")).groupsCommand,
-  logs: async () => (await import("./logs_command.ts")).logsCommand,
-  reload: async () => (await import("./reload_command.ts")).reloadCommand,
-  restart: async () => (await import("./order_commands.ts")).restartCommand,
-  stop: async () => (await import("./order_commands.ts")).stopCommand,
-  start: async () => (await import("./order_commands.ts")).startCommand,
-  scale: async () => (await import("./order_commands.ts")).scaleCommand,
-  services: async () => (await import("./services_command.ts")).servicesCommand,
-  stats: async () => (await import("./stats_command.ts")).statsCommand,
-  kv: async () => (await import("./kv_command.ts")).kvCommand,
-  // Behind kv: a person who types `get` or `set` alone means keys.
-  policy: async () => (await import("./policy_command.ts")).policyCommand,
-  lock: async () => (await import("./lock_command.ts")).lockCommand,
-  locks: async () => (await import("./locks_command.ts")).locksCommand,
-  leases: async () => (await import("./locks_command.ts")).leasesCommand,
-  run: async () => (await import("./run_command.ts")).runCommand,
-  transfer: async () => (await import("./transfer_command.ts")).transferCommand,
-  backup: async () => (await import("./backup_command.ts")).backupCommand,
-  restore: async () => (await import("./restore_command.ts")).restoreCommand,
-  leave: async () => (await import("./leave_command.ts")).leaveCommand,
-  remove: async () => (await import("./remove_command.ts")).removeCommand,
-  token: async () => (await import("./token_command.ts")).tokenCommand,
-  role: async () => (await import("./role_command.ts")).roleCommand,
-  ca: async () => (await import("./ca_command.ts")).caCommand,
-  login: async () => (await import("./login_command.ts")).loginCommand,
-  context: async () => (await import("./context_command.ts")).contextCommand,
-  why: async () => (await import("./why_command.ts")).whyCommand,
-  rtt: async () => (await import("./rtt_command.ts")).rttCommand,
-  rehearse: async () => (await import("./rehearse_command.ts")).rehearseCommand,
-  completions: async () => (await import("./completions_command.ts")).completionsCommandOf(CATALOG),
-  version: async () => (await import("./version_command.ts")).versionCommand,
-  help: async () => (await import("./help_command.ts")).helpCommandOf(CATALOG),
+/** The commands by help topic. Each loads on first use, so a node starts without them. */
+const TOPICS: Catalog["topics"] = {
+  "Monitoring": {
+    members: async () => (await import("./members_command.ts")).membersCommand,
+    status: async () => (await import("./status_command.ts")).statusCommand,
+    health: async () => (await import("./health_command.ts")).healthCommand,
+    top: async () => (await import("./top_command.ts")).topCommand,
+    watch: async () => (await import("./watch_command.ts")).watchCommand,
+    why: async () => (await import("./why_command.ts")).whyCommand,
+    rtt: async () => (await import("./rtt_command.ts")).rttCommand,
+  },
+  "Key-value store and locks": {
+    kv: async () => (await import("./kv_command.ts")).kvCommand,
+    lock: async () => (await import("./lock_command.ts")).lockCommand,
+    locks: async () => (await import("./locks_command.ts")).locksCommand,
+    leases: async () => (await import("./locks_command.ts")).leasesCommand,
+    run: async () => (await import("./run_command.ts")).runCommand,
+  },
+  "Services": {
+    call: async () => (await import("./call_command.ts")).callCommand,
+    services: async () => (await import("./services_command.ts")).servicesCommand,
+    stats: async () => (await import("./stats_command.ts")).statsCommand,
+    // After kv, so that a bare `get` or `set` suggests the kv command.
+    policy: async () => (await import("./policy_command.ts")).policyCommand,
+  },
+  "Supervised programs": {
+    serve: async () => (await import("./serve_command.ts")).serveCommand,
+    ps: async () => (await import("./ps_command.ts")).psCommand,
+    groups: async () => (await import("./groups_command.ts")).groupsCommand,
+    logs: async () => (await import("./logs_command.ts")).logsCommand,
+    reload: async () => (await import("./reload_command.ts")).reloadCommand,
+    restart: async () => (await import("./order_commands.ts")).restartCommand,
+    stop: async () => (await import("./order_commands.ts")).stopCommand,
+    start: async () => (await import("./order_commands.ts")).startCommand,
+    scale: async () => (await import("./order_commands.ts")).scaleCommand,
+  },
+  "Maintenance": {
+    transfer: async () => (await import("./transfer_command.ts")).transferCommand,
+    backup: async () => (await import("./backup_command.ts")).backupCommand,
+    restore: async () => (await import("./restore_command.ts")).restoreCommand,
+    leave: async () => (await import("./leave_command.ts")).leaveCommand,
+    remove: async () => (await import("./remove_command.ts")).removeCommand,
+  },
+  "Security": {
+    token: async () => (await import("./token_command.ts")).tokenCommand,
+    role: async () => (await import("./role_command.ts")).roleCommand,
+    ca: async () => (await import("./ca_command.ts")).caCommand,
+    login: async () => (await import("./login_command.ts")).loginCommand,
+    context: async () => (await import("./context_command.ts")).contextCommand,
+  },
+  "Tools": {
+    rehearse: async () => (await import("./rehearse_command.ts")).rehearseCommand,
+    completions: async () =>
+      (await import("./completions_command.ts")).completionsCommandOf(CATALOG),
+    version: async () => (await import("./version_command.ts")).versionCommand,
+    help: async () => (await import("./help_command.ts")).helpCommandOf(CATALOG),
+  },
 };
+
+/** Every command, in the order of the help. */
+export const COMMANDS: Catalog["commands"] = Object.assign({}, ...Object.values(TOPICS));
 
 /**
  * What people type who are used to other programs, and what they mean; the longest that fits
@@ -96,6 +111,7 @@ export async function nodeCommand(): Promise<Command> {
 /** All that can be typed after `muster`. */
 export const CATALOG: Catalog = {
   commands: COMMANDS,
+  topics: TOPICS,
   summaries: SUMMARIES,
   aliases: ALIASES,
   node: nodeCommand,

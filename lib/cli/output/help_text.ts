@@ -6,10 +6,13 @@ import { formatTable } from "../terminal/mod.ts";
 
 const EXIT_CODES = "0 done, 1 failed, 2 usage, 3 no cluster reachable, 4 refused by the cluster";
 
+/** The first node flags are enough to form a cluster, so the help lists them above the commands. */
+const STARTING_FLAGS = 3;
+
 /** The help of a command; that of the node, which has no name, is the help of the whole program. */
 export async function helpOf(
   command: Command,
-  { aliases, summaries }: Catalog,
+  { aliases, summaries, topics }: Catalog,
 ): Promise<string> {
   const isNode = command.name === "";
   const blocks = [
@@ -20,9 +23,22 @@ export async function helpOf(
   if (others.length > 0) {
     blocks.push(`Also typed as: ${others.map((typed) => `muster ${typed}`).join(", ")}.`);
   }
-  const commands = isNode ? Object.entries(summaries) : await summariesOf(command);
-  if (commands.length > 0) blocks.push(section("Commands", tableLines(commands)));
-  blocks.push(section(isNode ? "Flags of a node" : "Flags", flagLines(flagsOf(command))));
+  const flags = flagLines(flagsOf(command));
+  if (isNode) {
+    blocks.push(section("Start a node", flags.slice(0, STARTING_FLAGS)));
+    const width = Math.max(...Object.keys(summaries).map((name) => name.length));
+    for (const [topic, commands] of Object.entries(topics)) {
+      const lines = Object.keys(commands).map((name) =>
+        `${name.padEnd(width)}  ${summaries[name]}`
+      );
+      blocks.push(section(topic, lines));
+    }
+    blocks.push(section("More node flags", flags.slice(STARTING_FLAGS)));
+  } else {
+    const commands = await summariesOf(command);
+    if (commands.length > 0) blocks.push(section("Commands", tableLines(commands)));
+    blocks.push(section("Flags", flags));
+  }
   if (command.details !== undefined) blocks.push(wrapped(command.details));
   blocks.push(section("Examples", tableLines(command.examples)));
   blocks.push(

@@ -14,6 +14,7 @@ const CATALOG: Catalog = {
     kv: named("kv", { get: named("kv get"), put: named("kv put"), list: named("kv list") }),
     members: named("members"),
   },
+  topics: {},
   summaries: {},
   aliases: { "ls": "members", "kv set": "kv put", "kv ls": "kv list", "show all": "kv list" },
 };

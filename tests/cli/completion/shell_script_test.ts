@@ -10,6 +10,7 @@ const SHELF = {
 const CATALOG: Catalog = {
   node: () => Promise.resolve({ ...SHELF, name: "" }),
   commands: { shelf: () => Promise.resolve(SHELF) },
+  topics: {},
   summaries: {},
   aliases: {},
 };

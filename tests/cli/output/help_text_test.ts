@@ -23,6 +23,7 @@ const NODE: Command = { ...SHELF, name: "", usage: ["", "COMMAND"] };
 const CATALOG: Catalog = {
   node: () => Promise.resolve(NODE),
   commands: { shelf: () => Promise.resolve(SHELF) },
+  topics: { Furniture: { shelf: () => Promise.reject(new Error("loaded")) } },
   summaries: { shelf: "books" },
   aliases: { "shelf ls": "shelf list", "books": "shelf list", "board": "shelf" },
 };
@@ -63,7 +64,7 @@ Deno.test("a command of commands lists its own, and the program those that there
     /^muster \d\S*: books\n\nUsage:\n {2}muster\n {2}muster COMMAND\n\n/.test(all),
     true,
   );
-  assertStringIncludes(all, "\n\nCommands:\n  shelf  books\n\nFlags of a node:\n");
+  assertStringIncludes(all, "\n\nFurniture:\n  shelf  books\n\nMore node flags:\n");
   assertStringIncludes(all, "--myport as MUSTER_MYPORT,\n");
   assertEquals(all.includes("Also typed as"), false);
 });
@@ -71,5 +72,5 @@ Deno.test("a command of commands lists its own, and the program those that there
 Deno.test("the help of the program loads none of its commands", async () => {
   const shelf = () => Promise.reject(new Error("it is loaded"));
   const all = await helpOf(NODE, { ...CATALOG, commands: { shelf } });
-  assertStringIncludes(all, "\n\nCommands:\n  shelf  books\n\n");
+  assertStringIncludes(all, "\n\nFurniture:\n  shelf  books\n\n");
 });
