@@ -1,0 +1,125 @@
+import { assert } from "@std/assert";
+import { killProcess } from "../support/kill_process.ts";
+import type { Namespace } from "../support/namespace.ts";
+import { type Example, outputPattern } from "./examples.ts";
+
+/** The root of the repository. */
+export const ROOT = new URL("../../", import.meta.url).pathname;
+/** How long one command may take to behave as shown, on a busy machine. */
+const DEADLINE_MS = 60_000;
+const FIRST_RETRY_MS = 200;
+
+/** A directory and a private network in which the examples of one page run. */
+export class Sandbox implements AsyncDisposable {
+  readonly #directory: string;
+  readonly #network: Namespace;
+  readonly #env: Record<string, string>;
+  readonly #background: { child: Deno.ChildProcess; done: Promise<unknown> }[] = [];
+
+  constructor(directory: string, network: Namespace) {
+    this.#directory = directory;
+    this.#network = network;
+    this.#env = {
+      PATH: `${directory}/.bin:${Deno.env.get("PATH")}`,
+      XDG_CONFIG_HOME: `${directory}/.config`,
+      NO_COLOR: "1",
+      no_proxy: "*",
+    };
+    for (const name of ["lib", "scripts"]) Deno.symlinkSync(ROOT + name, `${directory}/${name}`);
+    const deno = `exec ${Deno.execPath()}`;
+    const programs = {
+      muster: `${deno} run -A ${ROOT}main.ts "$@"`,
+      deno: `case " $* " in *" main.ts "*) cd ${ROOT};; esac; ${deno} "$@"`,
+      // There is no registry in the sandbox; `.ci/run` uses the real `npx -y deno@VERSION`.
+      npx: `shift 2; exec deno "$@"`,
+      await_exit: `for pid; do tail --pid="$pid" -s 0.05 -f /dev/null; done`,
+    };
+    Deno.mkdirSync(`${directory}/.bin`);
+    for (const [name, script] of Object.entries(programs)) {
+      Deno.writeTextFileSync(`${directory}/.bin/${name}`, `#!/bin/sh\n${script}\n`, {
+        mode: 0o755,
+      });
+    }
+  }
+
+  /** Runs one example, and throws if it does not behave as the page says. */
+  async run({ kind, text, path }: Example): Promise<void> {
+    if (kind === "file") return await Deno.writeTextFile(`${this.#directory}/${path}`, text);
+    if (kind === "typescript") {
+      // Through the symbolic link, Deno would transpile the library again for every page.
+      const source = text.replaceAll('"./lib/', `"${ROOT}lib/`);
+      await Deno.writeTextFile(`${this.#directory}/example.ts`, source);
+      return await this.#succeed("deno run -A example.ts");
+    }
+    const commands = text.replaceAll("\\\n", "").replace(
+      /\/var\/lib\/muster(?=.*# on (\w+)|)/g,
+      (_, host = "local") => `${this.#directory}/${host}`,
+    );
+    if (kind === "script") return await this.#succeed(commands);
+    if (kind === "background") {
+      for (const line of commands.trim().split("\n")) await this.#start(line);
+      return;
+    }
+    const dialogue = [...commands.matchAll(/^\$ (.*)\n((?:(?!\$ ).*\n)*)/gm)];
+    assert(dialogue.length > 0, "a console block needs a line that starts with $");
+    for (const [, command = "", shown = ""] of dialogue) {
+      if (shown.trim() === "") await this.#succeed(command);
+      else await this.#expect(command, shown);
+    }
+  }
+
+  /** Starts a long-running command and waits until it prints the word `ready`. */
+  async #start(line: string): Promise<void> {
+    const child = this.#command(["bash", "-c", `exec ${line}`]).spawn();
+    const ready = Promise.withResolvers<void>();
+    let output = "";
+    const read = async (stream: ReadableStream<Uint8Array<ArrayBuffer>>) => {
+      for await (const chunk of stream.pipeThrough(new TextDecoderStream())) {
+        output += chunk;
+        if ((line.startsWith("muster") ? /^ready /m : /\bready\b/i).test(output)) ready.resolve();
+      }
+    };
+    const fail = () => ready.reject(new Error(`${line}\nnever became ready:\n${output}`));
+    const done = Promise.all([read(child.stdout), read(child.stderr), child.status]).then(fail);
+    this.#env[`PID${this.#background.push({ child, done })}`] = String(child.pid);
+    const timer = setTimeout(fail, DEADLINE_MS);
+    await ready.promise.finally(() => clearTimeout(timer));
+  }
+
+  async #succeed(script: string): Promise<void> {
+    const { code, output } = await this.#finish(["bash", "-eo", "pipefail", "-c", script]);
+    assert(code === 0, `${script}\nexited with ${code}:\n${output}`);
+  }
+
+  /** Repeats a command on a terminal until its output matches: clusters take time to converge. */
+  async #expect(command: string, shown: string): Promise<void> {
+    const deadline = performance.now() + DEADLINE_MS;
+    const onTerminal = ["script", "-qec", `stty cols 150; ${command}`, "/dev/null"];
+    for (let waitMs = FIRST_RETRY_MS;; waitMs *= 1.5) {
+      const { output } = await this.#finish(onTerminal);
+      if (outputPattern(shown).test(output)) return;
+      assert(
+        performance.now() + waitMs < deadline,
+        `${command}\nprinted\n${output}\ninstead of\n${shown}`,
+      );
+      await new Promise((resolve) => setTimeout(resolve, waitMs));
+    }
+  }
+
+  async #finish(argv: string[]): Promise<{ code: number; output: string }> {
+    const limited = ["timeout", "-s", "KILL", String(DEADLINE_MS / 1000), ...argv];
+    const { code, stdout, stderr } = await this.#command(limited).output();
+    return { code, output: new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr) };
+  }
+
+  #command(argv: string[]): Deno.Command {
+    const [program = "", ...args] = this.#network.command(argv);
+    const streams = { stdin: "null", stdout: "piped", stderr: "piped" } as const;
+    return new Deno.Command(program, { args, cwd: this.#directory, env: this.#env, ...streams });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const { child } of this.#background) killProcess(child);
+    await Promise.all(this.#background.map(({ done }) => done));
+  }
+}
