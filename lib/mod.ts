@@ -271,7 +271,7 @@ export async function join(options: JoinOptions = {}): Promise<Node> {
   const shown = token === undefined ? undefined : tokenOf(token, "voter", "join");
   const further = {
     more: [
-      ...trace === undefined ? [] : [await tracingOf(trace)],
+      ...trace === undefined ? [] : await tracingOf(trace),
       ...http === undefined ? [] : [await httpOf(String(http), httpName)],
     ],
     startEngine: state === undefined ? undefined : await engineFor(state),
@@ -344,11 +344,15 @@ async function engineFor(
 }
 
 /** What traces the calls of a node; loaded only for one that does. */
-async function tracingOf(text: string): Promise<FurtherPart> {
-  const { readTracePlan, tracingBy } = await import("./tracing/mod.ts");
+async function tracingOf(text: string): Promise<FurtherPart[]> {
+  const { readTracePlan, tracingParts } = await import("./tracing/mod.ts");
   const plan = readTracePlan(text);
   const { postJson } = await import("./io/http/mod.ts");
-  return tracingBy(plan, postJson);
+  const read = (variable: string) =>
+    Deno.permissions.querySync({ name: "env", variable }).state === "granted"
+      ? Deno.env.get(variable)
+      : undefined;
+  return tracingParts(plan, read, postJson);
 }
 
 /** What makes a node speak HTTP; loaded only for one that does. */

@@ -16,6 +16,8 @@ export interface AskTimeouts {
   readonly onFailure?: (error: ClusterError) => void;
   /** The trace that it belongs to. */
   readonly traceparent?: string | undefined;
+  /** The W3C `tracestate` that accompanies `traceparent`. */
+  readonly tracestate?: string | undefined;
 }
 
 /** The part by which the patience for slow answers goes back with each that is faster. */

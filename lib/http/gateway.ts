@@ -216,6 +216,7 @@ function addCallRoute(app: Hono<WithCaller>, clock: Clock): void {
       key,
       idempotent: idempotent === undefined || idempotent === "false" ? undefined : true,
       traceparent: caller.traceparent,
+      tracestate: req.header("tracestate"),
       // Without it the service's policy may say how long a call takes.
       timeoutMs: timeout === undefined ? undefined : timeoutIn(timeout),
       signal: req.raw.signal,

@@ -72,6 +72,8 @@ export interface CallContext {
    * of the handler's own, and for what it asks of others than the cluster. `undefined` without one.
    */
   readonly traceparent: string | undefined;
+  /** The W3C `tracestate` that accompanies `traceparent`. */
+  readonly tracestate?: string | undefined;
   /**
    * In a secured cluster the program that called, as `client:TOKEN-ID`; `undefined` for members. A
    * member that passes a call on vouches for that.
@@ -132,6 +134,8 @@ export interface CallOptions {
    * `""`: not with this one.
    */
   traceparent?: string | undefined;
+  /** The W3C `tracestate` that accompanies `traceparent`. */
+  tracestate?: string | undefined;
 }
 
 /**

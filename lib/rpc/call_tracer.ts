@@ -14,6 +14,26 @@ export function isTraceparent(text: unknown): text is string {
   return typeof text === "string" && text.length === 55 && TRACEPARENT.test(text);
 }
 
+/** Characters of a `tracestate` that are forwarded: what W3C Trace Context asks for (3.3.1.5). */
+const TRACESTATE_CHARACTERS = 512;
+
+/** The `tracestate` to forward: none without a valid `traceparent`, and only whole entries. */
+export function tracestateOf(traceparent: unknown, state: unknown): string | undefined {
+  if (typeof state !== "string" || !isTraceparent(traceparent)) return undefined;
+  const entries = state.substring(0, `${state},`.lastIndexOf(",", TRACESTATE_CHARACTERS));
+  return /^[\t -~]+$/.test(entries) ? entries : undefined;
+}
+
+/** The `tracestate` of a nested call: that of its parent, if both are in the same trace. */
+export function inheritedTracestate(
+  parent: Pick<OutgoingRequest, "traceparent" | "tracestate">,
+  traceparent: string | undefined,
+): string | undefined {
+  if (parent.tracestate === undefined) return undefined;
+  const isSameTrace = traceparent?.slice(3, 35) === parent.traceparent?.slice(3, 35);
+  return isSameTrace ? parent.tracestate : undefined;
+}
+
 /**
  * Records what becomes of calls, as spans of a trace; set by the part that does. A node without one
  * passes a call's `traceparent` on as it is.

@@ -236,6 +236,7 @@ function callMessage(id: number, request: OutgoingRequest, timeoutMs: Millis): M
   if (timeoutMs !== CALL_TIMEOUT_MS) message["timeoutMs"] = timeoutMs;
   if (trace !== undefined) message["trace"] = trace;
   if (traceparent !== undefined) message["traceparent"] = traceparent;
+  if (request.tracestate !== undefined) message["tracestate"] = request.tracestate;
   if (principal !== undefined) message["principal"] = principal;
   // The follower of a call has already chosen its member by these.
   if (isFollowed(request)) return message;

@@ -77,6 +77,7 @@ export class InProcessCalls implements Swept {
       const context = new ServedCall(service, this.#self, call.deadline, body, trace, chooser);
       context.principal = request.principal;
       context.traceparent = request.traceparent;
+      context.tracestate = request.tracestate;
       call.context = context;
       if (signal !== undefined) this.#onAbort(call, context, signal);
       this.#running.set(context, call);

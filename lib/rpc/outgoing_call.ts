@@ -64,6 +64,8 @@ export interface OutgoingRequest {
   trace?: string | undefined;
   /** The trace that it belongs to: see {@linkcode CallOptions}. */
   traceparent?: string | undefined;
+  /** The W3C `tracestate` that accompanies `traceparent`. */
+  tracestate?: string | undefined;
   /** Which try of the call it is. Default: the first. */
   attempt?: number | undefined;
   /** For whom a member passes it on: see {@linkcode CallContext}. */

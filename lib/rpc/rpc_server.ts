@@ -32,7 +32,7 @@ import {
 } from "../transport/mod.ts";
 import { errorMessage, failureOf } from "../wire/mod.ts";
 import { type CallFate, checkBody, type ClientWish, type ServiceHandler } from "./call_context.ts";
-import { isTraceparent } from "./call_tracer.ts";
+import { isTraceparent, tracestateOf } from "./call_tracer.ts";
 import type { CallsUnderWay } from "./calls_under_way.ts";
 import { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
 import { IncomingCall } from "./incoming_call.ts";
@@ -165,12 +165,14 @@ export class RpcServer implements MessageHandler {
       this.#registry.checkOpen(context.service);
       if (connection.link.standing !== undefined) this.#checkAccess(connection, body, context);
       context.traceparent = this.#traceparentOf(message);
+      context.tracestate = tracestateOf(context.traceparent, message["tracestate"]);
       return this.#registry.serve(body, context, fate);
     }
     this.#registry.checkClient(context.service);
     if (connection.peer.rights !== undefined) this.#checkAccess(connection, body, context);
     // Only callers with the right to call get here: a stranger must not make this node trace.
     context.traceparent = this.#traceparentOf(message);
+    context.tracestate = tracestateOf(context.traceparent, message["tracestate"]);
     const { chooser } = this.#registry;
     // It may not have heard yet that this node leaves: another member may serve it.
     if (chooser !== undefined) return chooser.serve(body, context, fate, wishOf(message));

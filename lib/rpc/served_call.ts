@@ -49,6 +49,7 @@ export class ServedCall implements CallContext {
   readonly isWatch: boolean;
   readonly trace: string | undefined;
   traceparent: string | undefined;
+  tracestate: string | undefined;
   principal: string | undefined;
   /**
    * What the program may do that called; `undefined` for members, and where another member has

@@ -7,6 +7,7 @@ import {
   checkCall,
   type ClientWish,
   endHere,
+  inheritedTracestate,
   isClusterService,
   isSystemService,
   type OutgoingRequest,
@@ -15,6 +16,7 @@ import {
   type ServiceChooser,
   type ServiceHandler,
   timedOut,
+  tracestateOf,
 } from "../rpc/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { PeerPool } from "../transport/mod.ts";
@@ -83,12 +85,13 @@ export class ServiceCalls implements ServiceChooser {
     traceparent: string | undefined,
   ): Promise<Json> {
     const { node, timeoutMs, signal, key, idempotent, trace } = options;
+    const tracestate = tracestateOf(options.traceparent, options.tracestate);
     try {
       checkCall(service, options);
       if (node !== undefined) {
         const member = this.#membership.directory.find(node).id;
         const limitMs = timeoutMs ?? this.#policies.get(service)?.timeoutMs;
-        const timed = { service, body, timeoutMs: limitMs, signal, trace, traceparent };
+        const timed = { service, body, timeoutMs: limitMs, signal, trace, traceparent, tracestate };
         return this.#sender.sendTo(member, timed);
       }
       const called = this.#calledService(service);
@@ -104,6 +107,7 @@ export class ServiceCalls implements ServiceChooser {
         idempotent,
         trace,
         traceparent,
+        tracestate,
         follower,
       };
       return member === undefined
@@ -125,13 +129,19 @@ export class ServiceCalls implements ServiceChooser {
     const ownMs = options.timeoutMs ?? this.#policies.get(service)?.timeoutMs ??
       CALL_TIMEOUT_MS;
     const { signal, trace = context.trace, traceparent = context.traceparent } = options;
+    const { tracestate = inheritedTracestate(context, traceparent) } = options;
     const bounds = {
       timeoutMs: Math.min(ownMs, leftMs),
       signal: signal === undefined ? context.signal : AbortSignal.any([signal, context.signal]),
     };
     // A call that is not traced begins no trace on its way.
     return this.#turns.take(() =>
-      this.#call(service, body, { ...options, ...bounds, trace }, traceparent || undefined)
+      this.#call(
+        service,
+        body,
+        { ...options, ...bounds, trace, traceparent, tracestate },
+        traceparent || undefined,
+      )
     );
   }
 
@@ -157,7 +167,13 @@ export class ServiceCalls implements ServiceChooser {
       };
       return this.#pass(
         context,
-        () => this.#sender.passOn(member, { ...request, traceparent: context.traceparent, fate }),
+        () =>
+          this.#sender.passOn(member, {
+            ...request,
+            traceparent: context.traceparent,
+            tracestate: context.tracestate,
+            fate,
+          }),
       );
     }
     // Every member has them: there is nothing to choose.
@@ -169,6 +185,7 @@ export class ServiceCalls implements ServiceChooser {
     const requestOf = (): OutgoingRequest => ({
       ...{ service, body, timeoutMs, signal: context.signal, key, idempotent, trace, principal },
       traceparent: context.traceparent,
+      tracestate: context.tracestate,
       fate,
       follower: member === undefined ? undefined : called.at(member),
     });

@@ -1,19 +1,31 @@
 import { type Clock, MachineRunner, messageOf, type Millis } from "../core/mod.ts";
-import { COLLECTOR_MS, LAST_SPANS_MS } from "./limits.ts";
+import { COLLECTOR_MS, LAST_SPANS_MS, RETRY_AFTER_MS } from "./limits.ts";
 import {
   type BatchFate,
+  partialSuccessOf,
   type Span,
   type SpanEffect,
   type SpanInput,
   SpanQueue,
 } from "./spans/mod.ts";
 
-/**
- * Sends a JSON text to a URL.
- *
- * @returns the status that is answered with.
- */
-export type PostJson = (url: string, text: string, signal: AbortSignal) => Promise<number>;
+/** What a collector responded. */
+export interface CollectorResponse {
+  /** The HTTP status. */
+  readonly status: number;
+  /** The `Retry-After` header. */
+  readonly retryAfter?: string | null;
+  /** The body, or its beginning if it is long. */
+  readonly body?: string;
+}
+
+/** Posts JSON to a URL. */
+export type PostJson = (
+  url: string,
+  text: string,
+  signal: AbortSignal,
+  headers?: Readonly<Record<string, string>>,
+) => Promise<CollectorResponse>;
 
 /** Answers of a collector that may take the same spans later (OTLP, "Retryable Response Codes"). */
 const PASSING_STATUSES: ReadonlySet<number> = new Set([429, 502, 503, 504]);
@@ -22,10 +34,14 @@ const PASSING_STATUSES: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 export interface CollectorOptions {
   /** Where it listens. */
   readonly url: string;
+  /** HTTP headers of every export. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   /** Spans as it reads them. */
   readonly encode: (spans: readonly Span[]) => string;
   /** Told why it takes none, whenever that begins. */
   readonly onSilence: (reason: string) => void;
+  /** Called when it begins to reject some spans, or to warn about them. */
+  readonly onPartial?: (reason: string) => void;
 }
 
 /** Delivers spans to a collector. Nobody waits for it, whatever it does. */
@@ -40,6 +56,8 @@ export class Collector {
   readonly #runner: MachineRunner<SpanInput, SpanEffect>;
   readonly #over = new AbortController();
   readonly #ended = Promise.withResolvers<void>();
+  /** The warning that was given for the current trouble, which is not repeated. */
+  #warned: ((reason: string) => void) | undefined;
 
   /** Sends nothing before there is something to send. */
   constructor(clock: Clock, post: PostJson, options: CollectorOptions) {
@@ -74,33 +92,42 @@ export class Collector {
   }
 
   async #send(spans: readonly Span[]): Promise<void> {
-    const { url, encode, onSilence } = this.#options;
+    const { url, headers, encode, onSilence, onPartial } = this.#options;
     let fate: BatchFate = "unanswered";
     let failure: string | undefined;
+    let rejected = 0;
+    let pauseMs = 0;
     try {
-      const status = await this.#within(
+      const { status, retryAfter, body = "" } = await this.#within(
         COLLECTOR_MS,
-        (signal) => this.#post(url, encode(spans), signal),
+        (signal) => this.#post(url, encode(spans), signal, headers),
       );
-      if (status >= 200 && status < 300) fate = "taken";
-      else {
+      if (status >= 200 && status < 300) {
+        fate = "taken";
+        const partial = partialSuccessOf(body, spans.length);
+        rejected = partial?.rejected ?? 0;
+        failure = partial?.reason;
+      } else {
         failure = `it answers ${status}`;
         if (!PASSING_STATUSES.has(status)) fate = "refused";
+        else pauseMs = retryDelay(retryAfter ?? "", this.#clock.wallTime());
       }
     } catch (error) {
       failure = messageOf(error);
     }
     if (this.#over.signal.aborted) return;
-    if (failure !== undefined && this.failure === undefined) onSilence(failure);
+    const warn = fate === "taken" ? onPartial : onSilence;
+    if (failure !== undefined && this.#warned !== warn) warn?.(failure);
+    this.#warned = failure === undefined ? undefined : warn;
     this.failure = failure;
-    this.#runner.input({ type: "answered", fate });
+    this.#runner.input({ type: "answered", fate, rejected, pauseMs });
   }
 
   /** Gives a message up that has no answer in that time, or when the node leaves. */
   async #within(
     timeoutMs: Millis,
-    post: (signal: AbortSignal) => Promise<number>,
-  ): Promise<number> {
+    post: (signal: AbortSignal) => Promise<CollectorResponse>,
+  ): Promise<CollectorResponse> {
     const late = new AbortController();
     const timer = this.#clock.setTimer(
       timeoutMs,
@@ -112,4 +139,10 @@ export class Collector {
       timer.cancel();
     }
   }
+}
+
+/** Reads `Retry-After`, which is seconds or a date (RFC 9110, 10.2.3); 0 if it is neither. */
+function retryDelay(header: string, wallTime: number): Millis {
+  const delayMs = /^\d+$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - wallTime;
+  return delayMs > 0 ? Math.min(delayMs, RETRY_AFTER_MS) : 0;
 }

@@ -4,3 +4,5 @@
 export const COLLECTOR_MS = 2_000;
 /** Milliseconds that a node which goes waits for its last spans to be taken: nobody sees that. */
 export const LAST_SPANS_MS = 250;
+/** Milliseconds of the longest `Retry-After` honoured: a wrong one must not end tracing. */
+export const RETRY_AFTER_MS = 600_000;

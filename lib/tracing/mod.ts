@@ -15,6 +15,7 @@
  * | owns                                                 | file           |
  * |------------------------------------------------------|----------------|
  * | it as a part of a node, and what `--trace` says      | `tracing.ts`   |
+ * | the `OTEL_…` variables                               | `environment.ts` |
  * | spans of calls, and of the shared state              | `tracer.ts`    |
  * | what waits for the collector, and how it reads spans | `spans/`       |
  * | the collector, which may be slow or dead             | `collector.ts` |
@@ -23,6 +24,7 @@
  * @module
  */
 export * from "./collector.ts";
+export * from "./environment.ts";
 export * from "./limits.ts";
 export type { Span } from "./spans/mod.ts";
 export * from "./tracer.ts";

@@ -66,7 +66,7 @@ export class Tracer implements CallTracer {
   send(member: NodeId, request: OutgoingRequest): OutgoingRequest {
     const { service, traceparent, attempt = 1 } = request;
     if (!isSampled(traceparent) || isClusterService(service)) return request;
-    const span = this.#open("client", "call", service, traceparent, {
+    const span = this.#open("client", "call", service, traceparent, request.tracestate, {
       "muster.member": this.#nameOf(member),
       "muster.attempt": attempt,
     });
@@ -89,7 +89,7 @@ export class Tracer implements CallTracer {
     run: () => ReturnType<ServiceHandler>,
   ): ReturnType<ServiceHandler> {
     const { service, traceparent = "" } = context;
-    const span = this.#open("server", how, service, traceparent);
+    const span = this.#open("server", how, service, traceparent, context.tracestate);
     context.traceparent = span.traceparent;
     let result: ReturnType<ServiceHandler>;
     try {
@@ -137,6 +137,7 @@ export class Tracer implements CallTracer {
     how: string,
     method: string,
     traceparent: string,
+    traceState?: string,
     more: Span["attributes"] = {},
   ): OpenSpan {
     const { ports: { clock }, self } = this.#node;
@@ -152,6 +153,7 @@ export class Tracer implements CallTracer {
           traceId,
           spanId,
           parentId: parentId === NO_PARENT ? undefined : parentId,
+          ...traceState !== undefined && { traceState },
           name: `${how} ${method}`,
           kind: SPAN_KINDS[kind],
           startedAt,

@@ -34,10 +34,11 @@ export class Tracing implements Part {
 
   /** Traces the calls of the parts below from now on. */
   constructor(node: NodeContext, below: TracedParts, plan: TracePlan, post: PostJson) {
-    const { url, ratio } = plan;
+    const { url, ratio, headers } = plan;
     this.#plan = plan;
     this.#collector = new Collector(node.ports.clock, post, {
       url,
+      headers,
       encode: (spans) => {
         const { name } = node.self;
         const resource = { "service.name": "muster", "service.instance.id": name };
@@ -48,6 +49,12 @@ export class Tracing implements Part {
           event: "warning",
           code: "UNREACHABLE",
           message: `The collector at ${url} takes no traces: ${reason}; calls go on without them`,
+        }),
+      onPartial: (reason) =>
+        node.events.emit({
+          event: "warning",
+          code: "BAD_REQUEST",
+          message: `The collector at ${url} reports a partial success: ${reason}`,
         }),
     });
     const nameOf = (member: NodeId) => {
@@ -94,6 +101,8 @@ export interface TracePlan {
   readonly url: string;
   /** Of the calls that begin here and are of no trace yet: the part that begins one, 0 to 1. */
   readonly ratio: number;
+  /** HTTP headers of every export, such as credentials. */
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** One call in a hundred shows what is slow, and costs nothing. */

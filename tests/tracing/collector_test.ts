@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
-import { Collector } from "../../lib/tracing/collector.ts";
-import { COLLECTOR_MS, LAST_SPANS_MS } from "../../lib/tracing/limits.ts";
+import { Collector, type PostJson } from "../../lib/tracing/collector.ts";
+import { COLLECTOR_MS, LAST_SPANS_MS, RETRY_AFTER_MS } from "../../lib/tracing/limits.ts";
 import { BATCH_MS, type Span } from "../../lib/tracing/spans/mod.ts";
 import { settle } from "../services/calling_node.ts";
 import { ManualClock } from "../support/manual_clock.ts";
@@ -10,7 +10,7 @@ Deno.test("a node that ends gives up a collector that does not answer, and posts
   const posted: AbortSignal[] = [];
   const post = (_url: string, _text: string, signal: AbortSignal) => {
     posted.push(signal);
-    return new Promise<number>((_, reject) => {
+    return new Promise<never>((_, reject) => {
       signal.addEventListener("abort", () => reject(signal.reason));
     });
   };
@@ -28,10 +28,14 @@ Deno.test("a node that ends gives up a collector that does not answer, and posts
 });
 
 /** A collector whose answers the test gives, and why it was said to take nothing. */
-function answering(answer: (signal: AbortSignal) => Promise<number>) {
+function answering(answer: (signal: AbortSignal) => Promise<number>, response = {}) {
   const clock = new ManualClock();
   const silences: string[] = [];
-  const collector = new Collector(clock, (_url, _text, signal) => answer(signal), {
+  const post: PostJson = async (_url, _text, signal) => ({
+    status: await answer(signal),
+    ...response,
+  });
+  const collector = new Collector(clock, post, {
     url: "http://a/",
     encode: () => "",
     onSilence: (reason) => silences.push(reason),
@@ -106,4 +110,30 @@ Deno.test("a collector that does not answer in its time is given up, and asked a
   clock.advance(clock.time);
   assertEquals([asked, silences], [2, [`it has not answered in ${COLLECTOR_MS} ms`]]);
   assertEquals(collector.queue.waiting, 1);
+});
+
+Deno.test("Retry-After delays the next export, within a bound", async () => {
+  const date = new Date(new ManualClock().wallTime() + BATCH_MS + 9_000).toUTCString();
+  const table = [["7", 7_000], [date, 9_000], ["99999999", RETRY_AFTER_MS], [
+    "soon",
+    BATCH_MS,
+  ]] as const;
+  for (const [retryAfter, delayMs] of table) {
+    let exports = 0;
+    const { clock, send } = answering(() => (exports++, Promise.resolve(429)), { retryAfter });
+    await send();
+    clock.advance(clock.time + delayMs - 1);
+    assertEquals(exports, 1, retryAfter);
+    clock.advance(clock.time + 1);
+    assertEquals(exports, 2, retryAfter);
+  }
+});
+
+Deno.test("spans rejected in a partial success are dropped, and not sent again", async () => {
+  for (const [rejectedSpans, dropped] of [["1", 1], [9, 1], [-1, 0], ["x", 0]] as const) {
+    const body = JSON.stringify({ partialSuccess: { rejectedSpans, errorMessage: "old" } });
+    const { collector, send } = answering(() => Promise.resolve(200), { body });
+    assertEquals(await send(), [1 - dropped, dropped, 0]);
+    assertEquals(collector.failure, `it rejected ${dropped} of 1 spans: "old"`);
+  }
 });

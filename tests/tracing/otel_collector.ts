@@ -3,6 +3,7 @@ export interface ReceivedSpan {
   readonly traceId: string;
   readonly spanId: string;
   readonly parentSpanId?: string;
+  readonly traceState?: string;
   readonly name: string;
   readonly kind: number;
   readonly startTimeUnixNano: string;
@@ -21,6 +22,8 @@ export class OtelCollector implements AsyncDisposable {
   readonly spans: ReceivedSpan[] = [];
   /** How many messages have come. */
   messages = 0;
+  /** The headers of the last one. */
+  headers: Headers = new Headers();
   /** What it answers with; `undefined`: nothing, ever. */
   status: number | undefined = 200;
   readonly #server: Deno.HttpServer<Deno.NetAddr>;
@@ -53,6 +56,7 @@ export class OtelCollector implements AsyncDisposable {
       request.headers.get("content-type") === "application/json";
     const { resourceSpans } = await request.json();
     this.messages++;
+    this.headers = request.headers;
     if (!isOtlp) return new Response(null, { status: 400 });
     const { status } = this;
     if (status === undefined) await new Promise<void>((resolve) => this.#silent.push(resolve));

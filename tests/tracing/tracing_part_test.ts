@@ -32,7 +32,7 @@ Deno.test("a node traces what it is asked for, and says what became of that", as
   };
   const post = (url: string, text: string) => {
     posted.push(`${url} ${text}`);
-    return Promise.resolve(status);
+    return Promise.resolve({ status });
   };
   const tracing = tracingBy(PLAN, post)(below as TracedParts, node);
   const told = () => {

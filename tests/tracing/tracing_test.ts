@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
-import { join, type Json } from "../../lib/mod.ts";
+import { connect, join, type Json } from "../../lib/mod.ts";
 import { postJson } from "../../lib/io/http/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
@@ -104,7 +104,11 @@ Deno.test("an HTTP request's trace goes on in what it asks of the cluster", asyn
   const more = [tracingBy(plan, postJson), ...http.more];
   await using _node = await startNode(systemPorts(), options, undefined, undefined, { more });
   const ask = async (method: string, path: string) => {
-    const headers = { "content-type": "application/json", traceparent: `00-${TRACE}-${PARENT}-01` };
+    const headers = {
+      "content-type": "application/json",
+      traceparent: `00-${TRACE}-${PARENT}-01`,
+      tracestate: "a=1",
+    };
     const answer = await fetch(`${http.url}/api/v1/${path}`, { method, headers, body: "1" });
     await answer.body?.cancel();
     return answer.status;
@@ -115,6 +119,27 @@ Deno.test("an HTTP request's trace goes on in what it asks of the cluster", asyn
     ["state put", PARENT],
     ["serve echo", PARENT],
   ]);
+  assertEquals(collector.named("serve echo")[0]?.traceState, "a=1");
+});
+
+Deno.test("tracestate follows its trace through members and nested calls", async () => {
+  await using cluster = new LocalCluster();
+  const a = await cluster.found();
+  const b = await cluster.join(a);
+  b.handle("show", (_, { tracestate }) => tracestate ?? null);
+  b.handle("relay", (options, context) => context.call("show", null, options as object));
+  await eventually("b relays", () => a.members.some(({ services }) => services.includes("relay")));
+  await using client = await connect({ clusterip: [a.address] });
+  const traceparent = `00-${TRACE}-${PARENT}-01`;
+  for (const caller of [client, a, b]) {
+    const relayed = (tracestate: string, nested = {}) =>
+      caller.call("relay", nested, { traceparent, tracestate });
+    assertEquals(await relayed("a=1,b=2"), "a=1,b=2");
+    assertEquals(await relayed(`a=1,b=${"x".repeat(600)}`), "a=1");
+    assertEquals(await relayed("a=1\r\nb: 2"), null);
+    assertEquals(await relayed("a=1", { traceparent: traceparent.replace("0af", "1af") }), null);
+    assertEquals(await caller.call("show", null, { tracestate: "a=1" }), null);
+  }
 });
 
 Deno.test("what fails shows by its code", async () => {

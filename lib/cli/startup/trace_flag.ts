@@ -4,7 +4,7 @@ import type { FurtherPart } from "../../node/mod.ts";
 import { aboutFlags } from "../exit_code.ts";
 
 /** By which other programs are told of their collector, too. */
-const USUAL_VARIABLE = "OTEL_EXPORTER_OTLP_ENDPOINT";
+const ENDPOINT_VARIABLES = ["OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"];
 
 /** `--trace`: the collector, and the part of the calls that is traced. */
 export const TRACE_FLAG: Flag = {
@@ -23,12 +23,12 @@ export async function tracingOf(
   context: Pick<CommandContext, "environment" | "postJson">,
 ): Promise<FurtherPart[]> {
   const given = args.text(TRACE_FLAG.name);
-  const text = given ?? context.environment(USUAL_VARIABLE) ?? "";
-  if (text === "") return [];
-  const { readTracePlan, tracingBy } = await import("../../tracing/mod.ts");
-  const source = given === undefined ? USUAL_VARIABLE : args.sourceOf(TRACE_FLAG.name);
+  const read = (name: string) => context.environment(name);
+  if (given === undefined ? !ENDPOINT_VARIABLES.some(read) : given === "") return [];
+  const { readTracePlan, tracingParts } = await import("../../tracing/mod.ts");
   try {
-    return [tracingBy(readTracePlan(text, source), await context.postJson())];
+    const plan = given ? readTracePlan(given, args.sourceOf(TRACE_FLAG.name)) : undefined;
+    return tracingParts(plan, read, await context.postJson());
   } catch (error) {
     throw aboutFlags(error);
   }

@@ -1,11 +1,19 @@
 import { ClusterError } from "../../core/mod.ts";
 
+/** Characters of a response after which the rest is not read. */
+const BODY_CHARACTERS = 65_536;
+
 /**
- * Sends a JSON text to a URL, and reads no more of the answer than its status.
+ * Posts JSON to a URL, and reads the beginning of the response.
  *
  * @throws {ClusterError} `NOT_PERMITTED`, naming the permission that is missing.
  */
-export async function postJson(url: string, text: string, signal: AbortSignal): Promise<number> {
+export async function postJson(
+  url: string,
+  text: string,
+  signal: AbortSignal,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<{ status: number; retryAfter: string | null; body: string }> {
   const { protocol, hostname, port } = new URL(url);
   const host = `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`;
   // Deno would ask a person on a terminal, and stop the whole program until there is an answer.
@@ -17,7 +25,7 @@ export async function postJson(url: string, text: string, signal: AbortSignal): 
   }
   const response = await fetch(url, {
     method: "POST",
-    headers: { "content-type": "application/json" },
+    headers: { ...headers, "content-type": "application/json" },
     body: text,
     redirect: "manual",
     signal,
@@ -27,6 +35,15 @@ export async function postJson(url: string, text: string, signal: AbortSignal): 
     const reason = error.cause.message.replace(`error sending request for url (${url}): `, "");
     throw new Error(reason, { cause: error });
   });
-  await response.body?.cancel();
-  return response.status;
+  const decoder = new TextDecoder();
+  let body = "";
+  try {
+    for await (const chunk of response.body ?? []) {
+      body += decoder.decode(chunk, { stream: true });
+      if (body.length > BODY_CHARACTERS) break;
+    }
+  } catch {
+    // The status stands: treating this as a failure would send accepted data twice.
+  }
+  return { status: response.status, retryAfter: response.headers.get("retry-after"), body };
 }

@@ -16,6 +16,29 @@ export function otlpJson(resource: Resource, version: string, spans: readonly Sp
   });
 }
 
+/** Characters of a collector's message that are logged. */
+const MESSAGE_CHARACTERS = 200;
+
+/**
+ * Reads `partialSuccess` in the response to an export of `count` spans. Rejected spans must not be
+ * sent again.
+ */
+export function partialSuccessOf(
+  body: string,
+  count: number,
+): { rejected: number; reason: string } | undefined {
+  try {
+    const { rejectedSpans, errorMessage } = JSON.parse(body).partialSuccess ?? {};
+    const rejected = Math.min(count, Math.max(0, Math.trunc(Number(rejectedSpans)) || 0));
+    if (rejected === 0 && !errorMessage) return undefined;
+    const quoted = JSON.stringify(String(errorMessage ?? "").slice(0, MESSAGE_CHARACTERS));
+    return { rejected, reason: `it rejected ${rejected} of ${count} spans: ${quoted}` };
+  } catch {
+    // The status was a success, and some collectors send no JSON with it.
+    return undefined;
+  }
+}
+
 function spanOf(span: Span): object {
   const { traceId, spanId, parentId, name, kind, startedAt, tookMs, error } = span;
   const attributes = error === undefined
@@ -24,6 +47,7 @@ function spanOf(span: Span): object {
   return {
     traceId,
     spanId,
+    traceState: span.traceState,
     parentSpanId: parentId,
     name,
     kind,

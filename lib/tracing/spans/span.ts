@@ -11,6 +11,8 @@ export interface Span {
   readonly spanId: string;
   /** The span that it is a part of; `undefined` where the trace begins. */
   readonly parentId: string | undefined;
+  /** The W3C `tracestate` of its call. */
+  readonly traceState?: string;
   /** What was done: `call greet`. */
   readonly name: string;
   /** Whether it answers or asks. */

@@ -15,7 +15,7 @@ export type SpanInput =
   /** A span has ended. */
   | { type: "span"; span: Span }
   /** The message that was sent last has had its answer, or will have none. */
-  | { type: "answered"; fate: BatchFate }
+  | { type: "answered"; fate: BatchFate; rejected?: number; pauseMs?: Millis }
   /** The node goes: what waits is sent without a pause, until something is not taken. */
   | { type: "end" };
 
@@ -42,6 +42,8 @@ export class SpanQueue implements Machine<SpanInput, SpanEffect> {
   #underWay = 0;
   /** When the next message may go. */
   #dueAt: Millis = -Infinity;
+  /** The collector asked for no export before this time. */
+  #pausedUntil: Millis = -Infinity;
   #isEnding = false;
 
   /** How many wait for the collector. */
@@ -57,10 +59,12 @@ export class SpanQueue implements Machine<SpanInput, SpanEffect> {
         this.#add(now, input.span);
         return [];
       case "answered":
-        return this.#answered(now, input.fate);
+        if (input.pauseMs) this.#pausedUntil = now + input.pauseMs;
+        this.#dueAt = Math.max(this.#dueAt, this.#pausedUntil);
+        return this.#answered(now, input.fate, input.rejected);
       case "end":
         this.#isEnding = true;
-        return this.#send(now);
+        return now < this.#pausedUntil ? [{ type: "ended" }] : this.#send(now);
     }
   }
 
@@ -87,12 +91,12 @@ export class SpanQueue implements Machine<SpanInput, SpanEffect> {
     return [{ type: "send", spans }];
   }
 
-  #answered(now: Millis, fate: BatchFate): SpanEffect[] {
+  #answered(now: Millis, fate: BatchFate, rejected = 0): SpanEffect[] {
     const count = this.#underWay;
     this.#underWay = 0;
     if (fate !== "unanswered") this.#waiting.splice(0, count);
-    if (fate === "taken") this.sent += count;
-    if (fate === "refused") this.dropped += count;
+    if (fate === "taken") this.sent += count - rejected;
+    this.dropped += fate === "refused" ? count : rejected;
     if (!this.#isEnding) return [];
     return fate === "taken" ? this.#send(now) : [{ type: "ended" }];
   }

@@ -119,7 +119,7 @@ export class OfferPool implements Swept {
   async #send(
     offerer: Offerer,
     body: Json,
-    { service, deadline, signal, traceparent }: CallContext,
+    { service, deadline, signal, traceparent, tracestate }: CallContext,
     fate: CallFate,
   ): Promise<Json> {
     const { connection } = offerer;
@@ -128,7 +128,14 @@ export class OfferPool implements Swept {
     fate.isUnstarted = false;
     offerer.running++;
     try {
-      return await this.#calls.call(connection, { service, body, timeoutMs, signal, traceparent });
+      return await this.#calls.call(connection, {
+        service,
+        body,
+        timeoutMs,
+        signal,
+        traceparent,
+        tracestate,
+      });
     } catch (error) {
       if (!connection.isOver) throw error;
       const reason = `The program that served "${service}" closed its connection`;

@@ -76,20 +76,20 @@ export class ProgramCalls {
     const unanswered = this.#unanswered.get(call);
     if (unanswered === undefined) return undefined;
     const { body, context, fate } = unanswered;
-    const { service, from, principal: client, trace, traceparent } = context;
+    const { service, from, principal: client, trace, traceparent, tracestate } = context;
     unanswered.worker = worker;
     fate.isUnstarted = false;
     this.#lookForWaiting();
     const timeoutMs = this.#leftMs(context.deadline);
-    return { service, body, timeoutMs, from, client, trace, traceparent };
+    return { service, body, timeoutMs, from, client, trace, traceparent, tracestate };
   }
 
   /** What a worker's own calls have of one that it serves; `undefined` when nobody waits for it. */
   servedBy(worker: WorkerNumber, call: CallNumber): ParentCall | undefined {
     const unanswered = this.#unanswered.get(call);
     if (unanswered === undefined || unanswered.worker !== worker) return undefined;
-    const { deadline, trace, traceparent } = unanswered.context;
-    return { timeoutMs: this.#leftMs(deadline), trace, traceparent: traceparent ?? "" };
+    const { deadline, trace, traceparent, tracestate } = unanswered.context;
+    return { timeoutMs: this.#leftMs(deadline), trace, traceparent: traceparent ?? "", tracestate };
   }
 
   #leftMs(deadline: Millis): Millis {

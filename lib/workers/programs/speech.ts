@@ -17,6 +17,8 @@ export interface WorkerCall {
   readonly trace: string | undefined;
   /** The trace that it belongs to; `undefined` without one. */
   readonly traceparent: string | undefined;
+  /** The W3C `tracestate` that accompanies `traceparent`. */
+  readonly tracestate?: string | undefined;
 }
 
 /** What a worker says of itself for people. */

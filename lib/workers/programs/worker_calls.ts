@@ -11,7 +11,7 @@ import {
   SERVICE_NAME_CHARACTERS,
   TRACE_CHARACTERS,
 } from "../../core/mod.ts";
-import { type CallOptions, isTraceparent } from "../../rpc/mod.ts";
+import { type CallOptions, inheritedTracestate, isTraceparent } from "../../rpc/mod.ts";
 import { errorMessage, failureOf } from "../../wire/mod.ts";
 import { CALLS_OF_WORKER } from "../limits.ts";
 import type { CallNumber } from "../supervision/mod.ts";
@@ -34,6 +34,8 @@ export interface ParentCall {
   readonly trace?: string | undefined;
   /** The trace that those belong to; `""`: to none, and they begin none. */
   readonly traceparent: string | undefined;
+  /** The W3C `tracestate` that accompanies `traceparent`. */
+  readonly tracestate?: string | undefined;
 }
 
 /** A call that a worker makes. */
@@ -91,7 +93,7 @@ export class WorkerCalls {
   /** Makes the call that a message asks for, and answers it with its `id`. */
   call(message: JsonObject, isReady: boolean): void {
     const { id, service, body, node, parent, key, idempotent, traceparent } = message;
-    const { trace } = message;
+    const { trace, tracestate } = message;
     const { timeoutMs = CALL_TIMEOUT_MS } = message;
     // Without a number nothing can be answered.
     if (!isInteger(id)) return;
@@ -107,6 +109,10 @@ export class WorkerCalls {
       timeoutMs: Math.min(timeoutMs as number, served?.timeoutMs as number),
       signal: giveUp.signal,
       traceparent: isTraceparent(traceparent) ? traceparent : served?.traceparent,
+      tracestate: tracestate as string | undefined ??
+        (isTraceparent(traceparent)
+          ? inheritedTracestate(served ?? {}, traceparent)
+          : served?.tracestate),
       trace: (trace ?? served?.trace) as string | undefined,
       key: key as string | undefined,
       idempotent: idempotent as boolean | undefined,

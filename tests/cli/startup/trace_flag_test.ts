@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { UsageError } from "../../../lib/cli/exit_code.ts";
 import { parseFlags } from "../../../lib/cli/arguments/flags.ts";
 import { TRACE_FLAG, tracingOf } from "../../../lib/cli/startup/trace_flag.ts";
@@ -51,10 +51,38 @@ Deno.test("a collector's address that makes no sense is an error of usage, by th
     assertEquals(code, 2);
     assertStringIncludes(err, 'Invalid --trace "localhost:4318": it is the address of a collector');
   }
-  const environment = { OTEL_EXPORTER_OTLP_ENDPOINT: "http://127.0.0.1:4318,two" };
-  const { code, err } = await run([], { environment });
-  assertEquals(code, 2);
-  assertStringIncludes(err, 'Invalid ratio "two" in OTEL_EXPORTER_OTLP_ENDPOINT');
+});
+
+Deno.test("an inherited setting that cannot be used is a warning that shows no credential", async () => {
+  const table = { ENDPOINT: "localhost:4317", PROTOCOL: "grpc", HEADERS: "key=secret%0Ax" };
+  for (const [suffix, value] of Object.entries(table)) {
+    const name = `OTEL_EXPORTER_OTLP_${suffix}`;
+    const environment = { OTEL_EXPORTER_OTLP_ENDPOINT: "http://127.0.0.1:1", [name]: value };
+    const node = startProgram(NODE, { environment });
+    await node.line(/"event":"ready"/);
+    node.signal();
+    const { code, out, err } = await node.done;
+    assertMatch(out + err, new RegExp(`Tracing is off: .*${name}`));
+    assertEquals([code, (out + err).includes("secret")], [0, false]);
+  }
+});
+
+Deno.test("the standard variables set the URL and the headers, or turn tracing off", async () => {
+  await using collector = new OtelCollector();
+  const environment = {
+    OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${collector.url}/v1/traces,1`,
+    OTEL_EXPORTER_OTLP_HEADERS: "team=a, Authorization = Basic%20YQ==,",
+  };
+  assertEquals(await spansOf(collector, [], environment), ["serve echo"]);
+  assertEquals(collector.headers.get("authorization"), "Basic YQ==");
+  for (
+    const [name, value] of Object.entries({
+      OTEL_SDK_DISABLED: "TRUE",
+      OTEL_TRACES_EXPORTER: "none",
+    })
+  ) {
+    assertEquals(await spansOf(collector, [], { ...environment, [name]: value }), []);
+  }
 });
 
 Deno.test("only what a person typed is an error of usage", async () => {

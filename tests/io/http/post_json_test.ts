@@ -6,7 +6,7 @@ import { played } from "../../support/played_runtime.ts";
 
 const NEVER = new AbortController().signal;
 
-Deno.test("a text is posted as JSON, and only the status of the answer is read", async () => {
+Deno.test("a text is posted as JSON, and no redirect is followed", async () => {
   const got: unknown[] = [];
   const server = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen: () => {} },
@@ -16,7 +16,7 @@ Deno.test("a text is posted as JSON, and only the status of the answer is read",
       return new Response("elsewhere", { status: 307, headers: { location: "/other" } });
     },
   );
-  const status = await postJson(`http://127.0.0.1:${server.addr.port}/v1`, "[1]", NEVER);
+  const { status } = await postJson(`http://127.0.0.1:${server.addr.port}/v1`, "[1]", NEVER);
   assertEquals([status, got], [307, [["POST", "application/json", "[1]"]]]);
   await server.shutdown();
 });

@@ -54,7 +54,12 @@ Deno.test("a worker is told how long its caller still waits, and only its first 
   const { service, body, timeoutMs, from } = calls.dispatch(7, 1) ?? {};
   assertEquals([service, body, timeoutMs, from], ["greet", '"Ada"', 601, "n1"]);
   assertEquals(fate.isUnstarted, false);
-  assertEquals(calls.servedBy(7, 1), { timeoutMs: 601, trace: "t", traceparent: "" });
+  assertEquals(calls.servedBy(7, 1), {
+    timeoutMs: 601,
+    trace: "t",
+    traceparent: "",
+    tracestate: undefined,
+  });
   assertEquals(calls.servedBy(8, 1), undefined);
   calls.answered(8, 1, "of another worker");
   calls.answered(7, 1, "Hello Ada");
