@@ -36,3 +36,5 @@ export const ERROR_CODES_COUNTED = 32;
  * come back under their names.
  */
 export const SERVICES_COUNTED = 256;
+/** Characters of replies that wait for congested connections, per node: 256 of the largest. */
+export const WAITING_REPLY_CHARACTERS = 268_435_456;

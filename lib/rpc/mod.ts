@@ -22,7 +22,7 @@
  * | calls over connections: asked, answered, given up    | `connection_calls.ts`, `outgoing_call.ts` |
  * | those that wait for an answer, or for room           | `pending_calls.ts`, `queued_call.ts`   |
  * | calls to a member, be it this node itself            | `rpc_client.ts`, `in_process_calls.ts` |
- * | calls of others, served                              | `rpc_server.ts`                        |
+ * | calls of others, served                              | `rpc_server.ts`, `reply_queue.ts`                        |
  * | which services a node has, and who may call them     | `service_registry.ts`                  |
  * | how a call is made, and what its handler knows of it | `call_context.ts`, `served_call.ts`    |
  * | how a service is served                              | `handle_options.ts`                    |
@@ -60,3 +60,4 @@ export * from "./service_registry.ts";
 export { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
 export { type PendingCall, PendingCalls } from "./pending_calls.ts";
 export { QueuedCall } from "./queued_call.ts";
+export type { ReplyBudget, ReplyQueue } from "./reply_queue.ts";

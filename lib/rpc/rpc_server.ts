@@ -23,6 +23,7 @@ import {
   CALLS_PER_CLIENT,
   CALLS_PER_LINK,
   MEMBER_CHARACTERS,
+  WAITING_REPLY_CHARACTERS,
 } from "./limits.ts";
 import {
   accessFault,
@@ -36,6 +37,7 @@ import { isTraceparent, tracestateOf } from "./call_tracer.ts";
 import type { CallsUnderWay } from "./calls_under_way.ts";
 import { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
 import { IncomingCall } from "./incoming_call.ts";
+import { type ReplyBudget, ReplyQueue } from "./reply_queue.ts";
 import { ServedCall } from "./served_call.ts";
 import type { ServiceRegistry } from "./service_registry.ts";
 
@@ -43,6 +45,8 @@ import type { ServiceRegistry } from "./service_registry.ts";
 export class IncomingCalls implements SlotState, Swept {
   /** The link that the calls come over. */
   readonly connection: Connection;
+  /** Sends the replies. */
+  readonly replies: ReplyQueue;
   /** Those that it waits for, by its numbers. */
   readonly waitedFor: RenewedMap<number, ServedCall> = new RenewedMap();
   /** Handlers that run for it, also for calls that it gave up: never fewer than `waitedFor`. */
@@ -57,6 +61,7 @@ export class IncomingCalls implements SlotState, Swept {
   /** No call is served yet. */
   constructor(connection: Connection) {
     this.connection = connection;
+    this.replies = new ReplyQueue(connection.link);
   }
 
   get size(): number {
@@ -64,7 +69,7 @@ export class IncomingCalls implements SlotState, Swept {
   }
 
   get owed(): number {
-    return this.waitedFor.size + (this.isAnsweredLate ? 1 : 0);
+    return this.waitedFor.size + this.replies.size + (this.isAnsweredLate ? 1 : 0);
   }
 }
 
@@ -83,6 +88,7 @@ export class RpcServer implements MessageHandler {
   readonly #registry: ServiceRegistry;
   readonly #underWay: CallsUnderWay;
   readonly #sweep: DeadlineSweep<IncomingCalls>;
+  readonly #budget: ReplyBudget = { characters: WAITING_REPLY_CHARACTERS };
 
   /**
    * Serves what the registry offers.
@@ -208,7 +214,7 @@ export class RpcServer implements MessageHandler {
       context.abandon(fault);
       this.#underWay.over(context);
       this.counters.failed++;
-      send(connection, errorMessage(fault, { id }));
+      calls.replies.send(errorMessage(fault, { id }), this.#budget);
     }
   }
 
@@ -241,7 +247,7 @@ export class RpcServer implements MessageHandler {
   #reply(calls: IncomingCalls, call: IncomingCall, body: Json | void): void {
     try {
       checkBody("The reply of", call.service, body);
-      send(calls.connection, { type: "reply", id: call.id, body: body ?? null });
+      calls.replies.send({ type: "reply", id: call.id, body: body ?? null }, this.#budget);
     } catch (error) {
       return this.#fail(calls, call, error);
     }
@@ -255,7 +261,7 @@ export class RpcServer implements MessageHandler {
     const message = errorMessage(error, { id: call.id });
     if (call.isUnstarted) message["started"] = false;
     this.counters.failed++;
-    send(calls.connection, message);
+    calls.replies.send(message, this.#budget);
     call.end(this.#clock, error.code);
     this.#answeredAt(calls);
   }
@@ -286,6 +292,7 @@ export class RpcServer implements MessageHandler {
       this.#underWay.over(context);
     }
     calls.waitedFor.clear();
+    calls.replies.clear();
   }
 
   /** Sets no more timers. */
@@ -365,13 +372,6 @@ function finish(
   calls.characters -= characters;
   if (calls.waitedFor.get(id) === context) calls.waitedFor.delete(id);
   return !context.isAbandoned;
-}
-
-/** Sends an answer: a caller that does not read its answers is not read either. */
-function send({ link }: Connection, message: Message): void {
-  if (link.send(message)) return;
-  link.pause();
-  link.drained(() => link.resume());
 }
 
 function refuse(connection: Connection, number: { id?: number }, reason: string): void {
