@@ -72,15 +72,16 @@ Deno.test("a node that names no member to go through is told how", async () => {
   const unset = [wrong(undefined)];
   const one = wrong("127.0.0.1:8001");
   for (const start of [join, connect]) {
+    const shape = start === join ? "a list of texts" : "a string or an array";
     const port = start === join ? { port: 0 } : {};
     assertEquals(
       [
         await faultOf(() => start({ ...port, clusterip: unset })),
-        await faultOf(() => start({ ...port, clusterip: one })),
+        await faultOf(() => start({ ...port, clusterip: start === join ? one : wrong(8001) })),
       ],
       [
         "TypeError: Invalid address undefined: write HOST:PORT",
-        'TypeError: Invalid clusterip: it is a list of texts, like ["127.0.0.1:8001"]',
+        `TypeError: Invalid clusterip: it is ${shape}, like ["127.0.0.1:8001"]`,
       ],
     );
   }
