@@ -72,6 +72,10 @@ export function systemContext(early?: EarlySignals): CommandContext {
     environment: readVariable,
     mayReadVariable,
     readInput: (limitBytes) => inputText(Deno.stdin.readable, limitBytes),
+    openInput: async (path) =>
+      path === "-" || path === "/dev/stdin"
+        ? { bytes: Deno.stdin.readable, isFile: false }
+        : await (await disk()).streamFile(path),
     onEndSignal: (callback, which) => {
       const stop = onEndSignal(callback, which);
       for (const signal of early?.take() ?? []) queueMicrotask(() => callback(signal));

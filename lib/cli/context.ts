@@ -97,6 +97,12 @@ export interface CommandContext {
    */
   readInput(limitBytes: number): Promise<string>;
   /**
+   * Opens a file of any size, or the standard input for `-`. It fails as `readFile` does.
+   *
+   * @returns its bytes, and whether it is a regular file, which can be read again.
+   */
+  openInput(path: string): Promise<{ bytes: AsyncIterable<Uint8Array>; isFile: boolean }>;
+  /**
    * Calls back at each signal to end; the returned function stops listening.
    *
    * @param which the usual ones, SIGINT and SIGTERM, these and SIGHUP, or every one that would end

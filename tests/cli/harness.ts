@@ -1,4 +1,10 @@
-import { makeDataFolder, openDataFolder, readFile, replaceFile } from "../../lib/io/disk/mod.ts";
+import {
+  makeDataFolder,
+  openDataFolder,
+  readFile,
+  replaceFile,
+  streamFile,
+} from "../../lib/io/disk/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import type { Ports } from "../../lib/core/mod.ts";
 import { listenForHttp, postJson } from "../../lib/io/http/mod.ts";
@@ -119,6 +125,10 @@ export function startProgram(
     readFile,
     environment: (name) => surroundings.environment?.[name],
     readInput: () => Promise.resolve(surroundings.input ?? ""),
+    openInput: async (path) =>
+      path === "-"
+        ? { bytes: new Blob([surroundings.input ?? ""]).stream(), isFile: false }
+        : await streamFile(path),
     onEndSignal: (callback) => {
       endings.add(callback);
       for (const signal of early.splice(0)) queueMicrotask(() => callback(signal));

@@ -107,6 +107,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "etcd",
     "tracing",
     "security/rules",
+    "state/store",
   ],
   door: ["core", "wire", "state", "etcd", "node", "client", "http", "tracing", "security/rules"],
   main: ["cli"],

@@ -2,10 +2,11 @@ import { ClusterError, isJsonObject, type Json, type JsonObject } from "../../co
 import { BACKUP_SERVICE } from "../../state/access/mod.ts";
 import { BackupWriter } from "../backup_file.ts";
 import type { Command } from "../command.ts";
-import type { CommandContext, FileSink } from "../context.ts";
+import type { FileSink } from "../context.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { formatBytes, jsonLine, type ProgressLine } from "../terminal/mod.ts";
+import { outputSink } from "../output/output_sink.ts";
 import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import { withClient } from "../access/with_client.ts";
 
@@ -35,7 +36,7 @@ export const backupCommand: Command = {
     const { signal } = end;
     const { output } = context;
     const isPiped = path === "-" || path === "/dev/stdout";
-    await using file = isPiped ? sinkOf(output) : await context.replaceFile(path);
+    await using file = isPiped ? outputSink(output) : await context.replaceFile(path);
     using progress = context.progress(`backup ${path}`);
     const written = await withClient(args, context, async (access) => {
       const { client } = access;
@@ -64,18 +65,6 @@ export const backupCommand: Command = {
     return EXIT.done;
   },
 };
-
-/** The standard output, as a file that is written. */
-function sinkOf({ out, flush }: CommandContext["output"]): FileSink {
-  return {
-    write: async (text) => {
-      out(text.replace(/\n$/, ""));
-      await flush();
-    },
-    finish: () => Promise.resolve(),
-    [Symbol.asyncDispose]: () => Promise.resolve(),
-  };
-}
 
 /** Reads the whole state, chunk by chunk, into a file. */
 async function copyState(

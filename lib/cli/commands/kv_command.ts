@@ -4,8 +4,8 @@ import { EXIT } from "../exit_code.ts";
 /** `muster kv …`: the small consistent state that the members share. */
 export const kvCommand: Command = {
   name: "kv",
-  summary: "the shared state: get, put, del, cas, list, watch and txn",
-  usage: ["kv get|put|del|cas|list|watch|txn [ARGUMENTS] [FLAGS]"],
+  summary: "the shared state: get, put, del, cas, list, watch, txn, export, import",
+  usage: ["kv get|put|del|cas|list|watch|txn|export|import [ARGUMENTS] [FLAGS]"],
   flags: [],
   details:
     "Keys are text, values JSON. Every write has a revision, one more than the last; reads " +
@@ -27,6 +27,8 @@ export const kvCommand: Command = {
     list: async () => (await import("./kv_list_command.ts")).kvListCommand,
     watch: async () => (await import("./kv_watch_command.ts")).kvWatchCommand,
     txn: async () => (await import("./kv_txn_command.ts")).kvTxnCommand,
+    export: async () => (await import("./kv_export_command.ts")).kvExportCommand,
+    import: async () => (await import("./kv_import_command.ts")).kvImportCommand,
   },
   run: () => Promise.resolve(EXIT.usage),
 };

@@ -7,7 +7,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   watch: "what happens to members, master and voters, as it happens",
   why: "what led to a member's present state, or to the present master",
   rtt: "the round-trip time between two members, as the first measures it",
-  kv: "the shared state: get, put, del, cas, list, watch and txn",
+  kv: "the shared state: get, put, del, cas, list, watch, txn, export, import",
   lock: "run a program while holding a lock",
   locks: "the locks that are held: by whom, and who waits",
   leases: "the leases, and the keys that end with them",

@@ -17,6 +17,23 @@ export async function readFile(path: string): Promise<string> {
   }
 }
 
+/**
+ * Opens a file for reading. It is closed when the loop over its bytes ends.
+ *
+ * @returns its bytes, and whether it is a regular file.
+ * @throws {ClusterError} `NOT_PERMITTED`, as `readFile`.
+ */
+export async function streamFile(
+  path: string,
+): Promise<{ bytes: AsyncIterable<Uint8Array>; isFile: boolean }> {
+  checkFilePermission("read", path);
+  return await useFile(path, async () => {
+    const { isFile, isDirectory } = await Deno.stat(path);
+    if (isDirectory) throw new Error("it is a directory");
+    return { bytes: (await Deno.open(path)).readable, isFile };
+  });
+}
+
 /** Whether a file may be read or written; nobody is asked. */
 export function mayUse(name: "read" | "write", path: string): boolean {
   return Deno.permissions.querySync({ name, path }).state === "granted";

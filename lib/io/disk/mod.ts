@@ -32,5 +32,5 @@
  * @module
  */
 export * from "./data_folder.ts";
-export { readFile } from "./file_access.ts";
+export { readFile, streamFile } from "./file_access.ts";
 export * from "./replaced_file.ts";

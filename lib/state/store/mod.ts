@@ -172,7 +172,7 @@ export { evaluate, type Evaluation, leasesOf } from "./evaluate.ts";
 export { type History, KeySpace, type Page, pageOf } from "./key_space.ts";
 export { type ExpiryAlive, Lessor, type LessorInput, type ProposeExpire } from "./lessor.ts";
 export { LOCK_PREFIX, lockKey, lockOf } from "./lock_table.ts";
-export { bad, checkKey, CommandError, RESERVED_PREFIX } from "./checks.ts";
+export { bad, checkKey, checkPut, CommandError, RESERVED_PREFIX } from "./checks.ts";
 export { HIGHEST_REVISION } from "./replicated_keys.ts";
 export type { CommandRule, ReplicatedTable, TableKind } from "./replicated_table.ts";
 export {

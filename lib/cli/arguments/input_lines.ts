@@ -1,0 +1,58 @@
+import { FRAME_BYTES } from "../../core/mod.ts";
+import { TextLineStream } from "../../std/streams/text_line_stream.ts";
+import { UsageError } from "../exit_code.ts";
+
+/** Characters of a line: a whole message still fits when every character is escaped. */
+const LINE_CHARACTERS = 6 * FRAME_BYTES;
+
+/** A line without its line break. */
+export interface InputLine {
+  /** The first line has number 1. */
+  readonly number: number;
+  readonly text: string;
+}
+
+/**
+ * Reads the lines of UTF-8 input of any size. It accepts a byte order mark and CRLF, and skips
+ * blank lines.
+ *
+ * @param name of the input, for errors.
+ * @throws {UsageError} when the input is not UTF-8, or a line is too long.
+ */
+export async function* inputLines(
+  bytes: AsyncIterable<Uint8Array>,
+  name: string,
+): AsyncGenerator<InputLine, void, void> {
+  let number = 0;
+  const lines = ReadableStream.from(boundedText(bytes, name)).pipeThrough(new TextLineStream());
+  for await (const text of lines) {
+    number++;
+    if (text.trim() !== "") yield { number, text };
+  }
+}
+
+/** Decodes the input, and bounds the unfinished line that `TextLineStream` buffers. */
+async function* boundedText(
+  bytes: AsyncIterable<Uint8Array>,
+  name: string,
+): AsyncGenerator<string> {
+  const decoder = new TextDecoder("utf-8", { fatal: true });
+  const decode = (chunk?: Uint8Array) => {
+    try {
+      return decoder.decode(chunk, { stream: chunk !== undefined });
+    } catch (cause) {
+      throw new UsageError(`Cannot read ${name}: it is not UTF-8`, { cause });
+    }
+  };
+  let unfinished = 0;
+  for await (const chunk of bytes) {
+    const text = decode(chunk);
+    const end = text.lastIndexOf("\n");
+    unfinished = end < 0 ? unfinished + text.length : text.length - end - 1;
+    if (unfinished > LINE_CHARACTERS) {
+      throw new UsageError(`Cannot read ${name}: a line is over ${LINE_CHARACTERS} characters`);
+    }
+    yield text;
+  }
+  yield decode();
+}
