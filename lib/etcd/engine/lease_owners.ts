@@ -95,7 +95,8 @@ export class LeaseOwners {
     const rangeEnd = ENCODER.encode(`${this.#names.prefix}l0`);
     const [owned, claimed] = await Promise.all([
       this.#requests.all({ key, rangeEnd }, caller),
-      this.#requests.all({ ...claims, keysOnly: true }, caller),
+      // Not `keysOnly`, with which etcd 3.7 omits the lease.
+      this.#requests.all(claims, caller),
     ]);
     const locks = Map.groupBy(claimed, (kv) => kv.lease);
     return owned.map(({ lease, value }) => ({

@@ -167,6 +167,8 @@ export class EtcdRequests {
    * @throws {ClusterError} `OTHER_CLUSTER` or `DIVERGED`.
    */
   heed({ clusterId, revision }: EtcdHeader, known: number): void {
+    // A header that grpc-proxy wrote itself says nothing about the store.
+    if (clusterId === "0") return;
     this.#cluster ??= clusterId;
     if (clusterId !== this.#cluster) {
       this.#fail(

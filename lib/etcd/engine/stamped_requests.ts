@@ -137,7 +137,7 @@ export class StampedRequests {
         for (const kv of rangeOf(each).kvs) {
           const name = this.#names.nameOf(kv.key);
           // One question may be for the key alone, and another for its value.
-          if (kv.value.length > 0 || !found.has(name)) found.set(name, kv);
+          if (kv.value.length > 0 || kv.lease !== 0 || !found.has(name)) found.set(name, kv);
         }
       }
     }

@@ -85,8 +85,7 @@ export class TableCopy {
 
   /** Reads the table, and follows it from then on. */
   async start(): Promise<void> {
-    await this.read();
-    void this.#follow();
+    void this.#follow(await this.#refresh(new CallerDeadline(this.#ground.clock, {})));
   }
 
   /** Ends it: the copy stays as it is. */
@@ -97,7 +96,7 @@ export class TableCopy {
 
   /** Makes sure that the copy has everything that is agreed on now. */
   async read(options: AskOptions = {}): Promise<ReplicatedTable> {
-    this.#take(await this.#fetch(new CallerDeadline(this.#ground.clock, options)));
+    await this.#refresh(new CallerDeadline(this.#ground.clock, options));
     return this.table;
   }
 
@@ -142,11 +141,25 @@ export class TableCopy {
     return { ok: false, revision: this.#kept.revision, error };
   }
 
+  /**
+   * Updates the copy.
+   *
+   * @returns the revision to watch from. That of the key's last change may be compacted already.
+   */
+  async #refresh(caller: CallerDeadline): Promise<number> {
+    const kept = await this.#fetch(caller);
+    this.#take(kept);
+    return kept.readAt + 1;
+  }
+
   /** What the key has now, as a state of its own. */
-  async #fetch(caller: CallerDeadline): Promise<Kept> {
+  async #fetch(caller: CallerDeadline): Promise<Kept & { readAt: number }> {
     const { names } = this.#ground;
-    const { kvs: [kv] } = await this.#ask("range", { key: names.table(this.#kind.name) }, caller);
-    if (kv === undefined) return { state: new State(this.#registry), revision: 0, done: [] };
+    const key = names.table(this.#kind.name);
+    const { kvs: [kv], header: { revision: readAt } } = await this.#ask("range", { key }, caller);
+    if (kv === undefined) {
+      return { state: new State(this.#registry), revision: 0, done: [], readAt };
+    }
     const value = decodeValue(kv.value);
     if (!isJsonObject(value) || !Array.isArray(value["chunks"])) {
       throw new ClusterError(
@@ -156,7 +169,7 @@ export class TableCopy {
     }
     const { done, chunks } = value;
     const state = State.restore(chunks, this.#registry);
-    return { state, revision: kv.modRevision, done: Array.isArray(done) ? done : [] };
+    return { state, revision: kv.modRevision, done: Array.isArray(done) ? done : [], readAt };
   }
 
   /** @throws {ClusterError} also when etcd refuses it. */
@@ -180,16 +193,21 @@ export class TableCopy {
     this.onChange.emit();
   }
 
-  async #follow(): Promise<void> {
+  async #follow(fromRevision: number): Promise<void> {
     const { watches, clock } = this.#ground;
     const { signal } = this.#over;
     const caller = new CallerDeadline(clock, { signal });
     while (!signal.aborted) {
       try {
-        const fromRevision = this.#kept.revision + 1;
         const about = { op: "watch", key: `t/${this.#kind.name}`, fromRevision } as const;
         const news = await watches.answer(about, caller);
-        if (!news.ok || news.events.length > 0) this.#take(await this.#fetch(caller));
+        if (!news.ok) {
+          await sleep(clock, RETRY_MS, signal);
+          fromRevision = await this.#refresh(caller);
+          continue;
+        }
+        if (news.events.length > 0) await this.#refresh(caller);
+        fromRevision = news.nextRevision;
       } catch {
         if (this.#ground.requests.isOver) return;
         // Without etcd nothing changes there either.

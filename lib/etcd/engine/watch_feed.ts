@@ -81,8 +81,10 @@ export class WatchFeed {
     if (fragment) return;
     const last = this.#fragments.at(-1);
     if (last !== undefined) {
-      this.#versions.push(...this.#fragments);
-      for (const { bytes } of this.#fragments) this.#bytes += bytes;
+      for (const version of this.#fragments) {
+        this.#versions.push(version);
+        this.#bytes += version.bytes;
+      }
       this.#fragments = [];
       this.nextRevision = last.event.revision + 1;
     } else if (events.length === 0 && !created && header.revision >= this.nextRevision) {

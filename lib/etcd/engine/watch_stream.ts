@@ -28,15 +28,25 @@ export interface EtcdWatcher {
 /**
  * All watches of a node, over one stream of etcd. When it breaks, or is silent when it should not
  * be, another one is opened, and each watch goes on from where it was.
+ *
+ * etcd takes the ids that we propose and confirms watches in order. Its grpc-proxy assigns its own
+ * ids, from 0, and confirms in any order. So watches are created one at a time, unless the last
+ * confirmation had our id.
  */
 export class WatchStream {
   readonly #requests: EtcdRequests;
   readonly #clock: Clock;
-  /** By the number that each has on the stream. */
+  /** By our own id, which outlives a stream. */
   readonly #watchers = new Map<number, EtcdWatcher>();
   #stream: EtcdStream<EtcdWatchRequest> | undefined;
   /** The watches that the stream has not begun yet, in the order in which it was asked. */
   #beginning: number[] = [];
+  /** Watches that wait for their turn to be created. */
+  readonly #unsent = new Set<number>();
+  /** Our id by the server's, for confirmed watches, and the reverse. */
+  readonly #ownIds = new Map<number, number>();
+  readonly #serverIds = new Map<number, number>();
+  #takesOurIds = false;
   #lastId = 0;
   /** The last of the watches that were there when the stream was opened. */
   #lastAtOpening = 0;
@@ -62,7 +72,8 @@ export class WatchStream {
   add(watcher: EtcdWatcher): () => void {
     const id = ++this.#lastId;
     this.#watchers.set(id, watcher);
-    if (this.#stream !== undefined) this.#create(this.#stream, id, watcher);
+    this.#unsent.add(id);
+    if (this.#stream !== undefined) this.#createNext();
     else if (this.#timer === undefined) this.#open();
     return () => this.#remove(id);
   }
@@ -90,15 +101,49 @@ export class WatchStream {
     this.#stream = stream;
     this.#beginning = [];
     this.#lastAtOpening = this.#lastId;
-    for (const [id, watcher] of this.#watchers) this.#create(stream, id, watcher);
+    this.#takesOurIds = false;
+    for (const ids of [this.#unsent, this.#ownIds, this.#serverIds]) ids.clear();
+    for (const id of this.#watchers.keys()) this.#unsent.add(id);
+    this.#createNext();
     this.#awaitAnswer();
   }
 
-  #create(stream: EtcdStream<EtcdWatchRequest>, watchId: number, watcher: EtcdWatcher): void {
+  #createNext(): void {
+    for (const id of this.#unsent) {
+      if (this.#beginning.length > 0 && !this.#takesOurIds) return;
+      this.#unsent.delete(id);
+      const watcher = this.#watchers.get(id);
+      if (watcher !== undefined) this.#create(id, watcher);
+    }
+  }
+
+  /** Matches a `created` reply with its request, and returns our id of the watch. */
+  #confirm({ watchId, canceled }: EtcdWatchResponse): number | undefined {
+    const id = this.#beginning.shift();
+    if (id !== undefined && !canceled) {
+      this.#takesOurIds = watchId === id;
+      this.#ownIds.set(watchId, id);
+      this.#serverIds.set(id, watchId);
+      if (!this.#watchers.has(id)) this.#cancel(id);
+    }
+    this.#createNext();
+    return id;
+  }
+
+  /** Ends a watch on the server. One that is not confirmed yet is ended by `#confirm`. */
+  #cancel(id: number): void {
+    const watchId = this.#serverIds.get(id);
+    if (watchId === undefined) return;
+    this.#serverIds.delete(id);
+    this.#ownIds.delete(watchId);
+    this.#stream?.send({ cancelRequest: { watchId } });
+  }
+
+  #create(watchId: number, watcher: EtcdWatcher): void {
     watcher.restart();
     const { range, nextRevision: startRevision } = watcher;
     const about = { ...range, startRevision, watchId, progressNotify: true, fragment: true };
-    stream.send({ createRequest: about });
+    this.#stream?.send({ createRequest: about });
     this.#beginning.push(watchId);
   }
 
@@ -111,15 +156,15 @@ export class WatchStream {
       // The engine is told of it, and ends.
       return this.stop();
     }
-    // One that etcd will not have has no number in its answer.
-    const begun = message.created ? this.#beginning.shift() : undefined;
-    const id = begun ?? message.watchId;
+    const id = message.created ? this.#confirm(message) : this.#ownIds.get(message.watchId);
+    if (id === undefined) return;
     const watcher = this.#watchers.get(id);
     if (watcher === undefined) return;
     if (!message.canceled) return watcher.hear(message);
     // etcd judges each watch by the token that the stream was opened with, and that runs out.
     if (message.compactRevision === 0 && id > this.#lastAtOpening) return this.#renew();
     this.#watchers.delete(id);
+    this.#cancel(id);
     // What etcd ends for another reason than its history says nothing of the changes.
     if (message.compactRevision > 0) watcher.hear(message);
     else watcher.refused(refusalIn(message));
@@ -127,8 +172,9 @@ export class WatchStream {
 
   #remove(id: number): void {
     if (!this.#watchers.delete(id)) return;
+    this.#unsent.delete(id);
     if (this.#watchers.size === 0) this.#close();
-    else this.#stream?.send({ cancelRequest: { watchId: id } });
+    else this.#cancel(id);
   }
 
   /**
@@ -158,11 +204,11 @@ export class WatchStream {
   #probe(): void {
     const [watcher] = this.#watchers.values();
     if (watcher === undefined) return this.#close();
+    if (this.#beginning.length > 0) return this.#awaitAnswer();
     const watchId = ++this.#lastId;
     this.#beginning.push(watchId);
     // The user may read that key.
     this.#stream?.send({ createRequest: { key: watcher.range.key, watchId } });
-    this.#stream?.send({ cancelRequest: { watchId } });
     this.#awaitAnswer();
   }
 
@@ -181,7 +227,12 @@ export class WatchStream {
     this.#timer?.cancel();
     this.#timer = this.#clock.setTimer(this.#pauseMs, () => this.#open());
     this.#pauseMs = Math.min(2 * this.#pauseMs, STREAM_LONGEST_RETRY_MS);
-    for (const watcher of [...this.#watchers.values()]) watcher.silent(error);
+    const watchers = [...this.#watchers.values()];
+    if (error instanceof EtcdError && error.answerBytes !== undefined) {
+      // A new stream would get the same oversized reply, and we cannot tell whose it is.
+      this.#watchers.clear();
+      for (const watcher of watchers) watcher.refused(error);
+    } else for (const watcher of watchers) watcher.silent(error);
   }
 
   /** Begins all watches anew, over a stream with a new token. */

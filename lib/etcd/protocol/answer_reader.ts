@@ -7,11 +7,13 @@ const HEADER_BYTES = 5;
 /** Cuts what comes on a stream of HTTP/2 into messages of gRPC, and never keeps more than one. */
 export class AnswerReader {
   readonly #onMessage: (message: Uint8Array) => void;
+  readonly #maxBytes: number;
   #parts: Uint8Array[] = [];
   #bytes = 0;
 
   /** @param onMessage gets each message; it may throw. */
-  constructor(onMessage: (message: Uint8Array) => void) {
+  constructor(onMessage: (message: Uint8Array) => void, maxBytes: number = ETCD_ANSWER_BYTES) {
+    this.#maxBytes = maxBytes;
     this.#onMessage = onMessage;
   }
 
@@ -33,7 +35,7 @@ export class AnswerReader {
     while (this.#bytes >= HEADER_BYTES) {
       const [first = chunk] = this.#parts;
       const start = first.length < HEADER_BYTES ? this.#joined() : first;
-      const size = HEADER_BYTES + sizeOf(start);
+      const size = HEADER_BYTES + sizeOf(start, this.#maxBytes);
       if (this.#bytes < size) return;
       const all = start.length < size ? this.#joined() : start;
       const rest = this.#bytes - size;
@@ -56,11 +58,11 @@ export class AnswerReader {
   }
 }
 
-function sizeOf(bytes: Uint8Array): number {
+function sizeOf(bytes: Uint8Array, maxBytes: number): number {
   if (bytes[0] !== 0) throw notEtcd("a message is compressed, which was not asked for");
   const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
-  if (size <= ETCD_ANSWER_BYTES) return size;
-  const text = `the answer has ${size} bytes, more than ${ETCD_ANSWER_BYTES}`;
+  if (size <= maxBytes) return size;
+  const text = `the answer has ${size} bytes, more than ${maxBytes}`;
   throw new EtcdError(ETCD_CODES.RESOURCE_EXHAUSTED, text, { answerBytes: size });
 }
 
@@ -78,12 +80,21 @@ const UNKNOWN_USER: ReadonlySet<string> = new Set([
   "etcdserver: user name is empty",
 ]);
 
+/**
+ * Whether a member turned a request away that another member can serve. The code is `UNAVAILABLE`
+ * up to etcd 3.5, and `FAILED_PRECONDITION` from 3.6.
+ */
+export function isWrongMember(reason: string): boolean {
+  return /^etcdserver: (?:rpc not supported for learner|not capable)$/.test(reason);
+}
+
 /** The status by which gRPC ends an answer, from its headers or trailers. */
 export function statusOf(headers: Readonly<Record<string, unknown>>): EtcdError | undefined {
   const code = Number(headers["grpc-status"] ?? NaN);
   if (code === 0) return undefined;
   if (!Number.isSafeInteger(code)) return notEtcd("it ends without a status");
   const reason = reasonOf(String(headers["grpc-message"] ?? `status ${code}`));
+  if (isWrongMember(reason)) return new EtcdError(ETCD_CODES.UNAVAILABLE, reason);
   return new EtcdError(UNKNOWN_USER.has(reason) ? ETCD_CODES.UNAUTHENTICATED : code, reason);
 }
 

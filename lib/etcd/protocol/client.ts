@@ -94,6 +94,8 @@ export interface EtcdEndpointView {
   readonly state: "answers" | "silent" | "refused" | "untried";
   /** What went wrong the last time that something did, for people. */
   readonly lastError?: string;
+  /** Set while its name does not resolve. */
+  readonly isUnresolved?: true;
   /** What the member of etcd there said when it was last examined. */
   readonly member?: EtcdMemberView;
 }

@@ -1,9 +1,13 @@
 /** The bounds of the connections to an etcd, each with its unit and why that number. */
 
 /**
- * Bytes of one answer, or of one message of a stream: seven of the largest values. The caller then
- * asks for fewer keys.
+ * Bytes of one message of a stream. etcd splits watch replies at its `--max-request-bytes`, for
+ * which it recommends 10 MiB at most; a client cannot ask for less.
  */
+export const ETCD_STREAM_BYTES = 67_108_864;
+/** Milliseconds to resolve a name: a resolver gives each of two servers 5 s. */
+export const ETCD_LOOKUP_MS = 12_000;
+/** Bytes of one answer: seven of the largest values. The caller then asks for fewer keys. */
 export const ETCD_ANSWER_BYTES = 4_194_304;
 /** Requests under way over one connection: twice the commands that a node has in flight. */
 export const ETCD_CALLS = 1_000;

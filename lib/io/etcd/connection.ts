@@ -1,13 +1,17 @@
 import type { Buffer } from "node:buffer";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from "node:http2";
+import type { LookupFunction } from "node:net";
+import { setImmediate } from "node:timers";
 import { onAbort } from "../../core/mod.ts";
 import {
   ETCD_CODES,
   ETCD_CONNECT_MS,
   ETCD_IDLE_MS,
+  ETCD_LOOKUP_MS,
   ETCD_SILENCE_MS,
   EtcdError,
 } from "../../etcd/protocol/mod.ts";
+import type { HostAddresses } from "./host_addresses.ts";
 
 /** Bytes that the other side may send before it is told that we read: an answer of usual size. */
 const WINDOW_BYTES = 1_048_576;
@@ -33,6 +37,10 @@ export class Connection {
   isOver = false;
   /** Whether the other side has greeted. */
   isReady = false;
+  /** Which address of a name it dialled. */
+  peer: string | undefined;
+  /** Whether it has got no further than looking up the name. */
+  isResolving = false;
   readonly #ready: Promise<void>;
   readonly #session: ClientHttp2Session;
   readonly #onLost: (error: EtcdError, isSilent: boolean) => void;
@@ -50,6 +58,7 @@ export class Connection {
     address: string,
     tls: EtcdTls | undefined,
     onLost: (error: EtcdError, isSilent: boolean) => void,
+    addresses?: HostAddresses,
   ) {
     this.#onLost = onLost;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -57,19 +66,45 @@ export class Connection {
     this.#refuse = reject;
     // Those that wait hear of it; nobody has to.
     promise.catch(() => {});
+    let giveUp = this.#later(ETCD_CONNECT_MS, () => this.#giveUp(ETCD_CONNECT_MS));
+    const allow = (ms: number) => {
+      this.#cancel(giveUp);
+      if (!this.isOver) giveUp = this.#later(ms, () => this.#giveUp(ms));
+    };
+    // A slow resolver must not use up the time that etcd has to greet.
+    const lookup: LookupFunction | undefined = addresses && ((host, options, done) => {
+      this.isResolving = true;
+      allow(ETCD_LOOKUP_MS);
+      // Requests do not wait that long: they go elsewhere, or come again when it is ready.
+      const slow = this.#later(ETCD_CONNECT_MS, () => {
+        reject(new EtcdError(ETCD_CODES.UNAVAILABLE, "its name is still being resolved"));
+      });
+      addresses.lookup(host, options, (error, ...found) => {
+        this.#cancel(slow);
+        this.isResolving = error !== null;
+        this.peer = addresses.first;
+        allow(ETCD_CONNECT_MS);
+        done(error, ...found);
+      });
+    });
     this.#session = connect(`${tls === undefined ? "http" : "https"}://${address}`, {
       ...tls,
+      ...lookup && { lookup },
       settings: { enablePush: false, initialWindowSize: WINDOW_BYTES },
     });
-    const giveUp = this.#later(ETCD_CONNECT_MS, () => this.#giveUp(ETCD_CONNECT_MS));
+    this.#session.once("connect", (_, socket) => this.peer &&= socket.remoteAddress);
     this.#session.once("remoteSettings", () => {
       this.#cancel(giveUp);
       this.isReady = true;
       resolve();
     });
-    this.#session.on("goaway", () => this.isOver = true);
+    this.#session.once("goaway", () => {
+      this.isOver = true;
+      deferDestroy(this.#session);
+    });
     const isSecured = tls !== undefined;
-    this.#session.on("error", (error) => {
+    this.#session.on("error", (error: Error & { syscall?: string }) => {
+      if (error.syscall === "getaddrinfo") this.isResolving = true;
       this.lose(connectionError(error, { isSecured, isGreeted: this.isReady }));
     });
     this.#session.on("close", () => {
@@ -195,10 +230,23 @@ export class Connection {
   }
 }
 
+/**
+ * After GOAWAY, `node:http2` destroys an idle session from within its parser, which then reads
+ * freed memory and crashes the process (denoland/deno#36788). This lets the parser return first.
+ */
+function deferDestroy(session: ClientHttp2Session): void {
+  const destroy = session.destroy.bind(session);
+  session.destroy = (...args) => void setImmediate(() => destroy(...args));
+}
+
+/** Codes of the system, the resolver and HTTP/2, as opposed to those of TLS. */
+const NETWORK_CODE = /^(?:E(?!PROTO$)[A-Z]+$|EAI_|ERR_HTTP2_|ERR_SOCKET_)/;
+
 const BROKEN = "the connection broke";
 
 /** What the system says when there is no connection, in words. */
 const FAILURES: Readonly<Record<string, string>> = {
+  EAI_AGAIN: "its name cannot be resolved at the moment",
   ECONNABORTED: BROKEN,
   ECONNREFUSED: "nothing listens there",
   ECONNRESET: BROKEN,
@@ -229,7 +277,7 @@ export function connectionError(
     const text = `it hung up without a greeting: perhaps it speaks ${other}`;
     return new EtcdError(ETCD_CODES.UNAVAILABLE, text, { cause: error });
   }
-  const code = known === undefined && isSecured
+  const code = known === undefined && isSecured && !NETWORK_CODE.test(String(error?.code))
     ? ETCD_CODES.UNAUTHENTICATED
     : ETCD_CODES.UNAVAILABLE;
   return new EtcdError(code, known ?? error?.message ?? BROKEN, { cause: error });

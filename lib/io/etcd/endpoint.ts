@@ -1,11 +1,13 @@
-import type {
-  EtcdEndpointView,
+import {
+  ETCD_CODES,
+  type EtcdEndpointView,
   EtcdError,
-  EtcdMemberView,
-  EtcdStatusResponse,
-  EtcdStreams,
+  type EtcdMemberView,
+  type EtcdStatusResponse,
+  type EtcdStreams,
 } from "../../etcd/protocol/mod.ts";
 import { Connection, type EtcdTls } from "./connection.ts";
+import { HostAddresses } from "./host_addresses.ts";
 
 /**
  * What a connection is for. Each purpose has its own, so that a lease is kept alive though
@@ -19,6 +21,11 @@ export class Endpoint {
   readonly address: string;
   readonly #tls: EtcdTls | undefined;
   readonly #connections = new Map<Purpose, Connection>();
+  /** With `--allow-net=NAME`, Deno dials only addresses that it has looked up itself. */
+  readonly #addresses = Deno.permissions.querySync({ name: "net" }).state === "granted"
+    ? new HostAddresses()
+    : undefined;
+  #isUnresolved = false;
   #state: EtcdEndpointView["state"] = "untried";
   #lastError: string | undefined;
   #member: EtcdMemberView | undefined;
@@ -31,10 +38,12 @@ export class Endpoint {
 
   /** What is known of it. */
   get view(): EtcdEndpointView {
+    const isUnresolved = this.#isUnresolved || this.#connections.get("calls")?.isResolving;
     return {
       address: this.address,
       state: this.#state,
       ...this.#lastError !== undefined && { lastError: this.#lastError },
+      ...isUnresolved && { isUnresolved },
       ...this.#member !== undefined && { member: this.#member },
     };
   }
@@ -48,19 +57,29 @@ export class Endpoint {
   connection(purpose: Purpose): Connection {
     const open = this.#connections.get(purpose);
     if (open !== undefined && !open.isOver) return open;
-    const made = new Connection(this.address, this.#tls, (error, isSilent) => {
+    const made: Connection = new Connection(this.address, this.#tls, (error, isSilent) => {
       // One that took no more requests has been replaced, and says nothing of the endpoint.
       if (this.#connections.get(purpose) !== made) return;
       this.#connections.delete(purpose);
+      this.#isUnresolved = made.isResolving;
+      this.#addresses?.demote(made.peer);
       this.fail(error, isSilent);
-    });
+    }, this.#addresses);
     this.#connections.set(purpose, made);
     return made;
+  }
+
+  /** Drops a connection that was of no use, if the name has another address to try. */
+  moveOn(connection: Connection, error: EtcdError): void {
+    if (connection.isOver || !this.#addresses?.demote(connection.peer)) return;
+    // Other requests in flight may have been applied, so they must not fail with this refusal.
+    connection.lose(new EtcdError(ETCD_CODES.UNAVAILABLE, `${connection.peer}: ${error.message}`));
   }
 
   /** It answered. */
   answer(): void {
     this.#state = "answers";
+    this.#isUnresolved = false;
   }
 
   /** It said how it is. */

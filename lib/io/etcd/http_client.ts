@@ -19,6 +19,7 @@ import type { Connection, EtcdTls } from "./connection.ts";
 import { Endpoint, type Purpose } from "./endpoint.ts";
 import { MessageStream } from "./message_stream.ts";
 import { askOnce, givenUp, type SingleCall } from "./single_call.ts";
+import { systemCa } from "./system_ca.ts";
 
 /** Where etcd is, and who asks it. */
 export interface EtcdClientOptions {
@@ -54,7 +55,8 @@ export class HttpEtcdClient implements EtcdClient {
 
   /** Nothing is dialled before it is needed. */
   constructor({ endpoints, tls, user }: EtcdClientOptions) {
-    this.#endpoints = endpoints.map((address) => new Endpoint(address, tls));
+    const trust = tls && { ...tls, ca: tls.ca ?? systemCa() };
+    this.#endpoints = endpoints.map((address) => new Endpoint(address, trust));
     if (user !== undefined) this.#credentials = new Credentials(() => this.#authenticate(user));
   }
 
@@ -148,6 +150,7 @@ export class HttpEtcdClient implements EtcdClient {
         }
         if (!ELSEWHERE.has(code)) throw failure;
         this.#avoid(index);
+        endpoint.moveOn(connection, failure);
         if (failure.sent) throw failure;
       }
     }
@@ -203,7 +206,10 @@ export class HttpEtcdClient implements EtcdClient {
       const endpoint = this.#endpoints[index] as Endpoint;
       return stream.start(connection, { ...NEEDS_LEADER, ...token }, {
         heard: () => endpoint.answer(),
-        failed: () => this.#avoid(index),
+        failed: (error) => {
+          this.#avoid(index);
+          endpoint.moveOn(connection, error);
+        },
       });
     }
     throw allFailed(failures);

@@ -3,6 +3,7 @@ import {
   AnswerReader,
   encodeMessage,
   ETCD_CODES,
+  ETCD_STREAM_BYTES,
   ETCD_WAITING_BYTES,
   EtcdError,
   type EtcdStream,
@@ -19,7 +20,7 @@ export interface StreamWatcher {
   /** Something came. */
   heard(): void;
   /** It ended by itself: the next one had better go elsewhere. */
-  failed(): void;
+  failed(error: EtcdError): void;
 }
 
 /** A stream both ways. What is said before there is a connection waits for it. */
@@ -53,9 +54,9 @@ export class MessageStream<Request extends object, Response> implements EtcdStre
     const reader = new AnswerReader((message) => {
       const answer = decodeAnswer(this.#method, message) as Response;
       if (!this.#isOver) this.#handler.onMessage(answer);
-    });
+    }, ETCD_STREAM_BYTES);
     const fail = (error: EtcdError | undefined) => {
-      if (!this.#isOver) watcher.failed();
+      if (!this.#isOver) watcher.failed(error ?? broken());
       this.fail(error);
     };
     const take = (headers: Readonly<Record<string, unknown>>) => fail(statusOf(headers));

@@ -15,6 +15,8 @@
  * | which endpoint is asked, and what is asked again        | `http_client.ts`             |
  * | an address with its connections                         | `endpoint.ts`                |
  * | a connection, and whether the other side lives          | `connection.ts`              |
+ * | the addresses behind a name                             | `host_addresses.ts`          |
+ * | the CAs trusted by default                              | `system_ca.ts`               |
  * | a request with one answer                               | `single_call.ts`             |
  * | a stream both ways                                      | `message_stream.ts`          |
  * | how much is under way                                   | `call_turns.ts`              |

@@ -6,6 +6,7 @@ import {
   ETCD_CODES,
   EtcdError,
   isEtcdRefusal,
+  isWrongMember,
   type Method,
   notEtcd,
   statusOf,
@@ -53,8 +54,9 @@ export function askOnce(
     stopListening();
     if (failure === undefined && answer !== undefined) return resolve(answer);
     const { code, message, answerBytes, cause } = failure ?? notEtcd("it says nothing");
+    const isRefused = isEtcdRefusal(code) || isWrongMember(message);
     // What was too large was done before it was answered.
-    const sent = call.mayChange && (answerBytes !== undefined || !isEtcdRefusal(code));
+    const sent = call.mayChange && (answerBytes !== undefined || !isRefused);
     reject(new EtcdError(code, message, { sent, answerBytes, cause }));
   };
   const fail = (error: EtcdError) => {

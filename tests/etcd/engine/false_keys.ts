@@ -179,7 +179,8 @@ export class FalseKeys {
     const kvs = request.countOnly ? [] : kept.slice(0, limit);
     return {
       header: this.header(),
-      kvs: request.keysOnly ? kvs.map((kv) => ({ ...kv, value: EMPTY })) : kvs,
+      // Like etcd 3.7, which leaves out the lease too.
+      kvs: request.keysOnly ? kvs.map((kv) => ({ ...kv, value: EMPTY, lease: 0 })) : kvs,
       more: !request.countOnly && kept.length > limit,
       count: found.length,
     };

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { ETCD_CODES, EtcdError } from "../../../lib/etcd/protocol/mod.ts";
-import { ClusterError, SeededRandom } from "../../../lib/core/mod.ts";
+import { ClusterError, SeededRandom, sleep } from "../../../lib/core/mod.ts";
 import { failureOf } from "../../support/local_cluster.ts";
 import { TALLY, type Tally } from "../../state/store/tally_table.ts";
 import { FalseEngines } from "./false_engines.ts";
@@ -112,3 +112,25 @@ Deno.test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     assertEquals(count >= certain && count <= certain + doubtful, true, `${count} of ${certain}`);
   },
 );
+
+Deno.test("a table that last changed before a compaction is followed without polling", async () => {
+  const clock = new LeapingClock();
+  using engines = new FalseEngines({ clock, faults: { delayMs: [5, 5] } });
+  const { first, second, etcd } = engines;
+  const [copy, other] = [first.copyOf(TALLY), second.copyOf(TALLY)];
+  const add = { type: "tally-add", name: "a", by: 1 };
+  await other.apply(add);
+  const client = etcd.client();
+  await client.call("put", { key: "x" });
+  const { header: { revision } } = await client.call("put", { key: "x" });
+  await client.call("compact", { revision });
+  await copy.start();
+  await sleep(clock, 100);
+  const before = etcd.requests;
+  await sleep(clock, 1_000);
+  const idleRequests = etcd.requests - before;
+  await other.apply(add);
+  await sleep(clock, 1_000);
+  copy.stop();
+  assertEquals([idleRequests, (copy.table as Tally).counts.get("a")], [0, 2]);
+});

@@ -76,3 +76,10 @@ Deno.test("only a watch's own word of how far it is counts as progress", () => {
   feed.hear(message([], { canceled: true, compactRevision: 120 }));
   assertEquals([feed.isReady, feed.compacted], [true, 120]);
 });
+
+Deno.test("a revision may have more events than a call may have arguments", () => {
+  const feed = new WatchFeed(names, { prefix: "" }, 5);
+  const one = message(["a@5"]);
+  feed.hear({ ...one, events: Array(140_000).fill(one.events[0]) });
+  assertEquals([feed.nextRevision, feed.take().events[0]?.key], [6, "a"]);
+});

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import {
   ETCD_CODES,
   type EtcdClient,
-  type EtcdError,
+  EtcdError,
   type EtcdStreamHandler,
   type EtcdWatchRequest,
   type EtcdWatchResponse,
@@ -132,11 +132,13 @@ Deno.test("watches that come while there is no stream wait for the next", () => 
   const streams = new Streams();
   streams.watches.add(new Watcher("a"));
   streams.watches.add(new Watcher("b"));
+  streams.tell();
   assertEquals(streams.last.said, ["a@5 as 1", "b@5 as 2"]);
   streams.last.handler.onEnd(undefined);
   streams.watches.add(new Watcher("c"));
   assertEquals(streams.opened.length, 1);
   streams.pass(50);
+  streams.tell();
   assertEquals(streams.last.said, ["a@5 as 1", "b@5 as 2", "c@5 as 3"]);
 });
 
@@ -153,8 +155,9 @@ Deno.test("a quiet stream is asked after five seconds whether it lives, and clos
   streams.pass(2_000);
   assertEquals([streams.due, streams.last.said.length], [3_000, 1]);
   streams.pass(3_000);
-  assertEquals([streams.last.said.slice(1), streams.due], [["a@undefined as 2", "end 2"], 2_000]);
+  assertEquals([streams.last.said.slice(1), streams.due], [["a@undefined as 2"], 2_000]);
   streams.tell({ watchId: 2 });
+  assertEquals(streams.last.said.at(-1), "end 2");
   assertEquals([streams.due, watcher.take()], [5_000, ["restart", "news", "news"]]);
   streams.pass(5_000);
   streams.pass(2_000);
@@ -174,6 +177,7 @@ Deno.test("the stream ends with its last watch, and with its owner", () => {
   const streams = new Streams();
   const [a, c] = [new Watcher("a"), new Watcher("c")];
   const ends = [streams.watches.add(a), streams.watches.add(new Watcher("b"))];
+  streams.tell();
   ends[0]?.();
   ends[0]?.();
   assertEquals([streams.last.said.slice(2), streams.watches.size], [["end 1"], 1]);
@@ -212,9 +216,9 @@ Deno.test("a watch that etcd ends is told why, and the others go on", () => {
   streams.tell({ watchId: 4 });
   streams.tell({ created: false, watchId: 3, canceled: true, compactRevision: 7 });
   assertEquals(denied?.take(), [`refused ${ETCD_CODES.PERMISSION_DENIED}`]);
-  assertEquals(strange?.take(), [`refused ${ETCD_CODES.INVALID_ARGUMENT}`]);
-  assertEquals(old?.take(), ["news", "compacted"]);
-  assertEquals([good?.take(), streams.watches.size], [["news"], 1]);
+  assertEquals(strange?.take(), ["restart", `refused ${ETCD_CODES.INVALID_ARGUMENT}`]);
+  assertEquals(old?.take(), ["restart", "news", "compacted"]);
+  assertEquals([good?.take(), streams.watches.size], [["restart", "news"], 1]);
   streams.tell({ created: false, watchId: 3 });
   assertEquals(old?.take(), []);
 });
@@ -229,7 +233,7 @@ Deno.test("a watch that a stream of long ago will not have begins over a new one
   streams.tell({ ...refused, watchId: -1 });
   assertEquals([streams.opened.map(({ isClosed }) => isClosed), streams.last.said], [
     [true, false],
-    ["a@5 as 1", "b@5 as 2"],
+    ["a@5 as 1"],
   ]);
   // Where the new one says the same, it is so.
   streams.tell();
@@ -247,6 +251,7 @@ Deno.test("the answer to whether a stream lives is not taken for that to a watch
   streams.tell({ watchId: 2 });
   assertEquals(later.take(), ["restart"]);
   streams.tell({ watchId: -1, canceled: true, cancelReason: "etcdserver: invalid auth token" });
+  streams.tell();
   assertEquals([streams.opened.length, streams.last.said], [2, ["a@5 as 1", "b@5 as 3"]]);
 });
 
@@ -258,4 +263,28 @@ Deno.test("where another etcd answers nothing is followed any more", () => {
   streams.tell({ header: { clusterId: "2", memberId: "1", revision: 9, raftTerm: 1 } });
   assertEquals(watcher.take(), ["restart", "news", "silent"]);
   assertEquals([streams.last.isClosed, streams.due, streams.watches.size], [true, undefined, 0]);
+});
+
+Deno.test("where the server assigns ids, watches are created in turn and ended by those ids", () => {
+  const streams = new Streams();
+  const watchers = ["a", "b", "c"].map((key) => new Watcher(key));
+  const ends = watchers.map((each) => streams.watches.add(each));
+  streams.tell({ watchId: 0 });
+  ends[1]?.();
+  assertEquals(streams.last.said.splice(0), ["a@5 as 1", "b@5 as 2"]);
+  streams.tell({ watchId: 1, header: { clusterId: "0", memberId: "0", revision: 5, raftTerm: 0 } });
+  assertEquals(streams.last.said, ["end 1", "c@5 as 3"]);
+  streams.tell({ watchId: 2 });
+  for (const each of watchers) each.take();
+  for (const watchId of [1, 2]) streams.tell({ watchId, created: false });
+  assertEquals(watchers.map((each) => each.take()), [[], [], ["news"]]);
+});
+
+Deno.test("an oversized reply ends watches with an error, and is not requested again", () => {
+  const streams = new Streams();
+  const watcher = new Watcher("a");
+  streams.watches.add(watcher);
+  streams.last.handler.onEnd(new EtcdError(8, "too large", { answerBytes: 1e8 }));
+  streams.pass(1_000);
+  assertEquals([watcher.take(), streams.opened.length], [["restart", "refused 8"], 1]);
 });

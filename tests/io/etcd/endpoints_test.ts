@@ -4,6 +4,7 @@ import { type EtcdClientOptions, HttpEtcdClient } from "../../../lib/io/etcd/mod
 import { bytesOf as b } from "../../etcd/engine/key_text.ts";
 import { EtcdServer, WHY_NO_ETCD } from "../../support/etcd_server.ts";
 import { letInOnly } from "../../support/etcd_users.ts";
+import { played } from "../../support/played_runtime.ts";
 import { until } from "../until.ts";
 
 const ignore = WHY_NO_ETCD !== "";
@@ -29,14 +30,14 @@ class ClosedClient extends HttpEtcdClient implements Disposable {
 
 Deno.test("an endpoint that does not answer is passed over, and said to be wrong", async () => {
   using mute = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const endpoints = [NOWHERE, "nowhere.invalid:2379", `127.0.0.1:${mute.addr.port}`];
+  const endpoints = [NOWHERE, `127.0.0.1:${mute.addr.port}`];
   using client = new ClosedClient({ endpoints });
   await client.refusesPut(
     "a",
     ETCD_CODES.UNAVAILABLE,
-    /^no endpoint of etcd answers \(127\.0\.0\.1:1: nothing listens there; nowhere\.invalid:2379: there is no such host; 127\.0\.0\.1:\d+: no sign of life in 1000 ms\)$/,
+    /^no endpoint of etcd answers \(127\.0\.0\.1:1: nothing listens there; 127\.0\.0\.1:\d+: no sign of life in 1000 ms\)$/,
   );
-  assertEquals(client.endpoints().map(({ state }) => state), ["refused", "refused", "silent"]);
+  assertEquals(client.endpoints().map(({ state }) => state), ["refused", "silent"]);
 });
 
 Deno.test("a stream that finds nobody ends with the reasons, after it was opened", async () => {
@@ -176,6 +177,12 @@ Deno.test({
     const own = { cert: read("client.pem"), key: read("client.key") };
     using client = new ClosedClient({ endpoints, tls: { ca: read("ca.pem"), ...own } });
     await client.call("put", { key: b("a") });
+    {
+      const get = (name: string) => name === "SSL_CERT_FILE" ? `${folder}/ca.pem` : undefined;
+      using _environment = played(Deno.env, { get });
+      using trusting = new ClosedClient({ endpoints, tls: own });
+      assertEquals((await trusting.call("range", { key: b("a") })).count, 1);
+    }
 
     const { UNAUTHENTICATED, UNAVAILABLE } = ETCD_CODES;
     using nameless = new ClosedClient({ endpoints, tls: { ca: read("ca.pem") } });

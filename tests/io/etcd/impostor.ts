@@ -22,9 +22,9 @@ export class Impostor implements AsyncDisposable {
   }
 
   /** Listens at a free port. */
-  static async start(): Promise<Impostor> {
+  static async start(host = "127.0.0.1", port = 0): Promise<Impostor> {
     const impostor = new Impostor();
-    await new Promise<void>((resolve) => impostor.#server.listen(0, "127.0.0.1", resolve));
+    await new Promise<void>((resolve) => impostor.#server.listen(port, host, resolve));
     return impostor;
   }
 
