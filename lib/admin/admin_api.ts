@@ -36,7 +36,10 @@ export interface RequestTarget {
   /** The round-trip time between two members, as the first of them measures it. */
   roundTrip(fromText: string | undefined, toText: string): Promise<JsonObject>;
   /** `leaves` is called when it is certain. */
-  leave(reason: string, how?: { isForced: boolean; leaves: () => void }): Promise<void>;
+  leave(
+    reason: string,
+    how?: { isForced: boolean; isRestart?: boolean; leaves: () => void },
+  ): Promise<void>;
   /** Tells what happens from now on; the returned function ends that. */
   on(listener: EventListener): () => void;
 }
@@ -123,6 +126,7 @@ export class AdminApi {
     try {
       await this.#node.leave("asked to leave", {
         isForced: message["force"] === true,
+        isRestart: message["restart"] === true,
         // The answer goes out before the links close.
         leaves: () => connection.send({ type: "leave", ...numberOf(message) }),
       });

@@ -35,7 +35,7 @@ export interface LeaveParts {
   /** The leases and locks that it holds. */
   readonly state: { readonly leases: HeldLeases };
   /** Its vote. */
-  readonly consensus: Pick<Leadership, "departures">;
+  readonly consensus: Pick<Leadership, "departures" | "restart">;
   /** Parts above all of these. */
   readonly more: readonly Pick<Part, "drain">[];
   /** Its place among the members. */
@@ -66,6 +66,7 @@ export class Leave {
   readonly #below: LeaveParts;
   readonly #over: AbortSignal;
   readonly #boundMs: Millis;
+  readonly #isRestart: boolean;
   readonly #startedAt: Millis;
   readonly #isForced = () => this.#force;
   #force = false;
@@ -76,6 +77,7 @@ export class Leave {
    *
    * @param over aborted when the node is no longer a member, however that came.
    * @param boundMs how long all of it may take.
+   * @param isRestart whether the node will be started again: see `Leadership.restart`.
    */
   constructor(
     context: Pick<NodeContext, "ports" | "events">,
@@ -83,7 +85,9 @@ export class Leave {
     over: AbortSignal,
     reason: string,
     boundMs: Millis,
+    isRestart = false,
   ) {
+    this.#isRestart = isRestart;
     this.reason = reason;
     this.#context = context;
     this.#below = below;
@@ -115,6 +119,7 @@ export class Leave {
   async #drain(): Promise<void> {
     const { more, rpc, connections, workers, state, membership, consensus } = this.#below;
     const { departures } = consensus;
+    const restart = this.#isRestart ? consensus.restart : undefined;
     const boundAt = this.#startedAt + this.#boundMs;
     for (const part of more.toReversed()) {
       const draining = part.drain?.(this.#over);
@@ -124,7 +129,7 @@ export class Leave {
     const hasCalls = underWay.size > 0;
     connections.sendBye(this.reason, true);
     await this.#finishCalls(underWay);
-    if (hasCalls) await departures.mayLeave(this.#isForced);
+    if (hasCalls && !restart?.keepsVote) await departures.mayLeave(this.#isForced);
     const draining = workers.drain();
     if (draining !== undefined) {
       await this.#until(this.#startedAt + 0.9 * this.#boundMs, draining);
@@ -133,7 +138,8 @@ export class Leave {
     }
     const restUntil = Math.max(this.#startedAt + this.#boundMs, this.#now() + DRAIN_REST_MS);
     await this.#until(restUntil, state.leases.releaseAll());
-    await departures.leave(this.#isForced, restUntil - this.#now());
+    if (restart?.keepsVote) await restart.handOver();
+    else await departures.leave(this.#isForced, restUntil - this.#now());
     if (!this.#over.aborted) membership.step({ type: "leave" });
   }
 

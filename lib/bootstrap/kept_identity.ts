@@ -140,7 +140,13 @@ export function identityOf({ self, cluster, isFounder, membership, voters, names
   names: VoterNames;
   kept: KeptIdentity | undefined;
 }): KeptIdentity {
-  const others = worthRemembering(membership.snapshot(), self.id);
+  // A stopped voter is still needed. Saved as dead, it is dialled after a restart until it answers.
+  const records = membership.snapshot().map((record): MemberRecord =>
+    record.state === "left" && record.forced !== true && voters.includes(record.id)
+      ? { ...record, state: "dead" }
+      : record
+  );
+  const others = worthRemembering(records, self.id);
   return {
     id: self.id,
     cluster,

@@ -163,9 +163,13 @@ export class AutopilotRunner {
 
   #candidates(): Candidate[] {
     const { mayVote, isLeftBelieved } = this.#electorate;
-    return this.#membership.members().map((member) =>
-      candidate(member, mayVote(member.id), isLeftBelieved)
-    );
+    const { voters } = this.#raft.status().config;
+    return this.#membership.members().map((member) => {
+      // A voter that leaves for good gives up its vote first. One that still has it only stopped.
+      const mayReturn = voters.includes(member.id) && keepsNothing(member.tags) === false &&
+        !member.removed;
+      return candidate(member, mayVote(member.id), isLeftBelieved && !mayReturn);
+    });
   }
 
   /**

@@ -39,6 +39,7 @@ import type { ReplicatedMachine } from "./replicated_machine.ts";
 import { CONSENSUS_TIMING } from "./timing.ts";
 import { VoterDrain } from "./voter_drain.ts";
 import type { VoterName, VoterNames } from "./voter_names.ts";
+import { VoterRestart } from "./voter_restart.ts";
 
 /** Who leads the cluster, and what it agrees on, where the members themselves decide that. */
 export class ConsensusService implements Leadership {
@@ -52,6 +53,8 @@ export class ConsensusService implements Leadership {
   readonly onApplied: Signal;
   /** How voters go. */
   readonly departures: Departures;
+  /** How this voter stops for a restart. */
+  readonly restart: NonNullable<Leadership["restart"]>;
   /** Who may vote. A secured cluster changes it before the node enters. Default: every member. */
   readonly electorate: Electorate = { mayVote: () => true, isLeftBelieved: true };
   readonly #context: NodeContext;
@@ -104,6 +107,8 @@ export class ConsensusService implements Leadership {
     this.#folder = new FolderWatch(context, membership);
     this.#pace = new PaceWatch(context, profile, membership, leaders, raft);
     this.departures = new Departures(context, membership, leaders, drain, this.#release);
+    this.restart = new VoterRestart(context, membership, leaders, raft);
+    membership.isVoter = (node) => leaders.view.voters.includes(node);
     this.onChange = leaders.onChange;
     this.onLeading = raft.onLeading;
     this.onApplied = raft.onApplied;

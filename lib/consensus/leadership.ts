@@ -55,6 +55,13 @@ export interface Leadership extends Part {
   readonly stateIn?: string;
   /** How members go. */
   readonly departures: MemberDepartures;
+  /** How a voter stops for a restart; absent where members do not vote. */
+  readonly restart?: {
+    /** Whether this node stays a voter while it is down. Otherwise it has to leave. */
+    readonly keepsVote: boolean;
+    /** Transfers leadership if this node has it. */
+    handOver(): Promise<void>;
+  };
   /** Who may vote, where members do. */
   readonly electorate: Electorate;
   /** Who leads, as far as this node knows; the master in it may be dead. */

@@ -29,6 +29,7 @@
  * | consensus, run, and what it replicates; who waits       | `raft_node.ts`, `replicated_machine.ts`, `pending_requests.ts`, `command_fit.ts` |
  * | the voters: chosen, told of                             | `autopilot_runner.ts`, `timing.ts`, `quorum_warnings.ts`, `voter_names.ts`, `missing_voters.ts` |
  * | how they go: of their own will, or an operator's        | `departures.ts`, `voter_drain.ts`, `release.ts` |
+ * | a voter that stops and keeps its vote                   | `voter_restart.ts`     |
  * | in how many places acknowledged writes are              | `copies.ts`            |
  * | snapshots of the state: taken, sent, received           | `snapshots.ts`, `snapshot_transfer.ts` |
  * | how fast it all moves, and whether that fits the distance | `timing.ts`, `pace.ts` |

@@ -48,8 +48,8 @@ export function pageAnswer(members: MembersDocument | undefined): Response {
   return answer(text, "text/html; charset=utf-8");
 }
 
-function isShown({ state, superseded, removed }: MemberView): boolean {
-  return state !== "left" && superseded !== true && removed !== true;
+function isShown({ state, role, superseded, removed }: MemberView): boolean {
+  return (state !== "left" || role === "voter") && superseded !== true && removed !== true;
 }
 
 /** A file of the page. */

@@ -98,6 +98,8 @@ export class MembershipService {
    * nothing is believed. Set as `isRemoved` is.
    */
   wasLetIn: ((node: NodeId) => boolean) | undefined;
+  /** Whether a member has a vote, so that it is missed even after an orderly stop. */
+  isVoter: (node: NodeId) => boolean = () => false;
   readonly #context: NodeContext;
   readonly #profile: ProfileName;
   readonly #peers: PeerPool;
@@ -141,6 +143,11 @@ export class MembershipService {
   /** Begins to probe the other members. */
   joined(): void {
     this.step({ type: "tick" });
+  }
+
+  /** Whether members prove who they are with certificates. */
+  get isSecured(): boolean {
+    return this.isRemoved !== undefined;
   }
 
   /** The cluster that the node belongs to; `undefined` while it joins. */
@@ -262,10 +269,12 @@ export class MembershipService {
   *metrics(): Iterable<Metric> {
     const states = { alive: 0, suspect: 0, dead: 0, left: 0 };
     const up = new Map<string, boolean>();
-    for (const { name, state } of this.members()) {
+    for (const { id, name, state } of this.members()) {
       states[state]++;
-      // Who left is missed by nobody; of two with one name the one that lives counts.
-      if (state !== "left") up.set(name, isLive(state) || up.get(name) === true);
+      // Of two members with one name, the live one counts.
+      if (state !== "left" || this.isVoter(id)) {
+        up.set(name, isLive(state) || up.get(name) === true);
+      }
     }
     for (const [state, count] of Object.entries(states)) {
       yield ["muster_members", count, { state }];
@@ -324,7 +333,7 @@ export class MembershipService {
 
   /** In a plain cluster one of two members that have one name is forced out. */
   #checkName({ name, address, isSelf, state }: Member): void {
-    if (this.isRemoved === undefined || isSelf || !isLive(state)) return;
+    if (!this.isSecured || isSelf || !isLive(state)) return;
     const own = this.record(this.#context.id);
     if (own?.name !== name || own.address === address) return;
     this.#warn("NAME_TAKEN", namesakeText(name, [own.address, address]));

@@ -122,10 +122,15 @@ export class Lifecycle implements HostNode {
   }
 
   /** Leaves the cluster in order, within `boundMs`; if it has to stay, it is a member as before. */
-  async leave(reason: string, boundMs: Millis, isForced: boolean): Promise<void> {
+  async leave(
+    reason: string,
+    boundMs: Millis,
+    isForced: boolean,
+    isRestart = false,
+  ): Promise<void> {
     const parts = this.#parts as LivingParts;
     this.phase = "leaving";
-    this.#leave ??= new Leave(this, parts, this.#over.signal, reason, boundMs);
+    this.#leave ??= new Leave(this, parts, this.#over.signal, reason, boundMs, isRestart);
     try {
       await this.#leave.run(isForced);
     } catch (error) {

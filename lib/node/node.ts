@@ -25,6 +25,11 @@ export interface LeaveOptions {
    * silent voters are back. Default false.
    */
   isForced?: boolean | undefined;
+  /**
+   * Whether the node will be started again. A voter with a data directory, in a set of three or
+   * more, then keeps its vote while it is down. Any other node leaves as usual. Default false.
+   */
+  isRestart?: boolean | undefined;
   /** Called when it is certain that the node leaves, before it begins to. */
   leaves?: (() => void) | undefined;
 }

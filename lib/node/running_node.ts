@@ -193,14 +193,18 @@ export class RunningNode implements Node {
     const { drainTimeoutMs = this.life.options.drainTimeoutMs, isForced = false } = options;
     checkDrainTimeout(drainTimeoutMs);
     if (options.leaves !== undefined) checkCallback("leaves", options.leaves);
+    const { isRestart = false } = options;
+    const { departures, restart } = this.parts.consensus;
     // Who is refused loses nothing.
-    if (this.life.phase === "member" && !isForced) {
-      await this.parts.consensus.departures.mayLeave(() => false);
+    if (this.life.phase === "member" && !isForced && !(isRestart && restart?.keepsVote)) {
+      await departures.mayLeave(() => false);
     }
     options.leaves?.();
     const { phase } = this.life;
     if (phase === "joining") await this.life.end(reason);
-    else if (phase !== "stopped") await this.life.leave(reason, drainTimeoutMs, isForced);
+    else if (phase !== "stopped") {
+      await this.life.leave(reason, drainTimeoutMs, isForced, isRestart);
+    }
     await this.stopped;
   }
 

@@ -145,7 +145,11 @@ export class Security implements Part {
     this.#members = {
       live: () => idsOf((member) => isLive(member.state)),
       // Without a folder it comes back as somebody else.
-      away: () => idsOf(({ state, tags }) => state === "dead" && !keepsNothing(tags)),
+      away: () =>
+        idsOf(({ id, state, tags }) => {
+          const isStopped = state === "left" && consensus.view.voters.includes(id);
+          return (state === "dead" || isStopped) && !keepsNothing(tags);
+        }),
       nameOf: (node) => membership.member(node)?.name ?? node,
       otherVoters: () => this.#otherVoters(),
       voters: () => consensus.view.voters,

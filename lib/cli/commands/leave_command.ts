@@ -18,9 +18,10 @@ import type { CommandContext } from "../context.ts";
 export const leaveCommand: Command = {
   name: "leave",
   summary: "make a node finish its calls, leave its cluster in order, and end",
-  usage: ["leave [--clusterip HOST:PORT]"],
+  usage: ["leave [--restart] [--clusterip HOST:PORT]"],
   flags: [
     { ...CLUSTER_FLAG, summary: "the node that leaves: the first address alone (127.0.0.1:8001)" },
+    { name: "restart", summary: "it will be started again: a voter with --data keeps its vote" },
     JSON_FLAG,
     { ...TIMEOUT_FLAG, summary: "how long to wait, like 500ms, 5s or 1m30s (20s)" },
     FORCE_FLAG,
@@ -29,16 +30,21 @@ export const leaveCommand: Command = {
     "A voter leaves once a majority of the others can do without it. When some of them are " +
     "silent it waits until they answer or are removed as dead; if that takes too long it " +
     "stays, and says for whom it waited. With --force it then leaves all the same: nothing " +
-    "can be written until they are back.",
+    "can be written until they are back.\n" +
+    "For a reboot or an upgrade use --restart, or send SIGTERM. A voter with --data, in a set " +
+    "of three or more, then hands over leadership and stays a voter while it is down.",
   examples: [
     ["muster leave --clusterip 127.0.0.1:8002", "the node on port 8002 leaves"],
+    ["muster leave --restart", "stop the one on port 8001 for maintenance"],
     ["muster leave --force", "the one on port 8001, even if others need its vote"],
   ],
   arguments: [0, 0],
   async run(args, context) {
     const force = args.isOn("force");
+    const restart = args.isOn("restart");
+    const request = { type: "leave", ...force && { force }, ...restart && { restart } };
     const leave = async ({ client, ask }: ClusterAccess) => {
-      await sayingWhy(context, ask, ask({ type: "leave", ...(force ? { force } : {}) }));
+      await sayingWhy(context, ask, ask(request));
       return client.node;
     };
     const asked = askedNodeOf(args);
@@ -53,7 +59,7 @@ export const leaveCommand: Command = {
     context.output.out(
       args.isOn("json")
         ? jsonLine({ id, name, address })
-        : `${nameAndAddress({ name, address })} leaves`,
+        : `${nameAndAddress({ name, address })} ${restart ? "stops for a restart" : "leaves"}`,
     );
     return EXIT.done;
   },

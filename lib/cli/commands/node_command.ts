@@ -118,9 +118,9 @@ export const nodeCommand: Command = {
   ],
   details: "Before it founds a cluster, a node waits half a second: if members of a cluster that " +
     "it was in before dial its address, it joins through them. So a first node that is " +
-    "started again rejoins its cluster. SIGINT and SIGTERM make a node leave in order, and " +
+    "started again rejoins its cluster. SIGINT and SIGTERM make a node stop in order, and " +
     "so does closing its terminal; a node without a terminal (nohup, a service) ignores " +
-    "SIGHUP.",
+    "SIGHUP. A voter with --data, in a set of three or more, keeps its vote while it is stopped.",
   arguments: [0, 0],
   run: runNode,
 };

@@ -16,6 +16,9 @@ import type { SecurityChoice } from "./security_flags.ts";
 import type { StartEngine } from "./state_choice.ts";
 import { reportError } from "../output/error_report.ts";
 
+/** A signal cannot be refused, and usually means a reboot or an upgrade. */
+const ON_SIGNAL = { isForced: true, isRestart: true } as const;
+
 /** A node that a command runs. */
 export interface NodeRun {
   /** How it is started. */
@@ -56,7 +59,7 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
   const stopListening = listenForNode(context, {
     leave: (reason) => {
       told.abort(reason);
-      void node?.leave(reason, { isForced: true });
+      void node?.leave(reason, ON_SIGNAL);
     },
     end: () => exit.resolve(EXIT.failed),
     goOn: (message) => log.event({ event: "warning", code: "SIGHUP", message }),
@@ -73,7 +76,7 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
     }
     log.ready(node);
     // It may have been told in the very turn in which it became a member.
-    if (told.signal.aborted) void node.leave(String(told.signal.reason), { isForced: true });
+    if (told.signal.aborted) void node.leave(String(told.signal.reason), ON_SIGNAL);
     const isReplaced = run.whenReached && leaveReplacedCluster(node);
     const { error } = await node.stopped;
     if (isReplaced?.() === true && !told.signal.aborted) return await live();

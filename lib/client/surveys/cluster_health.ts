@@ -13,7 +13,7 @@ export interface ClusterHealth {
   readonly sentence: string;
   /** Members that live. */
   readonly alive: number;
-  /** Members that live or are dead, and not those that left. */
+  /** Members that are alive or dead, and stopped voters. */
   readonly members: number;
   /** How many voters may fail at once before nothing can be written. */
   readonly mayFail: number;
@@ -27,8 +27,9 @@ export interface ClusterHealth {
  * @param now the time of day, in milliseconds since 1970.
  */
 export function clusterHealth(view: MembersView, now: number): ClusterHealth {
-  const members = view.members.filter(({ state, superseded, removed }) =>
-    state !== "guest" && state !== "left" && superseded !== true && removed !== true
+  const members = view.members.filter(({ state, role, superseded, removed }) =>
+    state !== "guest" && (state !== "left" || role === "voter") && superseded !== true &&
+    removed !== true
   );
   const living = members.filter(isLiving);
   const voters = members.filter(({ role }) => role === "voter" || role === "master");
@@ -71,7 +72,9 @@ function livingText(
   if (members.length === 0) return "The node has not joined a cluster yet";
   if (members.length === 1 && gone.length === 0) return "The only member is alive";
   if (gone.length === 0) return `All ${members.length} members are alive`;
-  const named = gone.slice(0, NAMED).map(({ name, state }) => `${name} is ${state}`);
+  const named = gone.slice(0, NAMED).map(({ name, state }) =>
+    `${name} is ${state === "left" ? "stopped" : state}`
+  );
   const more = gone.length - named.length;
   const rest = more === 0 ? "" : `, and ${more} more ${more === 1 ? "is" : "are"} suspect or dead`;
   const are = living.length === 1 ? "is" : "are";

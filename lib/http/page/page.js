@@ -271,8 +271,8 @@ function showLoss(reason) {
 }
 
 function showMembers() {
-  const isShown = ({ state, superseded, removed }) =>
-    !superseded && !removed && state !== "left" && state !== "guest";
+  const isShown = ({ state, role, superseded, removed }) =>
+    !superseded && !removed && (state !== "left" || role === "voter") && state !== "guest";
   const told = new Map(numbers?.members.map((each) => [each.member.id, each.numbers]));
   const members = view.members.filter(isShown);
   if (shownView === "now") showRing(members);
