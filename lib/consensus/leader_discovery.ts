@@ -82,7 +82,9 @@ export class LeaderDiscovery {
       !isSelf && state === "alive"
     );
     const asked = this.#oneOf(others);
-    if (asked !== undefined) this.#ask(asked.id);
+    // A replica may be cut off from a leader that the other voters still hear.
+    const voters = this.#raft.hasState ? this.#leaders.view.voters : [];
+    for (const { id } of others) if (id === asked?.id || voters.includes(id)) this.#ask(id);
   }
 
   #recheck(leader: NodeId): void {

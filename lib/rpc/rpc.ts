@@ -11,6 +11,7 @@ import type { Connection, Messages, PeerPool } from "../transport/mod.ts";
 import { CallsUnderWay } from "./calls_under_way.ts";
 import { ConnectionCalls } from "./connection_calls.ts";
 import { InProcessCalls } from "./in_process_calls.ts";
+import { relayServices } from "./relay.ts";
 import { RpcClient } from "./rpc_client.ts";
 import { RpcServer } from "./rpc_server.ts";
 import { type OfferingNode, ServiceRegistry, type SystemServices } from "./service_registry.ts";
@@ -29,10 +30,8 @@ export class Rpc {
   readonly name = "calls";
   /** Calls, and what becomes of them. */
   readonly messages: Messages;
-  /** The service that answers with what it was sent. */
-  readonly services: SystemServices = {
-    echo: { from: "anyone", needs: () => NO_NEEDS, serve: (body) => body },
-  };
+  /** `echo`, which answers with what it was sent, and the relay between members. */
+  readonly services: SystemServices;
   /** The services of this node. */
   readonly registry: ServiceRegistry;
   /** Calls of this node. */
@@ -56,6 +55,10 @@ export class Rpc {
     this.server = new RpcServer(clock, this.registry, this.#underWay);
     this.#inProcess = new InProcessCalls(clock, id, this.registry, this.#underWay);
     this.client = new RpcClient(id, clock, peers, this.calls, this.#inProcess);
+    this.services = {
+      echo: { from: "anyone", needs: () => NO_NEEDS, serve: (body) => body },
+      ...relayServices(id, clock, this.registry, this.client),
+    };
     this.messages = {
       "call": this.server,
       "cancel": {

@@ -8,13 +8,7 @@ import {
   SEE_NEEDS,
 } from "../core/mod.ts";
 import { ConsensusService } from "../consensus/mod.ts";
-import type {
-  CallTracer,
-  MemberCalls,
-  ServedCall,
-  SystemService,
-  SystemServices,
-} from "../rpc/mod.ts";
+import type { CallTracer, ServedCall, SystemService, SystemServices } from "../rpc/mod.ts";
 import { Backups } from "./backups.ts";
 import {
   BACKUP_SERVICE,
@@ -29,7 +23,8 @@ import {
 import { type EngineGround, type EngineParts, servedBy, type SharedState } from "./shared_state.ts";
 import { KeyMirror } from "./key_mirror.ts";
 import { needsOf } from "./access_needs.ts";
-import { LeaderCalls } from "./leader_calls.ts";
+import { LeaderCalls, type ReroutedCalls } from "./leader_calls.ts";
+import { LeaderPath } from "./leader_path.ts";
 import { LockReport } from "./lock_report.ts";
 import { MemberRoute } from "./member_route.ts";
 import { PartTable } from "./part_table.ts";
@@ -68,10 +63,12 @@ export class EmbeddedState implements SharedState {
   readonly #route: MemberRoute;
   readonly #replica: StateReplica;
   readonly #backups: Backups;
+  readonly #path: ReroutedCalls;
 
   /**
    * Puts the parts together.
    *
+   * @param rpc calls other members: a `LeaderPath`, or direct calls.
    * @param tables replicated tables beyond the first four. Default: none.
    * @param addressOf where a member listens. Default: nobody knows.
    */
@@ -79,7 +76,7 @@ export class EmbeddedState implements SharedState {
     id: NodeId,
     ports: Ports,
     consensus: ConsensusService,
-    rpc: MemberCalls,
+    rpc: ReroutedCalls,
     tables: readonly TableKind[] = [],
     addressOf: (node: NodeId) => string | undefined = () => undefined,
   ) {
@@ -104,6 +101,8 @@ export class EmbeddedState implements SharedState {
     consensus.onChange.subscribe(({ leader }, previous) => {
       if (leader !== undefined && leader !== previous.leader) engine.leaderChanged(leader);
     });
+    this.#path = rpc;
+    rpc.onDetour?.subscribe(() => engine.leaderChanged());
     this.services = {
       [STATE_SERVICE]: {
         from: "member",
@@ -186,6 +185,7 @@ export class EmbeddedState implements SharedState {
     this.leases.stop();
     this.leaderCalls.stop();
     this.#route.stop();
+    this.#path.stop?.();
     this.#engine.stop();
     this.#backups.stop();
     this.#replica.stop();
@@ -222,6 +222,7 @@ export function embeddedEngine(ground: EngineGround): EngineParts {
   const { node, profile, names, membership, peers, rpc, tables } = ground;
   const consensus = new ConsensusService(node, profile, names, membership, peers, rpc);
   const addressOf = (id: NodeId) => membership.record(id)?.address;
-  const state = new EmbeddedState(node.id, node.ports, consensus, rpc, tables, addressOf);
+  const path = new LeaderPath(node.id, node.ports.clock, rpc, consensus, membership);
+  const state = new EmbeddedState(node.id, node.ports, consensus, path, tables, addressOf);
   return { consensus, state };
 }

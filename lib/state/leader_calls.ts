@@ -7,24 +7,33 @@ import {
   type NodeId,
   onAbort,
   type Ports,
+  type Signal,
 } from "../core/mod.ts";
-import { HANDOVER_MS, type Leadership, TRANSFER_SERVICE } from "../consensus/mod.ts";
+import { HANDOVER_MS, type Leadership, noMasterText, TRANSFER_SERVICE } from "../consensus/mod.ts";
 import { cancelled, type MemberCalls, type OutgoingRequest } from "../rpc/mod.ts";
 import { olderLeader } from "./state_errors.ts";
 
 /** Errors that say that another may lead by now, and that nothing was done unless they say so. */
 const ELSEWHERE: ReadonlySet<string> = new Set(["NOT_MASTER", "SHUTTING_DOWN"]);
 
+/** Calls of members, over a path that may change. */
+export interface ReroutedCalls extends MemberCalls {
+  /** Calls to the leader take another path now: those in flight may never be answered. */
+  readonly onDetour?: Signal;
+  /** Stops looking for other paths. */
+  stop?(): void;
+}
+
 /** Calls system services of the leader, be it this node. */
 export class LeaderCalls {
   readonly #clock: Ports["clock"];
   readonly #consensus: Leadership;
-  readonly #rpc: MemberCalls;
+  readonly #rpc: ReroutedCalls;
   /** Aborted when the node is no longer a member: it waits for no leader then. */
   readonly #over = new AbortController();
 
   /** Finds the leader as consensus knows it. */
-  constructor(clock: Ports["clock"], consensus: Leadership, rpc: MemberCalls) {
+  constructor(clock: Ports["clock"], consensus: Leadership, rpc: ReroutedCalls) {
     this.#clock = clock;
     this.#consensus = consensus;
     this.#rpc = rpc;
@@ -68,6 +77,8 @@ export class LeaderCalls {
         const isElsewhere = error instanceof ClusterError && ELSEWHERE.has(error.code) &&
           (isRepeatable || !isInDoubt(error));
         if (!isElsewhere || this.#clock.now() >= giveUpAt) throw error;
+        // Only the path changed, or the next leader is known already.
+        if (error.cause instanceof ClusterError && error.cause.code === "CANCELLED") continue;
         this.#consensus.reportFailure(leader, true);
         denied = leader;
       }
@@ -100,12 +111,13 @@ export class LeaderCalls {
       return new ClusterError("SHUTTING_DOWN", "This node is leaving the cluster");
     }
     if (signal?.aborted === true) return cancelled(service, signal, false);
-    return new ClusterError("NO_QUORUM", "There is no master to ask; try again soon", {
-      details: { voters: this.#consensus.missingVoters() as unknown as Json },
+    const missing = this.#consensus.missingVoters();
+    return new ClusterError("NO_QUORUM", `There is no master to ask: ${noMasterText(missing)}`, {
+      details: { voters: missing as unknown as Json },
     });
   }
 
-  /** @throws {ClusterError} `NOT_MASTER` as soon as another leads. */
+  /** @throws {ClusterError} `NOT_MASTER` as soon as another leads, or the path changes. */
   async #callUntilReplaced(leader: NodeId, request: OutgoingRequest): Promise<Json> {
     const replaced = new AbortController();
     const signals = [replaced.signal, ...request.signal === undefined ? [] : [request.signal]];
@@ -113,6 +125,7 @@ export class LeaderCalls {
       if (now !== undefined && now !== leader) replaced.abort();
     };
     const stop = this.#consensus.onChange.subscribe(look);
+    const stopWatchingPath = this.#rpc.onDetour?.subscribe(() => replaced.abort());
     // It may have changed since it was looked up.
     look(this.#consensus);
     try {
@@ -121,6 +134,7 @@ export class LeaderCalls {
       if (!replaced.signal.aborted) throw error;
       throw new ClusterError("NOT_MASTER", "Another member leads by now", { cause: error });
     } finally {
+      stopWatchingPath?.();
       stop();
     }
   }

@@ -25,3 +25,14 @@ export const LOCKS_PAGE_BYTES = 524_288;
 export const WATCHES_PER_TOKEN = 16_384;
 /** Keys of a lease that are named to who looks at all leases: a person reads no more. */
 export const LEASE_KEYS_SHOWN = 16;
+/**
+ * Milliseconds without any answer from the leader before the path to it is probed: early enough to
+ * send a request again within `LEADER_WAIT_MS`.
+ */
+export const PATH_SILENCE_MS = 400;
+/** Milliseconds by which the direct probe precedes relayed ones: a working path always wins. */
+export const DIRECT_HEAD_START_MS = 250;
+/** Milliseconds between two tries of the direct path while a relay is in use. */
+export const RELAY_REVIEW_MS = 5_000;
+/** Relays that are probed at once: all other voters of the largest set. */
+export const RELAYS_PROBED = 4;

@@ -27,7 +27,7 @@
  * | owns                                              | file                                        |
  * |---------------------------------------------------|---------------------------------------------|
  * | what programs hold of the state, and its requests | `access/`                                   |
- * | a member's way to the leader                      | `member_route.ts`                           |
+ * | a member's way to the leader                      | `member_route.ts`, `leader_path.ts`         |
  * | what the leader, or any node with a copy, answers | `state_service.ts`                          |
  * | this node's copy                                  | `state_replica.ts`                          |
  * | what a request takes in a secured cluster         | `access_needs.ts`                           |
@@ -52,7 +52,7 @@ export { needsOf } from "./access_needs.ts";
 export { LEASE_KEYS_SHOWN } from "./limits.ts";
 export * from "./lock_report.ts";
 export { TracedEngine } from "./traced_engine.ts";
-export { LeaderCalls } from "./leader_calls.ts";
+export { LeaderCalls, type ReroutedCalls } from "./leader_calls.ts";
 export { KeyMirror } from "./key_mirror.ts";
 export { type AgreedTable, PartTable } from "./part_table.ts";
 export { noQuorum } from "./state_errors.ts";

@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import type { Run } from "./harness.ts";
 import { type MachineProgram, SimulatedMachines } from "./simulated_machines.ts";
 
 /** Three voters with data directories on simulated machines 1 to 3. Machine 1 leads at first. */
@@ -50,7 +51,7 @@ export class SimulatedCluster extends SimulatedMachines {
   }
 
   /** Runs a command against the node of a machine. */
-  ask(machine: number, ...args: string[]) {
+  ask(machine: number, ...args: string[]): Promise<Run> {
     return this.run([...args, "--clusterip", `10.0.0.${machine}`, ...this.access]);
   }
 
@@ -61,7 +62,7 @@ export class SimulatedCluster extends SimulatedMachines {
     return out;
   }
 
-  async json(machine: number, ...args: string[]) {
+  async json(machine: number, ...args: string[]): Promise<ReturnType<typeof JSON.parse>> {
     return JSON.parse(await this.ok(machine, ...args, "--json"));
   }
 }

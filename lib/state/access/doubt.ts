@@ -77,10 +77,26 @@ export async function sendInDoubt<
     const answer = await send(doubt);
     const outcomes = "outcomes" in answer ? answer.outcomes : [answer as Outcome];
     for (const outcome of outcomes) doubt.judge(outcome);
-    return answer;
+    if (!outcomes.some(isForgotten)) return answer;
+    const marked = outcomes.map(markForgotten);
+    return "outcomes" in answer ? { ...answer, outcomes: marked } : marked[0] as Answer;
   } catch (error) {
     throw doubt.explain(error);
   }
+}
+
+function isForgotten(outcome: Outcome): boolean {
+  return !outcome.ok && outcome.error.code === "STALE_SEQUENCE";
+}
+
+/**
+ * A forgotten sequence is not a refusal: its caller may have sent the command before, through
+ * another member, and then it was probably applied.
+ */
+function markForgotten(outcome: Outcome): Outcome {
+  if (outcome.ok || !isForgotten(outcome)) return outcome;
+  const details = { ...outcome.error.details, ...OUTCOME_UNKNOWN.details };
+  return { ...outcome, error: { ...outcome.error, details } };
 }
 
 /**

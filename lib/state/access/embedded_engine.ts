@@ -187,8 +187,10 @@ export class EmbeddedEngine implements StateEngine {
   /**
    * Another node leads. Requests that wait for an earlier leader, or for the next try, are sent to
    * this one at once: the earlier one may be silent without being dead.
+   *
+   * @param leader absent when the path to the leader changed: then every request is sent again.
    */
-  leaderChanged(leader: NodeId): void {
+  leaderChanged(leader?: NodeId): void {
     for (const [attempt, node] of [...this.#attempts]) {
       if (node === leader) continue;
       this.#overtaken.add(attempt);

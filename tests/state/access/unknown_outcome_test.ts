@@ -132,9 +132,11 @@ Deno.test("a command whose number is forgotten gets another one, unless it may h
 });
 
 /** What its caller hears of a command, in short. */
-function heard(outcome: Promise<{ ok: boolean; error?: { code: string } }>): Promise<string> {
+function heard(
+  outcome: Promise<{ ok: boolean; error?: { code: string; details?: Record<string, unknown> } }>,
+): Promise<string> {
   return outcome.then(
-    ({ ok, error }) => ok ? "done" : `refused: ${error?.code}`,
+    ({ ok, error }) => ok ? "done" : `${error?.details?.["outcome"] ?? "refused"}: ${error?.code}`,
     ({ code, details }: ClusterError) => `${code}: ${details?.["outcome"] ?? "not done"}`,
   );
 }
@@ -143,7 +145,7 @@ Deno.test("what a member passes on that its caller has numbered keeps the doubt 
   const command = { type: "put", key: "a", value: 1, session: 5, sequence: 9 } as const;
   const table: [answers: (Json | ClusterError)[], heard: string][] = [
     [[EXPIRED], "refused: SESSION_EXPIRED"],
-    [[STALE], "refused: STALE_SEQUENCE"],
+    [[STALE], "unknown: STALE_SEQUENCE"],
     [[LOST, DONE], "done"],
     [[LOST, EXPIRED], "UNREACHABLE: unknown"],
     [[LOST, STALE], "UNREACHABLE: unknown"],
