@@ -15,7 +15,7 @@ import { unroutedAnswer } from "./known_routes.ts";
 import { HTTP_REQUESTS, LIVE_LAG_MS } from "./limits.ts";
 import { MetricsPages } from "./metrics_pages.ts";
 import { pageAnswer, pageFile } from "./page_files.ts";
-import { fieldsFault, taking } from "./query_fields.ts";
+import { booleanField, fieldsFault, taking } from "./query_fields.ts";
 import type { Readiness } from "./readiness.ts";
 import type { RequestGuard } from "./request_guard.ts";
 import { addViewRoutes, type ViewSources } from "./view_routes.ts";
@@ -56,6 +56,7 @@ export class Gateway {
   constructor(sources: GatewaySources) {
     this.#sources = sources;
     const app = this.#app;
+    app.use(setHeadLength);
     app.get("/livez", ({ req }) => this.#live(req.query("verbose") !== undefined));
     app.get("/readyz", ({ req }) => this.#ready(req.raw));
     app.get("/", async () => pageAnswer(await this.#membersForAnybody()));
@@ -183,6 +184,15 @@ export class Gateway {
   }
 }
 
+/** Gives a HEAD response the length of the body that Hono is about to drop (RFC 9110, 8.6). */
+async function setHeadLength(context: Context, next: Next): Promise<void> {
+  await next();
+  const { req, res } = context;
+  if (req.raw.method !== "HEAD" || res.body === null) return;
+  if (res.headers.get("content-type") === "text/event-stream") await res.body.cancel();
+  else res.headers.set("Content-Length", String((await res.bytes()).length));
+}
+
 /** The token of a request (RFC 6750, 2.1), if it has one. */
 function tokenIn(headers: Headers): string | undefined {
   return /^Bearer +(\S+)$/i.exec(headers.get("authorization") ?? "")?.[1];
@@ -214,7 +224,7 @@ function addCallRoute(app: Hono<WithCaller>, clock: Clock): void {
       body: await jsonOf(req.raw, clock) ?? null,
       node,
       key,
-      idempotent: idempotent === undefined || idempotent === "false" ? undefined : true,
+      idempotent: booleanField("idempotent", idempotent) || undefined,
       traceparent: caller.traceparent,
       tracestate: req.header("tracestate"),
       // Without it the service's policy may say how long a call takes.

@@ -22,7 +22,7 @@ import {
 } from "../state/access/mod.ts";
 import { answer, jsonAnswer } from "./answers.ts";
 import type { Caller } from "./client_pool.ts";
-import { taking } from "./query_fields.ts";
+import { booleanField, taking } from "./query_fields.ts";
 import { jsonOf, restOf } from "./request_body.ts";
 
 /** Whose a request is: a route finds it in its context. */
@@ -54,6 +54,12 @@ export function addKeyRoutes(app: Hono<WithCaller>, clock: Clock): void {
   app.delete(KEYS, taking("prefix"), async ({ req, var: { caller } }) => {
     const { prefix = "" } = req.query();
     if (prefix === "") throw new ClusterError("BAD_REQUEST", "Which keys? Say ?prefix=PREFIX");
+    if (expectedBy(req.raw.headers) !== undefined) {
+      throw new ClusterError(
+        "BAD_REQUEST",
+        "If-Match and If-None-Match apply to one key, not to a prefix",
+      );
+    }
     return await deleted(caller, { prefix });
   });
 
@@ -149,7 +155,7 @@ function keyOf(url: string): string {
 function readingOf({ revision, stale }: Readonly<Record<string, string | undefined>>): ReadRequest {
   return {
     ...(revision === undefined ? {} : { revision: numberOf("revision", revision) }),
-    ...(stale === undefined || stale === "false" ? {} : { stale: true }),
+    ...(booleanField("stale", stale) ? { stale: true } : {}),
   };
 }
 

@@ -11,10 +11,35 @@ const COMPARED = 100;
  */
 export function taking(...known: readonly string[]): MiddlewareHandler {
   return async ({ req }, next) => {
+    checkEncoding(req.url);
     const fault = fieldsFault(new URL(req.url).searchParams, known);
     if (fault !== undefined) throw fault;
     await next();
   };
+}
+
+/** URL parsers cut at `#` and repair bad escapes, either of which would name another key. */
+function checkEncoding(url: string): void {
+  if (url.includes("#")) throw new ClusterError("BAD_REQUEST", 'Write "#" in a URL as %23');
+  const { search } = new URL(url);
+  try {
+    decodeURIComponent(search);
+  } catch (cause) {
+    throw new ClusterError("BAD_REQUEST", `${quoted(search)} is not UTF-8 in percent-encoding`, {
+      cause,
+    });
+  }
+}
+
+/**
+ * Reads a boolean query field: `?stale` alone is true.
+ *
+ * @throws {ClusterError} `BAD_REQUEST` when the value is not a boolean.
+ */
+export function booleanField(name: string, value: string | undefined): boolean {
+  if (value === undefined || /^(?:false|0|no|off)$/i.test(value)) return false;
+  if (/^(?:true|1|yes|on|)$/i.test(value)) return true;
+  throw new ClusterError("BAD_REQUEST", `?${name} is true or false, not ${quoted(value)}`);
 }
 
 /** What is wrong with the fields of a query, where those are known. */

@@ -70,7 +70,10 @@ function tooLarge(): ClusterError {
  * @throws {ClusterError} `BAD_REQUEST` when it is not text in UTF-8.
  */
 export function restOf(url: string, prefix: string): string {
-  const path = new URL(url).pathname.slice(prefix.length);
+  // `URL` would resolve `..` and turn `\` into `/`, and so name another key. Segments are counted
+  // because the prefix may be percent-encoded, too.
+  const [target = ""] = url.slice(url.indexOf("//") + 2).split("?", 1);
+  const path = target.split("/").slice(prefix.split("/").length - 1).join("/");
   try {
     return decodeURIComponent(path);
   } catch (error) {

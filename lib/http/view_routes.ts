@@ -15,7 +15,7 @@ import { answer, jsonAnswer } from "./answers.ts";
 import type { EventLog } from "./event_log.ts";
 import type { WithCaller } from "./key_routes.ts";
 import type { LiveFeeds } from "./live_feeds.ts";
-import { taking } from "./query_fields.ts";
+import { booleanField, taking } from "./query_fields.ts";
 import { restOf } from "./request_body.ts";
 
 /** What views are made of beside what the node is asked. */
@@ -35,7 +35,7 @@ export function addViewRoutes(app: Hono<WithCaller>, { log, feeds, now }: ViewSo
     if (state !== undefined && !LISTED_STATES.some((known) => known === state)) {
       throw new ClusterError("BAD_REQUEST", `?state= is one of ${LISTED_STATES.join(", ")}`);
     }
-    const filter = { state, isAll: all !== undefined && all !== "false", tags: {} };
+    const filter = { state, isAll: booleanField("all", all), tags: {} };
     return jsonAnswer(await membersDocument(caller, filter, now()));
   });
 
@@ -80,7 +80,7 @@ export function addViewRoutes(app: Hono<WithCaller>, { log, feeds, now }: ViewSo
 
   app.get("/api/v1/stream", taking("since"), async ({ req, var: { caller } }) => {
     const since = req.header("last-event-id") ?? req.query("since");
-    const events = req.raw.method === "HEAD" ? null : await feeds.open(caller, since);
+    const events = await feeds.open(caller, since);
     return answer(events, "text/event-stream", 200, {
       "Muster-Version": VERSION,
       // nginx would keep events until it has a few kilobytes of them.

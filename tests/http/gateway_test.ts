@@ -299,3 +299,29 @@ Deno.test("a plain cluster is not opened over HTTP to other machines, unless tha
   assertMatch(refused.message, /^Refusing to speak HTTP on 0\.0\.0\.0: [^]*--insecure/);
   await (await start(true)).leave();
 });
+
+Deno.test("a key is exactly what the path says or is refused, and HEAD agrees with GET", async () => {
+  await using nodes = await pair();
+  const { host, port } = new URL(nodes.url);
+  // `fetch` would normalize the path.
+  const send = async (method: string, path: string, body = "") => {
+    const conn = await Deno.connect({ port: Number(port) });
+    const headers = `Host: ${host}\r\nConnection: close\r\nContent-Length: ${body.length}`;
+    await conn.write(
+      new TextEncoder().encode(`${method} ${path} HTTP/1.1\r\n${headers}\r\n\r\n${body}`),
+    );
+    const text = await new Response(conn.readable).text();
+    return { status: text.split(" ")[1], length: /content-length: (\d+)/i.exec(text)?.[1] };
+  };
+  for (const path of ["kv/a/../b", "kv/c/%2e", "kv/d\\e", "%6bv/f"]) {
+    await send("PUT", `/api/v1/${path}`, "1");
+  }
+  const { entries } = await nodes.ada.kv.list("");
+  assertEquals(entries.map(({ key }) => key), ["a/../b", "c/.", "d\\e", "f"]);
+  for (const path of ["kv/f#g", "kv?prefix=%ff", "kv/f?stale=maybe"]) {
+    assertEquals((await send("GET", `/api/v1/${path}`)).status, "400", path);
+  }
+  for (const path of ["/api/v1/kv/f", "/api/v1/kv/none", "/api/v1/kv/", "/assets/page.js"]) {
+    assertEquals(await send("HEAD", path), await send("GET", path), path);
+  }
+});
