@@ -73,44 +73,67 @@ const STRINGS_AND_LONG_NUMBERS =
   /"[^"\\]*(?:\\.[^"\\]*)*"|(?<![\d.])-?(?:\d[\d.]{15,}(?:[eE][+-]?\d+)?|\d[\d.]*[eE][+-]?\d+)/gs;
 /** Characters of a number that an error shows: enough to find it. */
 const SHOWN = 60;
-/** The parts of a number: its digits before and behind the point, and its exponent. */
-const PARTS = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
+/** Sixteen digits or a three-digit exponent: a double keeps every number that has neither. */
+const LONG_NUMBER = /\d(?:[\d.]{15}|[eE][+-]?\d\d\d)/;
+/** Significant digits that identify any double (`DBL_DECIMAL_DIG` of C). */
+const DOUBLE_DIGITS = 17;
+/** The most digits that `toPrecision` gives. */
+const PRECISION_DIGITS = 100;
+
+/** A quick test for hot paths: `false` means that every number in the JSON text is exact. */
+export function mayHaveInexactNumber(json: string): boolean {
+  return LONG_NUMBER.test(json);
+}
 
 /**
- * Finds a number that would become another: JSON has numbers of any length, and what reads it here,
- * as in most programs, has 64 bits for each. Another way of writing the same number (`1.0`, `1e3`)
- * does not count.
+ * Finds a number in a JSON text that would change: see {@linkcode numberFault}.
  *
- * @param json what `JSON.parse` takes.
- * @returns the first of them, with what it would become, as a sentence; `undefined` without any.
+ * @returns an error message for the first one; `undefined` without any.
  */
 export function inexactNumberIn(json: string): string | undefined {
+  if (!mayHaveInexactNumber(json)) return undefined;
   for (const [token] of json.matchAll(STRINGS_AND_LONG_NUMBERS)) {
-    if (token.startsWith('"')) continue;
-    const kept = Number(token);
-    // An exponent may have a million digits: what is not zero and becomes one is not reckoned with.
-    const isKept = kept === 0
-      ? !/^[^eE]*[1-9]/.test(token)
-      : Number.isFinite(kept) && normalForm(token) === normalForm(String(kept));
-    if (isKept) continue;
-    const fate = Number.isFinite(kept)
-      ? `would become ${kept}`
-      : "is larger than any number that is kept";
-    const shown = token.length > SHOWN ? `${token.slice(0, SHOWN)}…` : token;
-    return `The number ${shown} ${fate}: numbers have 64 bits here\n` +
-      `In quotes it is a text, and kept as it stands: "${shown}"`;
+    const fault = token.startsWith('"') ? undefined : numberFault(token);
+    if (fault !== undefined) return fault;
   }
   return undefined;
 }
 
-/** The same text for the same number, however it is written: significant digits and exponent. */
-function normalForm(text: string): string {
-  const [, sign = "", whole = "", fraction = "", exponent = "0"] = PARTS.exec(text) ?? [];
-  const digits = (whole + fraction).replace(/^0+/, "");
-  if (digits === "") return "0";
-  const significant = digits.replace(/0+$/, "");
-  const zeros = digits.length - significant.length;
-  return `${sign}${significant}e${BigInt(exponent) - BigInt(fraction.length) + BigInt(zeros)}`;
+/**
+ * Says how a JSON number would change as a double, if it would. An integer must be written back
+ * with the same value, because other languages read it as an integer. With a fraction or an
+ * exponent it may be any spelling of a double, such as `0.10000000000000001` from `%.17g`.
+ */
+export function numberFault(token: string): string | undefined {
+  const kept = Number(token);
+  if (Number.isFinite(kept) && isSpellingOf(kept, token)) return undefined;
+  const fate = Number.isFinite(kept)
+    ? `would become ${kept}`
+    : "is larger than any number that is kept";
+  const shown = token.length > SHOWN ? `${token.slice(0, SHOWN)}…` : token;
+  return `The number ${shown} ${fate}: numbers have 64 bits here\n` +
+    `In quotes it is a string, and kept as it stands: "${shown}"`;
+}
+
+/** `kept` is the double nearest to `token`, so comparing significant digits is enough. */
+function isSpellingOf(kept: number, token: string): boolean {
+  const printed = String(kept);
+  if (printed === token) return true;
+  const digits = significantDigits(token);
+  const shortest = significantDigits(printed);
+  if (digits === shortest) return true;
+  if (kept === 0 || !/[.eE]/.test(token)) return false;
+  // Grisu2 printers (RapidJSON, nlohmann/json) do not always pick the nearest 17th digit.
+  const isFullLength = digits.length === DOUBLE_DIGITS && shortest.length >= DOUBLE_DIGITS - 1;
+  if (isFullLength && !token.endsWith(".0")) return true;
+  if (digits.length >= PRECISION_DIGITS) return false;
+  // `toPrecision` rounds a tie up, and C rounds it to even.
+  return digits === significantDigits(kept.toPrecision(digits.length)) ||
+    `${digits}5` === significantDigits(kept.toPrecision(PRECISION_DIGITS));
+}
+
+function significantDigits(number: string): string {
+  return /^[-0.]*([\d.]*[1-9])?/.exec(number)?.[1]?.replace(".", "") ?? "";
 }
 
 /** Every string of a JSON text, and what shows of which object it is a key. */

@@ -135,6 +135,8 @@ export interface Link {
   pause(): void;
   /** Goes on reading. */
   resume(): void;
+  /** Skips the check for inexact numbers: the other end is a node, which only writes doubles. */
+  trustNumbers?(): void;
   /** Sends what is queued, then closes in order; `closed` follows with kind `local`. */
   close(reason?: string): void;
   /** Closes at once and drops what is queued; absent where `close` never waits for the peer. */
@@ -256,6 +258,8 @@ export interface FolderWait {
 export interface Store {
   /** Whether what is stored outlives the process. */
   readonly isDurable: boolean;
+  /** The data directory, if the store has one. */
+  readonly directory?: string;
   /** Whether its files were removed since it was opened; absent where that cannot be. */
   readonly isRemoved?: boolean;
   /**

@@ -211,6 +211,10 @@ export class TcpLink implements Link {
     if (!this.#isWriting) this.#encoder.release();
   }
 
+  trustNumbers(): void {
+    this.#parser.checksNumbers = false;
+  }
+
   #close(failure: LinkFailure): void {
     if (this.#state !== "open") return;
     this.#state = "closing";

@@ -20,6 +20,8 @@ export class TimedParser {
   #parsed: Parsed | undefined;
   /** Characters of the last frame. */
   characters = 0;
+  /** Whether messages with numbers that a double cannot hold are refused. */
+  checksNumbers = true;
 
   /** @param turns shared by the links of one network. */
   constructor(turns: ReadingTurns) {
@@ -48,11 +50,13 @@ export class TimedParser {
     if (text === undefined) return undefined;
     this.characters = text.length;
     const isLong = text.length >= TIMED_CHARACTERS;
-    if (!isLong && ++this.#frames % FRAMES_A_LOOK !== 0) return parseMessages(text, mayBatch);
+    if (!isLong && ++this.#frames % FRAMES_A_LOOK !== 0) {
+      return parseMessages(text, mayBatch, this.checksNumbers);
+    }
     const begunAt = performance.now();
     try {
-      if (!isLong || !isCostlyJson(text)) return parseMessages(text, mayBatch);
-      this.#pieces = new PiecewiseMessages(text, mayBatch);
+      if (!isLong || !isCostlyJson(text)) return parseMessages(text, mayBatch, this.checksNumbers);
+      this.#pieces = new PiecewiseMessages(text, mayBatch, this.checksNumbers);
       return undefined;
     } finally {
       this.#spent(begunAt, isLong ? 1 : FRAMES_A_LOOK);

@@ -87,6 +87,7 @@ export class Connection implements LinkHandler {
     this.link = link;
     this.peer = peer;
     this.#handler = handler;
+    if (peer.role === "member") link.trustNumbers?.();
     link.attach(this);
   }
 

@@ -1,5 +1,5 @@
 import { ClusterError, type LinkFailure, type Message, type Need, NO_NEEDS } from "../core/mod.ts";
-import { errorMessage, numberOf } from "../wire/mod.ts";
+import { errorMessage, numberOf, RefusedRequest } from "../wire/mod.ts";
 import { accessFault, checkSaysNeeds, type Sender } from "./link_standing.ts";
 import type { Connection, ConnectionHandler } from "./connection.ts";
 
@@ -96,8 +96,11 @@ export class Router implements ConnectionHandler {
     const fault = handler === undefined
       ? new ClusterError("UNKNOWN_TYPE", `This version knows no "${message.type}" message`)
       : accessFault(connection, handler.from, handler.needs ?? NO_NEEDS);
-    if (fault === undefined) return handler?.receive(connection, message, characters);
-    connection.send(errorMessage(fault, numberOf(message)));
+    if (fault !== undefined) connection.send(errorMessage(fault, numberOf(message)));
+    else if (message instanceof RefusedRequest) {
+      const error = new ClusterError("BAD_REQUEST", message.reason);
+      connection.send({ ...errorMessage(error, numberOf(message)), started: false });
+    } else handler?.receive(connection, message, characters);
   }
 
   /** Tells every part that a connection has closed. */

@@ -1,6 +1,7 @@
 import {
   isJsonObject,
   isNonEmptyString,
+  mayHaveInexactNumber,
   type Message,
   MESSAGE_DEPTH,
   nestingFault,
@@ -8,7 +9,8 @@ import {
 import { BATCH_MESSAGES, TYPE_CHARACTERS } from "./limits.ts";
 import { WireError } from "./frame_decoder.ts";
 import { isNestedDeeper, OPENING_BRACE } from "./json_text.ts";
-import { PiecewiseJson } from "./piecewise_json.ts";
+import { isCostlyJson, PiecewiseJson } from "./piecewise_json.ts";
+import { screenFrame } from "./refused_values.ts";
 
 export { isCostlyJson } from "./piecewise_json.ts";
 
@@ -17,38 +19,30 @@ export { isCostlyJson } from "./piecewise_json.ts";
  *
  * @param text the frame's text.
  * @param mayBatch whether an array is allowed.
+ * @param checksNumbers `false` when a node wrote the frame: its numbers are doubles already.
  * @throws {WireError} `BAD_MESSAGE`, saying what is wrong.
  */
-export function parseMessages(text: string, mayBatch: boolean): Message | Message[] {
-  const levels = checkedLevels(text, mayBatch);
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw notJson(text);
+export function parseMessages(
+  text: string,
+  mayBatch: boolean,
+  checksNumbers = true,
+): Message | Message[] {
+  if (!needsScreening(text, mayBatch, checksNumbers)) {
+    return checkMessages(parseJson(text), text, mayBatch);
   }
-  if (mayNamePrototype(text)) checkKeys(value, levels);
-  return checkMessages(value, text, mayBatch);
+  const steps = parseInSteps(text, mayBatch, true);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  return step.value;
 }
 
 /** Reads the JSON of one costly frame, piece by piece, as `parseMessages` does at once. */
 export class PiecewiseMessages {
-  readonly #text: string;
-  readonly #mayBatch: boolean;
-  readonly #json: PiecewiseJson;
+  readonly #steps: Generator<void, Message | Message[]>;
 
-  /**
-   * Reads that text, which may hold several messages.
-   *
-   * @throws {WireError} `BAD_MESSAGE` when it nests too deep.
-   */
-  constructor(text: string, mayBatch: boolean) {
-    const levels = checkedLevels(text, mayBatch);
-    this.#text = text;
-    this.#mayBatch = mayBatch;
-    // A piece has a bracket of our own around it.
-    const check = (piece: unknown) => checkKeys(piece, levels + 1);
-    this.#json = new PiecewiseJson(text, mayNamePrototype(text) ? check : () => {});
+  /** Reads that text, which may hold several messages. */
+  constructor(text: string, mayBatch: boolean, checksNumbers = true) {
+    this.#steps = parseInSteps(text, mayBatch, needsScreening(text, mayBatch, checksNumbers));
   }
 
   /**
@@ -58,29 +52,67 @@ export class PiecewiseMessages {
    * @throws {WireError} `BAD_MESSAGE`, saying what is wrong.
    */
   step(): Message | Message[] | undefined {
-    let parsed: [unknown] | undefined;
-    try {
-      parsed = this.#json.step();
-    } catch (error) {
-      throw error instanceof WireError ? error : notJson(this.#text);
-    }
-    return parsed && checkMessages(parsed[0], this.#text, this.#mayBatch);
+    const step = this.#steps.next();
+    return step.done ? step.value : undefined;
   }
 }
 
-/**
- * The levels that a frame may nest: its array is not a level of its messages, as what may be sent
- * alone may be sent in company.
- *
- * @throws {WireError} `BAD_MESSAGE` when it has more.
- */
-function checkedLevels(text: string, mayBatch: boolean): number {
-  const levels = mayBatch && text.charCodeAt(0) !== OPENING_BRACE && /^\s*\[/.test(text)
+function needsScreening(text: string, mayBatch: boolean, checksNumbers: boolean): boolean {
+  return mayNamePrototype(text) || (checksNumbers && mayHaveInexactNumber(text)) ||
+    isNestedDeeper(text, levelsOf(text, mayBatch));
+}
+
+function* parseInSteps(
+  frame: string,
+  mayBatch: boolean,
+  isScreened: boolean,
+): Generator<void, Message | Message[]> {
+  const levels = levelsOf(frame, mayBatch);
+  const screened = isScreened ? yield* screenFrame(frame, levels > MESSAGE_DEPTH) : undefined;
+  const text = screened?.text ?? frame;
+  if (isScreened && isNestedDeeper(text, levels)) {
+    const reason = `JSON nested deeper than ${MESSAGE_DEPTH} levels is not JSON that is taken here`;
+    throw new WireError("BAD_MESSAGE", reason);
+  }
+  // A piece has a bracket of our own around it.
+  const check = mayNamePrototype(text)
+    ? (piece: unknown) => checkKeys(piece, levels + 1)
+    : () => {};
+  let value: unknown;
+  if (isCostlyJson(text)) value = yield* parsePieces(text, check);
+  else check(value = parseJson(text));
+  const messages = checkMessages(value, text, mayBatch);
+  return Array.isArray(messages)
+    ? messages.map((message, at) => screened?.refused.get(at) ?? message)
+    : screened?.refused.get(0) ?? messages;
+}
+
+function* parsePieces(text: string, check: (piece: unknown) => void): Generator<void, unknown> {
+  const json = new PiecewiseJson(text, check);
+  try {
+    while (true) {
+      const parsed = json.step();
+      if (parsed !== undefined) return parsed[0];
+      yield;
+    }
+  } catch (error) {
+    throw error instanceof WireError ? error : notJson(text);
+  }
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw notJson(text);
+  }
+}
+
+/** The levels that a frame may nest: the array of a batch is not a level of its messages. */
+function levelsOf(text: string, mayBatch: boolean): number {
+  return mayBatch && text.charCodeAt(0) !== OPENING_BRACE && /^\s*\[/.test(text)
     ? MESSAGE_DEPTH + 1
     : MESSAGE_DEPTH;
-  if (!isNestedDeeper(text, levels)) return levels;
-  const reason = `JSON nested deeper than ${MESSAGE_DEPTH} levels is not JSON that is taken here`;
-  throw new WireError("BAD_MESSAGE", reason);
 }
 
 function notJson(text: string): WireError {
@@ -124,7 +156,7 @@ function checkMessage(value: unknown, text: string): Message {
 
 /** Whether a key could be `__proto__`, as it stands or with some of its letters escaped. */
 function mayNamePrototype(text: string): boolean {
-  return text.includes("__proto__") || text.includes("\\u00");
+  return text.includes("__proto__") || (text.includes("\\u00") && /\\u00[5-7]/.test(text));
 }
 
 function excerpt(text: string): string {

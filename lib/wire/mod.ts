@@ -19,4 +19,5 @@ export * from "./members_view.ts";
 export * from "./message_parser.ts";
 export type * from "./node_event.ts";
 export * from "./programs_view.ts";
+export { RefusedRequest } from "./refused_values.ts";
 export * from "./service_stats.ts";

@@ -122,3 +122,37 @@ Deno.test("a key that stands twice in one object is named, however it is written
   }
   assertStringIncludes(lossIn("9007199254740993") ?? "", "would become");
 });
+
+Deno.test("every usual spelling of a double is accepted, and no integer that would change", () => {
+  const bits = new DataView(new ArrayBuffer(8));
+  for (let seed = 1n; seed < 2_000n; seed++) {
+    bits.setBigUint64(0, BigInt.asUintN(64, seed * 0x9e3779b97f4a7c15n));
+    for (const double of [bits.getFloat64(0), Number(seed) / 100].filter(Number.isFinite)) {
+      const spellings = [14, 15, 16, 18, 40].map((digits) => double.toExponential(digits));
+      for (const text of [String(double), ...spellings]) {
+        assertEquals(inexactNumberIn(text), undefined);
+      }
+    }
+  }
+  for (
+    const text of [
+      "4.9E-324",
+      "0.10000000000000000555",
+      "1e+023",
+      "1000000000000000.2",
+      "1152921504606846976.0",
+    ]
+  ) {
+    assertEquals(inexactNumberIn(text), undefined);
+  }
+  for (
+    const text of [
+      "1152921504606846976",
+      "9007199254740993.0",
+      "99999999999999.99",
+      "1.0000000000000001",
+    ]
+  ) {
+    assertStringIncludes(inexactNumberIn(text) ?? "", "would become");
+  }
+});

@@ -42,13 +42,13 @@ export const BROKEN: readonly Attack[] = [
   ),
   attack(
     "__proto__",
-    frame('{"type":"call","id":1,"service":"echo","body":{"__proto__":{"isAdmin":true}}}'),
+    frame('{"type":"call","service":"echo","body":{"__proto__":{"isAdmin":true}}}'),
     "BAD_MESSAGE",
     'A key named "__proto__"',
   ),
   attack(
     "__proto__ in escapes",
-    frame('{"type":"call","id":1,"service":"echo","body":{"__pr\\u006fto__":{"isAdmin":true}}}'),
+    frame('{"type":"call","service":"echo","body":{"__pr\\u006fto__":{"isAdmin":true}}}'),
     "BAD_MESSAGE",
     'A key named "__proto__"',
   ),

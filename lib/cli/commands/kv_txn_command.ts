@@ -9,6 +9,13 @@ import { jsonLine, jsonLines } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";
 
 const PARTS: ReadonlySet<string> = new Set(["if", "then", "else"]);
+const COMPARE_FIELDS = ["key", "target", "operator", "operand"];
+const OPERATION_FIELDS: ReadonlyMap<unknown, readonly string[]> = new Map([
+  ["put", ["type", "key", "value", "lease"]],
+  ["delete", ["type", "key", "prefix"]],
+  ["get", ["type", "key"]],
+  ["list", ["type", "prefix", "limit"]],
+]);
 
 /** `muster kv txn JSON`: one of two lists of operations, all or nothing. */
 export const kvTxnCommand: Command = {
@@ -42,6 +49,7 @@ export const kvTxnCommand: Command = {
     if (odd !== undefined) {
       throw new UsageError(`A transaction has "if", "then" and "else", not ${JSON.stringify(odd)}`);
     }
+    for (const part of PARTS) checkFields(part, transaction[part]);
     const command = { type: "transaction", ...transaction } as const;
     const { revision, result } = await withClient(
       args,
@@ -55,6 +63,24 @@ export const kvTxnCommand: Command = {
     return EXIT.done;
   },
 };
+
+/** The node checks everything else, but ignores unknown fields: a newer client may send some. */
+function checkFields(part: string, items: unknown): void {
+  if (!Array.isArray(items)) return;
+  for (const [at, item] of items.entries()) {
+    if (!isJsonObject(item)) continue;
+    const known = part === "if" ? COMPARE_FIELDS : OPERATION_FIELDS.get(item["type"]);
+    if (known === undefined) continue;
+    const unknown = Object.keys(item).find((field) => !known.includes(field));
+    if (unknown === undefined) continue;
+    const hint = unknown === "expect" ? '; conditions go in "if"' : "";
+    throw new UsageError(
+      `Unknown field ${JSON.stringify(unknown)} in ${part}[${at}] (known: ${
+        known.join(", ")
+      })${hint}`,
+    );
+  }
+}
 
 /** Entries look as those of every other command. */
 function resultView(result: OperationResult): JsonObject {

@@ -1,5 +1,5 @@
 import type { EtcdEvent, EtcdKeyValue, EtcdLeaseId } from "../protocol/mod.ts";
-import { isJsonObject, type Json } from "../../core/mod.ts";
+import { inexactNumberIn, isJsonObject, type Json } from "../../core/mod.ts";
 import {
   entryOf,
   jsonBytes,
@@ -25,9 +25,11 @@ export function encodeValue(value: Json): string {
  */
 export function decodeValue(value: Uint8Array): Json {
   try {
-    const found = JSON.parse(DECODER.decode(value)) as Json;
+    const text = DECODER.decode(value);
+    const found = JSON.parse(text) as Json;
     // Others may nest as deep as they like, and write numbers that there are not.
-    if (typeof found === "string" || jsonBytes(found) !== undefined) return found;
+    if (typeof found === "string") return found;
+    if (jsonBytes(found) !== undefined && inexactNumberIn(text) === undefined) return found;
   } catch {
     // It is none.
   }

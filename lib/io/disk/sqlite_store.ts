@@ -103,6 +103,10 @@ export class SqliteStore implements Store {
     }
   }
 
+  get directory(): string {
+    return this.#folder;
+  }
+
   get isRemoved(): boolean {
     return this.#database.isOpen && this.#wal.isRemoved;
   }

@@ -104,7 +104,12 @@ Deno.test("what other programs put there is shown, even if it is not a value of 
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const [kv, client] = [kvClientOf(engines.first), engines.etcd.client()];
   const { revision } = await kv.put("a", 1);
-  const foreign = [`${"[".repeat(99)}${"]".repeat(99)}`, "[1e999]", "plain text"];
+  const foreign = [
+    `${"[".repeat(99)}${"]".repeat(99)}`,
+    "[1e999]",
+    "1311768467463790321",
+    "plain text",
+  ];
   for (const [at, text] of foreign.entries()) {
     const [key, value] = [`k/b${at}`, text].map((each) => new TextEncoder().encode(each));
     await client.call("put", { key: key as Uint8Array, value });
