@@ -12,6 +12,9 @@ import {
 import { runProgram } from "./program.ts";
 import { UsageError } from "./exit_code.ts";
 
+/** The variables that carry the credentials for an OpenTelemetry collector. */
+const COLLECTOR_HEADERS = /^OTEL_EXPORTER_OTLP_(?:TRACES_)?HEADERS$/;
+
 /**
  * Runs the program on this machine.
  *
@@ -32,6 +35,14 @@ export function systemContext(early?: EarlySignals): CommandContext {
   const err = new TextWriter(Deno.stderr, clock);
   const isTerminal = Deno.stdout.isTerminal();
   let ports: Ports | undefined;
+  const secrets = new Map<string, string>();
+  const takeSecret = (name: string) => {
+    const value = readVariable(name);
+    if (value === undefined) return secrets.get(name);
+    secrets.set(name, value);
+    Deno.env.delete(name);
+    return value;
+  };
   return {
     output: {
       out: (line) => out.write(`${line}\n`),
@@ -69,7 +80,9 @@ export function systemContext(early?: EarlySignals): CommandContext {
     makeDataFolder: async (folder, fill) => (await disk()).makeDataFolder(folder, fill),
     replaceFile: async (path, isSecret) => (await disk()).replaceFile(path, isSecret),
     readFile: async (path) => (await disk()).readFile(path),
-    environment: readVariable,
+    environment: (name) =>
+      COLLECTOR_HEADERS.test(name) ? takeSecret(name) : secrets.get(name) ?? readVariable(name),
+    takeSecret,
     mayReadVariable,
     readInput: (limitBytes) => inputText(Deno.stdin.readable, limitBytes),
     openInput: async (path) =>

@@ -88,6 +88,8 @@ export interface CommandContext {
    * A variable of the environment, where reading it is permitted; it never asks for the permission.
    */
   environment(name: string): string | undefined;
+  /** Like `environment`, for a credential: programs started afterwards do not inherit it. */
+  takeSecret?(name: string): string | undefined;
   /** Whether that variable may be read. */
   mayReadVariable?(name: string): boolean;
   /**

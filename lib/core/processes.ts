@@ -8,6 +8,10 @@ export interface ProgramStart {
   readonly cwd?: string;
   /** What it finds in its environment beside ours. */
   readonly env?: Readonly<Record<string, string>>;
+  /** Whether its standard output is a log, like its standard error. Default: it carries replies. */
+  readonly isDaemon?: boolean;
+  /** From SIGTERM to SIGKILL, should it outlive its node: see {@linkcode Processes.recover}. */
+  readonly stopTimeoutMs?: number;
 }
 
 /** How a program ended: an exit code, or the signal that ended it. */
@@ -20,15 +24,20 @@ export interface ProgramEnd {
 
 /** What a running program's owner is told. Exactly one `ended` is the last of it. */
 export interface ProcessHandler {
-  /** It wrote a whole line to its standard output. */
-  line(text: string): void;
+  /** It wrote a whole line to its standard output; `isMalformed`: with invalid UTF-8. */
+  line(text: string, isMalformed?: boolean): void;
   /** It wrote a line past the bound; that line is lost, up to its end. */
   tooLong(characters: number): void;
-  /** It wrote a line to its standard error; what is past the bound of a line is cut off. */
+  /** It wrote a line to its standard error; a long line comes in pieces. */
   errorLine(text: string): void;
   /** It has taken all that it was sent, after a `write` that said `false`. */
   writable(): void;
-  /** The process is gone, and what it left behind in its pipes has been read. */
+  /**
+   * The process has exited, but others of its group still run. The owner is to end them with
+   * `kill`; without this method they are killed at once.
+   */
+  leaderEnded?(how: ProgramEnd): void;
+  /** Its whole group is gone, and what it left behind in its pipes has been read. */
   ended(how: ProgramEnd): void;
 }
 
@@ -66,11 +75,20 @@ export interface Processes {
    * Makes sure that a program may and can be started; never asks a person for it.
    *
    * @param cwd where it will run: there a program is looked for that is named by a relative path.
+   * @param env its own variables, of which `PATH` says where to look for it.
    * @returns what a person should know: what signals will not reach.
    * @throws {ClusterError} `NOT_PERMITTED`, naming the permission that is missing.
    * @throws {CannotRun} when there is no such program, or it is not one.
    */
-  check(program: string, cwd?: string): string | undefined;
+  check(program: string, cwd?: string, env?: ProgramStart["env"]): string | undefined;
+  /**
+   * Ends the programs that a crashed node with this data directory left running, and records there
+   * the programs started from now on.
+   *
+   * @param warn told what an operator should know.
+   * @param done called once, when nothing of them is left.
+   */
+  recover?(directory: string, warn: (message: string) => void, done: () => void): void;
   /**
    * Starts a program, as the leader of a group of its own where the system has groups.
    *

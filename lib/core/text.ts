@@ -96,3 +96,15 @@ function slipsBetween(a: string, b: string): number {
   }
   return last[b.length] as number;
 }
+
+/** Cuts a string into pieces of at most `length` UTF-16 units, never within a surrogate pair. */
+export function piecesOf(text: string, length: number): string[] {
+  const pieces: string[] = [];
+  let rest = text;
+  while (rest.length > length) {
+    const end = (rest.codePointAt(length - 1) ?? 0) > 0xffff ? length - 1 : length;
+    pieces.push(rest.slice(0, end));
+    rest = rest.slice(end);
+  }
+  return [...pieces, rest];
+}

@@ -7,6 +7,7 @@ import {
   type Metric,
   NO_NEEDS,
   OPERATE_NEEDS,
+  type Processes,
   SEE_NEEDS,
   type Timer,
 } from "../core/mod.ts";
@@ -84,6 +85,7 @@ export class Workers implements Part {
   readonly #calls: CallingPart;
   readonly #leases: LockingPart;
   #loading: Timer | undefined;
+  #processes: Promise<Processes> | undefined;
   #programs: Programs | undefined;
   #offers: ClientOffers | undefined;
 
@@ -100,8 +102,7 @@ export class Workers implements Part {
     const { ports } = this.#node;
     this.#loading = loadSoon(ports.clock, async () => {
       await Promise.all([import("./configuration/mod.ts"), import("./offers/mod.ts")]);
-      const { processesOf } = await import("./programs/mod.ts");
-      await processesOf(ports);
+      await this.#loadProcesses();
     });
   }
 
@@ -157,9 +158,14 @@ export class Workers implements Part {
     await reloadConfig(from, message, this.readPlans, () => this.#load());
   }
 
+  async #loadProcesses(): Promise<Processes> {
+    const { recoveredProcesses } = await import("./programs/mod.ts");
+    return await (this.#processes ??= recoveredProcesses(this.#node));
+  }
+
   async #load(): Promise<Programs> {
-    const { Programs, processesOf } = await import("./programs/mod.ts");
-    const processes = await processesOf(this.#node.ports);
+    const { Programs } = await import("./programs/mod.ts");
+    const processes = await this.#loadProcesses();
     const { registry } = this.#rpc;
     const call: CallForWorker = (service, body, options) => {
       // As a client: what members ask each other is not for programs.

@@ -1,6 +1,8 @@
 import type { ChildProgram } from "../../core/mod.ts";
-import { cannotRun, notPermitted, withoutSecrets } from "./may_run.ts";
-import { endGroup, groupSignals, mayRun } from "./process_group.ts";
+import { cannotRun, notPermitted } from "./may_run.ts";
+import { withoutSecrets } from "./environment.ts";
+import { endGroup } from "./group_exit.ts";
+import { groupSignals, mayRun } from "./process_group.ts";
 
 /**
  * What a terminal sends to all programs on it: passed on, it would come twice, which means "at
@@ -114,6 +116,7 @@ export function startGuard(): ProgramGuard | undefined {
     // In a session of its own: what ends our whole group must not end the guard.
     shell = new Deno.Command("sh", {
       args: ["-c", SCRIPT],
+      env: withoutSecrets,
       stdin: "piped",
       stdout: "null",
       stderr: "null",

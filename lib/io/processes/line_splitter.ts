@@ -1,7 +1,11 @@
+const NEWLINE = 0x0a;
+/** U+FFFD in UTF-8. */
+const REPLACEMENT_BYTES = 0xef_bf_bd;
+
 /** What becomes of lines. */
 export interface LineSink {
-  /** A line, without its end. */
-  line(text: string): void;
+  /** A line, without its end; `isMalformed`: invalid UTF-8 in it was replaced by U+FFFD. */
+  line(text: string, isMalformed: boolean): void;
   /**
    * A line reached the bound before its end; what follows up to its end is dropped.
    *
@@ -19,6 +23,10 @@ export class LineSplitter {
   #pieces: string[] = [];
   #length = 0;
   #isDropping = false;
+  /** How often U+FFFD itself was written in the current line. */
+  #writtenReplacements = 0;
+  /** The last three bytes that came: a character may span two chunks. */
+  #lastBytes = 0;
 
   /** @param limit characters of one line. */
   constructor(limit: number, sink: LineSink) {
@@ -28,7 +36,24 @@ export class LineSplitter {
 
   /** Takes what came. */
   push(bytes: Uint8Array): void {
-    this.#take(this.#decoder.decode(bytes, { stream: true }));
+    const text = this.#decoder.decode(bytes, { stream: true });
+    if (!text.includes("\ufffd")) {
+      for (let at = Math.max(0, bytes.length - 2); at < bytes.length; at++) {
+        this.#shift(bytes[at] as number);
+      }
+      return this.#take(text);
+    }
+    const lines = text.split("\n");
+    let line = 0;
+    for (const byte of bytes) {
+      if (this.#shift(byte) === REPLACEMENT_BYTES) this.#writtenReplacements++;
+      if (byte === NEWLINE) this.#finish(lines[line++] as string);
+    }
+    this.#take(lines[line] as string);
+  }
+
+  #shift(byte: number): number {
+    return this.#lastBytes = (this.#lastBytes << 8 | byte) & 0xff_ffff;
   }
 
   /** The stream is over: what came last is a line, ended or not. */
@@ -56,6 +81,8 @@ export class LineSplitter {
 
   /** A line has ended with that. */
   #finish(last: string): void {
+    const written = this.#writtenReplacements;
+    this.#writtenReplacements = 0;
     if (this.#isDropping) {
       this.#isDropping = false;
       return;
@@ -63,7 +90,10 @@ export class LineSplitter {
     const line = this.#length === 0 ? last : this.#pieces.join("") + last;
     this.#clear();
     if (line.length > this.#limit) this.#sink.tooLong(line.slice(0, this.#limit));
-    else this.#sink.line(line);
+    else {this.#sink.line(
+        line,
+        line.includes("\ufffd") && line.split("\ufffd").length > written + 1,
+      );}
   }
 
   #clear(): void {

@@ -1,16 +1,22 @@
-import { CannotRun, ClusterError, messageOf } from "../../core/mod.ts";
+import { delimiter, resolve } from "node:path";
+import { CannotRun, ClusterError, messageOf, type ProgramStart } from "../../core/mod.ts";
+import { environmentOf } from "./environment.ts";
+import { isBrokenByCrlf, shebangOf } from "./script_header.ts";
 import { groupSignals, mayRun } from "./process_group.ts";
 
 /**
  * Bytes of an argument that no system takes: the program is looked up, opened, and never started.
  */
 const IMPOSSIBLE_ARGUMENT_BYTES = 4_194_304;
+const CRLF = "its #! line ends with CRLF (Windows line endings): convert the file with dos2unix";
+
 /**
  * Makes sure that a program may and can be started; it never asks for the permission.
  *
  * @param leadsGroup whether it will lead a process group of its own: one that is given our own
  * input and output does not on a terminal.
  * @param cwd where it will run; by default where we do.
+ * @param env its own variables.
  * @returns what a person should know: that signals do not reach what the program starts.
  * @throws {ClusterError} `NOT_PERMITTED`, naming exactly the permission that is missing.
  * @throws {CannotRun} when there is no such program, or it is not a program.
@@ -19,16 +25,28 @@ export function checkMayRun(
   program: string,
   leadsGroup: boolean = !Deno.stdin.isTerminal(),
   cwd?: string,
+  env: ProgramStart["env"] = {},
 ): string | undefined {
-  const isPermitted = mayRun(program);
+  const options = environmentOf({ env, ...cwd === undefined ? {} : { cwd } });
+  const isPermitted = mayStart(program, options);
   // On a terminal an attempt without the permission would make Deno ask for it.
   const mayTry = isPermitted || !(Deno.stdin.isTerminal() && Deno.stderr.isTerminal());
-  if (mayTry && Deno.build.os !== "windows") tryToRun(program, cwd);
+  if (mayTry && Deno.build.os !== "windows") tryToRun(program, options);
   if (!isPermitted) throw notPermitted(program);
   if (!leadsGroup || Deno.build.os === "windows") return undefined;
   return groupSignals() === undefined
     ? `signals reach ${program} alone, not what it starts: that needs --allow-run=${program},kill`
     : undefined;
+}
+
+/** Whether a program is permitted by its name, or by a path where it will be looked for. */
+export function mayStart(
+  program: string,
+  { cwd = ".", env }: Omit<ProgramStart, "command">,
+): boolean {
+  if (mayRun(program)) return true;
+  const directories = program.includes("/") ? [cwd] : env?.["PATH"]?.split(delimiter) ?? [];
+  return directories.some((directory) => mayRun(resolve(directory, program)));
 }
 
 /** That a program may not be started, and what would permit it. */
@@ -43,7 +61,22 @@ export function notPermitted(program: string): ClusterError {
 /** That a program cannot be started, from what the system said. */
 export function cannotRun(program: string, error: unknown, cwd?: string): CannotRun {
   const isMissing = error instanceof Deno.errors.NotFound;
-  const hint = program.includes(" ") ? "; what it is given stands apart from its name" : "";
+  // The system also says "not found" of a script whose interpreter is missing.
+  const file = isMissing ? spawnedFile(error) : undefined;
+  const shebang = file === undefined ? undefined : shebangOf(file);
+  if (shebang !== undefined) {
+    const why = isBrokenByCrlf(shebang) ? CRLF : `its interpreter is missing: #!${shebang.trim()}`;
+    return new CannotRun(program, why, 126, error);
+  }
+  const mayBeScript = file !== undefined &&
+    Deno.permissions.querySync({ name: "read", path: file }).state !== "granted";
+  const hint = /^\w+=/.test(program)
+    ? `; to set a variable, write env ${program} CMD`
+    : program.includes(" ")
+    ? "; what it is given stands apart from its name"
+    : mayBeScript
+    ? "; if it exists, check its #! line for a missing interpreter or CRLF"
+    : "";
   const why = isMissing
     ? `there is no such program${cwd === undefined ? "" : `, or no folder ${cwd}`}${hint}`
     : error instanceof Deno.errors.PermissionDenied
@@ -56,22 +89,25 @@ export function cannotRun(program: string, error: unknown, cwd?: string): Cannot
  * Makes the system look a program up, without starting it: the argument is longer than any system
  * takes. No permission but the one to run it is needed for that.
  */
-function tryToRun(program: string, cwd: string | undefined): void {
+function tryToRun(program: string, options: ReturnType<typeof environmentOf>): void {
   try {
     const args = ["x".repeat(IMPOSSIBLE_ARGUMENT_BYTES)];
     // What it would be given is not opened: what is wrong there would be taken for the program's.
     const stdio = { stdin: "inherit", stdout: "inherit", stderr: "inherit" } as const;
-    const where = cwd === undefined ? {} : { cwd };
-    new Deno.Command(program, { args, ...stdio, ...where }).spawn().kill("SIGKILL");
+    new Deno.Command(program, { args, ...stdio, ...options }).spawn().kill("SIGKILL");
   } catch (error) {
     const isWrong = error instanceof Deno.errors.NotFound ||
       error instanceof Deno.errors.PermissionDenied;
-    if (isWrong) throw cannotRun(program, error, cwd);
+    if (isWrong) throw cannotRun(program, error, options.cwd);
+    // `#!/usr/bin/env python3\r` would start, and fail with an obscure message.
+    const file = spawnedFile(error);
+    if (file !== undefined && isBrokenByCrlf(shebangOf(file) ?? "")) {
+      throw new CannotRun(program, CRLF, 126, error);
+    }
   }
 }
 
-/**
- * What every program finds in its environment in the place of our own secrets: a program that we
- * start is not to use the cluster in our name. An empty token counts as none.
- */
-export const withoutSecrets: Readonly<Record<string, string>> = { MUSTER_TOKEN: "" };
+/** The file that the runtime resolved a program to; only its error message tells. */
+function spawnedFile(error: unknown): string | undefined {
+  return /^Failed to spawn '(.+)': .*\(os error \d+\)$/.exec(messageOf(error))?.[1];
+}

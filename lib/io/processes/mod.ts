@@ -8,7 +8,12 @@
  *
  * | owns                                                   | file                  |
  * |--------------------------------------------------------|-----------------------|
- * | whether a program may and can be run, with no secrets  | `may_run.ts`          |
+ * | whether a program may and can be run                   | `may_run.ts`, `script_header.ts` |
+ * | a program's variables, without our secrets             | `environment.ts`      |
+ * | a program's log, cut into lines                        | `log_lines.ts`        |
+ * | ending a process group, and waiting for it             | `group_exit.ts`       |
+ * | the groups that a crashed node left running            | `group_record.ts`     |
+ * | the processes of this machine                          | `process_table.ts`    |
  * | a program with our input and output, its end with ours | `child_program.ts`    |
  * | programs over pipes: start, signals, end               | `system_processes.ts` |
  * | lines to a program, lines from it                      | `system_processes.ts`, `line_splitter.ts` |

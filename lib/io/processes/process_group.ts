@@ -1,10 +1,4 @@
-import { type Millis, PROGRAM_GRACE_MS, sleep } from "../../core/mod.ts";
-import { SystemClock } from "../clock_and_entropy.ts";
-
-/**
- * Milliseconds between two looks whether anything of a group is left: most of them end within one.
- */
-const GROUP_POLL_MS: Millis = 20;
+import { withoutSecrets } from "./environment.ts";
 
 /**
  * How the members of a process group are signalled: what a program started beside the program
@@ -34,26 +28,6 @@ export function groupSignals(): GroupSignals | undefined {
 }
 
 /**
- * Ends what is left of a group whose leader has ended: SIGTERM, and SIGKILL after 5 s.
- *
- * @param wasAsked whether all of it was sent SIGTERM before: twice would mean "at once" to many.
- */
-export async function endGroup(
-  group: GroupSignals,
-  leader: number,
-  wasAsked: boolean,
-): Promise<void> {
-  if (!wasAsked && !await group.send(leader, "SIGTERM")) return;
-  const clock = new SystemClock();
-  const giveUpAt = clock.now() + PROGRAM_GRACE_MS;
-  // SIGCONT tells whether anybody is left, and lets those who were stopped heed the SIGTERM.
-  while (await group.send(leader, "SIGCONT")) {
-    if (clock.now() >= giveUpAt) return void await group.send(leader, "SIGKILL");
-    await sleep(clock, GROUP_POLL_MS);
-  }
-}
-
-/**
  * Whether a program may be started, or any when none is named; it never asks for the permission.
  */
 export function mayRun(command?: string): boolean {
@@ -77,6 +51,7 @@ async function spawnKill(leader: number, signal: Deno.Signal): Promise<boolean> 
   try {
     const command = new Deno.Command("kill", {
       args: [`-${signal.slice(3)}`, "--", `-${leader}`],
+      env: withoutSecrets,
       stdin: "null",
       stdout: "null",
       stderr: "null",

@@ -1,40 +1,56 @@
 import {
   ClusterError,
   FRAME_BYTES,
-  LOG_LINE_CHARACTERS,
   type Processes,
   type ProcessHandler,
+  PROGRAM_GRACE_MS,
   type ProgramStart,
   type RunningProcess,
   type UsageOfGroups,
   WRITE_CHUNK_BYTES,
 } from "../../core/mod.ts";
+import { environmentOf } from "./environment.ts";
+import { groupExit, KILL_WAIT_MS } from "./group_exit.ts";
+import { GroupRecord } from "./group_record.ts";
+import { LogLines } from "./log_lines.ts";
 import { LineSplitter } from "./line_splitter.ts";
-import { cannotRun, checkMayRun, notPermitted, withoutSecrets } from "./may_run.ts";
-import { type GroupSignals, groupSignals, mayRun } from "./process_group.ts";
+import { cannotRun, checkMayRun, mayStart, notPermitted } from "./may_run.ts";
+import { type GroupSignals, groupSignals } from "./process_group.ts";
 import { processUsage } from "./process_usage.ts";
 
 /** Milliseconds in which the pipes of a program that has ended are read to their end. */
 const LEFTOVER_MS = 100;
+/** Lines a millisecond that are read from a daemon's pipe: a faster one waits, and loses none. */
+const LOG_LINES_PER_MS = 20;
+/** Bytes a millisecond, likewise. */
+const LOG_BYTES_PER_MS = 4_096;
 
 /** The programs of this machine. */
 export class SystemProcesses implements Processes {
+  #record: GroupRecord | undefined;
+
   /** Makes sure that a program may and can be started. */
-  check(program: string, cwd?: string): string | undefined {
-    return checkMayRun(program, true, cwd);
+  check(program: string, cwd?: string, env?: ProgramStart["env"]): string | undefined {
+    return checkMayRun(program, true, cwd, env);
+  }
+
+  /** Ends what a crashed node left running, and records what is started from now on. */
+  recover(directory: string, warn: (message: string) => void, done: () => void): void {
+    if (Deno.build.os === "windows") return done();
+    this.#record = new GroupRecord(directory, warn);
+    void this.#record.endOrphans().then(done);
   }
 
   /** Starts a program, with our pipes, in a group of its own. */
   spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess {
     const [program = "", ...args] = start.command;
-    if (!mayRun(program)) throw notPermitted(program);
-    const { cwd, env } = start;
+    const options = environmentOf(start);
+    if (!mayStart(program, options)) throw notPermitted(program);
     let child: Deno.ChildProcess;
     try {
       child = new Deno.Command(program, {
         args,
-        ...cwd === undefined ? {} : { cwd },
-        env: { ...withoutSecrets, ...env },
+        ...options,
         stdin: "piped",
         stdout: "piped",
         stderr: "piped",
@@ -42,9 +58,10 @@ export class SystemProcesses implements Processes {
         detached: Deno.build.os !== "windows",
       }).spawn();
     } catch (error) {
-      throw cannotRun(program, error);
+      throw cannotRun(program, error, start.cwd);
     }
-    return new SystemProcess(child, handler);
+    this.#record?.add(child.pid, start.stopTimeoutMs ?? PROGRAM_GRACE_MS);
+    return new SystemProcess(child, handler, start.isDaemon === true, this.#record);
   }
 
   /** What groups take. */
@@ -58,22 +75,29 @@ class SystemProcess implements RunningProcess {
   readonly #child: Deno.ChildProcess;
   readonly #group: GroupSignals | undefined = groupSignals();
   readonly #input: InputPipe;
+  readonly #record: GroupRecord | undefined;
   #isGone = false;
+  #wasTerminated = false;
+  #killedAt = Infinity;
 
-  constructor(child: Deno.ChildProcess, handler: ProcessHandler) {
+  constructor(
+    child: Deno.ChildProcess,
+    handler: ProcessHandler,
+    isDaemon: boolean,
+    record?: GroupRecord,
+  ) {
     this.#child = child;
+    this.#record = record;
     this.#input = new InputPipe(child.stdin, () => handler.writable());
-    const output = new LineSplitter(FRAME_BYTES, {
-      line: (text) => handler.line(text),
-      tooLong: (beginning) => handler.tooLong(beginning.length),
-    });
-    const errors = new LineSplitter(LOG_LINE_CHARACTERS, {
-      line: (text) => handler.errorLine(text),
-      tooLong: (beginning) => handler.errorLine(beginning),
-    });
+    const output = isDaemon
+      ? new LogLines((text) => handler.line(text))
+      : new LineSplitter(FRAME_BYTES, {
+        line: (text, isMalformed) => handler.line(text, isMalformed),
+        tooLong: (beginning) => handler.tooLong(beginning.length),
+      });
     void this.#follow(handler, [
-      new OutputPipe(child.stdout, output),
-      new OutputPipe(child.stderr, errors),
+      new OutputPipe(child.stdout, output, isDaemon),
+      new OutputPipe(child.stderr, new LogLines((text) => handler.errorLine(text)), isDaemon),
     ]);
   }
 
@@ -92,6 +116,10 @@ class SystemProcess implements RunningProcess {
   kill(signal: "TERM" | "KILL"): void {
     // Its process id may be another's by now.
     if (this.#isGone) return;
+    // A second SIGTERM means "at once" to many programs.
+    if (signal === "TERM" && this.#wasTerminated) return;
+    if (signal === "TERM") this.#wasTerminated = true;
+    else this.#killedAt = Math.min(this.#killedAt, performance.now());
     if (this.#group !== undefined) return void this.#group.send(this.pid, `SIG${signal}`);
     try {
       this.#child.kill(`SIG${signal}`);
@@ -100,38 +128,83 @@ class SystemProcess implements RunningProcess {
     }
   }
 
-  /** Its end is that of the process: what it started may hold its pipes open for ever. */
+  /** Its end is that of its group: a process that left the group may hold the pipes for ever. */
   async #follow(handler: ProcessHandler, pipes: readonly OutputPipe[]): Promise<void> {
     const read = Promise.all(pipes.map((pipe) => pipe.read()));
     const { code, signal } = await this.#child.status;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const late = new Promise<void>((resolve) => timer = setTimeout(resolve, LEFTOVER_MS));
-    await Promise.race([read, late]);
-    clearTimeout(timer);
-    // What it started and left behind ends now: later the number of its group may be another's.
-    await this.#group?.send(this.pid, "SIGKILL");
+    const how = signal === null ? { code, signal } : { code: null, signal };
+    if (this.#group !== undefined && await this.#group.send(this.pid, "SIGCONT")) {
+      // Its last replies count.
+      await atMost(LEFTOVER_MS, read);
+      if (handler.leaderEnded === undefined) this.kill("KILL");
+      else handler.leaderEnded(how);
+      await groupExit(this.#group, this.pid, () => this.#killedAt + KILL_WAIT_MS);
+    }
     this.#isGone = true;
+    const forgotten = this.#record?.remove(this.pid);
+    for (const pipe of pipes) pipe.hurry();
+    // Twice: when the event loop was busy, the first timer is due before the pipes are read.
+    await atMost(LEFTOVER_MS, read);
+    await atMost(LEFTOVER_MS, read);
     for (const pipe of pipes) pipe.close();
     this.#input.end();
-    handler.ended(signal === null ? { code, signal } : { code: null, signal });
+    await Promise.all([read, forgotten]);
+    handler.ended(how);
   }
+}
+
+/** Waits for a promise, but no longer than so many milliseconds. */
+async function atMost(ms: number, promise: Promise<unknown>): Promise<void> {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  await Promise.race([promise, new Promise((resolve) => timer = setTimeout(resolve, ms))]);
+  clearTimeout(timer);
 }
 
 /** What a program writes, cut into lines. */
 class OutputPipe {
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
-  readonly #lines: LineSplitter;
+  readonly #lines: LineSplitter | LogLines;
+  #isPaced: boolean;
+  #wake: (() => void) | undefined;
+  /** When the output so far is within the rate limit. */
+  #readAt = 0;
 
-  constructor(stream: ReadableStream<Uint8Array>, lines: LineSplitter) {
+  constructor(
+    stream: ReadableStream<Uint8Array>,
+    lines: LineSplitter | LogLines,
+    isPaced: boolean,
+  ) {
     this.#reader = stream.getReader();
     this.#lines = lines;
+    this.#isPaced = isPaced;
+  }
+
+  /** Reads the rest without pauses. */
+  hurry(): void {
+    this.#isPaced = false;
+    this.#wake?.();
+  }
+
+  /** Passes on a millisecond's worth at a time: 64 KiB of short lines would flood the log. */
+  async #pushPaced(bytes: Uint8Array): Promise<void> {
+    for (let from = 0; from < bytes.length; from += LOG_BYTES_PER_MS) {
+      const slice = bytes.subarray(from, from + LOG_BYTES_PER_MS);
+      this.#lines.push(slice);
+      const lines = slice.reduce((count, byte) => count + Number(byte === 0x0a), 0);
+      const now = performance.now();
+      this.#readAt = Math.max(this.#readAt, now) +
+        Math.max(lines / LOG_LINES_PER_MS, slice.length / LOG_BYTES_PER_MS);
+      if (!this.#isPaced || this.#readAt - now <= 1) continue;
+      await atMost(this.#readAt - now, new Promise<void>((resolve) => this.#wake = resolve));
+    }
   }
 
   /** Reads to the end. */
   async read(): Promise<void> {
     try {
       for (let part = await this.#reader.read(); !part.done; part = await this.#reader.read()) {
-        this.#lines.push(part.value);
+        if (this.#isPaced) await this.#pushPaced(part.value);
+        else this.#lines.push(part.value);
       }
     } catch {
       // A pipe that breaks is one that has ended.

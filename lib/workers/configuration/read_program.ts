@@ -41,8 +41,8 @@ export function readProgram(
 ): ProgramPlan {
   checkName(name);
   const fields = new FieldReader(placeOf, given, FIELDS);
-  const command = fields.texts("command", "texts: the program, and what it is given");
-  if (command === undefined || command.length === 0) {
+  const command = fields.value("command");
+  if (!isCommand(command)) {
     throw fields.wrong("command", "it is the program and what it is given, as a list of texts");
   }
   const supervision = readSupervision(fields);
@@ -64,6 +64,12 @@ export function readProgram(
     group,
     supervision,
   };
+}
+
+/** An argument may be empty, as in `redis-server --save ""`. */
+function isCommand(value: unknown): value is string[] {
+  return Array.isArray(value) && value.length > 0 && value[0] !== "" &&
+    value.every((each) => typeof each === "string" && !each.includes("\0"));
 }
 
 function checkName(name: string): void {
@@ -90,6 +96,9 @@ function readSupervision(fields: FieldReader): SupervisionOptions {
     drainTimeoutMs: time("drainTimeoutMs", 30_000),
     stopTimeoutMs: time("stopTimeoutMs", 5_000),
     hungAfterMs: time("hungAfterMs", 30_000),
+    ...protocol === "plain" && fields.value("hungAfterMs") === undefined
+      ? { maySkipCalls: true }
+      : {},
     maxMemoryBytes: readSize(fields, "maxMemory"),
   };
 }

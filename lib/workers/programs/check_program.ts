@@ -5,6 +5,7 @@ import {
   type ProgramStart,
   type UsageOfGroups,
 } from "../../core/mod.ts";
+import type { NodeContext } from "../../part/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
 
 /**
@@ -15,9 +16,9 @@ import type { ProgramPlan } from "../program_options.ts";
  */
 export async function checkProgram(
   processes: Processes,
-  { name, command: [file = ""], cwd, supervision }: ProgramPlan,
+  { name, command: [file = ""], cwd, env, supervision }: ProgramPlan,
 ): Promise<string | undefined> {
-  const limits = processes.check(file, cwd);
+  const limits = processes.check(file, cwd, env);
   if (supervision.maxMemoryBytes === undefined) return limits;
   const { promise, resolve } = Promise.withResolvers<UsageOfGroups | ClusterError>();
   processes.usage([], resolve);
@@ -35,11 +36,20 @@ export async function checkProgram(
  *
  * @param token that of its group, if it has one.
  */
-export function startOf({ command, cwd, env }: ProgramPlan, token?: number): ProgramStart {
+export function startOf(
+  { command, cwd, env, supervision }: ProgramPlan,
+  token?: number,
+): ProgramStart {
   const group: Record<string, string> = token === undefined
     ? {}
     : { MUSTER_GROUP_TOKEN: String(token) };
-  return { command, env: { ...env, ...group }, ...(cwd === undefined ? {} : { cwd }) };
+  return {
+    command,
+    env: { ...env, ...group },
+    isDaemon: supervision.protocol === "none",
+    stopTimeoutMs: supervision.stopTimeoutMs,
+    ...(cwd === undefined ? {} : { cwd }),
+  };
 }
 
 /**
@@ -52,4 +62,14 @@ export function processesOf(ports: Ports): Promise<Processes> {
     if (ports.loadProcesses !== undefined) return ports.loadProcesses(resolve);
     reject(new ClusterError("NOT_PERMITTED", "Programs cannot be started here"));
   });
+}
+
+/** What runs a node's programs, once those that its previous run left behind have ended. */
+export async function recoveredProcesses({ ports, events }: NodeContext): Promise<Processes> {
+  const processes = await processesOf(ports);
+  const directory = ports.store?.directory;
+  if (directory === undefined || processes.recover === undefined) return processes;
+  const warn = (message: string) => events.emit({ event: "warning", code: "WORKER_LOST", message });
+  await new Promise<void>((resolve) => processes.recover?.(directory, warn, resolve));
+  return processes;
 }

@@ -1,4 +1,10 @@
-import { type Clock, LOG_LINE_CHARACTERS, type Millis, RateLimit } from "../../core/mod.ts";
+import {
+  type Clock,
+  LOG_LINE_CHARACTERS,
+  type Millis,
+  piecesOf,
+  RateLimit,
+} from "../../core/mod.ts";
 import {
   LAST_WORDS_CHARACTERS,
   LAST_WORDS_LINES,
@@ -38,6 +44,10 @@ interface Pages {
   now: LogLine[];
   readonly limit: RateLimit;
   dropped: number;
+  /** Whether its pipes are read at a bounded rate, so that no line needs to be dropped. */
+  isPaced?: boolean;
+  /** The `seq` of the latest line that had to make room. */
+  evicted?: number;
 }
 
 /** The last lines that the workers of a node wrote. */
@@ -59,8 +69,9 @@ export class LogBook {
   }
 
   /** Another process begins as that worker: of the lines there are those of the last one stay. */
-  begin(program: string, worker: number): void {
+  begin(program: string, worker: number, isPaced = false): void {
     const pages = this.#pagesOf(program, worker);
+    pages.isPaced = isPaced;
     if (pages.now.length > 0) [pages.before, pages.now] = [pages.now, []];
   }
 
@@ -74,16 +85,18 @@ export class LogBook {
   /** Takes a line; past a bound a second they are counted instead. */
   add(program: string, worker: number, text: string, level?: string, trace?: string): void {
     const pages = this.#pagesOf(program, worker);
-    if (!pages.limit.take(this.#clock.now())) {
+    if (!pages.isPaced && !pages.limit.take(this.#clock.now())) {
       pages.dropped++;
       return;
     }
     this.#tellDropped(pages);
-    this.#write(pages, {
-      text: text.slice(0, LOG_LINE_CHARACTERS),
-      ...(trace === undefined ? {} : { trace }),
-      ...(level === undefined ? {} : { level }),
-    });
+    for (const piece of piecesOf(text, LOG_LINE_CHARACTERS)) {
+      this.#write(pages, {
+        text: piece,
+        ...(trace === undefined ? {} : { trace }),
+        ...(level === undefined ? {} : { level }),
+      });
+    }
   }
 
   /** Writes down what became of a worker; those that are told of lines have heard that already. */
@@ -103,7 +116,9 @@ export class LogBook {
   /** Reads lines; no more than an answer takes. */
   read({ program, worker, after, lines }: LinesWanted): LinesRead {
     for (const pages of this.#pages.values()) this.#tellDropped(pages);
-    const found = [...this.#pages.values()].flatMap(({ before, now }) => [...before, ...now])
+    const found = [...this.#pages.values()].flatMap((
+      pages,
+    ) => [...pages.before, ...after === undefined ? [] : gapIn(pages), ...pages.now])
       .filter((line) =>
         (program === undefined || line.program === program) &&
         (worker === undefined || line.worker === worker) &&
@@ -153,17 +168,26 @@ export class LogBook {
   }
 
   #write(
-    { program, worker, now }: Pages,
+    pages: Pages,
     what: Pick<LogLine, "text" | "level" | "trace">,
     isTold = true,
   ): void {
+    const { program, worker, now } = pages;
     const at = this.#clock.wallTime();
     const line: LogLine = { seq: ++this.#last, at, program, worker, ...what };
     now.push(line);
-    if (now.length > WORKER_LOG_LINES) now.shift();
+    if (now.length > WORKER_LOG_LINES) pages.evicted = (now.shift() as LogLine).seq;
     if (isTold) this.#told(line);
     for (const wake of this.#waiting) wake();
   }
+}
+
+/** A notice for a follower that has fallen behind, in the place of the last line that it missed. */
+function gapIn({ program, worker, now, before, evicted }: Pages): LogLine[] {
+  const first = now[0] ?? before[0];
+  if (evicted === undefined || first === undefined) return [];
+  const text = `earlier lines are only in the node's log: ${WORKER_LOG_LINES} are kept here`;
+  return [{ seq: evicted, at: first.at, program, worker, level: "warning", text }];
 }
 
 /** The first of these lines that fit an answer: no line is so long that none does. */

@@ -10,7 +10,7 @@ import {
 } from "../../core/mod.ts";
 import type { CallNumber } from "../supervision/mod.ts";
 import { ABOUT_CHARACTERS, CALLS_PER_WORKER } from "../limits.ts";
-import type { Listener, Speech, WorkerCall } from "./speech.ts";
+import { type Listener, type Speech, valueFaultIn, type WorkerCall } from "./speech.ts";
 import type { WorkerCalls } from "./worker_calls.ts";
 
 /** The version of the protocol between a node and its workers. */
@@ -90,11 +90,16 @@ export class MessageSpeech implements Speech {
     this.#write('{"type":"drain"}');
   }
 
-  line(text: string): void {
+  line(text: string, isMalformed = false): void {
     const message = messageIn(text);
     if (message === undefined) return this.#strayLine(text);
-    const { id } = message;
-    switch (message["type"]) {
+    const { id, type } = message;
+    const fault = valueFaultIn(text, isMalformed);
+    if (fault !== undefined && isInteger(id) && (type === "reply" || type === "error")) {
+      const reason = `The worker's ${type} was refused: ${fault}`;
+      return this.#listener.failed(id, new ClusterError("HANDLER_FAILED", reason));
+    }
+    switch (type) {
       case "reply":
         if (!isInteger(id)) return this.#listener.strayLine(text);
         return this.#listener.answered(id, (message["body"] ?? null) as Json);
@@ -104,10 +109,12 @@ export class MessageSpeech implements Speech {
       case "ready":
         return this.#ready(message);
       case "log":
-        this.#log(message);
+        // As it was written: its fields would be logged with other digits.
+        if (fault !== undefined) this.#listener.log(text);
+        else this.#log(message);
         break;
       case "call":
-        this.#own.call(message, this.#isReady);
+        this.#own.call(message, this.#isReady, fault);
         break;
       case "cancel":
         this.#own.cancel(message);

@@ -18,7 +18,7 @@
  *
  * @module
  */
-export { checkProgram, processesOf } from "./check_program.ts";
+export { checkProgram, processesOf, recoveredProcesses } from "./check_program.ts";
 export { type ChangingPrograms, type ReadPlans, reloadConfig } from "./config_request.ts";
 export type { ProgramChanges } from "./program_succession.ts";
 export { Programs } from "./programs.ts";

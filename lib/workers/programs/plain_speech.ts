@@ -1,11 +1,13 @@
-import type { Json } from "../../core/mod.ts";
+import { ClusterError, type Json } from "../../core/mod.ts";
 import type { CallNumber } from "../supervision/mod.ts";
-import type { Listener, Speech, WorkerCall } from "./speech.ts";
+import { type Listener, type Speech, valueFaultIn, type WorkerCall } from "./speech.ts";
 
 /** Characters of a line that an error shows. */
 const SHOWN_CHARACTERS = 200;
 const BUFFERS = "does it buffer what it writes? jq --unbuffered, sed -u, grep --line-buffered, " +
   "python3 -u, mawk -W interactive, stdbuf -oL";
+/** How jq reports that it goes on without output for an input line, with that line's number. */
+const JQ_ERROR = /^jq: error \(at <stdin>:(\d+)\)/;
 
 /**
  * A filter that knows nothing of messages: a line of JSON in, a line of JSON out, one at a time.
@@ -20,11 +22,14 @@ export class PlainSpeech implements Speech {
   #call: CallNumber | undefined;
   /** Whether that call has not left this process yet: no line can answer it. */
   #isUnsent = false;
+  readonly #isJq: boolean;
+  #linesSent = 0;
   #hasAnswered = false;
   #hasWarned = false;
 
-  /** Speaks to a worker through `write`, which sends a line. */
-  constructor(write: (line: string) => void, listener: Listener) {
+  /** Speaks to a worker through `write`, which sends a line; `program` is its executable. */
+  constructor(write: (line: string) => void, listener: Listener, program = "") {
+    this.#isJq = /(?:^|[/\\])jq(?:\.exe)?$/.test(program);
     this.#write = write;
     this.#listener = listener;
   }
@@ -34,6 +39,7 @@ export class PlainSpeech implements Speech {
 
   call(call: CallNumber, { body }: WorkerCall): void {
     this.#call = call;
+    this.#linesSent++;
     this.#write(body);
     this.#isUnsent = true;
     // A line that comes with the one before was written before this call: it is one too many.
@@ -52,7 +58,16 @@ export class PlainSpeech implements Speech {
   /** It learns of its end by that of its input. */
   drain(): void {}
 
-  line(text: string): void {
+  /** What other programs print there may be a mere warning, with the answer still to come. */
+  errorLine(text: string): void {
+    const call = this.#call;
+    if (!this.#isJq || call === undefined) return;
+    if (Number(JQ_ERROR.exec(text)?.[1]) !== this.#linesSent) return;
+    this.#call = undefined;
+    this.#listener.skipped(call, new ClusterError("HANDLER_FAILED", shown(text)));
+  }
+
+  line(text: string, isMalformed = false): void {
     const call = this.#call;
     if (call === undefined || this.#isUnsent) {
       const reason = `it wrote more than a line for a call (jq needs -c): ${shown(text)}`;
@@ -67,7 +82,10 @@ export class PlainSpeech implements Speech {
       return this.#listener.faulty(reason, call);
     }
     this.#hasAnswered = true;
-    this.#listener.answered(call, body);
+    const fault = valueFaultIn(text, isMalformed);
+    if (fault === undefined) return this.#listener.answered(call, body);
+    const reason = `The worker's reply was refused: ${fault}`;
+    this.#listener.failed(call, new ClusterError("HANDLER_FAILED", reason));
   }
 
   /** Nothing of it is left. */

@@ -96,7 +96,8 @@ export class ProgramSuccession {
    * ended.
    *
    * @param take told of the programs that there are from now on, as they take over.
-   * @throws {ClusterError} `RELOAD_FAILED` when a new one is no good: then nothing has changed.
+   * @throws {ClusterError} `RELOAD_FAILED` when a new one is no good: then nothing has changed,
+   * unless its predecessor had to end first.
    */
   async run(
     old: ProgramsByName,
@@ -110,7 +111,7 @@ export class ProgramSuccession {
     const tried = plans.filter(mayTry).flatMap(({ name }) => fresh.get(name) ?? []);
     for (const program of tried) this.aside.add(program);
     try {
-      await tryPrograms(this.#clock, tried);
+      await tryPrograms(this.#clock, tried, noGood);
     } catch (error) {
       await Promise.all(tried.map((program) => this.#end(program)));
       throw error;
@@ -131,14 +132,18 @@ export class ProgramSuccession {
       this.aside.delete(program);
       program.takeOver();
     }
+    const failures: ClusterError[] = [];
     await endInOrder(leaving, async (program) => {
       await this.#end(program);
       const successor = fresh.get(program.plan.name);
       // One that fails now is tried on, and says so.
       if (successor !== undefined && !tried.includes(successor)) {
-        await successor.order("start").catch(() => {});
+        await tryPrograms(this.#clock, [successor], downError).catch((error) =>
+          failures.push(error)
+        );
       }
     });
+    if (failures.length > 0) throw failures[0];
   }
 
   async #end(program: RunningProgram): Promise<void> {
@@ -169,15 +174,19 @@ interface TriedProgram {
  * @param programs none of them comes after a later one.
  * @throws {ClusterError} `RELOAD_FAILED` naming the one that is no good.
  */
-async function tryPrograms(clock: Clock, programs: readonly TriedProgram[]): Promise<void> {
+async function tryPrograms(
+  clock: Clock,
+  programs: readonly TriedProgram[],
+  errorOf: typeof noGood,
+): Promise<void> {
   for (const program of programs) {
     await program.order("start").catch((error) => {
-      throw noGood(program.plan.name, error.message, error.details);
+      throw errorOf(program.plan.name, error.message, error.details);
     });
   }
   await sleep(clock, programs.length > 0 ? TRIAL_MS : 0);
   const weak = programs.find((program) => !isWell(program.view()));
-  if (weak !== undefined) throw noGood(weak.plan.name, "it did not last");
+  if (weak !== undefined) throw errorOf(weak.plan.name, "it did not last");
 }
 
 function isWell({ state, workers }: ProgramView): boolean {
@@ -189,5 +198,11 @@ function isWell({ state, workers }: ProgramView): boolean {
 
 function noGood(name: string, reason: string, details: JsonObject = {}): ClusterError {
   const message = `Nothing has changed, for the new "${name}" is no good: ${reason}`;
+  return new ClusterError("RELOAD_FAILED", message, { details });
+}
+
+function downError(name: string, reason: string, details: JsonObject = {}): ClusterError {
+  const message =
+    `The new configuration is in effect, but "${name}" is down and being retried: ${reason}`;
   return new ClusterError("RELOAD_FAILED", message, { details });
 }

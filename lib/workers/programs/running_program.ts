@@ -246,6 +246,11 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     this.input({ type: "answered", worker, call });
   }
 
+  skipped(worker: WorkerNumber, call: CallNumber, error: ClusterError): void {
+    this.#calls.answered(worker, call, error);
+    this.input({ type: "skipped", worker, call });
+  }
+
   faulty(worker: WorkerNumber, reason: string, shownBy: CallNumber | undefined): void {
     if (shownBy === undefined) return this.input({ type: "faulty", worker, reason });
     const error = new ClusterError("HANDLER_FAILED", `${this.plan.name} failed: ${reason}`);
@@ -315,7 +320,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
 
   #spawn(number: WorkerNumber, slot: number): void {
     const { logs, processes } = this.#world;
-    logs.begin(this.plan.name, slot);
+    logs.begin(this.plan.name, slot, this.plan.supervision.protocol === "none");
     const worker = new Worker(number, slot, this);
     this.#workers.set(number, worker);
     try {
@@ -333,7 +338,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   #speak(worker: Worker): Speech {
     const { name, services, supervision: { protocol, concurrency } } = this.plan;
     if (protocol === "none") return new SilentSpeech(worker);
-    if (protocol === "plain") return new PlainSpeech(worker.write, worker);
+    if (protocol === "plain") return new PlainSpeech(worker.write, worker, this.plan.command[0]);
     const { node: { self }, call } = this.#world;
     const parentOf = (call: CallNumber) => this.#calls.servedBy(worker.worker, call);
     const greeting = {
@@ -384,7 +389,17 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     }
     const code = order === "reload" ? "RELOAD_FAILED" : "UNAVAILABLE";
     const log = this.#world.logs.lastWords(this.plan.name, this.#lastEnded);
-    asked?.reject(new ClusterError(code, error, log.length === 0 ? {} : { details: { log } }));
+    const message = order === "reload" ? error + this.#downtime() : error;
+    asked?.reject(new ClusterError(code, message, log.length === 0 ? {} : { details: { log } }));
+  }
+
+  /** A daemon stops before its successor starts, so a failed reload leaves a gap. */
+  #downtime(): string {
+    const { name, supervision } = this.plan;
+    const { state, workers } = this.view();
+    if (supervision.protocol !== "none" || state === "stopped") return "";
+    const what = workers.some(({ state }) => state === "ready") ? `one process of ${name}` : name;
+    return `; ${what} is down: the old process was stopped first, and the new one is being retried`;
   }
 
   #tell(news: ProgramNews): void {

@@ -1,4 +1,4 @@
-import type { ClusterError, Json } from "../../core/mod.ts";
+import { type ClusterError, inexactNumberIn, type Json } from "../../core/mod.ts";
 import type { CallNumber } from "../supervision/mod.ts";
 
 /** A call, as a worker is told of it. */
@@ -49,6 +49,8 @@ export interface Listener {
   answered(call: CallNumber, body: Json): void;
   /** It answered a call with an error. */
   failed(call: CallNumber, error: ClusterError): void;
+  /** It rejected a call without an answer, and may be out of step from now on. */
+  skipped(call: CallNumber, error: ClusterError): void;
   /** It said something else: it lives. */
   heard(): void;
   /** Nothing that it says can be trusted any more; a call that shows it has failed. */
@@ -71,8 +73,15 @@ export interface Speech {
   ping(): void;
   /** No calls follow. */
   drain(): void;
-  /** It wrote a line to its standard output. */
-  line(text: string): void;
+  /** It wrote a line to its standard output; `isMalformed`: with invalid UTF-8. */
+  line(text: string, isMalformed?: boolean): void;
+  /** It wrote a line to its standard error. */
+  errorLine?(text: string): void;
   /** It is gone. */
   ended(): void;
+}
+
+/** Why the values in a worker's line of JSON would not arrive as they were written. */
+export function valueFaultIn(line: string, isMalformed: boolean): string | undefined {
+  return isMalformed ? "It is not valid UTF-8" : inexactNumberIn(line);
 }

@@ -17,6 +17,8 @@ export interface WorkerHandler {
   serves(services: readonly string[] | undefined): void;
   /** It answered a call, even if nobody waits for the answer. */
   answered(worker: WorkerNumber, call: CallNumber, answer: Json | ClusterError): void;
+  /** It rejected a call without an answer. */
+  skipped(worker: WorkerNumber, call: CallNumber, error: ClusterError): void;
   /** Nothing that it says can be trusted any more; a call that shows it has failed. */
   faulty(worker: WorkerNumber, reason: string, shownBy: CallNumber | undefined): void;
   /** Its process is gone. */
@@ -91,8 +93,8 @@ export class Worker implements ProcessHandler, Listener {
 
   // What its process does:
 
-  line(text: string): void {
-    this.#speech?.line(text);
+  line(text: string, isMalformed?: boolean): void {
+    this.#speech?.line(text, isMalformed);
   }
 
   tooLong(characters: number): void {
@@ -101,6 +103,11 @@ export class Worker implements ProcessHandler, Listener {
 
   errorLine(text: string): void {
     this.log(text);
+    this.#speech?.errorLine?.(text);
+  }
+
+  leaderEnded(how: ProgramEnd): void {
+    this.#handler.input({ type: "leader-ended", worker: this.worker, how });
   }
 
   writable(): void {
@@ -134,6 +141,10 @@ export class Worker implements ProcessHandler, Listener {
 
   failed(call: CallNumber, error: ClusterError): void {
     this.#handler.answered(this.worker, call, error);
+  }
+
+  skipped(call: CallNumber, error: ClusterError): void {
+    this.#handler.skipped(this.worker, call, error);
   }
 
   heard(): void {

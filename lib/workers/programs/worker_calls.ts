@@ -90,15 +90,17 @@ export class WorkerCalls {
     this.#under.clear();
   }
 
-  /** Makes the call that a message asks for, and answers it with its `id`. */
-  call(message: JsonObject, isReady: boolean): void {
+  /** Makes the call that a message asks for, and answers it with its `id`; a `fault` refuses it. */
+  call(message: JsonObject, isReady: boolean, fault?: string): void {
     const { id, service, body, node, parent, key, idempotent, traceparent } = message;
     const { trace, tracestate } = message;
     const { timeoutMs = CALL_TIMEOUT_MS } = message;
     // Without a number nothing can be answered.
     if (!isInteger(id)) return;
     const served = parent === undefined ? NO_PARENT : this.#parentOf(parent as number);
-    const objection = this.#objectionTo(message, id, served, isReady);
+    const objection = fault !== undefined
+      ? new ClusterError("BAD_REQUEST", fault)
+      : this.#objectionTo(message, id, served, isReady);
     if (objection !== undefined) {
       return this.#answer({ ...errorMessage(objection, { id }), started: false });
     }

@@ -24,6 +24,11 @@ export interface SupervisionOptions {
   readonly stopTimeoutMs: Millis;
   /** From the deadline of a call without an answer to when its worker is hung. Default 30,000. */
   readonly hungAfterMs: Millis;
+  /**
+   * Whether a worker may print nothing for a call, as filters do on bad input. It is then replaced
+   * as soon as that call is given up and another waits, and that is not counted as a crash.
+   */
+  readonly maySkipCalls?: boolean;
   /** Memory of a worker and all that it started, past which it is replaced. Default: no bound. */
   readonly maxMemoryBytes?: number | undefined;
 }
@@ -70,6 +75,10 @@ export type WorkerInput =
    * that the shell has answered for that reason is named in `answered`; the others fail.
    */
   | { type: "faulty"; worker: WorkerNumber; reason: string; answered?: CallNumber }
+  /** It will not answer a call, which the shell has failed: it is replaced, and not as a crash. */
+  | { type: "skipped"; worker: WorkerNumber; call: CallNumber }
+  /** Its process has exited, and others of its group still run. */
+  | { type: "leader-ended"; worker: WorkerNumber; how: ProgramEnd }
   /** Its process is gone. */
   | { type: "ended"; worker: WorkerNumber; how: ProgramEnd }
   /** What its process group has of the machine's memory. */

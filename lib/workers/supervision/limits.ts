@@ -75,3 +75,8 @@ export const LAST_WORD_MS = 100;
  * has to write what it holds.
  */
 export const INPUT_END_MS = 2_000;
+/**
+ * Milliseconds that a filter may hold up other calls with one that was given up. It doubles with
+ * each replacement until a call is answered, so that a filter that starts slowly gets through.
+ */
+export const SKIPPED_CALL_MS = 250;

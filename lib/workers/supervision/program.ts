@@ -10,7 +10,7 @@ import type {
   SupervisionOptions,
   WorkerInput,
 } from "./interface.ts";
-import { RESTART_LONGEST_MS } from "./limits.ts";
+import { RESTART_LONGEST_MS, SKIPPED_CALL_MS } from "./limits.ts";
 import { Offering } from "./offering.ts";
 import { Requests } from "./requests.ts";
 import { isCrowded, Scaling } from "./scaling.ts";
@@ -44,6 +44,8 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
   #recycleAt: Millis = -Infinity;
   /** People were told of crashes in a row, and some slot is not healthy yet. */
   #isLoopTold = false;
+  /** How long a given-up call may hold up others: see `SKIPPED_CALL_MS`. */
+  #skipAfterMs: Millis = SKIPPED_CALL_MS;
   /** Nothing is due before this. */
   #dueAt: Millis = Infinity;
 
@@ -139,6 +141,27 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     const waiting = this.#dispatcher.queue.size;
     this.#scaling.noteQueue(this.#context.now, waiting);
     if (waiting > 0) this.#dueAt = Math.min(this.#dueAt, this.#growAt);
+    if (waiting === 0 || this.#context.options.maySkipCalls !== true) return;
+    for (const worker of this.#pool.workers.values()) {
+      this.#dueAt = Math.min(this.#dueAt, this.#skipAt(worker));
+    }
+  }
+
+  #skipAt({ state, abandonedAt }: WorkerProcess): Millis {
+    return state === "ready" ? abandonedAt + this.#skipAfterMs : Infinity;
+  }
+
+  /** Replaces the filters that hold up waiting calls with one that was given up. */
+  #replaceBlocked(): void {
+    const { now, options } = this.#context;
+    if (options.maySkipCalls !== true || this.#dispatcher.queue.size === 0) return;
+    const blocked = [...this.#pool.workers.values()].filter((each) => this.#skipAt(each) <= now);
+    if (blocked.length > 0) this.#skipAfterMs *= 2;
+    const reason = "it printed no line for a call, and other calls wait";
+    for (const worker of blocked) {
+      this.#context.emit({ type: "tell", news: { news: "hung", worker: worker.id, reason } });
+      this.#pool.discard(worker, reason);
+    }
   }
 
   /** Notes whether all workers are needed; to be asked before calls end, when most are there. */
@@ -211,6 +234,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
       case "answered":
         this.#noteLoad();
         worker.answer(input.call);
+        this.#skipAfterMs = SKIPPED_CALL_MS;
         this.#dispatcher.serve();
         this.#dueAt = Math.min(this.#dueAt, worker.dueAt);
         return;
@@ -230,6 +254,15 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         worker.loseCalls(`The worker broke the protocol: ${input.reason}`);
         worker.condemn(input.reason);
         return;
+      case "skipped":
+        worker.answer(input.call);
+        return this.#pool.discard(worker, "it rejected a call");
+      case "leader-ended": {
+        const reason = describeEnd(input.how);
+        // After a SIGTERM of ours, the rest of the group may still finish its calls.
+        if (worker.condemn(reason)) worker.loseCalls(`The worker is gone: ${reason}`);
+        return;
+      }
       case "memory":
         return this.#weigh(worker, input.residentBytes);
       case "not-spawned":
@@ -289,6 +322,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     const pool = this.#pool;
     for (const worker of pool.workers.values()) worker.review();
     this.#dispatcher.expire();
+    this.#replaceBlocked();
     this.#replace();
     this.#scale();
     pool.fill();

@@ -94,6 +94,18 @@ export class WorkerPool {
     return wasOnTrial;
   }
 
+  /** Ends a ready worker so that its slot is filled again, without counting a crash. */
+  discard(worker: WorkerProcess, reason: string): void {
+    if (worker.state !== "ready") return;
+    this.slotOf(worker)?.fill(undefined);
+    worker.condemn(reason);
+    const replacement = this.#replacement;
+    if (replacement?.successor !== worker || replacement.leaver !== undefined) return;
+    // A bad call is no fault of new code, and under steady bad calls no trial would ever finish.
+    this.#replacement = undefined;
+    replacement.slot.fill(undefined)?.retire();
+  }
+
   /** Starts the workers that are missing. */
   fill(): void {
     const { now } = this.#context;

@@ -32,6 +32,8 @@ export class WorkerProcess {
   answered = 0;
   /** Grows from call to call of the program: the worker with the greatest was used last. */
   lastUsed = 0;
+  /** When a call of it was given up; `Infinity` once it has answered. */
+  abandonedAt: Millis = Infinity;
   /** Why it is ended, when that is its own fault. */
   fault: string | undefined;
   #state: "starting" | "ready" | "draining" | "stopping" = "starting";
@@ -87,6 +89,7 @@ export class WorkerProcess {
   /** Answers a call, if it has it. */
   answer(call: CallNumber): void {
     this.silence.answered(this.#context.now);
+    this.abandonedAt = Infinity;
     if (this.calls.remove(call)) this.answered++;
   }
 
@@ -216,6 +219,7 @@ export class WorkerProcess {
 
   #expireCalls(): void {
     for (const call of this.calls.expire(this.#context.now)) {
+      this.abandonedAt = this.#context.now;
       this.#context.emit({ type: "cancel", worker: this.id, call, reason: "timeout" });
       const reason = "The worker did not answer in time";
       this.#context.emit({ type: "fail", call, code: "TIMEOUT", reason, isUnstarted: false });

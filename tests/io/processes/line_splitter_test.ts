@@ -44,3 +44,14 @@ Deno.test("bytes that are not UTF-8 become replacement characters, and cost no l
   // The first byte of two, behind which nothing comes.
   assertEquals(split(new Uint8Array([0x61, 0x0a, 0xc3]), 1, 8), ["a", "\ufffd"]);
 });
+
+Deno.test("invalid UTF-8 is told from a replacement character that was written", () => {
+  const good = encoder.encode("a\ufffd\n");
+  const bytes = new Uint8Array([...good, 0xe9, ...good, ...good, 0xef, 0x0a, 0x0a]);
+  for (let part = 1; part <= bytes.length; part++) {
+    const heard: boolean[] = [];
+    const splitter = new LineSplitter(8, { line: (_, isBad) => heard.push(isBad), tooLong() {} });
+    for (let at = 0; at < bytes.length; at += part) splitter.push(bytes.subarray(at, at + part));
+    assertEquals(heard, [false, true, false, true, false]);
+  }
+});

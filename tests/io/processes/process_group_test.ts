@@ -1,12 +1,17 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { CannotRun, ClusterError, PROGRAM_GRACE_MS } from "../../../lib/core/mod.ts";
 import { cannotRun, checkMayRun, notPermitted } from "../../../lib/io/processes/may_run.ts";
-import { endGroup, groupSignals } from "../../../lib/io/processes/process_group.ts";
+import { endGroup } from "../../../lib/io/processes/group_exit.ts";
+import { groupSignals } from "../../../lib/io/processes/process_group.ts";
 import { played } from "../../support/played_runtime.ts";
 import { HeldTime } from "../../support/held_time.ts";
 
 /** Ends a group whose members live for so long; gives the signals that it got, and when. */
-async function ended(livesMs: number, wasAsked: boolean): Promise<[signal: string, at: number][]> {
+async function ended(
+  livesMs: number,
+  wasAsked: boolean,
+  isZombie = false,
+): Promise<[signal: string, at: number][]> {
   using time = new HeldTime();
   const begunAt = time.now;
   const signals: [string, number][] = [];
@@ -18,7 +23,8 @@ async function ended(livesMs: number, wasAsked: boolean): Promise<[signal: strin
     },
   };
   let isOver = false;
-  const ending = endGroup(group, 7, wasAsked).then(() => isOver = true);
+  const list = () => isZombie ? Promise.resolve([]) : Promise.reject(new Error("no ps"));
+  const ending = endGroup(group, 7, wasAsked, PROGRAM_GRACE_MS, list).then(() => isOver = true);
   while (!isOver) {
     for (let step = 0; step < 10; step++) await null;
     time.pass(time.due[0] ?? 0);
@@ -37,7 +43,8 @@ Deno.test("what a program leaves behind is asked to end, looked after, and kille
     ["SIGCONT", 40],
   ]);
   const stubborn = await ended(Infinity, false);
-  assertEquals(stubborn.at(-1), ["SIGKILL", PROGRAM_GRACE_MS]);
+  assertEquals((await ended(Infinity, false, true)).at(-1), ["SIGCONT", 20], "only zombies");
+  assertEquals(stubborn.find(([signal]) => signal === "SIGKILL"), ["SIGKILL", PROGRAM_GRACE_MS]);
   assertEquals(stubborn.filter(([signal]) => signal !== "SIGCONT").length, 2);
 });
 

@@ -1,6 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ClusterError } from "../../../lib/core/mod.ts";
 import { processUsage, usageOf } from "../../../lib/io/processes/process_usage.ts";
+import { parsePs } from "../../../lib/io/processes/process_table.ts";
 import { played } from "../../support/played_runtime.ts";
 
 Deno.test("memory and time of a group are the sums of its processes", () => {
@@ -16,7 +17,7 @@ Deno.test("memory and time of a group are the sums of its processes", () => {
     "",
   ].join("\n");
   assertEquals(
-    usageOf(text, [100, 200, 300]),
+    usageOf(parsePs(text), [100, 200, 300]),
     new Map([
       [100, { residentBytes: 1_524 * 1_024, cpuMs: 2_000 + 3_600_000 + 172_800_000 }],
       [200, { residentBytes: 8 * 1_024, cpuMs: 1_500 }],

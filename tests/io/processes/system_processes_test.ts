@@ -113,7 +113,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a line past the bound is told of once, and the next is whole; one of a log is cut off",
+  name: "a line past the bound is told of once, and the next is whole; one of a log is split",
   ignore: isWindows,
   async fn() {
     const shell = new Shell(
@@ -121,9 +121,12 @@ Deno.test({
         `head -c 9000 /dev/zero | tr '\\0' y >&2`,
     );
     await shell.ended;
-    const [error] = shell.heard.filter((text) => text.startsWith("error: "));
-    assertEquals(error?.length, "error: ".length + LOG_LINE_CHARACTERS);
-    assertEquals(shell.heard.filter((text) => text !== error), [
+    const errors = shell.heard.filter((text) => text.startsWith("error: "));
+    assertEquals(errors.map(({ length }) => length - "error: ".length), [
+      LOG_LINE_CHARACTERS,
+      9000 - LOG_LINE_CHARACTERS,
+    ]);
+    assertEquals(shell.heard.filter((text) => !errors.includes(text)), [
       `too long: ${FRAME_BYTES}`,
       "next",
     ]);

@@ -6,9 +6,10 @@ import { checkProgram, processesOf, startOf } from "../../../lib/workers/program
 const PLAN = readProgram("greet", { command: ["greet", "-v"], env: { A: "1" } });
 
 Deno.test("a worker is started with its folder and variables, and with the token of its group", () => {
-  assertEquals(startOf(PLAN), { command: ["greet", "-v"], env: { A: "1" } });
+  const usual = { isDaemon: false, stopTimeoutMs: 5_000 };
+  assertEquals(startOf(PLAN), { ...usual, command: ["greet", "-v"], env: { A: "1" } });
   assertEquals(startOf({ ...PLAN, cwd: "/srv" }, 7), {
-    ...{ command: ["greet", "-v"], cwd: "/srv" },
+    ...{ ...usual, command: ["greet", "-v"], cwd: "/srv" },
     env: { A: "1", MUSTER_GROUP_TOKEN: "7" },
   });
 });
@@ -26,7 +27,7 @@ Deno.test("a program whose memory is bounded needs somebody who can tell how muc
   const bounded = readProgram("greet", { command: ["greet"], maxMemory: "1M", cwd: "/srv" });
   assertEquals(await checkProgram(machine(false), PLAN), "a note");
   assertEquals(await checkProgram(machine(true), bounded), "a note");
-  assertEquals(checked, [["greet", undefined], ["greet", "/srv"]]);
+  assertEquals(checked, [["greet", undefined, { A: "1" }], ["greet", "/srv", {}]]);
   const refused = await assertRejects(() => checkProgram(machine(false), bounded), ClusterError);
   assertEquals(refused.message, "The memory of greet cannot be bounded here: there is no ps");
   const here = machine(true);

@@ -41,3 +41,12 @@ Deno.test("only what a file says anew of programs is done", () => {
     assertEquals(names, { ...nothing, ...expected }, what);
   }
 });
+
+Deno.test("a new configuration whose daemon fails says that it is down", async () => {
+  const machine = new ProgramMachine();
+  await machine.run("web", { command: ["daemon"], protocol: "none" });
+  const outcome = await machine.done(
+    machine.become({ web: { command: ["weak"], protocol: "none" } }),
+  );
+  assertEquals(String(outcome).includes('"web" is down'), true, String(outcome));
+});

@@ -1,0 +1,43 @@
+import { LOG_LINE_CHARACTERS, type Millis, piecesOf } from "../../core/mod.ts";
+
+/** Milliseconds after which an unfinished line, such as a prompt or a progress bar, is logged. */
+const UNFINISHED_MS: Millis = 1_000;
+
+/** Cuts a program's log into lines and loses nothing: a long line comes in pieces. */
+export class LogLines {
+  readonly #log: (text: string) => void;
+  readonly #decoder = new TextDecoder();
+  #unfinished = "";
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(log: (text: string) => void) {
+    this.#log = log;
+  }
+
+  /** Takes what came. */
+  push(bytes: Uint8Array): void {
+    const text = this.#unfinished + this.#decoder.decode(bytes, { stream: true });
+    const lines = text.split("\n").flatMap((line) => piecesOf(line, LOG_LINE_CHARACTERS));
+    this.#unfinished = lines.pop() ?? "";
+    for (const line of lines) this.#log(line);
+    if (lines.length > 0) this.#cancelTimer();
+    if (this.#unfinished !== "") this.#timer ??= setTimeout(() => this.#flush(), UNFINISHED_MS);
+  }
+
+  /** The stream is over. */
+  end(): void {
+    this.#unfinished += this.#decoder.decode();
+    this.#flush();
+  }
+
+  #flush(): void {
+    this.#cancelTimer();
+    if (this.#unfinished !== "") this.#log(this.#unfinished);
+    this.#unfinished = "";
+  }
+
+  #cancelTimer(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+}

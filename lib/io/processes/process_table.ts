@@ -1,0 +1,90 @@
+import { messageOf, type ProcessUsage } from "../../core/mod.ts";
+import { withoutSecrets } from "./environment.ts";
+import { mayRun } from "./process_group.ts";
+
+const BYTES_PER_KIB = 1_024;
+const SECONDS = { day: 86_400, hour: 3_600, minute: 60 };
+/** Milliseconds of a clock tick in `/proc`: `USER_HZ` is 100 wherever Deno runs. */
+const TICK_MS = 10;
+/** Deno itself reads `/proc` only with `--allow-all`. A process may end before it is read. */
+const READ_PROC = `getconf PAGESIZE || echo 4096
+cat /proc/sys/kernel/random/boot_id || exit
+cat /proc/[0-9]*/stat || true`;
+
+/** A running process. */
+export interface ProcessRow extends ProcessUsage {
+  readonly pid: number;
+  readonly group: number;
+  /** Its pid and start time, which no later process shares. */
+  readonly identity: string;
+}
+
+/**
+ * The processes of this machine, without zombies: from `/proc` on Linux, else from `ps`.
+ *
+ * @throws {Error} saying what is missing.
+ */
+export async function processTable(): Promise<ProcessRow[]> {
+  if (Deno.build.os === "linux" && mayRun("sh")) {
+    const rows = parseProc(await outputOf("sh", ["-c", READ_PROC]).catch(() => ""));
+    if (rows.length > 0) return rows;
+  }
+  if (!mayRun("ps")) throw new Error("that needs the permission --allow-run=ps");
+  try {
+    return parsePs(await outputOf("ps", ["-axo", "pid=,pgid=,rss=,time=,stat=,lstart="]));
+  } catch (cause) {
+    throw new Error(`ps does not run here: ${messageOf(cause)}`, { cause });
+  }
+}
+
+async function outputOf(program: string, args: string[]): Promise<string> {
+  const env = { ...withoutSecrets, LC_ALL: "C", TZ: "UTC" };
+  const output = await new Deno.Command(program, { args, env, stdin: "null", stderr: "null" })
+    .output();
+  if (!output.success) throw new Error(`it knows no ${args[0]}`);
+  return new TextDecoder().decode(output.stdout);
+}
+
+function parseProc(text: string): ProcessRow[] {
+  const [pageBytes, boot, ...lines] = text.split("\n");
+  return lines.flatMap((line) => {
+    // The name may contain spaces and parentheses.
+    const [, pid, state, rest] = /^(\d+) \(.*\) (\S) ([-\d ]+)$/s.exec(line) ?? [];
+    if (rest === undefined) return [];
+    const fields = rest.split(" ");
+    // Numbered as in proc_pid_stat(5).
+    const field = (number: number) => Number(fields[number - 4]);
+    // A process shows as a zombie as soon as its first thread has ended.
+    if (state === "Z" && field(20) <= 1) return [];
+    return {
+      pid: Number(pid),
+      group: field(5),
+      identity: `${pid} ${boot} ${field(22)}`,
+      residentBytes: field(24) * Number(pageBytes),
+      cpuMs: (field(14) + field(15)) * TICK_MS,
+    };
+  });
+}
+
+/** Reads the output of `ps`. */
+export function parsePs(text: string): ProcessRow[] {
+  return text.split("\n").flatMap((line) => {
+    const [pid, group, resident, time, state, ...start] = line.trim().split(/\s+/);
+    if (time === undefined || state?.startsWith("Z")) return [];
+    return {
+      pid: Number(pid),
+      group: Number(group),
+      identity: `${pid} ${start.join(" ")}`,
+      residentBytes: Number(resident) * BYTES_PER_KIB,
+      cpuMs: millisOf(time),
+    };
+  });
+}
+
+/** Reads `[[dd-]hh:]mm:ss`, with or without a fraction. */
+function millisOf(time: string): number {
+  const [, days, hours, minutes, seconds] = /^(?:(\d+)-)?(?:(\d+):)?(\d+):([\d.]+)$/.exec(time) ??
+    [];
+  return 1_000 * (Number(days ?? 0) * SECONDS.day + Number(hours ?? 0) * SECONDS.hour +
+    Number(minutes ?? 0) * SECONDS.minute + Number(seconds ?? 0));
+}
