@@ -1,7 +1,8 @@
 import { assert } from "@std/assert";
 import { killProcess } from "../support/kill_process.ts";
 
-const MAIN = new URL("../../main.ts", import.meta.url).pathname;
+/** The entry point, for tests that need other permissions. */
+export const MAIN = new URL("../../main.ts", import.meta.url).pathname;
 /** Milliseconds after which what a process should do is a failure: its machine may be busy. */
 const DEADLINE_MS = 60_000;
 

@@ -1,14 +1,13 @@
 import { delimiter, resolve } from "node:path";
 import { CannotRun, ClusterError, messageOf, type ProgramStart } from "../../core/mod.ts";
 import { environmentOf } from "./environment.ts";
-import { isBrokenByCrlf, shebangOf } from "./script_header.ts";
+import { scriptFault } from "./script_header.ts";
 import { groupSignals, mayRun } from "./process_group.ts";
 
 /**
  * Bytes of an argument that no system takes: the program is looked up, opened, and never started.
  */
 const IMPOSSIBLE_ARGUMENT_BYTES = 4_194_304;
-const CRLF = "its #! line ends with CRLF (Windows line endings): convert the file with dos2unix";
 
 /**
  * Makes sure that a program may and can be started; it never asks for the permission.
@@ -63,11 +62,8 @@ export function cannotRun(program: string, error: unknown, cwd?: string): Cannot
   const isMissing = error instanceof Deno.errors.NotFound;
   // The system also says "not found" of a script whose interpreter is missing.
   const file = isMissing ? spawnedFile(error) : undefined;
-  const shebang = file === undefined ? undefined : shebangOf(file);
-  if (shebang !== undefined) {
-    const why = isBrokenByCrlf(shebang) ? CRLF : `its interpreter is missing: #!${shebang.trim()}`;
-    return new CannotRun(program, why, 126, error);
-  }
+  const fault = file === undefined ? undefined : scriptFault(file);
+  if (fault !== undefined) return new CannotRun(program, fault, 126, error);
   const mayBeScript = file !== undefined &&
     Deno.permissions.querySync({ name: "read", path: file }).state !== "granted";
   const hint = /^\w+=/.test(program)
@@ -99,11 +95,10 @@ function tryToRun(program: string, options: ReturnType<typeof environmentOf>): v
     const isWrong = error instanceof Deno.errors.NotFound ||
       error instanceof Deno.errors.PermissionDenied;
     if (isWrong) throw cannotRun(program, error, options.cwd);
-    // `#!/usr/bin/env python3\r` would start, and fail with an obscure message.
+    // The system rejects the argument before it reads a `#!` line.
     const file = spawnedFile(error);
-    if (file !== undefined && isBrokenByCrlf(shebangOf(file) ?? "")) {
-      throw new CannotRun(program, CRLF, 126, error);
-    }
+    const fault = file === undefined ? undefined : scriptFault(file);
+    if (fault !== undefined) throw new CannotRun(program, fault, 126, error);
   }
 }
 

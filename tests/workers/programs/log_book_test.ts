@@ -81,10 +81,10 @@ Deno.test("an answer has no more than fits, and says where to read on", () => {
   assertEquals(logs.read({ lines: 1_000 }).lines.map(({ seq }) => seq).at(0), count / 2 + 1);
 });
 
-Deno.test("lines fill an answer to the last character, and each is cut to its own bound", () => {
+Deno.test("lines fill an answer to the last character, and a long one is split", () => {
   const { logs } = book();
   const count = LOG_PAGE_CHARACTERS / LOG_LINE_CHARACTERS;
-  for (let n = 0; n < count; n++) logs.add("a", 1, "x".repeat(LOG_LINE_CHARACTERS + 1));
+  for (let n = 0; n < count; n++) logs.add("a", 1, "x".repeat(LOG_LINE_CHARACTERS * 2));
   const { lines } = logs.read({ after: 0, lines: 1_000 });
   assertEquals(lines.map(({ text }) => text.length), Array(count).fill(LOG_LINE_CHARACTERS));
   logs.add("a", 1, "y");
@@ -156,4 +156,12 @@ Deno.test("nobody waits for lines that are there, or for a book that is closed",
   logs.close();
   await waiting;
   assertEquals(clock.due, []);
+});
+
+Deno.test("a follower that has fallen behind is told so, once", () => {
+  const book = new LogBook(new ManualClock(), () => {});
+  for (let line = 0; line < 300; line++) book.add("web", 1, String(line));
+  const { lines, next } = book.read({ after: 0, lines: 1_000 });
+  assertEquals([lines[0]?.level, lines[1]?.text], ["warning", "100"]);
+  assertEquals(book.read({ after: next, lines: 1_000 }).lines, []);
 });

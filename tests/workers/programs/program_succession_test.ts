@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { readServices } from "../../../lib/workers/configuration/mod.ts";
 import { changesBetween } from "../../../lib/workers/programs/program_succession.ts";
+import { ProgramMachine } from "./program_machine.ts";
 
 const BEFORE = {
   db: { command: ["db"] },

@@ -16,6 +16,10 @@ class Heard implements Listener {
   answered(call: number, body: unknown): void {
     this.all.push(["answered", call, body]);
   }
+  skipped(call: number, error: ClusterError): void {
+    this.failed(call, error);
+  }
+
   failed(call: number, { code, message, retryable }: ClusterError): void {
     this.all.push(["failed", call, code, message, retryable]);
   }

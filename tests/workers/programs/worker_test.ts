@@ -12,6 +12,7 @@ function started() {
     input: (input) => void told.push(input),
     serves: note("serves"),
     answered: note("answered"),
+    skipped: () => {},
     faulty: note("faulty"),
     ended: note("ended"),
     log: note("log"),
