@@ -73,8 +73,16 @@ const STRINGS_AND_LONG_NUMBERS =
   /"[^"\\]*(?:\\.[^"\\]*)*"|(?<![\d.])-?(?:\d[\d.]{15,}(?:[eE][+-]?\d+)?|\d[\d.]*[eE][+-]?\d+)/gs;
 /** Characters of a number that an error shows: enough to find it. */
 const SHOWN = 60;
-/** Sixteen digits or a three-digit exponent: a double keeps every number that has neither. */
-const LONG_NUMBER = /\d(?:[\d.]{15}|[eE][+-]?\d\d\d)/;
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const POINT = 0x2e;
+const ZERO = 0x30;
+const NINE = 0x39;
+const LOWER_E = 0x65;
+const UPPER_E = 0x45;
+/** A double keeps every number with at most this many digits, and no long exponent. */
+const SAFE_DIGITS = 15;
+const LONG_EXPONENT = /^[+-]?\d{3}/;
 /** Significant digits that identify any double (`DBL_DECIMAL_DIG` of C). */
 const DOUBLE_DIGITS = 17;
 /** The most digits that `toPrecision` gives. */
@@ -82,7 +90,33 @@ const PRECISION_DIGITS = 100;
 
 /** A quick test for hot paths: `false` means that every number in the JSON text is exact. */
 export function mayHaveInexactNumber(json: string): boolean {
-  return LONG_NUMBER.test(json);
+  // By hand: a regular expression takes ten times as long as parsing to cross a long string.
+  let digits = 0;
+  for (let at = 0; at < json.length; at++) {
+    const sign = json.charCodeAt(at);
+    if (sign >= ZERO && sign <= NINE) {
+      if (++digits > SAFE_DIGITS) return true;
+    } else if (sign === QUOTE) at = endOfString(json, at);
+    else if (digits > 0 && sign !== POINT) {
+      const isExponent = sign === LOWER_E || sign === UPPER_E;
+      if (isExponent && LONG_EXPONENT.test(json.slice(at + 1, at + 5))) return true;
+      digits = 0;
+    }
+  }
+  return false;
+}
+
+/**
+ * Where the string that begins at `from` ends: the next quote before which backslashes come in
+ * pairs.
+ */
+export function endOfString(text: string, from: number): number {
+  for (let at = text.indexOf('"', from + 1); at >= 0; at = text.indexOf('"', at + 1)) {
+    let slashes = 0;
+    while (text.charCodeAt(at - 1 - slashes) === BACKSLASH) slashes++;
+    if (slashes % 2 === 0) return at;
+  }
+  return text.length;
 }
 
 /**

@@ -1,3 +1,5 @@
+import { endOfString } from "../core/mod.ts";
+
 /** `"`, as all here a character code. */
 export const QUOTE = 0x22;
 /** `,`. */
@@ -12,8 +14,6 @@ export const CLOSING_BRACKET = 0x5d;
 export const OPENING_BRACE = 0x7b;
 /** `}`. */
 export const CLOSING_BRACE = 0x7d;
-/** `\\`. */
-export const BACKSLASH = 0x5c;
 
 /** How often a sign occurs; at most `most` + 1. */
 export function countSign(text: string, sign: string, most: number): number {
@@ -22,19 +22,6 @@ export function countSign(text: string, sign: string, most: number): number {
     found++;
   }
   return found;
-}
-
-/**
- * Where the string that begins at `from` ends: the next quote before which backslashes come in
- * pairs.
- */
-export function endOfString(text: string, from: number): number {
-  for (let at = text.indexOf('"', from + 1); at >= 0; at = text.indexOf('"', at + 1)) {
-    let slashes = 0;
-    while (text.charCodeAt(at - 1 - slashes) === BACKSLASH) slashes++;
-    if (slashes % 2 === 0) return at;
-  }
-  return text.length;
 }
 
 /**

@@ -1,10 +1,10 @@
+import { endOfString } from "../core/mod.ts";
 import {
   CLOSING_BRACE,
   CLOSING_BRACKET,
   COLON,
   COMMA,
   countSign,
-  endOfString,
   OPENING_BRACE,
   OPENING_BRACKET,
   QUOTE,

@@ -1,4 +1,5 @@
 import {
+  endOfString,
   isInteger,
   mayHaveInexactNumber,
   type Message,
@@ -8,7 +9,6 @@ import {
 import {
   CLOSING_BRACE,
   CLOSING_BRACKET,
-  endOfString,
   OPENING_BRACE,
   OPENING_BRACKET,
   QUOTE,

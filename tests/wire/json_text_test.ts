@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import { countSign, endOfString, isNestedDeeper } from "../../lib/wire/json_text.ts";
+import { countSign, isNestedDeeper } from "../../lib/wire/json_text.ts";
 import fc from "fast-check";
-import { FRAME_BYTES, MESSAGE_DEPTH } from "../../lib/core/mod.ts";
+import { endOfString, FRAME_BYTES, MESSAGE_DEPTH } from "../../lib/core/mod.ts";
 import { parseMessages, WireError } from "../../lib/wire/mod.ts";
 
 Deno.test("a string ends at the first quote that no backslash makes a part of it", () => {

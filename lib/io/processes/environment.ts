@@ -1,4 +1,3 @@
-import { delimiter, resolve } from "node:path";
 import type { ProgramStart } from "../../core/mod.ts";
 
 /**
@@ -16,9 +15,14 @@ export function environmentOf(
 ): { cwd?: string; env: Record<string, string> } {
   const variables = { ...withoutSecrets, ...env };
   if (cwd === undefined) return { env: variables };
+  if (Deno.build.os === "windows") return { cwd, env: variables };
+  const PWD = cwd.startsWith("/") ? cwd : pathFrom(Deno.cwd(), cwd);
   // The runtime would resolve an entry such as `venv/bin` against our own directory.
-  const PATH = variables["PATH"]?.split(delimiter).map((each) => resolve(cwd, each)).join(
-    delimiter,
-  );
-  return { cwd, env: { PWD: resolve(cwd), ...variables, ...PATH === undefined ? {} : { PATH } } };
+  const PATH = variables["PATH"]?.split(":").map((each) => pathFrom(PWD, each)).join(":");
+  return { cwd, env: { PWD, ...variables, ...PATH === undefined ? {} : { PATH } } };
+}
+
+/** A POSIX path, seen from a directory. `node:path` would cost every node megabytes of memory. */
+export function pathFrom(directory: string, path: string): string {
+  return path.startsWith("/") ? path : `${directory}/${path}`;
 }

@@ -1,6 +1,5 @@
-import { delimiter, resolve } from "node:path";
 import { CannotRun, ClusterError, messageOf, type ProgramStart } from "../../core/mod.ts";
-import { environmentOf } from "./environment.ts";
+import { environmentOf, pathFrom } from "./environment.ts";
 import { scriptFault } from "./script_header.ts";
 import { groupSignals, mayRun } from "./process_group.ts";
 
@@ -44,8 +43,8 @@ export function mayStart(
   { cwd = ".", env }: Omit<ProgramStart, "command">,
 ): boolean {
   if (mayRun(program)) return true;
-  const directories = program.includes("/") ? [cwd] : env?.["PATH"]?.split(delimiter) ?? [];
-  return directories.some((directory) => mayRun(resolve(directory, program)));
+  const directories = program.includes("/") ? [cwd] : env?.["PATH"]?.split(":") ?? [];
+  return directories.some((directory) => mayRun(pathFrom(directory, program)));
 }
 
 /** That a program may not be started, and what would permit it. */
