@@ -55,6 +55,7 @@ const PERMISSIONS = [
   "--allow-write",
   "--allow-run",
   "--allow-env",
+  "--allow-sys=statfs",
 ];
 
 /** What the arguments ask for; a text is what is wrong with them. */

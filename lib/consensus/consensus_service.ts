@@ -1,11 +1,4 @@
-import {
-  ClusterError,
-  type JsonObject,
-  type Metric,
-  type Millis,
-  type NodeId,
-  type Signal,
-} from "../core/mod.ts";
+import type { JsonObject, Metric, Millis, NodeId, Signal } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import { isLive, type ProfileName } from "../membership/swim/mod.ts";
 import type { ClusterIdentity, NodeContext } from "../part/mod.ts";
@@ -27,7 +20,7 @@ import {
 } from "./leader_info.ts";
 import { LeaderTracker } from "./leader_tracker.ts";
 import type { Leadership } from "./leadership.ts";
-import { LEAVING_GRACE_MS, MEMORY_BLOB_BYTES } from "./limits.ts";
+import { LEAVING_GRACE_MS } from "./limits.ts";
 import { memberServices } from "./member_services.ts";
 import { type MissingVoters, missingVoters, silentSince } from "./missing_voters.ts";
 import { type PaceAdvice, PaceWatch } from "./pace.ts";
@@ -36,6 +29,7 @@ import { CONSENSUS_MESSAGE_TYPES, type Counts, type LogEnd } from "./raft/mod.ts
 import { RaftNode } from "./raft_node.ts";
 import { Release } from "./release.ts";
 import type { ReplicatedMachine } from "./replicated_machine.ts";
+import { SpaceWatch } from "./space_watch.ts";
 import { CONSENSUS_TIMING } from "./timing.ts";
 import { VoterDrain } from "./voter_drain.ts";
 import type { VoterName, VoterNames } from "./voter_names.ts";
@@ -67,6 +61,7 @@ export class ConsensusService implements Leadership {
   readonly #discovery: LeaderDiscovery;
   readonly #release: Release;
   readonly #folder: FolderWatch;
+  readonly #space: SpaceWatch;
   readonly #pace: PaceWatch;
 
   /**
@@ -105,6 +100,7 @@ export class ConsensusService implements Leadership {
     this.#discovery = new LeaderDiscovery(context, membership, leaders, raft);
     this.#release = new Release(context, leaders, raft, autopilot, rpc, patienceMs);
     this.#folder = new FolderWatch(context, membership);
+    this.#space = new SpaceWatch(context, membership, raft);
     this.#pace = new PaceWatch(context, profile, membership, leaders, raft);
     this.departures = new Departures(context, membership, leaders, drain, this.#release);
     this.restart = new VoterRestart(context, membership, leaders, raft);
@@ -158,6 +154,7 @@ export class ConsensusService implements Leadership {
   /** Ends: whatever waits for agreement fails. */
   stop(): void {
     this.#folder.stop();
+    this.#space.stop();
     this.#pace.stop();
     this.departures.stop();
     this.#discovery.stop();
@@ -213,9 +210,8 @@ export class ConsensusService implements Leadership {
    * @throws {ClusterError} `NO_SPACE` when one cannot.
    */
   checkRoom(bytes: number): void {
-    if (this.#context.store.isDurable) return;
-    if ((this.#raft.machine.blobBytes ?? 0) + bytes <= MEMORY_BLOB_BYTES) return;
-    throw new ClusterError("NO_SPACE", "The memory for jobs is full: start the nodes with --data");
+    const { voters, learners } = this.view;
+    this.#space.check(bytes, [...voters, ...learners]);
   }
 
   /** What a member is in the agreement. */
@@ -302,6 +298,7 @@ export class ConsensusService implements Leadership {
       }),
       ...departures.notes,
       ...this.#folder.notes(),
+      ...this.#space.notes(),
       ...(pace === undefined ? [] : [pace.text]),
     ];
   }

@@ -1,7 +1,7 @@
 /** The bounds of what runs consensus, each with its unit and why that number. */
 
-/** Chunks of one snapshot: at 256 KiB each, four times what the state may hold. */
-export const SNAPSHOT_CHUNKS = 4_096;
+/** Chunks of one snapshot, without its blobs: 16 GiB, more than fits in memory. */
+export const SNAPSHOT_CHUNKS = 65_536;
 /**
  * Bytes of entries applied since the last snapshot at which the next is taken, however few entries
  * they are, and however large the state is: the log is in memory, too.
@@ -12,11 +12,6 @@ export const SNAPSHOT_BYTES = 67_108_864;
  * memory, and a hundred thousand make a start a second longer.
  */
 export const SNAPSHOT_ENTRIES_MOST = 100_000;
-/**
- * Bytes of state for each millisecond that one command may keep a node busy: to delete 300,000 keys
- * of 90 MB at once takes a quarter of a second, and three times that where others use the machine.
- */
-export const BUSY_BYTES_PER_MS = 125_000;
 /**
  * Milliseconds after its start for which a node that has known no master advises nobody to give
  * voters up: machines that start together do so within seconds.
@@ -75,3 +70,17 @@ export const HANDOVER_MS = 8_000;
 export const COMMAND_BYTES = 1_044_480;
 /** Bytes of blobs that a node without a data directory accepts: half of what keys may take. */
 export const MEMORY_BLOB_BYTES = 134_217_728;
+/** Bytes of blobs that are written in one turn of the event loop: about 20 ms of work. */
+export const BLOB_WRITE_BYTES = 2_097_152;
+/** Blobs that are offered to a replica, or deleted, at once: a few milliseconds of work. */
+export const BLOB_BATCH_IDS = 2_048;
+/** Bytes of blobs in one call of a transfer, unless one alone is larger: half a frame. */
+export const BLOB_CALL_BYTES = 524_288;
+/** Concurrent calls of a blob transfer: enough to outpace new writes, and to leave them room. */
+export const BLOB_CALLS_IN_FLIGHT = 4;
+/** Milliseconds between two measurements of free space: other programs fill disks too. */
+export const SPACE_CHECK_MS = 1_000;
+/** Bytes of new blobs after which free space is measured early: one frame. */
+export const SPACE_CHECK_BYTES = 1_048_576;
+/** How many times its duration passes after a snapshot before another is taken to free space. */
+export const RECLAIM_PAUSE_FACTOR = 4;

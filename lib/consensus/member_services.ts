@@ -1,5 +1,6 @@
 import { ClusterError, isJsonObject, isNonEmptyString, OPERATE_NEEDS } from "../core/mod.ts";
 import type { ServiceHandler, SystemServices } from "../rpc/mod.ts";
+import { isBlobRequest } from "./blob_transfer.ts";
 import type { RaftNode } from "./raft_node.ts";
 import { type Release, RELEASE_SERVICE } from "./release.ts";
 import { SNAPSHOT_SERVICE, SnapshotReceiver } from "./snapshot_transfer.ts";
@@ -26,8 +27,10 @@ export function memberServices(
   const snapshot: ServiceHandler = (body, { from }) => {
     if (from === undefined) throw new ClusterError("BAD_REQUEST", "Only members send snapshots");
     try {
+      if (isJsonObject(body) && isBlobRequest(body)) return raft.receiveBlobs(body);
       const received = receiver.take(from, body);
       if (received !== undefined) raft.snapshotReceived(received);
+      return null;
     } catch (error) {
       // The leader would send it for ever.
       if (error instanceof ClusterError && FATAL.includes(error.code)) failed(error);

@@ -1,4 +1,16 @@
-import type { Json, LogChange, Store, StoredLog, StoredSnapshot } from "../core/mod.ts";
+import {
+  blobBytes,
+  type BlobStore,
+  ClusterError,
+  type Json,
+  type LogChange,
+  type Store,
+  type StoredBlob,
+  type StoredLog,
+  type StoredSnapshot,
+  textChecksum,
+} from "../core/mod.ts";
+import { MEMORY_BLOB_BYTES } from "./limits.ts";
 
 /**
  * The disk of a node that has none: it keeps only what others may still need, the latest snapshot.
@@ -8,6 +20,7 @@ import type { Json, LogChange, Store, StoredLog, StoredSnapshot } from "../core/
  */
 export class MemoryStore implements Store {
   readonly isDurable: boolean = false;
+  readonly blobs: BlobStore = new MemoryBlobs();
   #saved: { index: number; chunks: Json[] } | undefined;
   #latest: StoredSnapshot | undefined;
 
@@ -48,4 +61,48 @@ export class MemoryStore implements Store {
 
   /** Closes nothing. */
   close(): void {}
+}
+
+class MemoryBlobs implements BlobStore {
+  readonly #texts = new Map<number, string>();
+  #bytes = 0;
+
+  ids(): Iterable<number> {
+    return this.#texts.keys();
+  }
+
+  get(id: number): string | undefined {
+    return this.#texts.get(id);
+  }
+
+  checksum(id: number): number | undefined {
+    const text = this.#texts.get(id);
+    return text === undefined ? undefined : textChecksum(text);
+  }
+
+  put(blobs: readonly StoredBlob[]): void {
+    // The leader enforces the quota on new jobs, but a node can join a larger backlog.
+    if (this.#bytes > 4 * MEMORY_BLOB_BYTES) {
+      throw new ClusterError(
+        "STORE_FAILED",
+        "The cluster has more jobs than this node can keep in memory: start it with --data",
+      );
+    }
+    for (const [id, text] of blobs) {
+      this.#bytes += blobBytes(text) - blobBytes(this.#texts.get(id));
+      this.#texts.set(id, text);
+    }
+  }
+
+  delete(ids: readonly number[]): number {
+    for (const id of ids) {
+      this.#bytes -= blobBytes(this.#texts.get(id));
+      this.#texts.delete(id);
+    }
+    return ids.length;
+  }
+
+  room(): number {
+    return MEMORY_BLOB_BYTES - this.#bytes;
+  }
 }

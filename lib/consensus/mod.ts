@@ -21,6 +21,9 @@
  * that is installed meanwhile leave chunks that nothing names: they count for nothing, and the
  * store removes them. One is taken at a time; what is applied meanwhile counts towards the next.
  *
+ * **Blobs** (job bodies) are stored once, beside the snapshots, which hold only their ids. New ones
+ * are written before the chunks, and dropped ones are deleted after the snapshot is the latest.
+ *
  * | owns                                                    | file                   |
  * |---------------------------------------------------------|------------------------|
  * | what other parts need of it, whoever decides who leads  | `leadership.ts`        |
@@ -32,6 +35,7 @@
  * | a voter that stops and keeps its vote                   | `voter_restart.ts`     |
  * | in how many places acknowledged writes are              | `copies.ts`            |
  * | snapshots of the state: taken, sent, received           | `snapshots.ts`, `snapshot_transfer.ts` |
+ * | blobs: stored, collected, copied; room for more         | `stored_blobs.ts`, `blob_transfer.ts`, `space_watch.ts` |
  * | how fast it all moves, and whether that fits the distance | `timing.ts`, `pace.ts` |
  * | whether a copy may be read without asking               | `readiness.ts`         |
  * | what two nodes hold that cannot both be right           | `divergence.ts`        |
@@ -52,7 +56,7 @@ export * from "./memory_store.ts";
 export * from "./voter_names.ts";
 export type { Leadership, MemberDepartures, StateOwner } from "./leadership.ts";
 export { RaftNode } from "./raft_node.ts";
-export type { MachineReader, ReplicatedMachine } from "./replicated_machine.ts";
+export type { MachineBlobs, MachineReader, ReplicatedMachine } from "./replicated_machine.ts";
 export { keptHere, type SecondCopyView } from "./copies.ts";
 export type { ConsensusCounts } from "./consensus_counts.ts";
 export type { Departures } from "./departures.ts";

@@ -1,7 +1,9 @@
 import {
   ClusterError,
   invariant,
+  isInteger,
   type Json,
+  type JsonObject,
   type LogChange,
   MachineRunner,
   type Message,
@@ -31,7 +33,8 @@ import { PendingRequests, stopped, storeFailure } from "./pending_requests.ts";
 import { checkCommandFits } from "./command_fit.ts";
 import type { LeaderInfo, LeaderReason } from "./leader_info.ts";
 import type { ReceivedSnapshot } from "./snapshot_transfer.ts";
-import { BUSY_BYTES_PER_MS } from "./limits.ts";
+import { receiveBlobs } from "./blob_transfer.ts";
+import { RECLAIM_PAUSE_FACTOR, SPACE_CHECK_BYTES } from "./limits.ts";
 import { Readiness } from "./readiness.ts";
 import { Snapshots } from "./snapshots.ts";
 
@@ -75,6 +78,8 @@ export class RaftNode {
   #messages: Extract<ConsensusInput, { type: "message" }>[] = [];
   #applied = 0;
   #isTakingSnapshot = false;
+  /** A snapshot that only frees space needs a later index and time than these. */
+  #reclaimAfter = { index: 0, time: 0 };
   #wasLeader = false;
   #view: LeaderInfo = { leader: undefined, term: 0, voters: [], learners: [] };
   #isStopped = false;
@@ -93,7 +98,12 @@ export class RaftNode {
     this.#timing = timing;
     this.counts = new ConsensusCounts(context.ports.clock);
     this.#answers = new PendingRequests(this.counts);
-    this.#snapshots = new Snapshots(context.ports.clock, context.store, rpc);
+    this.#snapshots = new Snapshots(
+      context.ports.clock,
+      context.store,
+      rpc,
+      (error) => this.#failed(error),
+    );
   }
 
   /** Sets the machine that applies what is committed; once, before the node starts. */
@@ -125,7 +135,6 @@ export class RaftNode {
       timing: this.#timing,
       now: ports.clock.now(),
       life: ports.ids.next(),
-      busyMs: () => this.machine.bytes / BUSY_BYTES_PER_MS,
       restored,
       bootstrap: isFounder
         ? { voters: [id], ...(store.isDurable ? {} : { memory: [id] }) }
@@ -257,6 +266,40 @@ export class RaftNode {
     return this.#snapshots.receive(index, this.#applied, this.machine);
   }
 
+  /**
+   * Answers a leader that copies a snapshot's blobs to this node.
+   *
+   * @throws {ClusterError} `NOT_MASTER` when its term is over, and as {@linkcode receiveBlobs}.
+   */
+  receiveBlobs(body: JsonObject): Json {
+    this.#checkRunning();
+    if (isInteger(body["term"], this.#view.term)) return receiveBlobs(this.#snapshots.blobs, body);
+    throw new ClusterError("NOT_MASTER", "The sender's term is over");
+  }
+
+  /** Keeps the blobs that exist now readable until the returned function is called. */
+  pinBlobs(): () => void {
+    const live = this.machine.blobs?.live().ids;
+    if (live === undefined) return () => {};
+    const { pinned } = this.#snapshots.blobs;
+    pinned.add(live);
+    return () => {
+      if (pinned.delete(live)) this.#snapshots.cleanUp();
+    };
+  }
+
+  /** Takes a snapshot early, so that the log and dropped blobs can be deleted. */
+  reclaimSpace(): void {
+    const { index, time } = this.#reclaimAfter;
+    if (this.#isStopped || this.#isTakingSnapshot || this.#applied <= index) return;
+    const { entries = 0, bytes = 0 } = this.#running?.consensus.sinceSnapshot ?? {};
+    const hasGarbage = bytes >= SPACE_CHECK_BYTES ||
+      this.#snapshots.blobs.count > (this.machine.blobs?.savedCount ?? 0);
+    if (entries > 0 && hasGarbage && this.#context.ports.clock.now() >= time) {
+      void this.#takeSnapshot();
+    }
+  }
+
   /** That snapshot is here as a whole. */
   snapshotReceived(received: ReceivedSnapshot): void {
     this.step(this.#snapshots.received(received));
@@ -266,7 +309,7 @@ export class RaftNode {
   stop(): void {
     this.#isStopped = true;
     this.#running?.runner.stop();
-    this.#snapshots.abandon();
+    this.#snapshots.stop();
     this.#answers.stop();
   }
 
@@ -314,7 +357,7 @@ export class RaftNode {
       case "discard-snapshot":
         return this.#snapshots.discard();
       case "compact":
-        return this.#snapshots.accept(effect.through, effect.snapshot);
+        return this.#snapshots.accept(effect.snapshot);
       case "send-snapshot":
         return void this.#stepAfter(this.#snapshots.send(effect.to, effect.term, effect.snapshot));
       case "role":
@@ -368,8 +411,12 @@ export class RaftNode {
   }
 
   async #takeSnapshot(): Promise<void> {
+    const { clock } = this.#context.ports;
+    const [index, startedAt] = [this.#applied, clock.now()];
     this.#isTakingSnapshot = true;
-    await this.#stepAfter(this.#snapshots.take(this.#applied, this.machine));
+    await this.#stepAfter(this.#snapshots.take(index, this.machine));
+    const time = clock.now() + RECLAIM_PAUSE_FACTOR * (clock.now() - startedAt);
+    this.#reclaimAfter = { index, time };
     this.#isTakingSnapshot = false;
   }
 

@@ -1,4 +1,4 @@
-import type { Json } from "../core/mod.ts";
+import type { BlobSet, Json, StoredBlob } from "../core/mod.ts";
 
 /**
  * What the log makes the same on every node: a part above consensus fills it, before the node
@@ -30,8 +30,8 @@ export interface ReplicatedMachine {
   apply(index: number, command: Json, table?: string): unknown;
   /** Bytes of all of it, about: what a snapshot costs. */
   readonly bytes: number;
-  /** Bytes of blobs that it holds in memory, which `bytes` leaves out. Default: 0. */
-  readonly blobBytes?: number;
+  /** Its blobs, which `bytes` and `snapshot` leave out. Another object after a restore. */
+  readonly blobs?: MachineBlobs;
   /** All of it as of now, chunk by chunk, whatever is applied while the chunks are read. */
   snapshot(): Iterable<Json>;
   /**
@@ -43,6 +43,8 @@ export interface ReplicatedMachine {
 
 /** Reads what `snapshot` gave. */
 export interface MachineReader {
+  /** The blobs that the chunks refer to. */
+  readonly blobs?: MachineBlobs;
   /**
    * Reads the next chunk.
    *
@@ -57,4 +59,22 @@ export interface MachineReader {
    * @throws {ClusterError} `BAD_MESSAGE` when it is not whole.
    */
   finish(): () => void;
+}
+
+/** The strings that a machine holds in memory only until the next snapshot. */
+export interface MachineBlobs {
+  /** Whether it ever had one. */
+  readonly isUsed: boolean;
+  /** How many it reads from `source`. */
+  readonly savedCount: number;
+  /** The approximate size of those in memory. */
+  readonly unsavedBytes: number;
+  /** Where it reads saved blobs. */
+  source: { read(id: number): string } | undefined;
+  /** The ids that exist now. */
+  live(): BlobSet;
+  /** Those in memory. */
+  unsaved(): StoredBlob[];
+  /** Frees the memory of blobs that `source` has now. */
+  markSaved(blobs: readonly StoredBlob[]): void;
 }

@@ -15,7 +15,7 @@ import type { MachineReader } from "./replicated_machine.ts";
 export const SNAPSHOT_SERVICE = "muster.snapshot";
 
 /** Milliseconds that one chunk may take. */
-const CHUNK_TIMEOUT_MS = 10_000;
+export const CHUNK_TIMEOUT_MS = 10_000;
 
 /**
  * Sends a snapshot: one call a chunk, the next when the last was taken, so that a slow receiver is

@@ -1,21 +1,35 @@
 import {
+  type BlobSet,
   type Clock,
   ClusterError,
   invariant,
   type Json,
+  type JsonObject,
   type NodeId,
   sleep,
   SNAPSHOT_ENTRIES,
   type Store,
+  type Timer,
 } from "../core/mod.ts";
-import { SNAPSHOT_BYTES, SNAPSHOT_ENTRIES_MOST } from "./limits.ts";
+import { sendBlobs } from "./blob_transfer.ts";
+import { BLOB_WRITE_BYTES, SNAPSHOT_BYTES, SNAPSHOT_ENTRIES_MOST } from "./limits.ts";
 import type { ConsensusInput, SnapshotMeta } from "./raft/mod.ts";
 import type { MemberCalls } from "../rpc/mod.ts";
-import { type ReceivedSnapshot, sendSnapshot } from "./snapshot_transfer.ts";
+import {
+  CHUNK_TIMEOUT_MS,
+  type ReceivedSnapshot,
+  sendSnapshot,
+  SNAPSHOT_SERVICE,
+} from "./snapshot_transfer.ts";
 import type { MachineReader, ReplicatedMachine } from "./replicated_machine.ts";
+import { batches, lostBlob, StoredBlobs, writeCost } from "./stored_blobs.ts";
 
 /** The snapshots of what a node applied: taken, adopted, sent to others and received from them. */
 export class Snapshots {
+  /** The blobs that snapshots refer to. */
+  readonly blobs: StoredBlobs;
+  /** The index of each snapshot whose chunks are being sent. */
+  readonly #sending = new Map<NodeId, number>();
   readonly #clock: Clock;
   readonly #store: Store;
   readonly #rpc: MemberCalls;
@@ -23,12 +37,28 @@ export class Snapshots {
   #writing: AbortController | undefined;
   /** The last that arrived, until the consensus machine says what becomes of it. */
   #received: ReceivedSnapshot | undefined;
+  /** The blobs of the snapshot that was last written in full. */
+  #written: BlobSet | undefined;
+  readonly #onFailure: (error: unknown) => void;
+  #cleaning: Timer | undefined;
+  #isStopped = false;
 
-  /** Takes and has none yet. */
-  constructor(clock: Clock, store: Store, rpc: MemberCalls) {
+  /**
+   * Takes and has none yet.
+   *
+   * @param onFailure stops the node when the store fails outside a call of this class.
+   */
+  constructor(
+    clock: Clock,
+    store: Store,
+    rpc: MemberCalls,
+    onFailure: (error: unknown) => void = () => {},
+  ) {
+    this.blobs = new StoredBlobs(store.blobs, onFailure);
+    this.#onFailure = onFailure;
     this.#clock = clock;
     this.#store = store;
-    this.#rpc = rpc;
+    this.#rpc = { call: (to, request) => rpc.call(to, request).catch(asRemoteFailure) };
   }
 
   /**
@@ -37,11 +67,45 @@ export class Snapshots {
    * @throws {ClusterError} `BAD_MESSAGE` when the stored snapshot is not whole.
    */
   restoreInto(machine: ReplicatedMachine): void {
+    if (machine.blobs !== undefined) machine.blobs.source = this.blobs;
     const snapshot = this.#store.latestSnapshot();
     if (snapshot === undefined) return;
     const reader = machine.restore();
     for (const chunk of snapshot.chunks) reader.take(chunk);
-    reader.finish()();
+    this.#finish(reader, lostBlob)();
+    this.#adopted();
+  }
+
+  /** Finishes reading a snapshot, and checks that all of its blobs are stored. */
+  #finish(reader: MachineReader, errorOf: (missing: number) => ClusterError): () => void {
+    const adopt = reader.finish();
+    const live = reader.blobs?.live();
+    const missing = this.blobs.firstMissing(live);
+    if (missing !== undefined) throw errorOf(missing);
+    if (reader.blobs !== undefined) reader.blobs.source = this.blobs;
+    this.#written = live;
+    return adopt;
+  }
+
+  #adopted(): void {
+    this.blobs.latest = this.#written ?? this.blobs.latest;
+    this.cleanUp();
+  }
+
+  /** Deletes what the latest snapshot has made obsolete, a little in each turn of the event loop. */
+  cleanUp(): void {
+    this.#cleaning?.cancel();
+    if (this.#isStopped || (this.#store.cleanUp === undefined && this.blobs.count === 0)) return;
+    const collecting = this.blobs.collect();
+    const step = (): void => {
+      try {
+        const hasRows = this.#store.cleanUp?.() === true;
+        if (!collecting.next().done || hasRows) this.#cleaning = this.#clock.setTimer(0, step);
+      } catch (error) {
+        this.#onFailure(error);
+      }
+    };
+    this.#cleaning = this.#clock.setTimer(0, step);
   }
 
   /**
@@ -77,23 +141,32 @@ export class Snapshots {
    */
   async take(
     index: number,
-    machine: Pick<ReplicatedMachine, "snapshot">,
+    machine: Pick<ReplicatedMachine, "snapshot" | "blobs">,
   ): Promise<ConsensusInput | undefined> {
     const signal = this.#begin();
-    const isWhole = await writeSnapshot(
-      this.#clock,
-      this.#store,
-      index,
-      machine.snapshot(),
-      signal,
-    );
+    const { blobs } = machine;
+    const chunks = machine.snapshot();
+    const live = blobs?.live();
+    // The log that this snapshot replaces is the only durable copy of these blobs.
+    for (const batch of batches(blobs?.unsaved() ?? [], BLOB_WRITE_BYTES, writeCost)) {
+      await sleep(this.#clock, 0, signal);
+      if (signal.aborted) return undefined;
+      this.blobs.put(batch);
+      blobs?.markSaved(batch);
+    }
+    if (!await writeSnapshot(this.#clock, this.#store, index, chunks, signal)) return undefined;
+    this.#written = live;
     // Whatever was applied meanwhile: the index says which state is on disk.
-    return isWhole ? { type: "snapshot-taken", index } : undefined;
+    return { type: "snapshot-taken", index, sending: [...this.#sending.values()] };
   }
 
-  /** The entries up to `through` may go: the snapshot that was taken covers them. */
-  accept(through: number, snapshot: SnapshotMeta): void {
-    this.#store.compact(through, stored(snapshot));
+  /**
+   * Makes the snapshot that was taken the latest. The store needs no entry that it covers: slow
+   * followers are fed from the log in memory.
+   */
+  accept(snapshot: SnapshotMeta): void {
+    this.#store.compact(snapshot.index, stored(snapshot));
+    this.#adopted();
   }
 
   /**
@@ -124,7 +197,10 @@ export class Snapshots {
     };
     const finish = () => {
       check();
-      return reader.finish();
+      return this.#finish(
+        reader,
+        (id) => new ClusterError("BAD_REQUEST", `The snapshot came without blob ${id}`),
+      );
     };
     return { take, finish };
   }
@@ -150,31 +226,69 @@ export class Snapshots {
     invariant(received?.meta["index"] === snapshot.index, "what is installed is what arrived last");
     this.#store.install(stored(snapshot));
     received.adopt();
+    this.#adopted();
   }
 
   /**
-   * Sends the latest snapshot to a node.
+   * Sends the latest snapshot to a node. Its blobs go first, and those of any snapshot that is taken
+   * meanwhile, so the log has to be kept only while the much smaller chunks are sent.
    *
    * @returns the input that tells the consensus machine how it went.
    * @throws {ClusterError} `STORE_FAILED` when it cannot be read: trying again would never end.
    */
   async send(to: NodeId, term: number, meta: SnapshotMeta): Promise<ConsensusInput> {
-    // A cluster that has taken no snapshot yet starts from an empty state at index 0.
-    const snapshot = this.#store.latestSnapshot() ?? { meta: meta as unknown as Json, chunks: [] };
     try {
-      await sendSnapshot(this.#rpc, to, term, snapshot);
+      for (let nextId = 1; nextId < this.blobs.latest.nextId;) {
+        nextId = await this.#sendBlobs(to, term, nextId);
+      }
+      // A cluster that has taken no snapshot yet starts from an empty state at index 0.
+      const snapshot = this.#store.latestSnapshot() ??
+        { meta: meta as unknown as Json, chunks: [] };
       const { index } = snapshot.meta as unknown as SnapshotMeta;
+      this.#sending.set(to, index);
+      await sendSnapshot(this.#rpc, to, term, snapshot);
       return { type: "snapshot-sent", to, index };
     } catch (error) {
       if (error instanceof ClusterError && error.code === "STORE_FAILED") throw error;
       return { type: "snapshot-failed", to };
+    } finally {
+      this.#sending.delete(to);
     }
+  }
+
+  async #sendBlobs(to: NodeId, term: number, firstId: number): Promise<number> {
+    const call = (body: JsonObject): Promise<Json> =>
+      this.#rpc.call(to, {
+        service: SNAPSHOT_SERVICE,
+        body: { ...body, term },
+        timeoutMs: CHUNK_TIMEOUT_MS,
+      });
+    try {
+      return await sendBlobs(this.blobs, firstId, call);
+    } catch (error) {
+      // A version without blobs: the chunks will tell it that the cluster is newer.
+      if (error instanceof ClusterError && error.code === "BAD_REQUEST") return Infinity;
+      throw error;
+    }
+  }
+
+  /** Stops writing to the store. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#cleaning?.cancel();
+    this.abandon();
   }
 
   /** Abandons the one that is being written, if there is one. */
   abandon(): void {
     this.#writing?.abort();
   }
+}
+
+/** The receiver's disk has failed, not ours: this node must not stop for it. */
+function asRemoteFailure(error: unknown): never {
+  if (!(error instanceof ClusterError) || error.code !== "STORE_FAILED") throw error;
+  throw new ClusterError("UNREACHABLE", error.message, { cause: error });
 }
 
 type StoredMeta = Parameters<Store["install"]>[0];

@@ -21,21 +21,25 @@
  * | what a request needs, and who has it                 | `access.ts`                       |
  * | checks of JSON                                       | `json.ts`                         |
  * | texts, times and durations for people, and from them | `text.ts`, `time_text.ts`         |
- * | collections, and counts over time                    | `heap.ts`, `renewed_map.ts`, `rate_limit.ts`, `rolling_counts.ts` |
+ * | collections, and counts over time                    | `heap.ts`, `id_set.ts`, `renewed_map.ts`, `rate_limit.ts`, `rolling_counts.ts` |
  * | what a part measures                                 | `metric.ts`, `loop_lag.ts`        |
  * | what a data folder is known to hold                  | `held.ts`                         |
+ * | blobs and their store; which data needs which format | `blobs.ts`, `data_format.ts`      |
  * | bounds that several folders share; the version       | `limits.ts`, `version.ts`         |
  *
  * @module
  */
 export * from "./access.ts";
 export * from "./address.ts";
+export * from "./blobs.ts";
+export * from "./data_format.ts";
 export * from "./doubt.ts";
 export * from "./ending.ts";
 export * from "./errors.ts";
 export * from "./find_member.ts";
 export * from "./heap.ts";
 export * from "./held.ts";
+export * from "./id_set.ts";
 export * from "./ids.ts";
 export * from "./json.ts";
 export * from "./limits.ts";

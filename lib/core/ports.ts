@@ -1,4 +1,5 @@
 import type { Address } from "./address.ts";
+import type { BlobStore } from "./blobs.ts";
 import type { ClusterError } from "./errors.ts";
 import type { IdSource, NodeId } from "./ids.ts";
 import type { Json } from "./json.ts";
@@ -267,6 +268,8 @@ export interface Store {
    * least `SNAPSHOT_ENTRIES`, and as many bytes of them as the state has.
    */
   readonly snapshotEntries?: number;
+  /** The blobs that snapshots refer to. */
+  readonly blobs: BlobStore;
   /** Who the node was, when it was a member before. */
   identity(): Json | undefined;
   /** Keeps who the node is, in the place of what was kept. */
@@ -294,6 +297,12 @@ export interface Store {
   install(snapshot: Json & { index: number }): void;
   /** The latest snapshot that has a state. */
   latestSnapshot(): StoredSnapshot | undefined;
+  /**
+   * Deletes more of the entries and chunks that `compact` and `install` had no time for.
+   *
+   * @returns whether some are left.
+   */
+  cleanUp?(): boolean;
   /** Gives the disk back; nothing is kept from then on. */
   close(): void;
 }

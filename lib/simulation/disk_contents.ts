@@ -2,8 +2,10 @@ import {
   type Json,
   type Random,
   randomBelow,
+  type StoredBlob,
   type StoredLog,
   type StoredSnapshot,
+  textChecksum,
 } from "../core/mod.ts";
 
 /** One change of a disk, as text: nothing in it is shared with the memory of a process. */
@@ -17,12 +19,13 @@ export type DiskRecord =
     entries: [index: number, text: string][];
   }
   | { type: "state"; index: number; first: number; chunks: string[] }
+  | { type: "blobs"; put: readonly StoredBlob[]; deleted: readonly number[] }
   | { type: "adopt"; index: number; snapshot: string; through: number };
 
 /** A record as its bytes on the disk, with a checksum before it. */
 export function recordText(record: DiskRecord): string {
   const text = JSON.stringify(record);
-  return `${checksum(text)} ${text}`;
+  return `${textChecksum(text)} ${text}`;
 }
 
 /** What is left of a record that was not written to its end, or not all of it. */
@@ -35,13 +38,15 @@ export function tornRecord(text: string, random: Random): string {
 /** Reads a record back; `undefined` when it is not as it was written. */
 export function wholeRecord(text: string): DiskRecord | undefined {
   const body = text.slice(text.indexOf(" ") + 1);
-  return text === `${checksum(body)} ${body}` && body !== "" ? JSON.parse(body) : undefined;
+  return text === `${textChecksum(body)} ${body}` && body !== "" ? JSON.parse(body) : undefined;
 }
 
 /** What a disk holds. */
 export class DiskContents {
   /** Who the node is, as text. */
   identity: string | undefined;
+  /** The blobs, by id. */
+  blobs: Map<number, string> = new Map();
   #vote: { term: number; votedFor: string | null } | undefined;
   #snapshot: string | undefined;
   /** By index, in order. */
@@ -53,6 +58,7 @@ export class DiskContents {
   copy(): DiskContents {
     const copy = new DiskContents();
     copy.identity = this.identity;
+    copy.blobs = new Map(this.blobs);
     copy.#vote = this.#vote;
     copy.#snapshot = this.#snapshot;
     copy.#entries = new Map(this.#entries);
@@ -135,6 +141,10 @@ export class DiskContents {
         this.#states.set(index, [...(this.#states.get(index) ?? []).slice(0, first), ...chunks]);
         return;
       }
+      case "blobs":
+        for (const [id, text] of record.put) this.blobs.set(id, text);
+        for (const id of record.deleted) this.blobs.delete(id);
+        return;
       case "adopt":
         this.#snapshot = record.snapshot;
         drop(this.#entries, (index) => index <= record.through);
@@ -153,13 +163,4 @@ export class DiskContents {
 
 function drop<T>(map: Map<number, T>, isDropped: (index: number) => boolean): void {
   for (const index of [...map.keys()]) if (isDropped(index)) map.delete(index);
-}
-
-/** A number that hardly any two texts share (FNV-1a). */
-function checksum(text: string): number {
-  let sum = 0x811c9dc5;
-  for (let at = 0; at < text.length; at++) {
-    sum = Math.imul(sum ^ text.charCodeAt(at), 16_777_619);
-  }
-  return sum >>> 0;
 }

@@ -1,4 +1,5 @@
 import {
+  type BlobStore,
   ClusterError,
   findLoss,
   type Held,
@@ -17,6 +18,7 @@ import {
   type Store,
   type StoredLog,
   type StoredSnapshot,
+  textChecksum,
 } from "../core/mod.ts";
 import {
   DiskContents,
@@ -90,6 +92,8 @@ export class SimDisk {
    * - `failing`: a sync fails, and whether its record is there nobody knows.
    */
   fault: "full" | "failing" | undefined;
+  /** Characters of blobs at which it reports that it is nearly full. */
+  blobCapacity: number = Infinity;
   /** What became of the records whose sync was under way when their process died. */
   readonly fates: { whole: number; torn: number; lost: number } = { whole: 0, torn: 0, lost: 0 };
   /** How often a life ended when a state was saved in part, or not adopted yet. */
@@ -253,6 +257,21 @@ class MountedDisk implements Store {
   readonly #seen: DiskContents;
   /** Whether something failed: what the disk holds then is unknown until it is mounted again. */
   #isBroken = false;
+  readonly blobs: BlobStore = {
+    ids: () => this.#seen.blobs.keys(),
+    get: (id) => this.#seen.blobs.get(id),
+    checksum: (id) => {
+      const text = this.#seen.blobs.get(id);
+      return text === undefined ? undefined : textChecksum(text);
+    },
+    put: (blobs) => this.#write({ type: "blobs", put: [...blobs], deleted: [] }),
+    delete: (ids) => {
+      this.#write({ type: "blobs", put: [], deleted: [...ids] });
+      return ids.length;
+    },
+    room: () =>
+      this.#seen.blobs.values().reduce((room, text) => room - text.length, this.#disk.blobCapacity),
+  };
 
   constructor(disk: SimDisk, process: HostProcess, seen: DiskContents, snapshotEntries: number) {
     this.snapshotEntries = snapshotEntries;

@@ -1,8 +1,10 @@
 import {
   ClusterError,
+  isFormat2Chunk,
   isJsonObject,
   isNonEmptyString,
   type Json,
+  LATEST_FORMAT,
   LEADER_WAIT_MS,
   type Millis,
   type NodeId,
@@ -23,6 +25,8 @@ const CHUNK_TIMEOUT_MS = 10_000;
 /** A backup that is being read. */
 interface OpenBackup {
   readonly chunks: Iterator<unknown>;
+  /** Lets the node delete blobs that were dropped since the backup began. */
+  readonly unpin: () => void;
   /** The number of the latest chunk. Its answer is kept, since the client may not have got it. */
   part: number;
   answer: Json;
@@ -36,7 +40,7 @@ interface OpenBackup {
  * Serves consistent copies of the whole state, chunk by chunk. Writes that come meanwhile do not
  * show in one.
  *
- *     {op: "begin", stale?}              ─► {backup, node, term, items, secured?, roles?}
+ *     {op: "begin", stale?}              ─► {backup, node, term, items, format?, secured?, roles?}
  *     {op: "chunk", backup, node, part}  ─► {chunk}, for part 0, 1, 2, … until {last: true}
  */
 export class Backups {
@@ -134,9 +138,11 @@ export class Backups {
     const chunks = backup[Symbol.iterator]();
     const readAt = ports.clock.now();
     const timer = this.#forgetLater(id);
-    this.#open.set(id, { chunks, part: -1, answer: null, isDone: false, readAt, timer });
+    const unpin = this.#consensus.raft.pinBlobs();
+    this.#open.set(id, { chunks, unpin, part: -1, answer: null, isDone: false, readAt, timer });
     const { term } = this.#consensus.raft.status();
-    return { backup: id, node, term, items: backup.count, ...state.backupNotes } as Json;
+    const format = backup.types.some(isFormat2Chunk) ? { format: LATEST_FORMAT } : {};
+    return { backup: id, node, term, items: backup.count, ...format, ...state.backupNotes } as Json;
   }
 
   #next(id: unknown, part: unknown): Json {
@@ -150,6 +156,7 @@ export class Backups {
     const { done, value } = backup.chunks.next();
     backup.part++;
     backup.isDone = done === true;
+    if (backup.isDone) backup.unpin();
     backup.answer = backup.isDone ? { last: true } : { chunk: value as Json };
     return backup.answer;
   }
@@ -163,13 +170,18 @@ export class Backups {
     if (over === undefined) {
       throw new ClusterError("TOO_MANY", `${BACKUPS} backups are being read of this node already`);
     }
-    const [id, { timer }] = over;
-    timer.cancel();
+    this.#forget(over[0]);
+  }
+
+  #forget(id: number): void {
+    const backup = this.#open.get(id);
+    backup?.timer.cancel();
+    backup?.unpin();
     this.#open.delete(id);
   }
 
   #forgetLater(id: number): Timer {
-    return this.#ports.clock.setTimer(BACKUP_IDLE_MS, () => this.#open.delete(id));
+    return this.#ports.clock.setTimer(BACKUP_IDLE_MS, () => this.#forget(id));
   }
 }
 

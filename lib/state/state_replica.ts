@@ -1,6 +1,7 @@
 import { type Clock, type Json, MachineRunner, type Millis } from "../core/mod.ts";
 import type { ConsensusService, MachineReader, ReplicatedMachine } from "../consensus/mod.ts";
 import {
+  type Blobs,
   Lessor,
   type LessorInput,
   type Outcome,
@@ -104,12 +105,12 @@ export class StateReplica implements ReplicatedMachine {
     return this.#state.status().bytes;
   }
 
-  get blobBytes(): number {
-    return this.#state.blobs.memoryBytes;
+  get blobs(): Blobs {
+    return this.#state.blobs;
   }
 
   snapshot(): Iterable<Json> {
-    return this.#state.snapshot() as Iterable<Json>;
+    return this.#state.snapshotWithoutBlobs() as Iterable<Json>;
   }
 
   restore(): MachineReader {
@@ -121,7 +122,7 @@ export class StateReplica implements ReplicatedMachine {
         this.#wake(this.#watches.rebase(state));
       };
     };
-    return { take: (chunk) => reader.take(chunk), finish };
+    return { take: (chunk) => reader.take(chunk), finish, blobs: reader.blobs };
   }
 
   /** Wakes all watches, which then end, and stops proposing. */

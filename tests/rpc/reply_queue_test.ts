@@ -28,15 +28,19 @@ Deno.test("replies wait in order and unchanged, within a budget that is given ba
   assertEquals([budget.characters, queue.size], [100, 0]);
 });
 
-Deno.test("sixty concurrent transactions that each read 500 kB all succeed", async () => {
+Deno.test("sixty replies of 500 kB that are ready at once all arrive", async () => {
   const member = new DurableNode();
   const node = await member.start({ makeMasterOnError: true });
   try {
     await using client = await connect({ clusterip: [node.address] });
-    await client.kv.put("large", "x".repeat(500_000));
-    const read = () => client.kv.transaction({ then: [{ type: "get", key: "large" }] });
-    const all = await Promise.all(Array.from({ length: 60 }, read));
-    assertEquals(all.filter(({ succeeded }) => succeeded).length, 60);
+    const reply = Promise.withResolvers<string>();
+    let started = 0;
+    node.handle("large", () => {
+      if (++started === 60) reply.resolve("x".repeat(500_000));
+      return reply.promise;
+    });
+    const all = await Promise.all(Array.from({ length: 60 }, () => client.call("large")));
+    assertEquals([all.join("").length, started], [60 * 500_000, 60]);
   } finally {
     await member.end();
   }

@@ -36,6 +36,7 @@ export function altered(store: Store, change: Partial<Store>): Store {
   return {
     isDurable: store.isDurable,
     ...(store.snapshotEntries === undefined ? {} : { snapshotEntries: store.snapshotEntries }),
+    blobs: store.blobs,
     identity: () => store.identity(),
     saveIdentity: (identity) => store.saveIdentity(identity),
     load: () => store.load(),

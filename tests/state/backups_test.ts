@@ -24,6 +24,7 @@ function backupsOf(chunks: number | undefined, replicas: NodeId[] = []) {
   const reads = { count: 0 };
   const copy = { isReady: true, failures: 0 };
   const raft = {
+    pinBlobs: () => () => {},
     hasState: chunks !== undefined,
     readiness: {
       check: () => {

@@ -1,4 +1,5 @@
 import {
+  type BlobStore,
   type Json,
   type LogChange,
   SNAPSHOT_ENTRIES,
@@ -18,6 +19,14 @@ export class KillableStore implements Store {
   #isDead = false;
   /** Whether every further write of the log fails. */
   isFull = false;
+  readonly blobs: BlobStore = {
+    ids: () => this.#store.blobs.ids(),
+    get: (id) => this.#store.blobs.get(id),
+    checksum: (id) => this.#store.blobs.checksum(id),
+    put: (blobs) => this.#isDead || this.#store.blobs.put(blobs),
+    delete: (ids) => this.#isDead ? ids.length : this.#store.blobs.delete(ids),
+    room: () => this.#store.blobs.room(),
+  };
 
   /** @param snapshotEntries entries after which a snapshot is taken. */
   constructor(store: Store, snapshotEntries = SNAPSHOT_ENTRIES) {

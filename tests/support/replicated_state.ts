@@ -32,8 +32,12 @@ export class ReplicatedState implements ReplicatedMachine {
     return this.state.status().bytes;
   }
 
+  get blobs(): State["blobs"] {
+    return this.state.blobs;
+  }
+
   snapshot(): Iterable<Json> {
-    return this.state.snapshot() as Iterable<Json>;
+    return this.state.snapshotWithoutBlobs() as Iterable<Json>;
   }
 
   restore(): MachineReader {
@@ -42,7 +46,7 @@ export class ReplicatedState implements ReplicatedMachine {
       const state = State.of(reader);
       return () => void (this.state = state);
     };
-    return { take: (chunk) => reader.take(chunk), finish };
+    return { take: (chunk) => reader.take(chunk), finish, blobs: reader.blobs };
   }
 }
 

@@ -137,9 +137,12 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
         if (leadership !== undefined) return leadership.reads.add({ request: input.request });
         return this.#followerReads.add(input.request, this.#election.missingVoters());
       case "snapshot-taken":
-        return this.#replica.compact(input.index);
+        return this.#replica.compact(input.index, [
+          ...input.sending ?? [],
+          ...leadership?.followerPositions() ?? [],
+        ]);
       case "snapshot-sent":
-        return leadership?.snapshotSent(input.to);
+        return leadership?.snapshotSent(input.to, input.index);
       case "snapshot-failed":
         return leadership?.snapshotFailed(input.to);
       case "snapshot-received": {

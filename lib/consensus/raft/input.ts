@@ -65,8 +65,13 @@ export type ConsensusInput =
   /**
    * The shell has made (durable) a snapshot of the state as of `index`, applied now or a while ago.
    */
-  | { type: "snapshot-taken"; index: Index }
-  /** The whole snapshot that `send-snapshot` asked for is over there. */
+  | {
+    type: "snapshot-taken";
+    index: Index;
+    /** The indexes of older snapshots in transit: their receivers need the log from there. */
+    sending?: readonly Index[];
+  }
+  /** The whole snapshot that `send-snapshot` asked for, or a later one, is over there. */
   | { type: "snapshot-sent"; to: NodeId; index: Index }
   /** It could not be sent. */
   | { type: "snapshot-failed"; to: NodeId }

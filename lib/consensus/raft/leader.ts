@@ -246,10 +246,18 @@ export class Leader {
     this.#heartbeatAt = this.#replica.now;
   }
 
-  snapshotSent(node: NodeId): void {
+  /** Where the logs of responsive followers end, as far as is known. */
+  followerPositions(): Index[] {
+    const since = this.#replica.now - this.#replica.longestTimeoutMs;
+    return [...this.#progress.values()]
+      .filter(({ state, lastHeard = -Infinity }) => state !== "snapshot" && lastHeard >= since)
+      .map(({ state, match, next }) => state === "probe" ? next - 1 : match);
+  }
+
+  snapshotSent(node: NodeId, index: Index): void {
     const progress = this.#progress.get(node);
     if (progress?.state !== "snapshot") return;
-    progress.probe(Math.max(progress.match, progress.pendingSnapshot) + 1);
+    progress.probe(Math.max(progress.match, progress.pendingSnapshot, index) + 1);
   }
 
   snapshotFailed(node: NodeId): void {

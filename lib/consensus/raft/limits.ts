@@ -38,3 +38,7 @@ export const PROMOTE_LAG = 1_000;
 export const CONFIG_NODES = 64;
 /** Entries kept behind a snapshot, so that a slow follower rarely needs the snapshot itself. */
 export const TRAILING_ENTRIES = 4_096;
+/** Bytes of entries kept behind a snapshot for a follower that is catching up: a full state. */
+export const CATCH_UP_BYTES = 268_435_456;
+/** Entries kept for such a follower: the smallest take about as much memory. */
+export const CATCH_UP_ENTRIES = 400_000;

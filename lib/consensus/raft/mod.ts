@@ -88,9 +88,6 @@
  * `electionTimeoutLeastMs` for E, and J is a fifth of that: silence means more where nothing is
  * ever late. The first late answer ends it.
  *
- * *Large states.* One command may keep a node busy for long, as when it deletes several hundred
- * thousand keys. That time (`busyMs`) comes on top of E, so that a busy leader keeps its term.
- *
  * For `lan` (H 150, E 500 to 700): a silent cut costs 0.4 to 0.6 s plus two round trips where the
  * voters were even, and 0.7 to 1.4 s else, usually under 1 s (`FIGURES.md` has both tables); a
  * crash (broken link) two round trips, and a part of E more (see

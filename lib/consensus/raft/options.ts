@@ -44,11 +44,6 @@ export interface ConsensusOptions {
    * nothing. Ignored by a node with `restored`.
    */
   bootstrap?: { voters: NodeId[]; memory?: NodeId[] } | undefined;
-  /**
-   * How long one command may keep a node busy at present, which is silent and deaf meanwhile
-   * (default 0).
-   */
-  busyMs?: () => Millis;
   /** Entries kept behind a snapshot for slow followers (default {@linkcode TRAILING_ENTRIES}). */
   trailingEntries?: number;
   /** Entries of one append at most (default {@linkcode APPEND_ENTRIES}). */

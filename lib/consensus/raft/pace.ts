@@ -53,9 +53,6 @@ export function timeoutFor(roundTripMs: Millis): Millis {
  * Where nothing was late for a while, silence means more: voters wait for `electionTimeoutLeastMs`
  * only. The first late answer ends that, so that whatever delays messages again and again causes no
  * election that there would not have been anyway.
- *
- * What one command may keep a node busy for comes on top: a leader that deletes several hundred
- * thousand keys at once is silent, and must not be taken for gone.
  */
 export class Pace {
   readonly #replica: Replica;
@@ -81,8 +78,7 @@ export class Pace {
     const isAlone = roundTripMs === -Infinity;
     const isEven = !isAlone && replica.now - this.#unevenAt >= EVEN_MS;
     const shortestMs = isEven ? replica.evenTimeoutMs : replica.usualTimeoutMs;
-    const busyMs = isAlone ? 0 : Math.floor(replica.busyMs() / STEP_MS) * STEP_MS;
-    replica.pace(Math.max(shortestMs, timeoutFor(roundTripMs)) + busyMs);
+    replica.pace(Math.max(shortestMs, timeoutFor(roundTripMs)));
     const timeoutMs = replica.electionTimeoutMs;
     if (timeoutMs === this.#told.at(-1)?.timeoutMs) return;
     const { now, longestTimeoutMs } = replica;

@@ -6,7 +6,14 @@ import {
   type Random,
   randomBetween,
 } from "../../core/mod.ts";
-import { APPEND_ENTRIES, TRAILING_BYTES, TRAILING_ENTRIES, UNCOMMITTED_BYTES } from "./limits.ts";
+import {
+  APPEND_ENTRIES,
+  CATCH_UP_BYTES,
+  CATCH_UP_ENTRIES,
+  TRAILING_BYTES,
+  TRAILING_ENTRIES,
+  UNCOMMITTED_BYTES,
+} from "./limits.ts";
 import { ConfigHistory } from "./config_history.ts";
 import type { ConsensusEffect, Role, RoleCause, RoleReason } from "./effect.ts";
 import type { Config, Entry, EntryType, Index, SnapshotMeta, Term } from "./entry.ts";
@@ -48,7 +55,6 @@ export class Replica {
   readonly uncommittedBytes: number;
   /** The further tables of the state that this node knows. */
   tables: readonly string[] = [];
-  readonly busyMs: () => Millis;
   readonly log: RaftLog;
   readonly #jitterMs: Millis;
   readonly #trailingEntries: number;
@@ -117,7 +123,6 @@ export class Replica {
     this.heartbeatMs = timing.heartbeatMs;
     this.appendEntries = options.appendEntries ?? APPEND_ENTRIES;
     this.uncommittedBytes = options.uncommittedBytes ?? UNCOMMITTED_BYTES;
-    this.busyMs = options.busyMs ?? (() => 0);
     this.#trailingEntries = options.trailingEntries ?? TRAILING_ENTRIES;
     this.now = options.now ?? 0;
     this.term = restored?.term ?? 0;
@@ -286,8 +291,11 @@ export class Replica {
    * The shell has a durable snapshot at `index`: lets go of what it covers, but for a tail. More
    * may have been applied while it was made; of no use any more is one that an installed snapshot
    * overtook.
+   *
+   * @param positions where followers that are catching up continue. The tail reaches back to them
+   * within bounds, or under load they would need one snapshot after another.
    */
-  compact(index: Index): void {
+  compact(index: Index, positions: readonly Index[] = []): void {
     const term = this.log.termAt(index);
     if (index > this.commitIndex || index <= (this.snapshot?.index ?? 0) || term === undefined) {
       return;
@@ -295,7 +303,12 @@ export class Replica {
     this.snapshot = { index, term, config: this.configs.at(index).config };
     this.appliedBytes = this.log.bytesBetween(index + 1, this.commitIndex);
     const bounds = { entries: this.#trailingEntries, bytes: TRAILING_BYTES };
-    const through = this.log.startOfTail(index, bounds) - 1;
+    const catchUp = { entries: CATCH_UP_ENTRIES, bytes: CATCH_UP_BYTES };
+    const oldest = this.log.startOfTail(index, catchUp) - 1;
+    const through = Math.min(
+      this.log.startOfTail(index, bounds) - 1,
+      ...positions.filter((position) => position >= oldest),
+    );
     this.log.compactThrough(through);
     this.configs.compactThrough(through);
     this.emit({ type: "compact", through, snapshot: this.snapshot });

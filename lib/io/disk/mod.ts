@@ -26,7 +26,7 @@
  * | what it is known to hold, and what it has lost      | `folder_record.ts`, `inspect_folder.ts`, `format.ts` |
  * | the database, and the log beside it                 | `open_database.ts`, `wal_file.ts`       |
  * | why it cannot be used, where SQLite does not say    | `disk_reason.ts`                        |
- * | the store of a node                                 | `sqlite_store.ts`                       |
+ * | the store of a node                                 | `sqlite_store.ts`, `sqlite_blobs.ts`, `sql.ts` |
  * | files that are read, and replaced whole or not at all | `file_access.ts`, `replaced_file.ts`  |
  *
  * @module

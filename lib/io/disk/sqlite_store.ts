@@ -1,13 +1,17 @@
-import type { DatabaseSync, StatementSync } from "node:sqlite";
+import type { DatabaseSync } from "node:sqlite";
 import {
+  type BlobStore,
   type ClusterError,
   type Held,
   heldAfter,
   heldDuring,
   heldIn,
+  isFormat2Chunk,
+  isFormat2Table,
   isInteger,
   isJsonObject,
   type Json,
+  LATEST_FORMAT,
   type LogChange,
   NOTHING_HELD,
   type Store,
@@ -21,7 +25,17 @@ import { BASE_FORMAT } from "./format.ts";
 import { IN_USE, inspectFolder } from "./inspect_folder.ts";
 import { openDatabase } from "./open_database.ts";
 import { checksumOf, type LogRow, type SnapshotRow } from "./rows.ts";
+import { DELETE_MS, Sql } from "./sql.ts";
+import { SqliteBlobs } from "./sqlite_blobs.ts";
 import type { WalFile } from "./wal_file.ts";
+
+/** Rows that are deleted between two checks of the time: each may hold megabytes. */
+const DELETE_ROWS = 16;
+const DELETE_CHUNKS = `DELETE FROM chunks WHERE rowid IN
+  (SELECT rowid FROM chunks WHERE snapshot = ? LIMIT ${DELETE_ROWS})`;
+/** A row that reaches beyond the index stays whole: its earlier entries are never read. */
+const DELETE_ENTRIES = `DELETE FROM log WHERE last <= ? AND first IN
+  (SELECT first FROM log ORDER BY first LIMIT ${DELETE_ROWS})`;
 
 /**
  * A data folder: one SQLite database in WAL mode, synced at each commit. SQLite would do that with
@@ -33,6 +47,7 @@ import type { WalFile } from "./wal_file.ts";
  * | `meta`   | `format`, `in-use`, `identity`, `vote` (with the term), `snapshot` (what it stands for) |
  * | `log`    | a row for each `persist`: consecutive entries as one JSON array                  |
  * | `chunks` | the states of snapshots, JSON, in order                                          |
+ * | `blobs`  | job bodies and other strings that snapshots refer to by id                       |
  *
  * A `persist` is one transaction, and one sync: what shares a turn of the machine shares it. Every
  * row has a CRC-32 of its key and content, which is checked whenever it is read.
@@ -55,11 +70,19 @@ import type { WalFile } from "./wal_file.ts";
  */
 export class SqliteStore implements Store {
   readonly isDurable = true;
+  readonly blobs: BlobStore;
   readonly #folder: string;
   readonly #database: DatabaseSync;
   readonly #wal: WalFile;
   readonly #record: FolderRecord;
-  readonly #statements = new Map<string, StatementSync>();
+  readonly #sql: Sql;
+  #isLatestFormat = false;
+  /** The index of the snapshot that is being saved. */
+  #saving: number | undefined;
+  /** Log rows up to this index may be deleted. */
+  #compacted = 0;
+  /** Whether the last deletion of obsolete rows ran out of time. */
+  #hasObsoleteRows = false;
   /** Who reads the chunks of a snapshot right now, and of which. */
   readonly #readers = new Set<{ snapshot: number }>();
   /** Whether something failed: what the disk holds then is unknown until it is opened again. */
@@ -80,6 +103,12 @@ export class SqliteStore implements Store {
     if (own === undefined) throw inUse(folder);
     this.#record = own;
     [this.#database, this.#wal] = openDatabase(folder);
+    this.#sql = new Sql(folder, this.#database);
+    this.blobs = new SqliteBlobs(folder, this.#sql, (change) =>
+      this.#transaction(() => {
+        this.#raiseFormat();
+        change();
+      }));
     try {
       // Its owner may have changed it while this process waited for the lock.
       if (!this.#attempt(() => own.isLatest)) throw inUse(folder);
@@ -87,9 +116,10 @@ export class SqliteStore implements Store {
       // torn.
       this.#emptyLog();
       this.#transaction(() => {
-        this.#put("format", BASE_FORMAT);
+        this.#isLatestFormat = this.#get("format") === LATEST_FORMAT;
+        if (!this.#isLatestFormat) this.#put("format", BASE_FORMAT);
         this.#put(IN_USE, true);
-        this.#dropOldChunks();
+        this.#deleteObsolete(Infinity);
       });
       // In the database itself: the log may be what gets lost.
       this.#emptyLog();
@@ -149,6 +179,9 @@ export class SqliteStore implements Store {
       if (vote !== undefined) this.#put("vote", { ...vote });
       if (snapshot !== undefined) this.#put("snapshot", { meta: snapshot, chunks: 0 });
       if (truncateFrom !== undefined) this.#truncate(truncateFrom);
+      if (entries.some((entry) => "table" in entry && isFormat2Table(entry.table))) {
+        this.#raiseFormat();
+      }
       this.#append(entries);
     });
     // A candidate counts on a vote at once: from now on it is missed, should it go.
@@ -163,23 +196,24 @@ export class SqliteStore implements Store {
   saveChunks(index: number, first: number, chunks: readonly Json[]): void {
     this.#transaction(() => {
       if (first === 0) {
-        this.#dropOldChunks();
-        this.#run("DELETE FROM chunks WHERE snapshot = ?", index);
+        this.#saving = index;
+        this.#deleteObsolete();
+        this.#sql.run("DELETE FROM chunks WHERE snapshot = ?", index);
       }
       for (const [at, chunk] of chunks.entries()) {
+        if (isJsonObject(chunk) && isFormat2Chunk(chunk["type"])) this.#raiseFormat();
         const part = first + at;
         const text = JSON.stringify(chunk);
         const checksum = checksumOf(`chunk ${index} ${part}`, text);
-        this.#run("INSERT INTO chunks VALUES (?, ?, ?, ?)", index, part, text, checksum);
+        this.#sql.run("INSERT INTO chunks VALUES (?, ?, ?, ?)", index, part, text, checksum);
       }
     });
   }
 
   compact(through: number, snapshot: Json & { index: number }): void {
     this.#transaction(() => {
+      this.#compacted = through;
       this.#adopt(snapshot);
-      // A row that reaches beyond stays whole: what it holds too much is never read.
-      this.#run("DELETE FROM log WHERE last <= ?", through);
     });
   }
 
@@ -188,7 +222,7 @@ export class SqliteStore implements Store {
     this.#lower(index);
     this.#transaction(() => {
       this.#adopt(snapshot);
-      this.#run("DELETE FROM log");
+      this.#sql.run("DELETE FROM log");
     });
     this.#note({ ...this.#record.held, last: index, commit: index });
   }
@@ -199,11 +233,16 @@ export class SqliteStore implements Store {
     return { meta: snapshot.meta, chunks: this.#readChunks(snapshot) };
   }
 
+  cleanUp(): boolean {
+    if (this.#hasObsoleteRows) this.#transaction(() => this.#deleteObsolete());
+    return this.#hasObsoleteRows;
+  }
+
   close(): void {
     if (!this.#database.isOpen) return;
     this.#saveClosing();
     this.#isBroken = true;
-    this.#statements.clear();
+    this.#sql.close();
     this.#record.close();
     this.#wal.close();
     this.#database.close();
@@ -238,23 +277,36 @@ export class SqliteStore implements Store {
 
   #adopt(snapshot: Json & { index: number }): void {
     const { index } = snapshot;
-    const row = this.#row("SELECT count(*) AS count FROM chunks WHERE snapshot = ?", index);
+    const row = this.#sql.row("SELECT count(*) AS count FROM chunks WHERE snapshot = ?", index);
     const chunks = Number(row?.["count"]);
     // Only what a founding starts from has no state.
     const missing = `it has no state of index ${index}`;
     if (chunks === 0 && index > 0) throw folderFailure(this.#folder, missing);
     this.#put("snapshot", { meta: snapshot, chunks });
-    this.#dropOldChunks();
+    this.#saving = undefined;
+    this.#deleteObsolete();
   }
 
-  #dropOldChunks(): void {
-    const kept = this.#snapshot()?.meta.index ?? -1;
-    const read = new Set([...this.#readers].map(({ snapshot }) => snapshot));
-    const all = this.#rows("SELECT DISTINCT snapshot FROM chunks");
-    for (const { snapshot } of all as { snapshot: number }[]) {
-      if (snapshot === kept || read.has(snapshot)) continue;
-      this.#run("DELETE FROM chunks WHERE snapshot = ?", snapshot);
-    }
+  /** Called in the transaction that first stores something that format 1 cannot hold. */
+  #raiseFormat(): void {
+    if (!this.#isLatestFormat) this.#put("format", LATEST_FORMAT);
+    this.#isLatestFormat = true;
+  }
+
+  /** Deletes compacted entries and unused snapshots until the time is up. */
+  #deleteObsolete(budgetMs = DELETE_MS): void {
+    const deadline = performance.now() + budgetMs;
+    const deleteAll = (sql: string, value: number): void => {
+      while (this.#sql.run(sql, value) === DELETE_ROWS) {
+        if (performance.now() >= deadline) return void (this.#hasObsoleteRows = true);
+      }
+    };
+    this.#hasObsoleteRows = false;
+    const kept = new Set([this.#snapshot()?.meta.index, this.#saving]);
+    for (const { snapshot } of this.#readers) kept.add(snapshot);
+    const all = this.#sql.rows("SELECT DISTINCT snapshot FROM chunks") as { snapshot: number }[];
+    for (const { snapshot } of all) if (!kept.has(snapshot)) deleteAll(DELETE_CHUNKS, snapshot);
+    deleteAll(DELETE_ENTRIES, this.#compacted);
   }
 
   #append(entries: readonly { index: number }[]): void {
@@ -263,16 +315,16 @@ export class SqliteStore implements Store {
     if (first === undefined || last === undefined) return;
     const text = JSON.stringify(entries);
     const checksum = checksumOf(`log ${first} ${last}`, text);
-    this.#run("INSERT INTO log VALUES (?, ?, ?, ?)", first, last, text, checksum);
+    this.#sql.run("INSERT INTO log VALUES (?, ?, ?, ?)", first, last, text, checksum);
   }
 
   #truncate(from: number): void {
-    const row = this.#row(
+    const row = this.#sql.row(
       "SELECT first, last, entries, checksum FROM log WHERE first < ? AND last >= ?",
       from,
       from,
     ) as LogRow | undefined;
-    this.#run("DELETE FROM log WHERE last >= ?", from);
+    this.#sql.run("DELETE FROM log WHERE last >= ?", from);
     if (row !== undefined) {
       this.#append(this.#readRow(row).slice(0, from - row.first) as { index: number }[]);
     }
@@ -282,7 +334,7 @@ export class SqliteStore implements Store {
   #readLog(base: number): Json[] {
     const entries: Json[] = [];
     let next = base + 1;
-    const rows = this.#rows(
+    const rows = this.#sql.rows(
       "SELECT first, last, entries, checksum FROM log WHERE last > ? ORDER BY first",
       base,
     );
@@ -314,7 +366,7 @@ export class SqliteStore implements Store {
     this.#readers.add(reader);
     try {
       for (let part = 0; part < chunks; part++) {
-        const row = this.#row(
+        const row = this.#sql.row(
           "SELECT chunk, checksum FROM chunks WHERE snapshot = ? AND part = ?",
           index,
           part,
@@ -330,7 +382,7 @@ export class SqliteStore implements Store {
   }
 
   #get(name: string): Json | undefined {
-    const row = this.#row("SELECT value, checksum FROM meta WHERE name = ?", name) as
+    const row = this.#sql.row("SELECT value, checksum FROM meta WHERE name = ?", name) as
       | { value: string; checksum: number }
       | undefined;
     if (row === undefined) return undefined;
@@ -343,42 +395,21 @@ export class SqliteStore implements Store {
   #put(name: string, value: Json): void {
     const text = JSON.stringify(value);
     const checksum = checksumOf(`meta ${name}`, text);
-    this.#run("INSERT OR REPLACE INTO meta VALUES (?, ?, ?)", name, text, checksum);
+    this.#sql.run("INSERT OR REPLACE INTO meta VALUES (?, ?, ?)", name, text, checksum);
   }
 
   #transaction(change: () => void): void {
     if (this.#isBroken) throw folderFailure(this.#folder, "it failed before, or is closed");
     try {
-      this.#run("BEGIN IMMEDIATE");
+      this.#sql.run("BEGIN IMMEDIATE");
       change();
-      this.#run("COMMIT");
+      this.#sql.run("COMMIT");
       this.#attempt(() => this.#wal.sync());
     } catch (error) {
       // After a failed sync nobody knows what is on the disk: no second try may look as if it were.
       this.#isBroken = true;
       throw error;
     }
-  }
-
-  #run(sql: string, ...values: (number | string)[]): void {
-    this.#attempt(() => this.#statement(sql).run(...values));
-  }
-
-  #row(sql: string, ...values: (number | string)[]): Record<string, unknown> | undefined {
-    return this.#attempt(() => this.#statement(sql).get(...values));
-  }
-
-  #rows(sql: string, ...values: (number | string)[]): unknown[] {
-    return this.#attempt(() => this.#statement(sql).all(...values));
-  }
-
-  #statement(sql: string): StatementSync {
-    let statement = this.#statements.get(sql);
-    if (statement === undefined) {
-      statement = this.#database.prepare(sql);
-      this.#statements.set(sql, statement);
-    }
-    return statement;
   }
 
   #attempt<T>(use: () => T): T {

@@ -147,7 +147,7 @@
  * | the time of leases and sessions                     | `lessor.ts`                               |
  * | old history, forgotten                              | `compaction.ts`                           |
  * | snapshots: written and read; their chunks           | `snapshot.ts`, `snapshot_chunk.ts`        |
- * | large tables: their payloads and their index        | `blobs.ts`, `paged_array.ts`              |
+ * | strings that tables keep outside their index        | `blobs.ts`                                |
  * | bounds                                              | `limits.ts`                               |
  *
  * @module
@@ -166,7 +166,6 @@ export {
   type Version,
 } from "./key_value.ts";
 export type { Blobs } from "./blobs.ts";
-export { fillArrays, type NumberArray, PagedArray, sectionOfArrays } from "./paged_array.ts";
 export { proposeCompaction } from "./compaction.ts";
 export { evaluate, type Evaluation, leasesOf } from "./evaluate.ts";
 export { type History, KeySpace, type Page, pageOf } from "./key_space.ts";

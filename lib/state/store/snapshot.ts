@@ -1,4 +1,5 @@
 import { isInteger, isJsonObject } from "../../core/mod.ts";
+import type { Blobs } from "./blobs.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
 import {
   malformed,
@@ -17,6 +18,8 @@ const FORMAT = 1;
 export interface Snapshot extends Iterable<SnapshotChunk> {
   /** How many items all chunks have together. */
   readonly count: number;
+  /** The types of its sections. */
+  readonly types: readonly string[];
 }
 
 /**
@@ -24,11 +27,13 @@ export interface Snapshot extends Iterable<SnapshotChunk> {
  * the chunks are made as they are asked for.
  *
  * @param kept which tables it is to have. Default: all.
+ * @param hasBlobs whether it has the blobs themselves, or only their ids.
  */
 export function capture(
   index: number,
   tables: StateTables,
   kept: (kind: TableKind) => boolean = () => true,
+  hasBlobs = true,
 ): Snapshot {
   const { keys, all, used } = tables;
   const header: SnapshotHeader = {
@@ -43,9 +48,12 @@ export function capture(
   const sections = all.filter(({ kind }) => kept(kind)).flatMap(({ kind, table }) =>
     table.snapshot().filter(({ count }) => count > 0 || used.has(kind.name))
   );
-  sections.push(...tables.blobs.snapshot());
+  sections.push(...tables.blobs.snapshot(hasBlobs));
   const count = sections.reduce((sum, section) => sum + section.count, 0);
-  return Object.assign(chunks(header, sections), { count });
+  return Object.assign(chunks(header, sections), {
+    count,
+    types: sections.map(({ type }) => type),
+  });
 }
 
 function* chunks(
@@ -88,6 +96,11 @@ export class SnapshotReader {
   constructor(registry: TableRegistry) {
     this.registry = registry;
     this.#tables = registry.make();
+  }
+
+  /** The blobs that were read so far. */
+  get blobs(): Blobs {
+    return this.#tables.blobs;
   }
 
   /**

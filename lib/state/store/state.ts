@@ -278,6 +278,11 @@ export class State {
     return capture(this.#appliedIndex, this.#tables);
   }
 
+  /** A snapshot with only the ids of the blobs, for a store that holds the blobs separately. */
+  snapshotWithoutBlobs(): Iterable<SnapshotChunk> {
+    return capture(this.#appliedIndex, this.#tables, undefined, false);
+  }
+
   /** A snapshot for people to keep: without the tables that are secret. */
   backup(): Snapshot {
     return capture(this.#appliedIndex, this.#tables, ({ isSecret }) => isSecret !== true);

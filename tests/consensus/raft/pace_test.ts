@@ -48,7 +48,6 @@ function lead(
     forMs = 20_000,
     lateAt = Infinity,
     silentAt = Infinity,
-    busyMs = 0,
     nodes = NODES,
   } = {},
 ) {
@@ -62,7 +61,6 @@ function lead(
       ...(mostMs === undefined ? {} : { electionTimeoutMostMs: mostMs }),
     },
     bootstrap: { voters: nodes },
-    busyMs: () => busyMs,
   });
   const waiting: { at: number; from: string; message: ConsensusMessage }[] = [];
   const told: (number | undefined)[] = [];
@@ -140,19 +138,6 @@ Deno.test("a leader stops before voters that heard it evenly may elect another, 
   }
 });
 
-Deno.test("a leader whose commands may take long is given that time on top, and stops before it is over", () => {
-  const { told, deposed, servedMs } = lead(20, 2_500, {
-    leastMs: 500,
-    forMs: EVEN_MS + 3_000,
-    silentAt: EVEN_MS + 1_500,
-    busyMs: 749,
-  });
-  assertEquals([new Set(told), deposed], [new Set([1_400, 1_200]), 1]);
-  assert(servedMs > 1_000 && servedMs <= 1_085, `${servedMs} ms`);
-  assertEquals(new Set(lead(20, 2_500, { busyMs: 9_000 }).told), new Set([2_500]));
-  assertEquals(new Set(lead(20, 2_500, { busyMs: 49 }).told), new Set([undefined]));
-});
-
 Deno.test("a node that has nobody to hear from takes no other time than the usual", () => {
   const { machine } = lead(0, 2_500, { leastMs: 500, forMs: 2 * EVEN_MS, nodes: ["n1"] });
   assertEquals([machine.isLeader, machine.status().electionTimeoutMs], [true, 700]);
@@ -212,7 +197,6 @@ function paced() {
     usualTimeoutMs: 700,
     evenTimeoutMs: 500,
     longestTimeoutMs: 2_500,
-    busyMs: () => 0,
     electionTimeoutMs: 700,
     pace: (timeoutMs: number) => void (replica.electionTimeoutMs = Math.min(timeoutMs, 2_500)),
   };

@@ -116,6 +116,7 @@ Deno.test("a snapshot that an installed one overtook counts for nothing", () => 
   const { appliedIndex: index } = slow.machine.status();
   cluster.isolate(slow.id);
   write(cluster, leader, 8);
+  cluster.run(5_000);
   assert(taken(cluster, leader, leader.machine.status().appliedIndex) !== undefined);
   cluster.heal();
   const isInstalled = () => slow.effects.some(({ type }) => type === "install");
@@ -124,4 +125,15 @@ Deno.test("a snapshot that an installed one overtook counts for nothing", () => 
   assertEquals(taken(cluster, slow, index), undefined);
   assertEquals(slow.machine.status().snapshot, snapshot);
   assertEquals(slow.machine.status().firstIndex, firstIndex);
+});
+
+Deno.test("the log is kept for a snapshot in transit and for a follower that is catching up", () => {
+  const { cluster, leader } = working();
+  const status = () => leader.machine.status();
+  const { appliedIndex: index } = status();
+  cluster.give(leader.id, { type: "snapshot-taken", index, sending: [2] });
+  assertEquals(status().firstIndex, 3);
+  cluster.isolate(THREE.find((id) => id !== leader.id) as string);
+  write(cluster, leader, 8);
+  assertEquals(taken(cluster, leader, status().appliedIndex)?.through, index);
 });

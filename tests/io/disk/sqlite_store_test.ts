@@ -311,9 +311,9 @@ Deno.test(
   "a folder of a later version is refused",
   inFolder((folder) => {
     using(folder, () => {});
-    const checksum = crc32("2", crc32("meta format"));
-    tamper(folder, `UPDATE meta SET value = '2', checksum = ${checksum} WHERE name = 'format'`);
-    assertStringIncludes(refusalOf(() => new SqliteStore(folder)).message, "its format is 2");
+    const checksum = crc32("3", crc32("meta format"));
+    tamper(folder, `UPDATE meta SET value = '3', checksum = ${checksum} WHERE name = 'format'`);
+    assertStringIncludes(refusalOf(() => new SqliteStore(folder)).message, "its format is 3");
     // Whoever refuses it leaves it to others.
     const own = crc32("1", crc32("meta format"));
     tamper(folder, `UPDATE meta SET value = '1', checksum = ${own} WHERE name = 'format'`);
@@ -483,3 +483,38 @@ Deno.test("any run of appends and truncations is there again after any reopening
     { numRuns: 25 },
   );
 });
+
+Deno.test("the format becomes 2 with the first thing that be12f763 does not know, for good", async () => {
+  const vote = { term: 1, votedFor: null };
+  const append = (table: string) => (store: SqliteStore) =>
+    store.persist({ vote, entries: entries(1, 1).map((entry) => ({ ...entry, table })) });
+  const cases: [(store: SqliteStore) => void, string][] = [
+    [append("security"), "null"],
+    [(store) => store.saveChunks(1, 0, [{ type: "policies", items: [] }]), "null"],
+    [append("queues"), "2"],
+    [(store) => store.saveChunks(1, 0, [{ type: "queues", items: [] }]), "2"],
+    [(store) => store.blobs.put([[1, "body"]]), "2"],
+  ];
+  for (const [change, format] of cases) {
+    await inFolder((folder) => {
+      using(folder, change);
+      using(folder, () => {});
+      const database = new DatabaseSync(`${folder}/${DATABASE_FILE}`);
+      const row = database.prepare("SELECT value FROM meta WHERE name = 'format'").get();
+      database.close();
+      assertEquals(row?.["value"], format);
+    })();
+  }
+});
+
+Deno.test(
+  "a damaged blob is refused",
+  inFolder((folder) => {
+    using(folder, (store) => store.blobs.put([[1, "body"]]));
+    tamper(folder, "UPDATE blobs SET text = 'bodx'");
+    using(
+      folder,
+      (store) => assertEquals(refusalOf(() => store.blobs.get(1)).code, "STORE_FAILED"),
+    );
+  }),
+);

@@ -35,6 +35,17 @@ export function testStore(kind: string, open: () => { store: Store; end(): void 
     assertEquals(store.latestSnapshot(), undefined);
   });
 
+  test("blobs come back exactly, until they are replaced or deleted", ({ blobs }) => {
+    assertEquals([[...blobs.ids()], blobs.get(1), blobs.checksum(1)], [[], undefined, undefined]);
+    const texts = ["", "007", "a\0b", "\ud800", '\ufeff"é😀"'];
+    const ids = [1, 2, 3, 2 ** 31, 2 ** 52];
+    blobs.put([[1, "replaced"]]);
+    const checksum = blobs.checksum(1);
+    blobs.put(ids.map((id, at) => [id, texts[at]!]));
+    assertEquals([ids.map((id) => blobs.get(id)), blobs.checksum(1) === checksum], [texts, false]);
+    assertEquals([blobs.delete([1]), blobs.get(1), [...blobs.ids()]], [1, undefined, ids.slice(1)]);
+  });
+
   test("what is loaded is what was persisted: the vote, the snapshot and the entries", (store) => {
     store.persist({ vote: { term: 3, votedFor: "b" }, snapshot: metaOf(0) });
     store.persist({ entries: entries(1, 2) });

@@ -1,0 +1,130 @@
+import {
+  ClusterError,
+  isMetadataInBounds,
+  type NodeId,
+  RESERVED_TAG_PREFIX,
+  type Timer,
+} from "../core/mod.ts";
+import type { MembershipService } from "../membership/mod.ts";
+import { isLive, type Member } from "../membership/swim/mod.ts";
+import type { NodeContext } from "../part/mod.ts";
+import { SNAPSHOT_BYTES, SPACE_CHECK_BYTES, SPACE_CHECK_MS } from "./limits.ts";
+import type { RaftNode } from "./raft_node.ts";
+
+/** Set to `disk` or `memory` while a replica has no room for more blobs. */
+const FULL_TAG = `${RESERVED_TAG_PREFIX}full`;
+
+const UNKNOWN_SPACE = "Cannot measure free disk space, so jobs are not refused before the disk " +
+  "fills: start with --allow-sys=statfs";
+
+/**
+ * Refuses new blobs while any replica is nearly full, so that consuming and key writes still work.
+ *
+ * Each replica measures its own store and gossips a tag. Free space differs between replicas, so
+ * the leader decides before it proposes, never while a command is applied. Nothing is measured
+ * until the cluster uses blobs.
+ */
+export class SpaceWatch {
+  readonly #context: Pick<NodeContext, "id" | "ports" | "events" | "store">;
+  readonly #membership: Pick<MembershipService, "member" | "step">;
+  readonly #raft: RaftNode;
+  #timer: Timer | undefined;
+  #isStopped = false;
+  #room = Infinity;
+  /** The unsaved bytes at the last measurement. */
+  #measuredAt = 0;
+  #warning: string | undefined;
+
+  /** Starts with the first blob. */
+  constructor(
+    context: Pick<NodeContext, "id" | "ports" | "events" | "store">,
+    membership: Pick<MembershipService, "member" | "step">,
+    raft: RaftNode,
+  ) {
+    this.#context = context;
+    this.#membership = membership;
+    this.#raft = raft;
+    raft.onApplied.subscribe(() => {
+      if (raft.machine.blobs?.isUsed === true) this.#refresh();
+    });
+  }
+
+  /**
+   * Checks that this node and the other live replicas can store more blobs.
+   *
+   * @throws {ClusterError} `NO_SPACE`, naming the node that cannot.
+   */
+  check(bytes: number, replicas: readonly NodeId[]): void {
+    this.#refresh();
+    if (bytes > this.#room) this.#measure();
+    for (const id of replicas) {
+      const member = this.#membership.member(id);
+      if (member === undefined || !isLive(member.state)) continue;
+      const full = id === this.#context.id ? this.#fullAfter(bytes) : member.tags[FULL_TAG];
+      if (full === undefined) continue;
+      throw new ClusterError("NO_SPACE", fullText(member, full), { details: { node: id } });
+    }
+  }
+
+  /** The notes for `status`. */
+  notes(): string[] {
+    return this.#warning === undefined ? [] : [this.#warning];
+  }
+
+  /** Stops measuring. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  get #unsavedBytes(): number {
+    return this.#raft.machine.blobs?.unsavedBytes ?? 0;
+  }
+
+  #fullAfter(bytes: number): string | undefined {
+    if (bytes <= this.#room) return undefined;
+    return this.#context.store.isDurable ? "disk" : "memory";
+  }
+
+  #refresh(): void {
+    if (this.#isStopped) return;
+    if (this.#timer === undefined) this.#tick();
+    else if (this.#unsavedBytes > this.#measuredAt + SPACE_CHECK_BYTES) this.#measure();
+  }
+
+  #tick(): void {
+    this.#timer = this.#context.ports.clock.setTimer(SPACE_CHECK_MS, () => this.#tick());
+    this.#measure();
+    // Draining adds little to the log, so the snapshot that frees the space might never be due.
+    if (this.#room < SNAPSHOT_BYTES) this.#raft.reclaimSpace();
+  }
+
+  #measure(): void {
+    if (this.#isStopped) return;
+    const { id, store, events } = this.#context;
+    const room = store.blobs.room();
+    const nextSnapshotBytes = store.isDurable ? this.#raft.machine.bytes : 0;
+    this.#measuredAt = this.#unsavedBytes;
+    this.#room = (room ?? Infinity) - this.#unsavedBytes - nextSnapshotBytes;
+    const own = this.#membership.member(id);
+    if (own === undefined) return;
+    const full = this.#fullAfter(SPACE_CHECK_BYTES);
+    const message = room === undefined ? UNKNOWN_SPACE : full && fullText(own, full);
+    if (message !== undefined && message !== this.#warning) {
+      events.emit({ event: "warning", code: full ? "NO_SPACE" : "NOT_PERMITTED", message });
+    }
+    this.#warning = message;
+    const { [FULL_TAG]: announced, ...others } = own.tags;
+    if (full === announced) return;
+    const tags = full === undefined ? others : { ...others, [FULL_TAG]: full };
+    if (isMetadataInBounds(tags, own.services)) this.#membership.step({ type: "describe", tags });
+  }
+}
+
+function fullText({ name }: Member, what: string): string {
+  return what === "memory"
+    ? `${name} keeps jobs in memory and has no room for more: consume or purge some, or start it ` +
+      "with --data"
+    : `The disk of ${name} is nearly full, so new jobs are refused: consume or purge some, or free ` +
+      "disk space";
+}

@@ -1,0 +1,22 @@
+/**
+ * What data directories and backups of format 1 may hold: all that release be12f763 understands.
+ * Anything else makes them format 2, which that release refuses. These lists never grow.
+ */
+const FORMAT_1_TABLES: ReadonlySet<unknown> = new Set([undefined, "policies", "security"]);
+const FORMAT_1_CHUNKS: ReadonlySet<unknown> = new Set([
+  ...["header", "end", "base", "history", "leases", "sessions", "results", "policies"],
+  ...["authorities", "tokens", "roles", "issued", "removed", "security"],
+]);
+
+/** The highest format of data directories and backups that this version reads. */
+export const LATEST_FORMAT = 2;
+
+/** Whether a log entry of this table needs format 2. */
+export function isFormat2Table(table: unknown): boolean {
+  return !FORMAT_1_TABLES.has(table);
+}
+
+/** Whether a snapshot chunk of this type needs format 2. */
+export function isFormat2Chunk(type: unknown): boolean {
+  return typeof type === "string" && !FORMAT_1_CHUNKS.has(type);
+}

@@ -1,0 +1,49 @@
+import type { DatabaseSync, StatementSync } from "node:sqlite";
+import { diskReason } from "./disk_reason.ts";
+import { folderFailure } from "./folder_files.ts";
+
+/** Milliseconds that one transaction spends on deleting: far less than a heartbeat interval. */
+export const DELETE_MS = 10;
+
+/** Runs cached statements on a data directory's database. Every failure is `STORE_FAILED`. */
+export class Sql {
+  readonly #folder: string;
+  readonly #database: DatabaseSync;
+  readonly #statements = new Map<string, StatementSync>();
+
+  constructor(folder: string, database: DatabaseSync) {
+    this.#folder = folder;
+    this.#database = database;
+  }
+
+  /** Returns the number of changed rows. */
+  run(sql: string, ...values: (number | string)[]): number {
+    return Number(this.#use(sql, (statement) => statement.run(...values)).changes);
+  }
+
+  row(sql: string, ...values: (number | string)[]): Record<string, unknown> | undefined {
+    return this.#use(sql, (statement) => statement.get(...values));
+  }
+
+  rows(sql: string, ...values: (number | string)[]): unknown[] {
+    return this.#use(sql, (statement) => statement.all(...values));
+  }
+
+  /** Forgets the statements, before the database is closed. */
+  close(): void {
+    this.#statements.clear();
+  }
+
+  #use<T>(sql: string, use: (statement: StatementSync) => T): T {
+    try {
+      let statement = this.#statements.get(sql);
+      if (statement === undefined) {
+        statement = this.#database.prepare(sql);
+        this.#statements.set(sql, statement);
+      }
+      return use(statement);
+    } catch (error) {
+      throw folderFailure(this.#folder, diskReason(this.#folder, error), error);
+    }
+  }
+}

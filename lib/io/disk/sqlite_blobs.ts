@@ -1,0 +1,107 @@
+import { statfsSync } from "node:fs";
+import type { BlobStore, StoredBlob } from "../../core/mod.ts";
+import { folderDamage } from "./folder_files.ts";
+import { checksumOf } from "./rows.ts";
+import { DELETE_MS, type Sql } from "./sql.ts";
+
+/**
+ * Bytes of the disk that blobs leave free, or half of a smaller disk: room for the log between two
+ * snapshots, for the next snapshot's index, and for puts that were accepted already.
+ */
+const RESERVE_BYTES = 268_435_456;
+
+const CREATE_TABLE = `CREATE TABLE IF NOT EXISTS blobs (
+  id INTEGER PRIMARY KEY, checksum INTEGER NOT NULL, escaped INTEGER NOT NULL, text TEXT NOT NULL
+)`;
+const NEXT_IDS = `SELECT json_group_array(id) AS ids, max(id) AS last
+  FROM (SELECT id FROM blobs WHERE id > ? ORDER BY id LIMIT 65536)`;
+const FREE_BYTES = `SELECT freelist_count * page_size AS bytes
+  FROM pragma_freelist_count, pragma_page_size`;
+
+/** The `blobs` table, created with its first row. SQLite reuses the pages of deleted rows. */
+export class SqliteBlobs implements BlobStore {
+  readonly #folder: string;
+  readonly #sql: Sql;
+  readonly #transaction: (change: () => void) => void;
+  #hasTable: boolean | undefined;
+
+  /** @param transaction commits a change and syncs it. */
+  constructor(folder: string, sql: Sql, transaction: (change: () => void) => void) {
+    this.#folder = folder;
+    this.#sql = sql;
+    this.#transaction = transaction;
+  }
+
+  *ids(): Generator<number> {
+    for (let after: number | null = 0; this.#exists && after !== null;) {
+      const row = this.#sql.row(NEXT_IDS, after) as { ids: string; last: number | null };
+      yield* JSON.parse(row.ids);
+      after = row.last;
+    }
+  }
+
+  get(id: number): string | undefined {
+    if (!this.#exists) return undefined;
+    const row = this.#sql.row("SELECT checksum, escaped, text FROM blobs WHERE id = ?", id) as
+      | { checksum: number; escaped: number; text: string }
+      | undefined;
+    if (row === undefined) return undefined;
+    if (row.checksum !== checksumOf(`blob ${id} ${row.escaped}`, row.text)) {
+      throw folderDamage(this.#folder, `its job data (blob ${id}) does not match its checksum`);
+    }
+    return row.escaped === 1 ? JSON.parse(row.text) : row.text;
+  }
+
+  checksum(id: number): number | undefined {
+    if (!this.#exists) return undefined;
+    const row = this.#sql.row("SELECT checksum FROM blobs WHERE id = ?", id);
+    return row?.["checksum"] as number | undefined;
+  }
+
+  put(blobs: readonly StoredBlob[]): void {
+    this.#transaction(() => {
+      if (!this.#exists) this.#sql.run(CREATE_TABLE);
+      this.#hasTable = true;
+      for (const [id, given] of blobs) {
+        // Lone surrogates and NUL do not survive as SQLite text.
+        const escaped = Number(!given.isWellFormed() || given.includes("\0"));
+        const text = escaped === 1 ? JSON.stringify(given) : given;
+        const checksum = checksumOf(`blob ${id} ${escaped}`, text);
+        this.#sql.run("REPLACE INTO blobs VALUES (?, ?, ?, ?)", id, checksum, escaped, text);
+      }
+    });
+  }
+
+  delete(ids: readonly number[]): number {
+    let count = 0;
+    const deadline = performance.now() + DELETE_MS;
+    this.#transaction(() => {
+      for (const id of ids) {
+        this.#sql.run("DELETE FROM blobs WHERE id = ?", id);
+        count++;
+        if (performance.now() >= deadline) return;
+      }
+    });
+    return count;
+  }
+
+  room(): number | undefined {
+    // Without the permission Deno would prompt on a terminal, and the node would hang.
+    const { state } = Deno.permissions.querySync({ name: "sys", kind: "statfs" });
+    if (state !== "granted") return undefined;
+    try {
+      const { bavail, blocks, bsize } = statfsSync(this.#folder);
+      // Some virtual file systems report no size at all.
+      if (blocks === 0) return Infinity;
+      const reusable = Number(this.#sql.row(FREE_BYTES)?.["bytes"]);
+      return bavail * bsize + reusable - Math.min(RESERVE_BYTES, blocks * bsize / 2);
+    } catch {
+      return undefined;
+    }
+  }
+
+  get #exists(): boolean {
+    return this.#hasTable ??=
+      this.#sql.row("SELECT 1 FROM sqlite_schema WHERE name = 'blobs'") !== undefined;
+  }
+}
