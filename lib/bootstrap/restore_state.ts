@@ -10,7 +10,7 @@ import {
   REGAINED_TERMS,
   type Store,
 } from "../core/mod.ts";
-import { State, type TableKind, TableRegistry } from "../state/store/mod.ts";
+import { SnapshotReader, State, type TableKind, TableRegistry } from "../state/store/mod.ts";
 import { identityIn, type KeptIdentity } from "./kept_identity.ts";
 import { CLOCK_LATEST_MS, RESTORED_REVISIONS_PER_S, RESTORED_TERMS_PER_S } from "./limits.ts";
 import { checkRegainable, regainedTerm } from "./regain.ts";
@@ -25,8 +25,6 @@ export interface BackedUpState {
   readonly isSecured?: boolean;
   /** The roles of that, for the program that secures the new cluster. */
   readonly roles?: unknown;
-  /** Is told again and again how much is done, from 0 to 1. Default: nobody is told. */
-  readonly told?: (done: number) => void;
 }
 
 /** The node that a restored folder is of. */
@@ -53,54 +51,104 @@ export interface RestoredNode {
  * revisions go on far above all that can have been reached since, and no watch goes on over the
  * gap. They also go on above the time of day, as a number: so a second restore of one backup begins
  * higher than the first has come meanwhile, and no lock token is given twice.
- *
- * @param tables those beyond the first four that every node has. Default: none.
- * @throws {ClusterError} `BAD_REQUEST` when the store is of a node already or the revisions leave
- * no room to go on, `BAD_MESSAGE` when the state is not whole.
  */
+export class Restore {
+  readonly #store: Store;
+  readonly #ports: Pick<Ports, "ids" | "clock">;
+  readonly #reader: SnapshotReader;
+  #backupRevision = 0;
+
+  /**
+   * Begins a restore.
+   *
+   * @param tables those beyond the first four that every node has. Default: none.
+   * @throws {ClusterError} `BAD_REQUEST` when the store belongs to a node already.
+   */
+  constructor(
+    store: Store,
+    ports: Pick<Ports, "ids" | "clock">,
+    tables: readonly TableKind[] = [],
+  ) {
+    if (identityIn(store) !== undefined || store.load() !== undefined) {
+      throw new ClusterError(
+        "BAD_REQUEST",
+        "The data folder is of a node already: restore into an empty one, or remove it first",
+      );
+    }
+    this.#store = store;
+    this.#ports = ports;
+    this.#reader = new SnapshotReader(new TableRegistry(tables));
+  }
+
+  /**
+   * Reads the next chunk. Blobs go straight to the store.
+   *
+   * @throws {ClusterError} `BAD_MESSAGE` when it is malformed.
+   */
+  take(chunk: Json): void {
+    if (isJsonObject(chunk) && chunk["type"] === "header" && isInteger(chunk["revision"], 1)) {
+      this.#backupRevision = chunk["revision"];
+      const lowest = timely(this.#ports.clock.wallTime(), RESTORED_REVISIONS_PER_S);
+      this.#reader.take({ ...chunk, revision: Math.max(this.#backupRevision, lowest) });
+    } else this.#reader.take(chunk);
+    const blobs = this.#reader.blobs.unsaved();
+    if (blobs.length > 0) this.#store.blobs.put(blobs);
+    this.#reader.blobs.markSaved(blobs);
+  }
+
+  /**
+   * Makes the store that of the new cluster's first node, once every chunk was read.
+   *
+   * @throws {ClusterError} `BAD_REQUEST` when the revisions leave no room to go on, `BAD_MESSAGE`
+   * when the state is incomplete.
+   */
+  finish(
+    { term: backupTerm, isSecured = false, roles }: Omit<BackedUpState, "chunks">,
+  ): RestoredNode {
+    const store = this.#store;
+    const { ids, clock } = this.#ports;
+    const backupRevision = this.#backupRevision;
+    const state = State.of(this.#reader);
+    checkRegainable(backupRevision);
+    const now = clock.wallTime();
+    const index = state.appliedIndex + 1;
+    state.apply(index, { type: "advance", revisions: REGAINED_REVISIONS });
+    const before = termOf(backupTerm, backupRevision);
+    const term = regainedTerm(Math.max(before, timely(now, RESTORED_TERMS_PER_S)));
+    const id = ids.next();
+    const cluster = ids.next();
+    store.persist({ vote: { term, votedFor: null } });
+    let part = 0;
+    for (const chunk of state.snapshotWithoutBlobs()) {
+      store.saveChunks(index, part++, [chunk as unknown as Json]);
+    }
+    store.install({ index, term, config: { voters: [id], learners: [] } });
+    // What comes last says that all is there.
+    const identity: KeptIdentity = {
+      id,
+      cluster,
+      isFounder: true,
+      incarnation: 1,
+      address: "127.0.0.1:8001",
+      members: [],
+      voters: [],
+      restored: { isSecured, ...roles === undefined ? {} : { roles: roles as Json } },
+    };
+    store.saveIdentity(identity as unknown as Json);
+    return { id, cluster, revision: state.revision, backupRevision, term, isSecured };
+  }
+}
+
+/** Does a whole {@linkcode Restore} from chunks that are in memory. */
 export function restoreState(
   store: Store,
-  { ids, clock }: Pick<Ports, "ids" | "clock">,
-  { term: backupTerm, chunks, isSecured = false, roles, told }: BackedUpState,
+  ports: Pick<Ports, "ids" | "clock">,
+  backup: BackedUpState,
   tables: readonly TableKind[] = [],
 ): RestoredNode {
-  if (identityIn(store) !== undefined || store.load() !== undefined) {
-    throw new ClusterError(
-      "BAD_REQUEST",
-      "The data folder is of a node already: restore into an empty one, or remove it first",
-    );
-  }
-  const registry = new TableRegistry(tables);
-  // It is read twice: each time is half of the work.
-  const backupRevision = State.restore(telling(chunks, 0, told), registry).revision;
-  checkRegainable(backupRevision);
-  const now = clock.wallTime();
-  const state = State.restore(
-    telling(atLeast(chunks, timely(now, RESTORED_REVISIONS_PER_S)), 0.5, told),
-    registry,
-  );
-  const index = state.appliedIndex + 1;
-  state.apply(index, { type: "advance", revisions: REGAINED_REVISIONS });
-  const before = termOf(backupTerm, backupRevision);
-  const term = regainedTerm(Math.max(before, timely(now, RESTORED_TERMS_PER_S)));
-  const id = ids.next();
-  const cluster = ids.next();
-  store.persist({ vote: { term, votedFor: null } });
-  store.saveChunks(index, 0, [...state.snapshot()] as unknown as Json[]);
-  store.install({ index, term, config: { voters: [id], learners: [] } });
-  // What comes last says that all is there.
-  const identity: KeptIdentity = {
-    id,
-    cluster,
-    isFounder: true,
-    incarnation: 1,
-    address: "127.0.0.1:8001",
-    members: [],
-    voters: [],
-    restored: { isSecured, ...roles === undefined ? {} : { roles: roles as Json } },
-  };
-  store.saveIdentity(identity as unknown as Json);
-  return { id, cluster, revision: state.revision, backupRevision, term, isSecured };
+  const restore = new Restore(store, ports, tables);
+  for (const chunk of backup.chunks) restore.take(chunk);
+  return restore.finish(backup);
 }
 
 /**
@@ -109,25 +157,6 @@ export function restoreState(
  */
 function timely(wallTimeMs: Millis, perSecond: number): number {
   return wallTimeMs < CLOCK_LATEST_MS ? Math.floor(wallTimeMs / 1_000 * perSecond) : 0;
-}
-
-/** The chunks of a snapshot whose state has that revision at least, and is the same else. */
-function atLeast(chunks: readonly Json[], revision: number): Json[] {
-  const [header, ...rest] = chunks;
-  if (!isJsonObject(header) || Number(header["revision"]) >= revision) return [...chunks];
-  return [{ ...header, revision } as Json, ...rest];
-}
-
-/** The chunks, of which it is told how far they are read: from `before` on, for half of all. */
-function* telling(
-  chunks: readonly Json[],
-  before: number,
-  told: BackedUpState["told"],
-): Generator<Json> {
-  for (const [at, chunk] of chunks.entries()) {
-    told?.(before + at / chunks.length / 2);
-    yield chunk;
-  }
 }
 
 /**

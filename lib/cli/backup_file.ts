@@ -1,6 +1,14 @@
 import { crc32 } from "node:zlib";
-import { ClusterError, isJsonObject, type Json, type JsonObject } from "../core/mod.ts";
+import {
+  ClusterError,
+  isInteger,
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  LATEST_FORMAT,
+} from "../core/mod.ts";
 
+/** The format of a backup, unless the node that serves it names a higher one. */
 const FORMAT = 1;
 
 /**
@@ -39,47 +47,57 @@ export class BackupWriter {
   }
 }
 
-/** What a backup holds. */
-export interface BackupContents {
-  /** What its first line says of it: `time`, `node`, `term`, … */
-  readonly about: JsonObject;
-  /** The state, in order. */
-  readonly chunks: Json[];
-}
+/** Checks a backup line by line, so that it may be larger than memory. */
+export class BackupReader {
+  #about: JsonObject | undefined;
+  #lines = 0;
+  #parts = 0;
+  #checksum = 0;
+  #hasEnded = false;
 
-/**
- * Reads a backup.
- *
- * @param told how many of its lines are read, and of how many.
- * @throws {ClusterError} `BAD_MESSAGE` when it is not one, not whole, or not as written.
- */
-export function readBackup(
-  text: string,
-  told: (read: number, all: number) => void = () => {},
-): BackupContents {
-  const texts = text.split("\n").filter((each) => each !== "");
-  const lines = texts.map((line, at) => {
-    told(at, texts.length);
-    return parse(line, at);
-  });
-  const [header, ...rest] = lines;
-  if (header?.["type"] !== "muster-backup") throw malformed("it does not begin as one");
-  if (header["format"] !== FORMAT) {
-    throw malformed(`its format is ${header["format"]}, and this version reads ${FORMAT}`);
-  }
-  const end = rest.pop();
-  if (end?.["type"] !== "end" || end["parts"] !== rest.length) {
-    throw malformed("its end is missing: it was cut short");
-  }
-  let checksum = 0;
-  const chunks = rest.map(({ part, checksum: own, chunk }, at) => {
+  /**
+   * Reads the next line.
+   *
+   * @returns its chunk, unless it is the first or the last line.
+   * @throws {ClusterError} `BAD_MESSAGE` when it is damaged or out of place.
+   */
+  read(text: string): Json | undefined {
+    const fields = parse(text, this.#lines++);
+    const { type, format, part, parts, checksum, chunk } = fields;
+    if (this.#hasEnded) throw malformed("it continues after its end");
+    if (this.#about === undefined) {
+      if (type !== "muster-backup") throw malformed("it does not begin as one");
+      if (!isInteger(format, FORMAT, LATEST_FORMAT)) {
+        throw malformed(`its format is ${format}, and this version reads ${LATEST_FORMAT}`);
+      }
+      this.#about = fields;
+      return undefined;
+    }
+    if (type === "end") {
+      if (parts !== this.#parts) throw malformed("parts are missing: it was cut short");
+      if (checksum !== this.#checksum) throw malformed("it is not as written");
+      this.#hasEnded = true;
+      return undefined;
+    }
     const json = JSON.stringify(chunk) ?? "";
-    checksum = crc32(json, checksum);
-    if (part !== at || own !== crc32(json)) throw malformed(`part ${at} is not as written`);
+    if (part !== this.#parts || checksum !== crc32(json)) {
+      throw malformed(`part ${this.#parts} is not as written`);
+    }
+    this.#checksum = crc32(json, this.#checksum);
+    this.#parts++;
     return chunk as Json;
-  });
-  if (end["checksum"] !== checksum) throw malformed("it is not as written");
-  return { about: header, chunks };
+  }
+
+  /**
+   * Ends the input, and returns the first line: `time`, `node`, `term`, …
+   *
+   * @throws {ClusterError} `BAD_MESSAGE` when the backup is incomplete.
+   */
+  finish(): JsonObject {
+    if (this.#about === undefined) throw malformed("it does not begin as one");
+    if (!this.#hasEnded) throw malformed("its end is missing: it was cut short");
+    return this.#about;
+  }
 }
 
 function line(value: JsonObject): string {

@@ -78,7 +78,7 @@ export function systemContext(early?: EarlySignals): CommandContext {
     postJson: async () => (await import("../io/http/mod.ts")).postJson,
     openDataFolder: async (folder, wait) => (await disk()).openDataFolder(folder, wait),
     makeDataFolder: async (folder, fill) => (await disk()).makeDataFolder(folder, fill),
-    replaceFile: async (path, isSecret) => (await disk()).replaceFile(path, isSecret),
+    replaceFile: async (...args) => (await disk()).replaceFile(...args),
     readFile: async (path) => (await disk()).readFile(path),
     environment: (name) =>
       COLLECTOR_HEADERS.test(name) ? takeSecret(name) : secrets.get(name) ?? readVariable(name),

@@ -75,13 +75,14 @@ export interface CommandContext {
    * @throws {ClusterError} as `openDataFolder`, `BAD_REQUEST` when there is something in it, or
    * what `fill` throws.
    */
-  makeDataFolder<T>(folder: string, fill: (store: Store) => T): Promise<T>;
+  makeDataFolder<T>(folder: string, fill: (store: Store) => T | Promise<T>): Promise<T>;
   /**
    * Begins to make a file, or to replace one; `NOT_PERMITTED` names the missing permission.
    *
    * @param isSecret whether only this user may read it.
+   * @param makesFolder whether a missing directory is created. Default: for a secret.
    */
-  replaceFile(path: string, isSecret?: boolean): Promise<FileSink>;
+  replaceFile(path: string, isSecret?: boolean, makesFolder?: boolean): Promise<FileSink>;
   /** Reads a file of text; `NOT_PERMITTED` names the missing permission. */
   readFile(path: string): Promise<string>;
   /**
@@ -103,7 +104,9 @@ export interface CommandContext {
    *
    * @returns its bytes, and whether it is a regular file, which can be read again.
    */
-  openInput(path: string): Promise<{ bytes: AsyncIterable<Uint8Array>; isFile: boolean }>;
+  openInput(
+    path: string,
+  ): Promise<{ bytes: AsyncIterable<Uint8Array>; isFile: boolean; size?: number }>;
   /**
    * Calls back at each signal to end; the returned function stops listening.
    *

@@ -82,5 +82,5 @@ export const BLOB_CALLS_IN_FLIGHT = 4;
 export const SPACE_CHECK_MS = 1_000;
 /** Bytes of new blobs after which free space is measured early: one frame. */
 export const SPACE_CHECK_BYTES = 1_048_576;
-/** How many times its duration passes after a snapshot before another is taken to free space. */
+/** Pause between snapshots that free space, in their durations: they take a fifth of the time. */
 export const RECLAIM_PAUSE_FACTOR = 4;

@@ -92,7 +92,7 @@ export class Snapshots {
     this.cleanUp();
   }
 
-  /** Deletes what the latest snapshot has made obsolete, a little in each turn of the event loop. */
+  /** Deletes what the latest snapshot has made obsolete, a little in each event-loop turn. */
   cleanUp(): void {
     this.#cleaning?.cancel();
     if (this.#isStopped || (this.#store.cleanUp === undefined && this.blobs.count === 0)) return;
@@ -230,7 +230,7 @@ export class Snapshots {
   }
 
   /**
-   * Sends the latest snapshot to a node. Its blobs go first, and those of any snapshot that is taken
+   * Sends the latest snapshot to a node. Its blobs go first, and those of any snapshot taken
    * meanwhile, so the log has to be kept only while the much smaller chunks are sent.
    *
    * @returns the input that tells the consensus machine how it went.

@@ -1,6 +1,7 @@
 import type { Ports, Store } from "../core/mod.ts";
 import {
   type BackedUpState,
+  Restore,
   type RestoredNode,
   restoreState as restore,
 } from "../bootstrap/mod.ts";
@@ -19,4 +20,9 @@ export function restoreState(
   backup: BackedUpState,
 ): RestoredNode {
   return restore(store, ports, backup, OWN_TABLES);
+}
+
+/** As {@linkcode restoreState}, for a backup that is read chunk by chunk. */
+export function beginRestore(store: Store, ports: Pick<Ports, "ids" | "clock">): Restore {
+  return new Restore(store, ports, OWN_TABLES);
 }

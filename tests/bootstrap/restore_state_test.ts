@@ -47,13 +47,12 @@ Deno.test("a backup is restored into a folder of nobody alone", () => {
   assertEquals(identity["restored"], { isSecured: false });
 });
 
-Deno.test("a node that restores hears how far it is, and the folder whether the cluster was secured", () => {
-  const told: number[] = [];
+Deno.test("a restored directory records whether the cluster was secured", () => {
   const store = new SeenStore();
   const roles = [{ name: "shop" }];
-  const secured = { isSecured: true, roles, told: (done: number) => void told.push(done) };
+  const secured = { isSecured: true, roles };
   const { isSecured } = restoreState(store, systemPorts(), { term: 3, chunks: CHUNKS, ...secured });
-  assertEquals([told, isSecured], [[0, 0.25, 0.5, 0.75], true]);
+  assertEquals(isSecured, true);
   assertEquals(isJsonObject(store.saved) && store.saved["restored"], { isSecured: true, roles });
 });
 

@@ -1,6 +1,6 @@
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { crc32 } from "node:zlib";
-import { readBackup } from "../../lib/cli/backup_file.ts";
+import { BackupReader } from "../../lib/cli/backup_file.ts";
 import { ClusterError } from "../../lib/core/mod.ts";
 
 const CHUNKS = [{ keys: ["a"] }, { keys: ["b"] }, { keys: ["c"] }];
@@ -21,15 +21,15 @@ function whole(): Line[] {
   }];
 }
 
-function textOf(lines: readonly Line[]): string {
-  return lines.map((line) => `${JSON.stringify(line)}\n`).join("");
+function readBackup(lines: readonly Line[]) {
+  const reader = new BackupReader();
+  const chunks = lines.flatMap((line) => reader.read(JSON.stringify(line)) ?? []);
+  return { about: reader.finish(), chunks };
 }
 
-Deno.test("a backup is read as it was written, and told of line by line", () => {
-  const told: number[][] = [];
-  const { about, chunks } = readBackup(textOf(whole()), (...counts) => told.push(counts));
+Deno.test("a backup is read as it was written", () => {
+  const { about, chunks } = readBackup(whole());
   assertEquals([about["format"], chunks], [1, CHUNKS]);
-  assertEquals(told, [[0, 5], [1, 5], [2, 5], [3, 5], [4, 5]]);
 });
 
 Deno.test("whatever is wrong with a backup is said, and nothing of it is taken", () => {
@@ -38,9 +38,10 @@ Deno.test("whatever is wrong with a backup is said, and nothing of it is taken",
     lines.map((line, each) => each === at ? { ...line, ...fields } : line);
   const table: [harm: (lines: Line[]) => Line[], said: string][] = [
     [(lines) => lines.slice(1), "it does not begin as one"],
-    [change(0, { format: 2 }), "its format is 2"],
+    [change(0, { format: 3 }), "its format is 3"],
+    [(lines) => [...lines, ...lines], "it continues after its end"],
     [(lines) => lines.slice(0, -1), "it was cut short"],
-    [(lines) => lines.toSpliced(2, 1), "it was cut short"],
+    [(lines) => lines.toSpliced(3, 1), "it was cut short"],
     [swap, "part 0 is not as written"],
     [change(2, { chunk: { keys: ["x"] } }), "part 1 is not as written"],
     [change(3, { checksum: 1 }), "part 2 is not as written"],
@@ -49,7 +50,7 @@ Deno.test("whatever is wrong with a backup is said, and nothing of it is taken",
     [(lines) => lines.toSpliced(2, 1, [] as never), "line 3 is not a JSON object"],
   ];
   for (const [harm, said] of table) {
-    const error = assertThrows(() => readBackup(textOf(harm(whole()))), ClusterError);
+    const error = assertThrows(() => readBackup(harm(whole())), ClusterError);
     assertStringIncludes(error.message, said);
     assertEquals(error.code, "BAD_MESSAGE");
   }

@@ -105,7 +105,7 @@ Deno.test("a backup that was cut short or changed is refused, and no folder is m
     const broken: [text: string, says: string][] = [
       [lines.slice(0, -1).join("\n"), "cut short"],
       [whole.replace('"value"', '"other"'), "not as written"],
-      [lines.toSpliced(1, 1).join("\n"), "cut short"],
+      [lines.toSpliced(1, 1).join("\n"), "part 0"],
       [whole.slice(0, -20), "not a JSON object"],
       ["", "does not begin as one"],
       [whole.replace('"format":1', '"format":9'), "format is 9"],

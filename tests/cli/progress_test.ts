@@ -18,6 +18,6 @@ Deno.test("a person sees how far a rehearsal, a backup and a restore are, a prog
     assertMatch(backup.err, /backup .*: \d+ %, \d+B, /);
     const restored = await run(["restore", file, "--data", `${folder}/data`], seen);
     assertEquals(restored.code, 0);
-    assertMatch(restored.err, /restore .*: \d+ %, about/);
+    assertMatch(restored.err, /restore .*: \d+ %, \d+B/);
   });
 });

@@ -135,6 +135,14 @@ export class SimulatedMachines {
     };
     return {
       ...filesIn(this.files, this.secrets),
+      openInput: async (path) => {
+        const text = await filesIn(this.files).readFile(path);
+        return {
+          bytes: ReadableStream.from([new TextEncoder().encode(text)]),
+          isFile: true,
+          size: text.length,
+        };
+      },
       openDataFolder: (folder) => Promise.resolve(disk(folder)),
       makeDataFolder: (folder, fill) => Promise.resolve(fill(disk(folder))),
       securedPorts: () =>

@@ -44,7 +44,10 @@ function backupsOf(chunks: number | undefined, replicas: NodeId[] = []) {
     {
       state: {
         backup: () =>
-          Object.assign(Array.from({ length: chunks ?? 0 }, (_, at) => at), { count: 9 }) as never,
+          Object.assign(Array.from({ length: chunks ?? 0 }, (_, at) => at), {
+            count: 9,
+            types: [],
+          }) as never,
         backupNotes: {},
       },
     },

@@ -20,7 +20,7 @@ export const backupCommand: Command = {
     ...CLIENT_FLAGS,
   ],
   details: "Writes go on meanwhile, and are not in the backup. The file is JSON lines with " +
-    "checksums. An existing file is replaced only when the new one is whole and on disk: it " +
+    "checksums, and has mode 0600. An existing file is replaced only when the new one is whole and on disk: it " +
     "is written beside the old one, and renamed. With permission for the file alone it is " +
     "written in place, once everything has been read.",
   examples: [
@@ -36,7 +36,7 @@ export const backupCommand: Command = {
     const { signal } = end;
     const { output } = context;
     const isPiped = path === "-" || path === "/dev/stdout";
-    await using file = isPiped ? outputSink(output) : await context.replaceFile(path);
+    await using file = isPiped ? outputSink(output) : await context.replaceFile(path, true, false);
     using progress = context.progress(`backup ${path}`);
     const written = await withClient(args, context, async (access) => {
       const { client } = access;

@@ -1,13 +1,13 @@
-import { ClusterError } from "../../core/mod.ts";
-import { restoreState } from "../../node/mod.ts";
-import { readBackup } from "../backup_file.ts";
+import { beginRestore } from "../../node/mod.ts";
+import { inputLines } from "../arguments/input_lines.ts";
+import { BackupReader } from "../backup_file.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { JSON_FLAG } from "../arguments/flag_values.ts";
-import { jsonLine } from "../terminal/mod.ts";
+import { formatBytes, jsonLine } from "../terminal/mod.ts";
 
 /** What a file of gzip begins with. */
-const COMPRESSED = "\x1f";
+const COMPRESSED = 0x1f;
 
 /** `muster restore FILE --data DIR`: a folder from which a new cluster begins. */
 export const restoreCommand: Command = {
@@ -37,26 +37,25 @@ export const restoreCommand: Command = {
       throw new UsageError("restore needs --data DIR: the folder to make", { missing: "data" });
     }
     using progress = context.progress(`restore ${path}`);
-    // However long it is: a backup is all that the state has.
-    const reading = path === "-" ? context.readInput(Infinity) : context.readFile(path);
-    const text = await reading.catch(compressedIfNoText);
-    if (text.startsWith(COMPRESSED)) {
-      throw new UsageError(`${path} is compressed: gunzip -c FILE | muster restore - --data DIR`);
-    }
-    // To read it takes about as long as half of what follows.
-    const { about, chunks } = readBackup(text, (read, all) => progress.tell(read / all, 3));
-    const ports = context.ports();
-    const restored = await context.makeDataFolder(
-      folder,
-      (store) =>
-        restoreState(store, ports, {
-          term: about["term"],
-          chunks,
-          isSecured: about["secured"] === true,
-          roles: about["roles"],
-          told: (done) => progress.tell(1 + 2 * done, 3),
-        }),
-    );
+    const { bytes, size = 0 } = await context.openInput(path);
+    const reader = new BackupReader();
+    await using lines = inputLines(uncompressed(bytes, path), path);
+    // A file that is no backup at all is refused before the directory is touched.
+    const first = await lines.next();
+    if (first.done) reader.finish();
+    else reader.read(first.value.text);
+    const restored = await context.makeDataFolder(folder, async (store) => {
+      const restore = beginRestore(store, context.ports());
+      let read = 0;
+      for await (const { text } of lines) {
+        read += text.length + 1;
+        progress.tell(read, size, formatBytes(read));
+        const chunk = reader.read(text);
+        if (chunk !== undefined) restore.take(chunk);
+      }
+      const { term, secured, roles } = reader.finish();
+      return restore.finish({ term, isSecured: secured === true, roles });
+    });
     const { backupRevision, revision, isSecured } = restored;
     const flags = isSecured
       ? " --secure --makeMasterOnError, as the cluster before was secured"
@@ -71,12 +70,17 @@ export const restoreCommand: Command = {
   },
 };
 
-/**
- * What is not text is not refused as a value would be: it was a backup before it was compressed.
- */
-function compressedIfNoText(error: unknown): string {
-  const isNoText = error instanceof UsageError ||
-    (error instanceof ClusterError && error.cause instanceof TypeError);
-  if (isNoText) return COMPRESSED;
-  throw error;
+/** Passes the input on unless it is gzip. */
+async function* uncompressed(
+  bytes: AsyncIterable<Uint8Array>,
+  path: string,
+): AsyncGenerator<Uint8Array> {
+  let total = 0;
+  for await (const chunk of bytes) {
+    if (total === 0 && chunk[0] === COMPRESSED) {
+      throw new UsageError(`${path} is compressed: gunzip -c FILE | muster restore - --data DIR`);
+    }
+    total += chunk.length;
+    yield chunk;
+  }
 }

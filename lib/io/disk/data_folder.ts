@@ -100,7 +100,10 @@ const SYSTEM_FOLDER = "lost+found";
  * @throws {ClusterError} `BAD_REQUEST` when there is something in the folder already,
  * `NOT_PERMITTED` naming the permission that is missing, `STORE_FAILED`, or what `fill` throws.
  */
-export async function makeDataFolder<T>(folder: string, fill: (store: Store) => T): Promise<T> {
+export async function makeDataFolder<T>(
+  folder: string,
+  fill: (store: Store) => T | Promise<T>,
+): Promise<T> {
   checkFolderPermission(folder);
   checkUnused(folder);
   const made = makeFolder(folder);
@@ -110,7 +113,7 @@ export async function makeDataFolder<T>(folder: string, fill: (store: Store) => 
     const store = await openDataFolder(unfinished);
     let result: T;
     try {
-      result = fill(store);
+      result = await fill(store);
     } finally {
       store.close();
     }

@@ -20,17 +20,17 @@ export async function readFile(path: string): Promise<string> {
 /**
  * Opens a file for reading. It is closed when the loop over its bytes ends.
  *
- * @returns its bytes, and whether it is a regular file.
+ * @returns its bytes, whether it is a regular file, and its size.
  * @throws {ClusterError} `NOT_PERMITTED`, as `readFile`.
  */
 export async function streamFile(
   path: string,
-): Promise<{ bytes: AsyncIterable<Uint8Array>; isFile: boolean }> {
+): Promise<{ bytes: AsyncIterable<Uint8Array>; isFile: boolean; size: number }> {
   checkFilePermission("read", path);
   return await useFile(path, async () => {
-    const { isFile, isDirectory } = await Deno.stat(path);
+    const { isFile, isDirectory, size } = await Deno.stat(path);
     if (isDirectory) throw new Error("it is a directory");
-    return { bytes: (await Deno.open(path)).readable, isFile };
+    return { bytes: (await Deno.open(path)).readable, isFile, size };
   });
 }
 

@@ -27,13 +27,20 @@ export interface ReplacedFile extends AsyncDisposable {
  * like a pipe, is written to.
  *
  * @param isSecret whether nobody but this user may read it, whoever could read the old one.
+ * @param makesFolder whether a missing directory is created.
  * @throws {ClusterError} `NOT_PERMITTED` naming the permission that is missing, or why it failed.
  */
-export async function replaceFile(path: string, isSecret = false): Promise<ReplacedFile> {
+export async function replaceFile(
+  path: string,
+  isSecret = false,
+  makesFolder: boolean = isSecret,
+): Promise<ReplacedFile> {
   checkFilePermission("write", path);
   // A new user has no folder for configuration yet. What is wrong with it shows when it is used.
-  if (isSecret) await Deno.mkdir(folderOf(path), { recursive: true, mode: 0o700 }).catch(() => {});
-  if (!mayUse("read", path)) return await InPlaceFile.open(path);
+  if (makesFolder) {
+    await Deno.mkdir(folderOf(path), { recursive: true, mode: 0o700 }).catch(() => {});
+  }
+  if (!mayUse("read", path)) return await InPlaceFile.open(path, isSecret);
   // Where a link such as /dev/stdout leads to a pipe there is no path: the system alone can follow.
   const there = await useFile(path, () => statOf(path));
   if (there !== undefined && !there.isFile && !there.isDirectory) {
@@ -45,14 +52,16 @@ export async function replaceFile(path: string, isSecret = false): Promise<Repla
     throw new ClusterError("NOT_PERMITTED", `Cannot write ${path}: it is a folder`);
   }
   const beside = besideOf(target);
-  if (!mayUse("read", beside) || !mayUse("write", beside)) return await InPlaceFile.open(path);
+  if (!mayUse("read", beside) || !mayUse("write", beside)) {
+    return await InPlaceFile.open(path, isSecret);
+  }
   try {
     return await BesideFile.open(path, target, beside, old, isSecret);
   } catch (error) {
     const isForbidden = error instanceof ClusterError &&
       error.cause instanceof Deno.errors.PermissionDenied;
     if (old === undefined || !isForbidden) throw error;
-    return await InPlaceFile.open(path);
+    return await InPlaceFile.open(path, isSecret);
   }
 }
 
@@ -95,7 +104,7 @@ class BesideFile implements ReplacedFile {
     );
     const file = new BesideFile(path, target, beside, made);
     try {
-      if (old !== undefined && !isSecret) await useFile(path, () => takeOver(beside, old));
+      if (old !== undefined) await useFile(path, () => takeOver(beside, { ...old, mode }));
       return file;
     } catch (error) {
       await file[Symbol.asyncDispose]();
@@ -129,16 +138,19 @@ class BesideFile implements ReplacedFile {
 /** Written where it stands, once all of it is there. */
 class InPlaceFile implements ReplacedFile {
   readonly #path: string;
-  readonly #texts: string[] = [];
+  readonly #isSecret: boolean;
+  /** As bytes, which the size of the JavaScript heap does not limit. */
+  readonly #parts: Uint8Array[] = [];
   /** What is there already; opened at the beginning, to say then if it cannot be written. */
   #file: Deno.FsFile | undefined;
 
-  private constructor(path: string, file: Deno.FsFile | undefined) {
+  private constructor(path: string, file: Deno.FsFile | undefined, isSecret: boolean) {
+    this.#isSecret = isSecret;
     this.#path = path;
     this.#file = file;
   }
 
-  static async open(path: string): Promise<InPlaceFile> {
+  static async open(path: string, isSecret: boolean): Promise<InPlaceFile> {
     const there = await useFile(path, async () => {
       try {
         return await Deno.open(path, { write: true });
@@ -147,19 +159,22 @@ class InPlaceFile implements ReplacedFile {
         throw error;
       }
     });
-    return new InPlaceFile(path, there);
+    return new InPlaceFile(path, there, isSecret);
   }
 
   write(text: string): Promise<void> {
-    this.#texts.push(text);
+    this.#parts.push(new TextEncoder().encode(text));
     return Promise.resolve();
   }
 
   async finish(): Promise<void> {
     await useFile(this.#path, async () => {
-      this.#file ??= await Deno.open(this.#path, { write: true, create: true });
+      const mode = this.#isSecret ? { mode: SECRET_MODE } : {};
+      this.#file ??= await Deno.open(this.#path, { write: true, create: true, ...mode });
       const isFile = await emptied(this.#file);
-      for (const text of this.#texts) await writeAll(this.#file, text);
+      // Only its owner may change the mode, and the old contents are gone by now.
+      if (isFile && this.#isSecret) await Deno.chmod(this.#path, SECRET_MODE).catch(() => {});
+      for (const part of this.#parts) await writeAll(this.#file, part);
       if (isFile) await this.#file.sync();
     });
   }
@@ -269,7 +284,7 @@ function folderEnd(path: string): number {
   return Math.max(path.lastIndexOf("/"), isWindows ? path.lastIndexOf("\\") : -1) + 1;
 }
 
-async function writeAll(file: Deno.FsFile, text: string): Promise<void> {
-  let left = new TextEncoder().encode(text);
+async function writeAll(file: Deno.FsFile, data: string | Uint8Array): Promise<void> {
+  let left = typeof data === "string" ? new TextEncoder().encode(data) : data;
   while (left.length > 0) left = left.subarray(await file.write(left));
 }

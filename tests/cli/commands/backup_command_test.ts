@@ -1,6 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { inputText } from "../../../lib/cli/terminal/mod.ts";
-import { readFile } from "../../../lib/io/disk/mod.ts";
+import { streamFile } from "../../../lib/io/disk/mod.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { SimulatedMachines } from "../simulated_machines.ts";
 
@@ -57,7 +56,7 @@ Deno.test("a person sees how much of a backup is written and read", async () => 
 Deno.test("a backup that is still compressed is told so, and not what cannot be read at all", async () => {
   const machines = new SimulatedMachines();
   const restored = async (input: ReadableStream<Uint8Array>) => {
-    const machine = { readInput: (limit: number) => inputText(input, limit) };
+    const machine = { openInput: () => Promise.resolve({ bytes: input, isFile: false }) };
     return (await machines.run(["restore", "-", "--data", "/node"], { machine })).err;
   };
   const compressed = new Response("{}").body?.pipeThrough(new CompressionStream("gzip"));
@@ -69,7 +68,7 @@ Deno.test("a backup that is still compressed is told so, and not what cannot be 
     const path = `${folder}/state.gz`;
     Deno.writeFileSync(path, new Uint8Array([0x1f, 0x8b, 8, 0]));
     const { err } = await machines.run(["restore", path, "--data", "/node"], {
-      machine: { readFile },
+      machine: { openInput: streamFile },
     });
     assertEquals(
       err,

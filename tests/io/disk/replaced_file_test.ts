@@ -305,3 +305,20 @@ Deno.test("what the system says of a path is told, unless nothing is there yet",
     assertEquals(namesIn(folder), []);
   });
 });
+
+Deno.test({
+  name: "a secret that is written in place gets mode 0600 too",
+  ignore: Deno.build.os === "windows",
+  fn: () =>
+    inFolder(async (folder) => {
+      const paths = [`${folder}/old`, `${folder}/new`];
+      Deno.writeTextFileSync(paths[0]!, "old", { mode: 0o644 });
+      const module = import.meta.resolve("../../../lib/io/disk/replaced_file.ts");
+      const script = `import { replaceFile } from "${module}";
+        for (const path of Deno.args) await (await replaceFile(path, true, false)).finish();`;
+      Deno.writeTextFileSync(`${folder}/write.js`, script);
+      const args = ["run", `--allow-write=${paths}`, `${folder}/write.js`, ...paths];
+      await new Deno.Command(Deno.execPath(), { args }).output();
+      assertEquals(paths.map((path) => Deno.statSync(path).mode! & 0o777), [0o600, 0o600]);
+    }),
+});

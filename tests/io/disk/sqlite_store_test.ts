@@ -499,7 +499,7 @@ Deno.test("the format becomes 2 with the first thing that be12f763 does not know
     await inFolder((folder) => {
       using(folder, change);
       using(folder, () => {});
-      const database = new DatabaseSync(`${folder}/${DATABASE_FILE}`);
+      const database = new DatabaseSync(`${folder}/muster.db`);
       const row = database.prepare("SELECT value FROM meta WHERE name = 'format'").get();
       database.close();
       assertEquals(row?.["value"], format);
