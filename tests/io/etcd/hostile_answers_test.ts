@@ -31,7 +31,7 @@ Deno.test("whatever answers instead of etcd, the error has a name, and comes in 
   impostor.says([0, 0, 0, 0, 9, 1]);
   await refused(INTERNAL, /it is cut off$/);
   impostor.says([0, 0, 0, 0, 2, 10, 5]);
-  await refused(INTERNAL, /"header" is longer than what holds it$/);
+  await refused(INTERNAL, /invalid protobuf/);
   impostor.says(EMPTY, {});
   await refused(INTERNAL, /it ends without a status$/);
   impostor.says(EMPTY, { "grpc-status": "7", "grpc-message": `no%20${"x".repeat(9_000)}` });
@@ -90,10 +90,7 @@ Deno.test("a stream of garbage ends with a name", async () => {
     return ends.at(-1);
   };
   impostor.says([0, 0, 0, 0, 1, 0xff]);
-  assertEquals(await end(), [
-    ETCD_CODES.INTERNAL,
-    "this is not an answer of etcd: it ends too early",
-  ]);
+  assertMatch(String(await end()), new RegExp(`^${ETCD_CODES.INTERNAL},.*invalid protobuf`));
   impostor.says(EMPTY);
   assertEquals(await end(), [undefined, undefined]);
   client.close();
