@@ -58,6 +58,8 @@ export function formulaOf(url: string, checksums: string): string {
     ...systems,
     "  def install",
     '    bin.install Dir["muster-*"].first => "muster"',
+    // A download is not executable, and Homebrew fixes modes only after `install`.
+    '    chmod 0755, bin/"muster"',
     '    generate_completions_from_executable(bin/"muster", "completions")',
     "  end",
     "",

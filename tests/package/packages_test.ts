@@ -1,9 +1,10 @@
-import { assert, assertEquals, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { flagsOf } from "../../lib/cli/access/cluster_access.ts";
 import { COMMANDS, nodeCommand } from "../../lib/cli/commands/mod.ts";
 import { type ParsedArguments, parseFlags, variableOf } from "../../lib/cli/arguments/flags.ts";
 import { formulaOf } from "../../scripts/package/formula.ts";
 import { binaryName, TARGETS } from "../../scripts/package/targets.ts";
+import { tryProgram } from "../../scripts/package/try_binary.ts";
 
 const FOLDER = new URL("../../scripts/package/", import.meta.url);
 
@@ -39,6 +40,28 @@ function without(program: string): string {
   }
 }
 
+/** The host, data directory, port and arguments that the entry point starts `muster` with. */
+async function inContainer(...args: string[]): Promise<string> {
+  const PATH = await Deno.makeTempDir({ prefix: "muster-package-" });
+  const variables = ["host", "data", "myport"].map((name) => `"$${variableOf(name)}"`).join(" ");
+  await Deno.writeTextFile(`${PATH}/muster`, `#!/bin/sh\nprintf '%s|' ${variables} "$@"`, {
+    mode: 0o755,
+  });
+  const { stdout } = await new Deno.Command("/bin/sh", {
+    args: ["entrypoint.sh", ...args],
+    cwd: FOLDER,
+    env: { PATH },
+    clearEnv: true,
+  }).output();
+  await Deno.remove(PATH, { recursive: true });
+  return new TextDecoder().decode(stdout);
+}
+
+Deno.test("the release's smoke test passes on the source tree", async () => {
+  const main = new URL("../../main.ts", import.meta.url).href;
+  assertMatch(await tryProgram([Deno.execPath(), "run", "--allow-all", main]), /^muster /);
+});
+
 Deno.test("the Dockerfile copies binaries that are built, and runs flags and commands that exist", async () => {
   const text = await Deno.readTextFile(new URL("Dockerfile", FOLDER));
   const instructions = text.replaceAll(/^#.*\n/gm, "").split("\n").filter((line) => line !== "")
@@ -51,10 +74,11 @@ Deno.test("the Dockerfile copies binaries that are built, and runs flags and com
   assertEquals(copied.map(({ os, cpu }) => `${os}-${cpu}`), ["linux-x64", "linux-arm64"]);
   // `uname -m` is how the compiler calls the processors of Linux.
   assert(of("RUN")[0]?.includes('"/dist/muster-$(uname -m)-unknown-linux-gnu"'));
-  const [program, ...args] = JSON.parse(of("ENTRYPOINT")[0] ?? "[]");
-  assertEquals(program, "muster");
-  const data = (await nodeFlags(args)).text("data");
-  assertEquals(of("VOLUME"), [data]);
+  const entrypoint = JSON.parse(of("ENTRYPOINT")[0] ?? "[]");
+  assertEquals(entrypoint[0], "tini");
+  assert(of("COPY").includes(`scripts/package/entrypoint.sh ${entrypoint.at(-1)}`));
+  assertEquals(await inContainer("--name", "a b"), `0.0.0.0|${of("VOLUME")}||--name|a b|`);
+  assertEquals(await inContainer("serve", "x"), `0.0.0.0|/data|${of("EXPOSE")}|serve|x|`);
   const [, checked = ""] = /CMD muster (\w+)/.exec(of("HEALTHCHECK")[0] ?? "") ?? [];
   assert(Object.hasOwn(COMMANDS, checked), checked);
 });
@@ -63,6 +87,7 @@ Deno.test("the systemd unit and its variables are flags of a node", async () => 
   const unit = await Deno.readTextFile(new URL("systemd/muster.service", FOLDER));
   const [, command = ""] = /^ExecStart=\/usr\/local\/bin\/muster (.*)$/m.exec(unit) ?? [];
   assertEquals((await nodeFlags(command.split(" "))).text("data"), "%S/muster");
+  assertMatch(unit, /^OOMPolicy=continue$/m);
   const variables = new Set((await nodeCommand()).flags.map(({ name }) => variableOf(name)));
   const text = await Deno.readTextFile(new URL("systemd/muster.env", FOLDER));
   const named = [...text.matchAll(/^#?(MUSTER_\w+)=/gm)].map(([, name = ""]) => name);
@@ -97,6 +122,7 @@ Deno.test("the formula has each binary with its checksum, and misses none", () =
     target.os === "win32" ? [] : [[`https://example.com/v1/${binaryName(target)}`, `${at}`]]
   );
   assertEquals(pairs.toSorted(), expected.toSorted());
+  assertMatch(formula, /chmod 0755.*\n.*generate_completions/);
   assertThrows(() => formulaOf("https://example.com/v1", ""), Error, "build all targets");
   assertThrows(() => formulaOf('https://example.com/"', CHECKSUMS), Error, "is not an address");
 });

@@ -6,10 +6,12 @@ import { WalFile } from "./wal_file.ts";
 /**
  * The first pragma comes before all that reads: with it, the index of the write-ahead log needs no
  * file of its own. The last leaves it to us to sync each commit, see `SqliteStore`; checkpoints
- * stay SQLite's to sync.
+ * stay SQLite's to sync. On macOS only F_FULLFSYNC flushes the drive's cache.
  */
 const SET_UP = `
   PRAGMA locking_mode = EXCLUSIVE;
+  PRAGMA fullfsync = ON;
+  PRAGMA checkpoint_fullfsync = ON;
   PRAGMA journal_mode = WAL;
   PRAGMA synchronous = FULL;
   BEGIN IMMEDIATE;
