@@ -340,7 +340,8 @@ async function engineFor(
   const found = await readEtcdAccess(choice, readFile);
   if (found === undefined) return undefined;
   const { HttpEtcdClient } = await import("./io/etcd/mod.ts");
-  return () => engineOnEtcd(new HttpEtcdClient(found.access), systemPorts(), found.prefix);
+  return (listener?: EventListener) =>
+    engineOnEtcd(new HttpEtcdClient(found.access), systemPorts(), found.prefix, listener);
 }
 
 /** What traces the calls of a node; loaded only for one that does. */

@@ -1,11 +1,15 @@
 import { ETCD_CODES, type EtcdClient, EtcdError } from "./protocol/mod.ts";
-import { ClusterError, type ErrorCode, type Ports } from "../core/mod.ts";
+import { ClusterError, type ErrorCode, type Ports, retry } from "../core/mod.ts";
 import type { Engine } from "../state/mod.ts";
+import type { EventListener } from "../wire/mod.ts";
 import { EtcdEngine } from "./engine/mod.ts";
 import { endpointText } from "./endpoint_notes.ts";
 import { EtcdLeadership } from "./etcd_leadership.ts";
 import { EtcdLockReport } from "./etcd_lock_report.ts";
 import { EtcdState } from "./etcd_state.ts";
+
+/** Milliseconds that a starting node waits for a name: twice what CoreDNS caches a miss. */
+const NAME_WAIT_MS = 60_000;
 
 /** What etcd refuses for good, and what that means for the user who started the node. */
 const REFUSALS: Readonly<Record<number, ErrorCode>> = {
@@ -19,6 +23,7 @@ const REFUSALS: Readonly<Record<number, ErrorCode>> = {
  *
  * @param client is closed when the node stops, or this fails.
  * @param prefix what all keys of the cluster begin with.
+ * @param listener warned while it waits for a name to resolve, which `signal` gives up.
  * @throws {ClusterError} `NO_CLUSTER` when no endpoint answers in 5 s, with what each said;
  * `UNAUTHENTICATED` or `FORBIDDEN` when etcd refuses this node.
  */
@@ -26,13 +31,27 @@ export async function engineOnEtcd(
   client: EtcdClient,
   { clock, random }: Pick<Ports, "clock" | "random">,
   prefix: string,
+  listener?: EventListener,
+  signal?: AbortSignal,
 ): Promise<Engine> {
   let failed = (_: ClusterError) => {};
   const onFailed = (error: ClusterError) => failed(error);
   const engine = new EtcdEngine({ client, clock, random, prefix, onFailed });
   try {
     await checkRights(client, prefix);
-    await engine.start();
+    await retry(clock, () => engine.start(), {
+      pauseMs: 0,
+      giveUpAt: clock.now() + NAME_WAIT_MS,
+      signals: [signal],
+      mayPass: (error) => {
+        const names = client.endpoints().filter(({ isUnresolved }) => isUnresolved);
+        const isOutage = error instanceof ClusterError && error.retryable;
+        if (names.length === 0 || !isOutage || refusalBehind(error) !== undefined) return false;
+        const message = `Waiting for DNS to resolve etcd at ${names.map(endpointText).join(", ")}`;
+        listener?.({ event: "warning", code: "UNREACHABLE", message });
+        return true;
+      },
+    });
   } catch (error) {
     engine.stop();
     const found = startError(error, client, prefix);

@@ -26,7 +26,9 @@ import type { EventListener, MembersView, MemberView, NodeEvent } from "../wire/
 /** What a node has beside the parts of every node. */
 export interface FurtherParts extends Omit<Composition, "target" | "engine"> {
   /** Makes what keeps the state. Default: the members do. */
-  readonly startEngine?: (() => Promise<Engine>) | undefined;
+  readonly startEngine?:
+    | ((listener?: EventListener, signal?: AbortSignal) => Promise<Engine>)
+    | undefined;
 }
 
 /**
@@ -46,7 +48,7 @@ export async function startNode(
   signal?: AbortSignal,
   { startEngine, ...further }: FurtherParts = {},
 ): Promise<Node> {
-  const engine = startEngine && await startEngine().catch((error) => {
+  const engine = startEngine && await startEngine(listener, signal).catch((error) => {
     ports.store?.close();
     throw error;
   });

@@ -16,6 +16,8 @@ export interface SecuredStart extends Omit<SecurityWish, "join"> {
   readonly secured: SecuredPorts;
   /** Told the first tokens, when the cluster that the node founds knows them. */
   readonly founded?: (tokens: FirstTokens) => void;
+  /** Called before the node starts, if it creates a new cluster: `founded` will follow. */
+  readonly founding?: () => void;
 }
 
 /**
@@ -34,7 +36,8 @@ export async function startSecuredNode(
   { more = [], tables = [], startEngine }: FurtherParts = {},
 ): Promise<Node> {
   const { prepareSecurity, Security, SECURITY_TABLE } = await import("../security/mod.ts");
-  const { secured, founded, ...wish } = start;
+  const { secured, founded, founding, ...wish } = start;
+  const isNew = ports.store === undefined || !isSecured(ports.store);
   const prepare = async () => {
     // A token is used up before the node listens, and it is going to be secured.
     if (start.token !== undefined) {
@@ -47,6 +50,7 @@ export async function startSecuredNode(
     ports.store?.close();
     throw error;
   });
+  if (isNew && identity.founding !== undefined) founding?.();
   const begin = { founded, isForced: options.forceNewCluster };
   return await startNode(world, { ...options, certified: identity }, listener, signal, {
     more: [(below, node) => new Security(node, identity, below, begin), ...more],

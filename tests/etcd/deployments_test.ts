@@ -3,11 +3,12 @@ import { SeededRandom } from "../../lib/core/mod.ts";
 import { EtcdEngine } from "../../lib/etcd/engine/mod.ts";
 import { HttpEtcdClient } from "../../lib/io/etcd/mod.ts";
 import { acquireLock, kvClientOf } from "../../lib/state/mod.ts";
+import { Child } from "../cli/child.ts";
 import { WHY_NO_ETCD } from "../support/etcd_server.ts";
 import { freePorts } from "../support/free_ports.ts";
 import { RealEngines } from "./engine/real_engines.ts";
 
-Deno.test(`watches work however etcd is deployed${WHY_NO_ETCD}`, {
+Deno.test(`Muster works however etcd is deployed${WHY_NO_ETCD}`, {
   ignore: WHY_NO_ETCD !== "",
 }, async (t) => {
   await using engines = await RealEngines.start(1, { "max-request-bytes": `${10 * 2 ** 20}` });
@@ -21,6 +22,26 @@ Deno.test(`watches work however etcd is deployed${WHY_NO_ETCD}`, {
       if ((count += events.length) >= 24) break;
     }
     assertEquals(count, 24);
+  });
+
+  await t.step("the first tokens exist when a secured node prints ready", async () => {
+    const data = await Deno.makeTempDir({ prefix: "muster-etcd-" });
+    const node = new Child([
+      ...[Deno.execPath(), "run", "--allow-all", import.meta.resolve("../../main.ts")],
+      ...["--myport", "0", "--secure", "--makeMasterOnError", "--data", data],
+      ...["--state", `etcd://${engines.etcd.addresses}`],
+    ]);
+    try {
+      await node.printed(/^ready /m);
+      const files = [...Deno.readDirSync(data)].map(({ name }) => name);
+      assertEquals(files.filter((name) => name.endsWith(".token")).sort(), [
+        "admin.token",
+        "join.token",
+      ]);
+    } finally {
+      await node.kill();
+      await Deno.remove(data, { recursive: true });
+    }
   });
 
   await t.step("behind grpc-proxy", async () => {

@@ -101,3 +101,19 @@ Deno.test("a node whose etcd is replaced by another fails, and says which one it
   assertEquals(failures, ["OTHER_CLUSTER"]);
   await parts.state.stop?.("over");
 });
+
+Deno.test("a starting node waits a minute for a name to resolve, and says so", async () => {
+  for (const [resolvesAt, expected] of [[20_000, "started"], [90_000, "NO_CLUSTER"]] as const) {
+    const clock = new LeapingClock();
+    using etcd = new FalseEtcd({ clock });
+    etcd.refuse = () =>
+      clock.now() < resolvesAt ? new EtcdError(ETCD_CODES.UNAVAILABLE, "no host") : undefined;
+    const client = etcd.client();
+    client.endpoints = () => [{ address: "etcd:2379", state: "refused", isUnresolved: true }];
+    const events = new Set();
+    const ports = { clock, random: new SeededRandom(1) };
+    const result = await engineOnEtcd(client, ports, "/m/", ({ event }) => events.add(event))
+      .then(() => "started", ({ code }) => code);
+    assertEquals([result, [...events]], [expected, ["warning"]]);
+  }
+});

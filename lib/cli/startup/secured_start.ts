@@ -1,7 +1,7 @@
 import type { FoundedSecurity, Node, SecuredStart } from "../../node/mod.ts";
 import type { CommandContext } from "../context.ts";
 import type { SecurityChoice } from "./security_flags.ts";
-import { isJsonObject, isLoopback, isWildcard, parseAddress } from "../../core/mod.ts";
+import { isJsonObject, isLoopback, isWildcard, onAbort, parseAddress } from "../../core/mod.ts";
 import { tokenText } from "../../security/rules/mod.ts";
 import { SECURITY_SERVICE } from "../access/security_request.ts";
 import { UsageError } from "../exit_code.ts";
@@ -15,6 +15,7 @@ type Founded = Parameters<NonNullable<SecuredStart["founded"]>>[0];
  * @param folder where the tokens go that no terminal shows.
  * @param note tells a person where they are.
  * @param start starts it, once it is known how.
+ * @param signal ends the wait for the first tokens.
  */
 export async function startSecured(
   context: CommandContext,
@@ -22,16 +23,42 @@ export async function startSecured(
   folder: string | undefined,
   note: (text: string) => void,
   start: (how: SecuredStart) => Promise<Node>,
+  signal: AbortSignal,
 ): Promise<Node> {
   const place = founds ? tokenPlace(context, folder) : undefined;
   const founded = Promise.withResolvers<Founded>();
   const secured = await context.securedPorts();
-  const node = await start({ secured, founds, token, founded: founded.resolve });
+  let isFounding = false;
+  const founding = () => isFounding = true;
+  const node = await start({ secured, founds, token, founding, founded: founded.resolve });
   if (place !== undefined) {
-    void founded.promise.then((tokens) => giveFirstTokens(context, place, tokens, node, note));
+    // Scripts read the token files as soon as they see `ready`, which stays the first line.
+    const noteLater = (text: string) => context.ports().clock.setTimer(0, () => note(text));
+    const given = founded.promise.then((tokens) =>
+      giveFirstTokens(context, place, tokens, node, noteLater)
+    );
+    if (isFounding && place !== "terminal") await untilWritten(given, node, signal);
   }
   if (newAdminToken !== undefined) await giveAdminToken(context, newAdminToken, node, note);
   return node;
+}
+
+/** Waits for the token files, unless the node ends first. It stops if they cannot be written. */
+async function untilWritten(
+  written: Promise<void>,
+  node: Node,
+  signal: AbortSignal,
+): Promise<void> {
+  const aborted = Promise.withResolvers<void>();
+  const stopListening = onAbort(signal, aborted.resolve);
+  try {
+    if (!signal.aborted) await Promise.race([written, node.stopped, aborted.promise]);
+  } catch (error) {
+    await node.leave("its tokens could not be written", { isForced: true });
+    throw error;
+  } finally {
+    stopListening();
+  }
 }
 
 /** Where the first tokens of a secured cluster go. */

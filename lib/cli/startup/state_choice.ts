@@ -1,6 +1,7 @@
 import { ClusterError } from "../../core/mod.ts";
 import type { Engine } from "../../state/mod.ts";
 import { engineOnEtcd, readEtcdAccess } from "../../etcd/mod.ts";
+import type { EventListener } from "../../wire/mod.ts";
 import type { CommandContext } from "../context.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { aboutFlags, UsageError } from "../exit_code.ts";
@@ -9,7 +10,7 @@ import { aboutFlags, UsageError } from "../exit_code.ts";
 const PASSWORD_VARIABLE = "MUSTER_STATE_PASSWORD";
 
 /** What makes the engine of a node, once it starts. */
-export type StartEngine = () => Promise<Engine>;
+export type StartEngine = (listener?: EventListener, signal?: AbortSignal) => Promise<Engine>;
 
 /**
  * What has a node keep its state on an etcd, as its flags say.
@@ -47,5 +48,6 @@ export async function stateOf(
     throw new ClusterError("NOT_SUPPORTED", "The state is etcd's: use etcdctl snapshot");
   }
   const connect = await context.connectEtcd();
-  return async () => await engineOnEtcd(connect(found.access), context.ports(), found.prefix);
+  return async (listener, signal) =>
+    await engineOnEtcd(connect(found.access), context.ports(), found.prefix, listener, signal);
 }

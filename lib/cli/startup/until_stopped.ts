@@ -152,6 +152,7 @@ async function startWithFolder(
     folder,
     (text) => log.note(text),
     (secured) => startSecuredNode(secured, ports, options, listener, signal, further),
+    signal,
   );
 }
 
