@@ -11,7 +11,7 @@ export class AnswerReader {
   #parts: Uint8Array[] = [];
   #bytes = 0;
 
-  /** @param onMessage gets each message; it may throw. */
+  /** Passes each message of up to `maxBytes` to `onMessage`, which may throw. */
   constructor(onMessage: (message: Uint8Array) => void, maxBytes: number = ETCD_ANSWER_BYTES) {
     this.#maxBytes = maxBytes;
     this.#onMessage = onMessage;

@@ -41,8 +41,11 @@ export interface Field {
   readonly isOptional?: boolean;
 }
 
-interface NamedField extends Field {
+/** A field within its schema. */
+export interface NamedField extends Field {
+  /** Its property in a message. */
   readonly name: string;
+  /** Its wire type. */
   readonly wire: number;
 }
 
@@ -58,7 +61,8 @@ export interface Schema {
   readonly defaults: Readonly<Record<string, unknown>>;
 }
 
-type KeyOf<T> = T extends unknown ? keyof T : never;
+/** The keys of any member of a union. */
+export type KeyOf<T> = T extends unknown ? keyof T : never;
 
 /** Describes a message. Its names are checked against its type, and no field can be forgotten. */
 export function schemaOf<T>(fields: { readonly [Name in KeyOf<T>]: Field }): Schema {
