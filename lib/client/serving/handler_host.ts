@@ -14,6 +14,7 @@ import {
   type CallOptions,
   checkBody,
   checkCall,
+  inheritedTracestate,
   type OutgoingRequest,
   ServedCall,
 } from "../../rpc/mod.ts";
@@ -47,6 +48,7 @@ interface CallMessage extends Message {
   from?: NodeId;
   trace?: string;
   traceparent?: string;
+  tracestate?: string;
   /** Workers get the principal as `client`. */
   client?: string;
   principal?: string;
@@ -105,7 +107,10 @@ export class HandlerHost {
       callWithin: (...call) => this.#callWithin(id, ...call),
     });
     context.traceparent = message.traceparent;
+    context.tracestate = message.tracestate;
     context.principal = message.client ?? message.principal;
+    // Handlers may destructure it.
+    context.call = context.call.bind(context);
     this.#running.set(id, context);
     try {
       if (!Object.hasOwn(this.#handlers, service)) {
@@ -131,13 +136,14 @@ export class HandlerHost {
   ): Promise<Json> {
     checkCall(service, options);
     const leftMs = Math.max(1, Math.ceil(context.deadline - this.#clock.now()));
-    const { signal, timeoutMs = leftMs } = options;
+    const { signal, timeoutMs = leftMs, traceparent = context.traceparent } = options;
     return await this.#channel.call({
       ...options,
       service,
       body,
       trace: options.trace ?? context.trace,
-      traceparent: options.traceparent ?? context.traceparent,
+      traceparent,
+      tracestate: options.tracestate ?? inheritedTracestate(context, traceparent),
       timeoutMs: Math.min(timeoutMs, leftMs),
       signal: signal === undefined ? context.signal : AbortSignal.any([signal, context.signal]),
     }, parent);

@@ -119,7 +119,7 @@ export class OfferPool implements Swept {
   async #send(
     offerer: Offerer,
     body: Json,
-    { service, deadline, signal, traceparent, tracestate }: CallContext,
+    { service, deadline, signal, principal, trace, traceparent, tracestate }: CallContext,
     fate: CallFate,
   ): Promise<Json> {
     const { connection } = offerer;
@@ -133,6 +133,8 @@ export class OfferPool implements Swept {
         body,
         timeoutMs,
         signal,
+        principal,
+        trace,
         traceparent,
         tracestate,
       });
