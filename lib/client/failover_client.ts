@@ -204,8 +204,9 @@ export class FailoverClient implements AsyncDisposable {
     const isOver = ({ code, details }: ClusterError) =>
       !fate.isUnstarted || !PASSING.has(code) || details?.["tries"] !== undefined;
     const patience = { timeoutMs, tryMs: timeoutMs, signal };
+    // On Node.js 20, a spread followed by more fields gives each request a hidden class of its own.
     const attempt = (client: Client, leftMs: Millis) =>
-      client.call({ ...request, timeoutMs: leftMs, fate });
+      client.call(Object.assign({}, request, { timeoutMs: leftMs, fate }));
     return await this.#anew(patience, attempt, isOver);
   }
 

@@ -1,7 +1,7 @@
 /**
  * Makes the npm packages. `@muster/muster` has the library and the command as bundled code, as
  * `package.json` describes it. Each compiled binary gets a package too, as an optional dependency
- * that npm installs where it fits. None of these tarballs has an install script.
+ * that npm installs where it fits. All work without install scripts.
  *
  * @module
  */
@@ -51,7 +51,7 @@ function mainManifest(targets: readonly Target[]): Record<string, unknown> {
   return {
     ...MANIFEST,
     ...COMMON,
-    scripts: undefined,
+    scripts: { postinstall: MANIFEST.scripts.postinstall },
     optionalDependencies: { ...MANIFEST.optionalDependencies, ...Object.fromEntries(binaries) },
   };
 }
@@ -115,10 +115,12 @@ export async function packForNpm(from: string, output: string): Promise<string[]
     const binary = `${from}/${binaryName(target)}`;
     packed.push(await pack(platformManifest(target), { [file]: binary }, folder));
   }
-  const files = {
-    [MANIFEST.bin.muster]: new URL(MANIFEST.bin.muster, TOP),
-    "README.md": new URL("README.md", TOP),
-  };
+  const launcher = ["muster", "command", "postinstall"].map((name) =>
+    `scripts/package/npm/${name}.js`
+  );
+  const files = Object.fromEntries(
+    [...launcher, "README.md"].map((path) => [path, new URL(path, TOP)]),
+  );
   return [...packed, await pack(mainManifest(targets), files, folder, buildBundle)];
 }
 

@@ -1,0 +1,25 @@
+// An optional speed-up: makes the launcher a shell script that execs the command. That saves the
+// start of Node.js, and the node gets the launcher's PID and so every signal. The file remains
+// valid JavaScript, and falls back to Node.js if the project is moved or copied.
+"use strict";
+const { readFileSync, renameSync, writeFileSync } = require("node:fs");
+const { args, isWindows, program } = require("./command.js");
+
+/** @type {(word: string) => string} */
+const quote = (word) => `'${word.replaceAll("'", "'\\''")}'`;
+
+const launcher = require.resolve("./muster.js");
+const shortcut = `":" //; [ "$0" -ef ${quote(launcher)} ] && [ -x ${quote(program)} ] && ` +
+  `exec ${[program, ...args].map(quote).join(" ")} "$@"; exec node "$0" "$@"`;
+
+// A checkout stays unchanged, and a line break in a path would end the JavaScript comment.
+if (!isWindows && launcher.includes("/node_modules/") && /^.*$/.test(shortcut)) {
+  try {
+    const script = readFileSync(launcher, "utf8").replace(/^#!.*\n(?:":" .*\n)?/, "");
+    // The launcher may be a hard link into a package manager's store: replace it, do not edit it.
+    writeFileSync(`${launcher}.new`, `#!/bin/sh\n${shortcut}\n${script}`, { mode: 0o755 });
+    renameSync(`${launcher}.new`, launcher);
+  } catch (error) {
+    console.warn(`muster will start through Node.js: ${error.message}`);
+  }
+}
