@@ -5,6 +5,7 @@
  *     const cluster = new Client("127.0.0.1:8001", "127.0.0.1:8002"); // whichever answers first
  *     console.log(await cluster.call("greet", "Ada", { timeoutMs: 2_000 }));
  *
+ * Deprecated: the npm package @muster/muster adds locks, exactly-once writes and types.
  * Node.js 18 or later. All that is sent is described in Muster's docs/reference/protocol.md.
  */
 import { Buffer } from "node:buffer";
@@ -71,7 +72,8 @@ class Client {
    */
   constructor(...given) {
     const addresses = given.filter((each) => typeof each === "string");
-    this.#addresses = addresses.length > 0 ? addresses : ["127.0.0.1:8001"];
+    const list = addresses.join() || process.env.MUSTER_CLUSTERIP || "127.0.0.1";
+    this.#addresses = list.split(",").map((each) => each.trim()).filter((each) => each !== "");
     this.#security = given.find((each) => typeof each === "object");
   }
 
@@ -180,6 +182,7 @@ class Peer {
 
   send(message) {
     const text = JSON.stringify(message);
+    if (text.includes("null")) JSON.stringify(message.body, refuseNonFinite);
     const bytes = Buffer.byteLength(text);
     if (bytes <= MESSAGE_BYTES) return this.write(text, bytes);
     throw new ClusterError("TOO_LARGE", `${bytes} bytes; a message has ${MESSAGE_BYTES}`);
@@ -223,13 +226,13 @@ class Peer {
   }
 
   async serve(message) {
-    const { id, timeoutMs = 5_000, traceparent } = message;
+    const { id, timeoutMs = 5_000, traceparent, tracestate } = message;
     const deadline = performance.now() + timeoutMs;
     const abort = new AbortController();
     const call = (service, body = null, options = {}) => {
       const leftMs = Math.max(1, Math.ceil(deadline - performance.now()));
       const bounds = { parent: id, timeoutMs: Math.min(options.timeoutMs ?? leftMs, leftMs) };
-      const given = { signal: abort.signal, traceparent, ...options, ...bounds };
+      const given = { signal: abort.signal, traceparent, tracestate, ...options, ...bounds };
       return this.ask({ type: "call", service, body }, given);
     };
     this.served.set(id, abort);
@@ -271,7 +274,7 @@ class Peer {
 }
 
 async function openLink(address, security) {
-  const [, host, port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
+  const [, host, port = 8001] = /^\[?(.*?)\]?(?:(?<!:):(\d+))?$/.exec(address) ?? [];
   const socket = security === undefined ? connect({ host, port, noDelay: true }) : tls.connect({
     ...{ host, port, noDelay: true, ca: readFileSync(security.authority) },
     checkServerIdentity: () => undefined, // its certificates name no hosts
@@ -299,6 +302,11 @@ async function openLink(address, security) {
   link.asked.delete(undefined);
   socket.setTimeout(SILENCE_MS);
   return link;
+}
+
+function refuseNonFinite(_key, value) {
+  if (typeof value !== "number" || Number.isFinite(value)) return value;
+  throw new TypeError(`JSON cannot carry ${value}`);
 }
 
 function lost(code, message) {
