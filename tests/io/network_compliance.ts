@@ -125,9 +125,13 @@ export async function expectQuickAccept(under: NetworkUnderTest): Promise<void> 
 }
 
 /** What every network must do, real or simulated. */
-export function testNetworkCompliance(name: string, open: () => NetworkUnderTest): void {
+export function testNetworkCompliance(
+  name: string,
+  open: () => NetworkUnderTest,
+  register: (name: string, run: () => Promise<void>) => unknown = Deno.test,
+): void {
   const test = (sentence: string, run: (under: NetworkUnderTest) => Promise<void>) =>
-    Deno.test(`${name}: ${sentence}`, () => run(open()));
+    register(`${name}: ${sentence}`, () => run(open()));
 
   testMessages(test);
   testPressure(test);

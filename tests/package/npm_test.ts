@@ -1,0 +1,148 @@
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { TextLineStream } from "@std/streams/text-line-stream";
+import { existsSync } from "node:fs";
+import ts from "typescript";
+import { VERSION } from "../../lib/core/mod.ts";
+import * as library from "../../lib/mod.ts";
+import MANIFEST from "../../package.json" with { type: "json" };
+import { eventually } from "../support/eventually.ts";
+import { deadAddress, LocalCluster } from "../support/local_cluster.ts";
+import { installedPackage, outputOf } from "../support/npm_package.ts";
+
+const TOP = new URL("../../", import.meta.url);
+const MUSTER = "../node_modules/.bin/muster";
+
+/** Starts the installed command in a subdirectory of the project. */
+function start(cwd: string, ...args: string[]) {
+  const env = { NO_COLOR: "1", XDG_CONFIG_HOME: cwd };
+  const options = { args, cwd, env, stdin: "null", stdout: "piped" } as const;
+  const child = new Deno.Command(`${cwd}/${MUSTER}`, options).spawn();
+  const lines = child.stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
+  let log = "";
+  const read = Array.fromAsync(lines, (line) => void (log += `${line}\n`));
+  return {
+    child,
+    async printed(pattern: RegExp) {
+      await eventually(`it prints ${pattern}`, () => pattern.test(log), [], 30_000);
+      return pattern.exec(log)?.[1] ?? "";
+    },
+    async [Symbol.asyncDispose]() {
+      await child[Symbol.asyncDispose]();
+      await read;
+    },
+  };
+}
+
+Deno.test("package.json has this version, and the Deno that CI tests", async () => {
+  assertEquals(MANIFEST.version, VERSION);
+  const ci = await Deno.readTextFile(new URL(".ci/run", TOP));
+  assertStringIncludes(ci, `version=${MANIFEST.optionalDependencies.deno}\n`);
+});
+
+Deno.test("the installed npm package", async (test) => {
+  const project = await installedPackage();
+  const cwd = await Deno.makeTempDir({ dir: project });
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => Deno.remove(cwd, { recursive: true }));
+  const page = await Deno.readTextFile(new URL("docs/nodejs.md", TOP));
+  for (const [, name, code = ""] of page.matchAll(/^```[jt]s [^\n]+\n\/\/ (\S+)\n(.*?)^```/gms)) {
+    await Deno.writeTextFile(`${cwd}/${name}`, code);
+  }
+
+  await test.step("has types that need no casts and catch mistakes", async () => {
+    await Deno.writeTextFile(
+      `${cwd}/wrong.mts`,
+      `import { connect, serve } from "@muster/muster";
+      await serve({ size: (body: { name: string }, { service }) => body.name + service });
+      export const wrong: number = await (await connect()).call<string>("a");`,
+    );
+    const options = {
+      strict: true,
+      target: ts.ScriptTarget.ES2022,
+      module: ts.ModuleKind.NodeNext,
+      types: [],
+      skipDefaultLibCheck: true,
+    };
+    const program = ts.createProgram([`${cwd}/typed.mts`, `${cwd}/wrong.mts`], options);
+    assertEquals(
+      ts.getPreEmitDiagnostics(program).map(({ messageText }: ts.Diagnostic) => messageText),
+      [
+        "Type 'string' is not assignable to type 'number'.",
+      ],
+    );
+    program.emit();
+  });
+
+  for (const secure of [false, true]) {
+    await test.step(`runs the manual's examples, ${secure ? "secured" : "plain"}`, async () => {
+      const found = ["--myport", "0", "--clusterip", deadAddress(), "--makeMasterOnError"];
+      await using node = start(cwd, ...found, ...secure ? ["--secure", "--data", "data"] : []);
+      const address = await node.printed(/^ready .*?(127\.0\.0\.1:\d+)/m);
+      const join = ["--myport", "0", "--clusterip", address];
+      const env = { NO_COLOR: "1", MUSTER_CLUSTERIP: address, MUSTER_TOKEN: "" };
+      if (secure) {
+        await eventually(
+          "the token is written",
+          () => existsSync(`${cwd}/data/admin.token`),
+          [],
+          30_000,
+        );
+        env.MUSTER_TOKEN = "@data/admin.token";
+        join.push(
+          "--token",
+          await outputOf([`${cwd}/${MUSTER}`, "token", "create", "--join"], cwd, env),
+        );
+      }
+      await using worker = start(cwd, "serve", "greet", ...join, "--", "node", "greeter.mjs");
+      await worker.printed(/^(ready) /m);
+      assertEquals(await outputOf(["node", "app.mjs"], cwd, env), "42\nblue\nput config/color");
+      assertEquals(await outputOf(["node", "typed.mjs"], cwd, env), "HELLO ADA 2");
+      for (const { child, printed } of [worker, node]) {
+        child.kill("SIGTERM");
+        await printed(/stopped: .*(SIGTERM)/);
+        assertEquals((await child.status).code, 0);
+      }
+    });
+  }
+
+  await test.step("starts without Node.js after its install script, and can be moved", async () => {
+    const top = `${cwd}/it's $here/node_modules/muster`;
+    await Deno.mkdir(top, { recursive: true });
+    await outputOf(["cp", "-R", `${project}/node_modules/@muster/muster/.`, top], cwd);
+    await outputOf(MANIFEST.scripts.postinstall.split(" "), top);
+    const version = (from: string, env = {}) =>
+      outputOf([`${from}/${MANIFEST.bin.muster}`, "--version"], cwd, env);
+    assertStringIncludes(await version(top, { PATH: cwd }), `muster ${VERSION}`);
+    await Deno.rename(top, `${top}-moved`);
+    assertStringIncludes(await version(`${top}-moved`), `muster ${VERSION}`);
+  });
+
+  await test.step("exports what Deno gets, and says why it cannot join or connect", async () => {
+    await using cluster = new LocalCluster();
+    let [token, foreign] = ["", ""];
+    const plain = await cluster.found();
+    const secured = await cluster.found({ secure: true, onTokens: ({ admin }) => token = admin });
+    await cluster.found({ secure: true, onTokens: ({ admin }) => foreign = admin });
+    await Deno.writeTextFile(`${cwd}/token`, `${token}\n`);
+    const attempts = {
+      connected: { clusterip: secured.address, token: "@token" },
+      NOT_PERMITTED: { clusterip: secured.address, token: "@missing" },
+      WRONG_AUTHORITY: { clusterip: secured.address, token: foreign },
+      SECURED: secured.address,
+      NOT_SECURED: { clusterip: plain.address, token },
+      NO_CLUSTER: deadAddress(),
+    };
+    const script = `
+      import * as muster from "@muster/muster";
+      const outcomes = [await muster.join({ port: 0, clusterip: [] }).catch(({ code }) => code)];
+      for (const options of ${JSON.stringify(Object.values(attempts))}) {
+        const closed = muster.connect(options).then((client) => client.close());
+        outcomes.push(await closed.then(() => "connected", ({ code }) => code));
+      }
+      console.log(JSON.stringify([Object.keys(muster), outcomes]));`;
+    assertEquals(JSON.parse(await outputOf(["node", "--input-type=module", "-e", script], cwd)), [
+      Object.keys(library),
+      ["NOT_SUPPORTED", ...Object.keys(attempts)],
+    ]);
+  });
+});
