@@ -10,6 +10,7 @@
  * | the members, as people see them     | `members_report.ts` |
  * | who leads and votes, and why        | `leader_report.ts`  |
  * | the node itself, as people see it   | `status_report.ts`  |
+ * | requests that a voter relays        | `relayed_requests.ts` |
  * | a member is removed                 | `remove_member.ts`  |
  * | who listens to what happens         | `events.ts`         |
  * | the way out, in order               | `leave.ts`          |
@@ -24,3 +25,4 @@ export { checkDrainTimeout, Leave, type LeaveParts, type LeavingWorkers } from "
 export { nodeInfo, type ShownNode, type ShownParts, statusOf } from "./status_report.ts";
 export { removeMember, type RemovingParts } from "./remove_member.ts";
 export { AdminApi, type Answer, type RequestTarget } from "./admin_api.ts";
+export { relayedRequests } from "./relayed_requests.ts";

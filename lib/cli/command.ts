@@ -17,6 +17,8 @@ export interface Command {
   readonly examples: readonly (readonly [typed: string, means: string])[];
   /** The fewest and most positional arguments. */
   readonly arguments: readonly [fewest: number, most: number];
+  /** Whether, without `--clusterip`, this machine's node is preferred to the members of a login. */
+  readonly meansLocalNode?: (args: ParsedArguments) => boolean;
   /**
    * What its first argument names, each loaded only when it is used; then it does nothing itself.
    */

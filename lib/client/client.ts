@@ -43,10 +43,29 @@ export interface ConnectBounds extends Omit<FirstLinkOptions, "eachMs"> {
   readonly silenceMs?: Millis;
 }
 
+/** A member that must not see an admin token, and the voters that relay requests to it. */
+export interface Referral {
+  /** The member. */
+  readonly node: NodeIdentity;
+  /** Where it says that the voters are. Their certificates are checked as always. */
+  readonly voters: readonly Address[];
+}
+
+/** What a client connects with. */
+export interface ClientPorts extends Pick<Ports, "clock" | "network"> {
+  /** Asks a non-voter where the voters are. If absent, an admin token fails at a non-voter. */
+  readonly refer?: (nonVoter: Address, timeoutMs: Millis) => Promise<Referral>;
+}
+
+/** Requests about one node, which the voter in between must not answer for itself. */
+const NODE_REQUESTS: ReadonlySet<string> = new Set(["status", "leave", "reload-config"]);
+
 /** A program that uses a cluster without being a member: it talks through one member. */
 export class Client implements AsyncDisposable {
   /** The member that it talks to. */
   readonly node: NodeIdentity;
+  /** The member that was addressed: `node`, unless that is a voter relaying to a non-voter. */
+  target: NodeIdentity;
   /** The cluster of that member; `undefined` when it was still joining one. */
   readonly cluster: ClusterId | undefined;
   /** Resolves when the link is over, whichever side ended it. */
@@ -68,7 +87,7 @@ export class Client implements AsyncDisposable {
     silenceMs: Millis,
   ) {
     this.#clock = clock;
-    this.node = welcome.node;
+    this.node = this.target = welcome.node;
     this.cluster = welcome.cluster;
     this.#calls = new ConnectionCalls(clock);
     const node = welcome.node.id as NodeId;
@@ -92,14 +111,22 @@ export class Client implements AsyncDisposable {
    * another cluster than the one meant answers.
    */
   static connect(
-    ports: Pick<Ports, "clock" | "network">,
+    ports: ClientPorts,
     addresses: readonly Address[],
     timeout: Millis = DIAL_MS,
     { cluster, silenceMs = CLIENT_SILENCE_MS, ...bounds }: ConnectBounds = {},
   ): Promise<Client> {
-    const { clock, network: { token } } = ports;
+    const { clock, network, network: { token }, refer } = ports;
     const hello = helloMessage({ role: "client", channel: "data", cluster, token });
     const since = clock.now();
+    const leftMs = () =>
+      bounds.withinMs && Math.max(1, Math.ceil(since + bounds.withinMs - clock.now()));
+    const throughVoter = async ({ node, voters }: Referral) => {
+      const rest = { ...bounds, cluster, silenceMs, withinMs: leftMs() };
+      const client = await Client.connect({ clock, network }, voters, timeout, rest);
+      client.target = node;
+      return client;
+    };
     return new Promise((resolve, reject) => {
       openFirstLink(ports, addresses, hello, { ...bounds, eachMs: timeout }, {
         opened: (link, welcome) => {
@@ -107,7 +134,13 @@ export class Client implements AsyncDisposable {
           const leastMs = 2 * (clock.now() - since);
           resolve(new Client(clock, link, welcome, Math.max(silenceMs, leastMs)));
         },
-        failed: (tried) => reject(strangerAmong(tried, cluster) ?? noMember(tried)),
+        failed: (tried) => {
+          const nonVoter = tried.find(({ failure }) => failure.error?.details?.["nonVoter"]);
+          if (nonVoter === undefined || refer === undefined) {
+            return reject(strangerAmong(tried, cluster) ?? noMember(tried));
+          }
+          resolve(refer(nonVoter.address, leftMs() ?? CALL_TIMEOUT_MS).then(throughVoter));
+        },
       });
     });
   }
@@ -129,8 +162,18 @@ export class Client implements AsyncDisposable {
    * @param timeout for each page.
    */
   async request(message: Message, timeout: Millis): Promise<Message> {
+    if (this.target !== this.node && NODE_REQUESTS.has(message.type)) {
+      return await this.requestOf(this.target.id, message, timeout);
+    }
     const first = await this.#ask(message, timeout);
     return await wholeAnswer(first, (after) => this.#ask({ type: "members", after }, timeout));
+  }
+
+  /** Has the member relay `status`, `leave` or `reload-config` to another one. */
+  async requestOf(node: NodeId, message: Message, timeoutMs: Millis): Promise<Message> {
+    const body = message as Json;
+    const answer = await this.call({ service: "muster.node", node, body, timeoutMs });
+    return { ...isJsonObject(answer) && answer, type: message.type };
   }
 
   /** Sends a message that gets no answer. */
@@ -352,7 +395,8 @@ function strangerAmong(
 
 /** What a member said to whom it does not let in, with where that was. */
 function barredBy(tried: readonly FailedDial[]): ClusterError | undefined {
-  const barred = tried.find(({ refusal }) => ACCESS_CODES.has(refusal?.code ?? ""));
+  const barred = tried.find(({ refusal }) => ACCESS_CODES.has(refusal?.code ?? "")) ??
+    tried.find(({ refusal }) => refusal?.code === "NO_QUORUM");
   if (barred?.refusal === undefined) return undefined;
   const { code, message, retryable, details } = barred.refusal;
   const text = `${formatAddress(barred.address)}: ${message}`;

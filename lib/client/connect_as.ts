@@ -36,3 +36,13 @@ export async function portsWithToken(
   const { securedClientPorts } = await import("../security/mod.ts");
   return securedClientPorts(secured, ports, token);
 }
+
+/** Ports that connect to any member of the token's cluster, without presenting the token. */
+export async function portsWithoutToken(
+  secured: SecuredPorts,
+  ports: Ports,
+  { pin }: Token,
+): Promise<Ports> {
+  const { anonymousPorts } = await import("../security/mod.ts");
+  return anonymousPorts(secured, ports, pin);
+}

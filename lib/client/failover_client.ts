@@ -109,7 +109,8 @@ export class FailoverClient implements AsyncDisposable {
       giveUpAt,
       signals: [bounds.signal],
       mayPass: (error) =>
-        error instanceof ClusterError && (error.code === "NOT_A_MEMBER" || isHungUp(error)),
+        error instanceof ClusterError &&
+        (["NOT_A_MEMBER", "NO_QUORUM"].includes(error.code) || isHungUp(error)),
     });
     return client;
   }

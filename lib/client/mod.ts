@@ -20,7 +20,7 @@
  *
  * @module
  */
-export { Client, type ConnectBounds } from "./client.ts";
+export { Client, type ClientPorts, type ConnectBounds, type Referral } from "./client.ts";
 export * from "./cluster_client.ts";
 export * from "./connect_as.ts";
 export type { AskTimeouts } from "./answer_times.ts";

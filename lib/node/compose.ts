@@ -3,6 +3,7 @@ import {
   LeaderReport,
   MembersReport,
   nodeInfo,
+  relayedRequests,
   type RequestTarget,
 } from "../admin/mod.ts";
 import { Bootstrap, OtherClusters, Reception } from "../bootstrap/mod.ts";
@@ -127,6 +128,7 @@ export function compose(
     parts.tutorial,
     nodeInfo(node, registry),
     parts.workers,
+    relayedRequests(target, node.options.certified?.kind, () => parts.workers.applyConfig()),
     new MetricsService(node.ports, () => all),
     ...added,
   ];

@@ -44,3 +44,4 @@ export type { MemberState, ProfileName } from "../membership/swim/mod.ts";
 export type { FoundedSecurity, SecuredPorts } from "../security/mod.ts";
 export type { ProgramOptions, ServedProgram, WorkerProtocol } from "../workers/mod.ts";
 export type { ProgramView, WorkerState, WorkerView } from "../wire/mod.ts";
+export { identityIn } from "../bootstrap/mod.ts";

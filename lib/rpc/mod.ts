@@ -24,7 +24,6 @@
  * | calls to a member, be it this node itself            | `rpc_client.ts`, `in_process_calls.ts` |
  * | calls of others, served                              | `rpc_server.ts`, `reply_queue.ts`                        |
  * | system calls forwarded by a third member             | `relay.ts`                             |
- * | calls of others, served                              | `rpc_server.ts`                        |
  * | which services a node has, and who may call them     | `service_registry.ts`                  |
  * | how a call is made, and what its handler knows of it | `call_context.ts`, `served_call.ts`    |
  * | how a service is served                              | `handle_options.ts`                    |

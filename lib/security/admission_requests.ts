@@ -7,6 +7,9 @@ import { ADMIT, RENEW } from "./ask_admission.ts";
 import { ADMISSIONS_AT_ONCE } from "./rules/mod.ts";
 import type { WrongTokens } from "./wrong_tokens.ts";
 
+/** Asks a member that must not see an admin token where to present it. */
+const FIND_VOTERS = "find-voters";
+
 /**
  * Asks the master for certificates in the place of machines that cannot: proofs go with what they
  * ask. Anybody may, so that each link has one request under way, and all together few.
@@ -16,23 +19,27 @@ export class AdmissionRequests {
   readonly messages: Messages;
   readonly #calls: Pick<AdmissionCalls, "leader">;
   readonly #wrong: Pick<WrongTokens, "note">;
+  readonly #votersFor: (token: unknown) => Promise<string[]>;
   readonly #asking = new Set<Connection>();
 
   /**
    * @param calls ask the master.
    * @param wrong told of tokens that are worth nothing.
+   * @param votersFor the addresses at which the admin token with that ID may be presented.
    */
   constructor(
     calls: Pick<AdmissionCalls, "leader">,
     wrong: Pick<WrongTokens, "note">,
+    votersFor: (token: unknown) => Promise<string[]>,
   ) {
+    this.#votersFor = votersFor;
     this.#calls = calls;
     this.#wrong = wrong;
     const handler: MessageHandler = {
       from: "stranger",
       receive: (connection, message) => void this.#passOn(connection, message),
     };
-    this.messages = { [ADMIT]: handler, [RENEW]: handler };
+    this.messages = { [ADMIT]: handler, [RENEW]: handler, [FIND_VOTERS]: handler };
   }
 
   async #passOn(connection: Connection, message: Message): Promise<void> {
@@ -46,6 +53,10 @@ export class AdmissionRequests {
     }
     asking.add(connection);
     try {
+      if (type === FIND_VOTERS) {
+        connection.send({ type, ...number, voters: await this.#votersFor(message["token"]) });
+        return;
+      }
       const wish = type === ADMIT ? parseAdmission(message) : renewalOf(connection, message);
       const answer = await this.#calls.leader({ ...wish, op: type });
       connection.send({ ...answer, type, ...number });

@@ -112,6 +112,7 @@ export class LinkGuard implements LinkSecurity {
     return new ClusterError(
       "FORBIDDEN",
       "an admin token is shown to members that may vote alone, and this one may not: name another",
+      { details: { nonVoter: true } },
     );
   }
 

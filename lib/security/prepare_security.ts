@@ -196,3 +196,13 @@ export function securedClientPorts(
   guard.isForVoters = kind === "admin";
   return { ...ports, network: network(guard, `${id}-${secret}`) };
 }
+
+/** Ports that connect to any member of the cluster with that authority, and present no token. */
+export function anonymousPorts(
+  { cryptography, network }: SecuredPorts,
+  ports: Ports,
+  pin: string,
+): Ports {
+  const guard = new LinkGuard(cryptography, () => ports.clock.wallTime(), pin);
+  return { ...ports, network: network(guard) };
+}

@@ -11,7 +11,7 @@ import {
 } from "../core/mod.ts";
 import { keepsNothing, type Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
-import { isLive, type Member } from "../membership/swim/mod.ts";
+import { isLive, isObserver, type Member } from "../membership/swim/mod.ts";
 import type { Messages, NodeContext, Part, SystemServices } from "../part/mod.ts";
 import type { MemberCalls } from "../rpc/mod.ts";
 import type { AgreedTable, SharedState } from "../state/mod.ts";
@@ -28,7 +28,13 @@ import { type Policy, PolicyKeeper, removeMember, skewText } from "./policy_keep
 import { Renewal, securityMetrics } from "./renewal.ts";
 import { selfIssued } from "./returning_member.ts";
 import type { SecuredIdentity } from "./secured_identity.ts";
-import { type AuthorityRecord, SEAL_RETRY_MS } from "./rules/mod.ts";
+import {
+  type AuthorityRecord,
+  kindOf,
+  LEADERLESS_LOOKUP_MS,
+  REFERRED_VOTERS,
+  SEAL_RETRY_MS,
+} from "./rules/mod.ts";
 import { WrongTokens } from "./wrong_tokens.ts";
 import type { SecurityCommand } from "./security_commands.ts";
 import { SECURITY_TABLE, type SecurityTable } from "./security_table.ts";
@@ -126,7 +132,7 @@ export class Security implements Part {
     const warnOf = (code: string) => (message: string) =>
       events.emit({ event: "warning", code, message });
     this.#wrong = new WrongTokens(clock, warnOf("TOKEN_INVALID"));
-    this.messages = new AdmissionRequests(calls, this.#wrong).messages;
+    this.messages = new AdmissionRequests(calls, this.#wrong, (id) => this.#votersFor(id)).messages;
     this.#desk = new AdmissionDesk(clock, cryptography, keys, table, warnOf("IDENTITY_TAKEN"));
     this.#tokens = new TokenDesk(cryptography, table, wallTime);
     this.#book = new TokenBook(table, wallTime);
@@ -262,10 +268,28 @@ export class Security implements Part {
 
   /** What is known of tokens that programs show: here, or at the master where there is no copy. */
   async #lookup(ids: readonly string[]): Promise<ReadonlyMap<string, KnownToken>> {
-    const found = this.#below.consensus.hasCopyHere
+    const { hasCopyHere, leader } = this.#below.consensus;
+    // A copy without an authority has not been loaded yet, and would deny every token.
+    const isKnownHere = hasCopyHere && this.#table.copy.authorities.length > 0;
+    const timeoutMs = leader === undefined ? LEADERLESS_LOOKUP_MS : undefined;
+    const found = isKnownHere
       ? this.#book.known(ids)
-      : (await this.#calls.leader({ op: "known-tokens", ids: [...ids] }))["known"];
+      : (await this.#calls.leader({ op: "known-tokens", ids: [...ids] }, timeoutMs))["known"];
     return new Map((found as KnownToken[]).map((known) => [known.record.id, known]));
+  }
+
+  /** Where the holder of an admin token may present it. The ID is no secret, but hard to guess. */
+  async #votersFor(token: unknown): Promise<string[]> {
+    const isAdmin = typeof token === "string" && kindOf(token) === "admin";
+    if (!isAdmin || !(await this.#lookup([token])).has(token)) {
+      throw new ClusterError("TOKEN_INVALID", "That token is unknown, or was revoked");
+    }
+    // With the etcd backend nobody votes, but the same machines are trusted.
+    const { membership, consensus: { view: { voters } } } = this.#below;
+    return membership.members()
+      .filter((member) => isLive(member.state) && !isObserver(member))
+      .sort((a, b) => Number(voters.includes(b.id)) - Number(voters.includes(a.id)))
+      .slice(0, REFERRED_VOTERS).map(({ address }) => address);
   }
 
   /** Strangers past their share of handshakes never take the places of members. */

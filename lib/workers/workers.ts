@@ -149,6 +149,12 @@ export class Workers implements Part {
     return this.#programs?.metrics() ?? [];
   }
 
+  /** Applies the configuration file again, for a caller that is already authorized. */
+  async applyConfig(): Promise<Record<string, string[]>> {
+    const { applyConfig } = await import("./programs/mod.ts");
+    return await applyConfig(this.readPlans, () => this.#load());
+  }
+
   async #answer(request: Json): Promise<Json> {
     return await (await this.#load()).answer(request);
   }

@@ -19,7 +19,11 @@ Deno.test("a wrong token is counted, and each question takes a link of its own",
     return Promise.reject(new ClusterError("TOKEN_INVALID", "wrong"));
   };
   let wrong = 0;
-  const { messages } = new AdmissionRequests({ leader }, { note: () => void wrong++ });
+  const { messages } = new AdmissionRequests(
+    { leader },
+    { note: () => void wrong++ },
+    () => Promise.resolve([]),
+  );
   const codes: unknown[] = [];
   for (const message of [ADMIT, { ...ADMIT, token: 5 }]) {
     const link = new FakeLink();
@@ -40,7 +44,11 @@ Deno.test("strangers never have more than a few requests under way, and one a li
     waiting.push(answer);
     return answer.promise;
   };
-  const { messages } = new AdmissionRequests({ leader }, { note: () => {} });
+  const { messages } = new AdmissionRequests(
+    { leader },
+    { note: () => {} },
+    () => Promise.resolve([]),
+  );
   const ask = () => {
     const link = new FakeLink();
     const peer = { role: "client", node: undefined, channel: "data" } as const;
@@ -68,7 +76,11 @@ Deno.test("strangers never have more than a few requests under way, and one a li
 Deno.test("a certificate is renewed for the member that shows its last one, and for nobody else", async () => {
   const asked: JsonObject[] = [];
   const leader = (body: JsonObject) => (asked.push(body), Promise.resolve({}));
-  const { messages } = new AdmissionRequests({ leader }, { note: () => {} });
+  const { messages } = new AdmissionRequests(
+    { leader },
+    { note: () => {} },
+    () => Promise.resolve([]),
+  );
   const renew = { type: "renew", id: 1, node: "ada", request: "r", key: "k", signature: "s" };
   const answers: unknown[] = [];
   for (

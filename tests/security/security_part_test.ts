@@ -127,7 +127,7 @@ Deno.test("a removed member is put out everywhere, and the others stay", async (
   node.security.joined();
   await settle();
   assertEquals([founded, issued.get(ADA)?.key], [0, key]);
-  assertEquals(Object.keys(node.security.messages), ["admit", "renew"]);
+  assertEquals(Object.keys(node.security.messages), ["admit", "renew", "find-voters"]);
   assertEquals([node.told, node.security.status()["policy"]], [[], 1]);
   const removed = node.security.removing(BOB);
   await settle();

@@ -49,6 +49,10 @@ export class SecuredNetwork implements Network {
       // A node that is still to be let in has nothing to show itself with.
       if (this.#security.credentials.key === undefined) return link.close("no certificate yet");
       this.#shown(link, (message) => {
+        if (message.type !== SHOWN) {
+          link.send({ type: "refuse", code: "SECURED", message: "This cluster is secured" });
+          return link.close();
+        }
         link.send(this.#own());
         accept(standingAs(link, this.#judge(message, undefined)));
       }, () => {});
@@ -114,9 +118,10 @@ export class SecuredNetwork implements Network {
   }
 
   #judge(
-    { chain }: Message,
+    { type, chain }: Message,
     dialled: { readonly expected?: NodeId | undefined } | undefined,
   ): Standing | ClusterError {
+    if (type !== SHOWN) return new ClusterError("NOT_SECURED", "That node is not secured");
     const certificates = String(chain).split("\n").filter((line) => line !== "");
     const facts = this.#cryptography.factsOf(certificates);
     const now = this.#process.clock.wallTime();

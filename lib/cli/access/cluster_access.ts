@@ -3,6 +3,13 @@ import type { CommandContext } from "../context.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import type { Access } from "./shown_token.ts";
 
+/** Chooses a login by name. */
+export const CONTEXT_FLAG: Flag = {
+  name: "context",
+  value: "CONTEXT",
+  summary: "a secured cluster that you logged in to",
+};
+
 /** What lets a command use a secured cluster. */
 const ACCESS_FLAGS: readonly Flag[] = [
   {
@@ -10,7 +17,7 @@ const ACCESS_FLAGS: readonly Flag[] = [
     value: "@FILE",
     summary: "of a secured cluster: the token, a file that holds it, or - for the input",
   },
-  { name: "context", value: "CONTEXT", summary: "a secured cluster that you logged in to" },
+  CONTEXT_FLAG,
 ];
 
 /** All flags of a command: one that asks a cluster may have to show who asks. */
@@ -35,7 +42,7 @@ export async function withAccess(
   if (isPlain) return { context, addresses: [] };
   // A node needs nothing of it.
   const { accessOf } = await import("./shown_token.ts");
-  return await accessOf(args, context);
+  return await accessOf(args, context, command.meansLocalNode?.(args));
 }
 
 /** The members of a login stand for `--clusterip` where that was not said. */

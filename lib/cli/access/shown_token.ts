@@ -1,6 +1,8 @@
-import { portsWithToken } from "../../client/mod.ts";
+import { Client, portsWithoutToken, portsWithToken, type Referral } from "../../client/mod.ts";
+import { type Address, isAddress, type Millis, parseAddress } from "../../core/mod.ts";
 import type { CommandContext } from "../context.ts";
-import { readContexts, type SavedCluster } from "./contexts.ts";
+import { findLogin, identify } from "./find_login.ts";
+import { membersOf } from "./with_client.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { readToken } from "../startup/security_flags.ts";
 import { UsageError } from "../exit_code.ts";
@@ -21,40 +23,27 @@ export interface Access {
  *
  * @throws {UsageError} when it is not a token, or no such cluster is known.
  */
-export async function accessOf(args: ParsedArguments, context: CommandContext): Promise<Access> {
+export async function accessOf(
+  args: ParsedArguments,
+  context: CommandContext,
+  meansLocalNode = false,
+): Promise<Access> {
   const given = args.text("token");
   if (given !== undefined) {
-    return { context: await secured(context, given), addresses: [] };
+    return { context: await withToken(context, given), addresses: [] };
   }
-  // Other members than those of a login mean another cluster, unless the user says so.
-  const isNamed = args.text("context") !== undefined;
-  if (!isNamed && args.texts("clusterip").length > 0) return { context, addresses: [] };
-  const found = await savedCluster(args.text("context"), context);
-  if (found === undefined) return { context, addresses: [] };
-  const { name, saved } = found;
-  const own = await secured(context, saved.token);
+  const login = await findLogin(args, context);
+  if (login === undefined) return { context, addresses: [] };
+  const { name, saved } = login;
+  const own = await withToken(context, saved.token);
   const done = () => lookUpVoters(name, saved, own);
-  return { context: own, addresses: saved.addresses, done };
-}
-
-async function savedCluster(
-  named: string | undefined,
-  context: CommandContext,
-): Promise<{ name: string; saved: SavedCluster } | undefined> {
-  const { current, contexts } = await readContexts(context);
-  const name = named ?? current;
-  if (name === undefined) return undefined;
-  const saved = Object.hasOwn(contexts, name) ? contexts[name] : undefined;
-  if (saved !== undefined) return { name, saved };
-  if (named === undefined) return undefined;
-  const known = Object.keys(contexts).join(", ") || "none";
-  throw new UsageError(
-    `There is no login "${name}" (${known}): muster login HOST:PORT --token @FILE`,
-  );
+  const isLocal = meansLocalNode && args.texts("clusterip").length === 0 &&
+    await identify(membersOf(args), login, context) === "member";
+  return { context: own, addresses: isLocal ? [] : saved.addresses, done };
 }
 
 /** The same machine, whose links are secured and show that token. */
-async function secured(context: CommandContext, text: string): Promise<CommandContext> {
+export async function withToken(context: CommandContext, text: string): Promise<CommandContext> {
   const token = await readToken(text, context);
   if (token.kind === "voter" || token.kind === "join") {
     throw new UsageError(
@@ -62,5 +51,15 @@ async function secured(context: CommandContext, text: string): Promise<CommandCo
     );
   }
   const ports = await portsWithToken(await context.securedPorts(), context.ports(), token);
-  return { ...context, ports: () => ports };
+  if (token.kind !== "admin") return { ...context, ports: () => ports };
+  // A machine that cannot vote gets the token's ID, never its secret.
+  const refer = async (nonVoter: Address, timeoutMs: Millis): Promise<Referral> => {
+    const anonymous = await portsWithoutToken(await context.securedPorts(), ports, token);
+    await using client = await Client.connect(anonymous, [nonVoter], timeoutMs);
+    const { voters } = await client.request({ type: "find-voters", token: token.id }, timeoutMs);
+    const addresses = Array.isArray(voters) ? voters.filter(isAddress) : [];
+    return { node: client.node, voters: addresses.map(parseAddress) };
+  };
+  const referring = { ...ports, refer };
+  return { ...context, ports: () => referring };
 }

@@ -25,6 +25,7 @@ import type { ParsedArguments } from "../arguments/flags.ts";
 import { readMembersView } from "../output/members_table.ts";
 import { programsOf } from "../programs/serving_members.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
+import { withAccess } from "../access/cluster_access.ts";
 import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
 /** How the asked node is: what `--json` prints. */
@@ -104,7 +105,11 @@ async function examine(
     });
   } catch (error) {
     if (error instanceof ClusterError && error.retryable) return error;
-    throw error;
+    if (!(error instanceof ClusterError) || error.code !== "SECURED") throw error;
+    // The node was down when the command began, so no login could be matched to it then.
+    const access = await withAccess(healthCommand, args, context);
+    if (access.context === context || context.ports().network.token !== undefined) throw error;
+    return await examine(args, access.context, timeoutMs);
   }
 }
 
@@ -117,7 +122,7 @@ async function ask(
   const { clock } = context.ports();
   const giveUpAt = clock.now() + timeoutMs;
   const { phase, master, term, notes, profile, engine } = await ask({ type: "status" });
-  const { id, name, address } = client.node;
+  const { id, name, address } = client.target;
   const isMember = phase === "member";
   const reasons = isMember ? [] : [`it is ${phase}, not a member`];
   const hasMaster = typeof master === "string";
@@ -127,7 +132,8 @@ async function ask(
     const timeoutMs = Math.min(leftMs, quorumReadMs(profile));
     // Any key will do: a read that is not stale needs a majority that has answered since.
     const body: Json = { op: "get", key: "health" };
-    const error = await client.call({ service: KEY_VALUE_SERVICE, body, timeoutMs })
+    const relayed = id === client.node.id ? {} : { node: id };
+    const error = await client.call({ service: KEY_VALUE_SERVICE, body, timeoutMs, ...relayed })
       .then(() => undefined, (thrown) => ClusterError.from(thrown));
     quorum = error === undefined;
     if (error !== undefined) reasons.push(error.message);
@@ -161,7 +167,7 @@ async function stillMissing(
   args: ParsedArguments,
   wallTime: Millis,
 ): Promise<string[]> {
-  const { client: { node }, ask, timeoutMs } = access;
+  const { client: { target: node }, ask, timeoutMs } = access;
   const missing: string[] = [];
   const wanted = integerOf(args, "may-fail") ?? 0;
   if (wanted > 0) {

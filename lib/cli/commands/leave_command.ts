@@ -39,13 +39,14 @@ export const leaveCommand: Command = {
     ["muster leave --force", "the one on port 8001, even if others need its vote"],
   ],
   arguments: [0, 0],
+  meansLocalNode: () => true,
   async run(args, context) {
     const force = args.isOn("force");
     const restart = args.isOn("restart");
     const request = { type: "leave", ...force && { force }, ...restart && { restart } };
     const leave = async ({ client, ask }: ClusterAccess) => {
       await sayingWhy(context, ask, ask(request));
-      return client.node;
+      return client.target;
     };
     const asked = askedNodeOf(args);
     const waitMs = timeoutOf(args) ?? DEPARTURE_MS;

@@ -34,7 +34,8 @@ export const reloadCommand: Command = {
     "after member. When a new worker fails, the reload stops: the old workers go on, and " +
     "the exit code is 1. muster logs says why.\n" +
     "With --config the node at --clusterip (127.0.0.1:8001), which has to be on this " +
-    "machine, starts, replaces, scales and ends programs as its file now says. Unchanged " +
+    "machine unless it joined with a --join token, " +
+    "starts, replaces, scales and ends programs as its file now says. Unchanged " +
     "programs are left alone. A file with a mistake, or a new program that fails, changes " +
     "nothing.",
   examples: [
@@ -43,6 +44,7 @@ export const reloadCommand: Command = {
     ["muster reload --config", "after services.json has changed"],
   ],
   arguments: [0, 1],
+  meansLocalNode: (args) => args.isOn("config"),
   async run(args, context) {
     const [program] = args.positionals;
     if (args.isOn("config")) {
@@ -70,7 +72,7 @@ async function reloadConfig(args: ParsedArguments, context: CommandContext): Pro
     args,
     context,
     async ({ client, ask }) => ({
-      node: client.node,
+      node: client.target,
       changes: await ask({ type: "reload-config" }),
     }),
     time,

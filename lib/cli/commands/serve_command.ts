@@ -1,15 +1,4 @@
-import {
-  type Address,
-  DEFAULT_PORT,
-  DIAL_MS,
-  formatAddress,
-  isLoopback,
-  type LinkFailure,
-  messageOf,
-  type Ports,
-  REDIAL_MS,
-  sleep,
-} from "../../core/mod.ts";
+import { messageOf } from "../../core/mod.ts";
 import { readProgram } from "../../workers/configuration/mod.ts";
 import type { ProgramOptions, ProgramPlan } from "../../workers/mod.ts";
 import type { Command } from "../command.ts";
@@ -24,8 +13,8 @@ import { tracingOf } from "../startup/trace_flag.ts";
 import { untilStopped } from "../startup/until_stopped.ts";
 import { UsageError } from "../exit_code.ts";
 import { checkOptions, engineOf, NODE_FLAGS, nodeOptionsOf } from "./node_command.ts";
-import { completeOptions, type NodeOptions } from "../../node/mod.ts";
-import type { NodeEvent } from "../../wire/mod.ts";
+import { CONTEXT_FLAG } from "../access/cluster_access.ts";
+import { firstJoin, loginToServeWith } from "../startup/first_join.ts";
 
 /** Flags that say how the program is run: with `--config` the file says it. */
 const PROGRAM_FLAGS: readonly Flag[] = [
@@ -76,7 +65,7 @@ const FLAG_OF: Readonly<Record<string, string>> = {
 };
 /** Flags of a node that make no sense for one that only serves. */
 const NOT_OURS: ReadonlySet<string> = new Set([
-  ...["makeMasterOnError", "expect", "data", "force-new-cluster", "services", "observer"],
+  ...["makeMasterOnError", "expect", "force-new-cluster", "services", "observer"],
   ...["secure", "version"],
 ]);
 
@@ -91,6 +80,7 @@ export const serveCommand: Command = {
     ...NODE_FLAGS.filter(({ name }) => !NOT_OURS.has(name)).map((flag) =>
       flag.name === "myport" ? { ...flag, summary: "port to listen on (any free one)" } : flag
     ),
+    CONTEXT_FLAG,
   ],
   details: "CMD reads calls and writes answers as lines of JSON; the document of the protocol " +
     "describes the few messages (section Workers). With --plain it needs to know nothing of " +
@@ -107,6 +97,8 @@ export const serveCommand: Command = {
     "them into one --config FILE, with one node:\n" +
     '  {"programs": {"greet": {"command": ["python3", "greet.py"], "workers": "1..4"}}}\n' +
     "After a change of the file, muster reload --config applies it.\n" +
+    "In a secured cluster, give it a join token and --data: the token is used once, and the " +
+    "data directory lets it restart. After muster login as an admin it needs neither.\n" +
     "From the source tree this needs --allow-run=CMD; with --allow-run=CMD,kill signals " +
     "also reach what CMD started.",
   examples: [
@@ -119,20 +111,23 @@ export const serveCommand: Command = {
   async run(args, context) {
     const options = { port: 0, ...nodeOptionsOf(args), voter: false };
     const security = await securityOf(args, context);
-    checkOptions(security === undefined ? options : { ...options, insecure: true });
+    const folder = args.text("data");
+    const login = await loginToServeWith(args, context, security);
+    const isOpen = security === undefined && login === undefined && folder === undefined;
+    checkOptions(isOpen ? options : { ...options, insecure: true });
     const plans = await plansOf(args, context);
     const config = args.text("config");
     const read = config === undefined ? undefined : () => readServicesFile(config, context);
     const programs = await runPrograms(context, plans, read);
-    const isHostGiven = options.host !== undefined;
     return await untilStopped(context, {
       options,
       mode: choiceOf(args, "log", LOG_MODES) ?? "pretty",
       more: [...await tracingOf(args, context), programs],
       security,
+      folder,
       engine: await engineOf(args, context),
       whenReached: (tell, signal) =>
-        whenReached(context.ports(), options, isHostGiven, tell, signal),
+        firstJoin(context, { options, security, folder }, login, tell, signal),
     });
   },
 };
@@ -183,53 +178,4 @@ function planOf(name: string, command: readonly string[], args: ParsedArguments)
   } catch (error) {
     throw new UsageError(sanitize(messageOf(error)), { cause: error });
   }
-}
-
-/**
- * Waits until one of the addresses that a node is to join through answers, and says so once.
- *
- * @param isHostGiven whether the address to bind is said; else it is the one by which that one was
- * reached: another machine's members could not dial loopback.
- * @throws {ClusterError} `NOT_PERMITTED` when that address is beyond loopback, and nobody said that
- * it may be.
- */
-async function whenReached(
-  ports: Ports,
-  options: NodeOptions,
-  isHostGiven: boolean,
-  tell: (event: NodeEvent) => void,
-  signal: AbortSignal,
-): Promise<NodeOptions> {
-  const addresses = options.join ?? [{ host: "127.0.0.1", port: DEFAULT_PORT }];
-  while (!signal.aborted) {
-    for (const address of addresses) {
-      const own = await hostTowards(ports, address);
-      if (typeof own === "string") {
-        if (isHostGiven || isLoopback(own)) return options;
-        const reached = { ...options, host: own };
-        completeOptions(reached);
-        return reached;
-      }
-      // A node that may not dial learns more by trying to join.
-      if (own.kind === "unpermitted") return options;
-      const message = `${own.message}; it is waited for`;
-      tell({ event: "join-attempt", address: formatAddress(address), ok: false, message });
-    }
-    await sleep(ports.clock, REDIAL_MS, signal);
-  }
-  return options;
-}
-
-/** This machine's address on the way to another, or why there is none. */
-function hostTowards({ network }: Ports, address: Address): Promise<string | LinkFailure> {
-  return new Promise((resolve) =>
-    network.dial(address, DIAL_MS, {
-      connected(link) {
-        link.attach({ message: () => {}, closed: () => {} });
-        resolve(link.local.host.replace(/^::ffff:/i, ""));
-        link.close();
-      },
-      failed: resolve,
-    })
-  );
 }

@@ -54,7 +54,7 @@ export const statusCommand: Command = {
     const { status, names } = await withClient(args, context, async ({ client, ask }) => {
       const { members } = readMembersView(await ask({ type: "members" }));
       return {
-        status: { id: client.node.id, ...await ask({ type: "status" }) },
+        status: { id: client.target.id, ...await ask({ type: "status" }) },
         names: new Map(members.map(({ id, name }) => [id, name])),
       };
     });
@@ -77,8 +77,9 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
   const { view, health, rows } = await withClient(args, context, async (access) => {
     const everybody = readMembersView(await access.ask({ type: "members" }));
     const view = filterMembers(everybody, { state: undefined, tags: {} });
+    const relay = "refer" in context.ports() ? access.client : undefined;
     const [statuses, numbers] = await Promise.all([
-      clusterStatus(context.ports(), view, access.timeoutMs),
+      clusterStatus(context.ports(), view, access.timeoutMs, relay),
       // The asked member may reach fewer than we do: what it cannot tell is left out.
       new ClusterNumbers(clock).look(access).then(({ members }) => members, () => []),
     ]);

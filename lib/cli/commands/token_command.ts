@@ -58,7 +58,7 @@ const tokenCreateCommand: Command = {
     ...CLIENT_FLAGS,
   ],
   details: "The token is all that is printed: send it into a file that only its user may read. " +
-    "A token with the role admin or operator works only at members that may vote.",
+    "A token with the role admin or operator is sent only to members that may vote.",
   examples: [
     ["muster token create --voter > join.token", "then, there: muster --token @join.token …"],
     ["muster token create --role client --expires 30m", "for half an hour"],

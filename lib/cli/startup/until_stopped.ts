@@ -1,6 +1,7 @@
 import { ClusterError, type Millis, REDIAL_MS, retry, type Store } from "../../core/mod.ts";
 import {
   type FurtherPart,
+  identityIn,
   isSecuredNode,
   type Node,
   type NodeOptions,
@@ -35,12 +36,12 @@ export interface NodeRun {
   readonly security?: SecurityChoice | undefined;
   /**
    * Of a node that waits for its cluster, however long that takes: resolves to what it joins with,
-   * once somebody is there.
+   * once somebody is there. A node with an identity on disk does not wait.
    */
   readonly whenReached?: (
     tell: (event: NodeEvent) => void,
     signal: AbortSignal,
-  ) => Promise<NodeOptions>;
+  ) => Promise<Pick<NodeRun, "options" | "security">>;
 }
 
 /**
@@ -77,7 +78,9 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
     log.ready(node);
     // It may have been told in the very turn in which it became a member.
     if (told.signal.aborted) void node.leave(String(told.signal.reason), ON_SIGNAL);
-    const isReplaced = run.whenReached && leaveReplacedCluster(node);
+    const isReplaced = run.whenReached !== undefined && run.folder === undefined
+      ? leaveReplacedCluster(node)
+      : undefined;
     const { error } = await node.stopped;
     if (isReplaced?.() === true && !told.signal.aborted) return await live();
     if (error === undefined) return EXIT.done;
@@ -114,10 +117,7 @@ async function start(
     },
     note: (text: string) => log.note(text),
   };
-  const startOnce = async () => {
-    const options = await whenReached(news.event, signal);
-    return await startWithFolder(context, { ...run, options }, news, signal);
-  };
+  const startOnce = () => startWithFolder(context, run, news, signal);
   return await retry(context.ports().clock, startOnce, {
     pauseMs: REDIAL_MS,
     signals: [signal],
@@ -130,16 +130,24 @@ async function start(
 /** Opens the folder, if there is one, and starts the node, unless it is told to end before. */
 async function startWithFolder(
   context: CommandContext,
-  { options, folder, more = [], security, engine: startEngine }: NodeRun,
+  run: NodeRun,
   log: Pick<NodeLog, "event" | "note">,
   signal: AbortSignal,
 ): Promise<Node> {
+  const { folder, more = [], engine: startEngine, whenReached } = run;
   const waits = (message: string) => log.event({ event: "warning", code: "STORE_FAILED", message });
   const store = folder === undefined
     ? undefined
     : await context.openDataFolder(folder, { waits, signal });
   const ports = { ...context.ports(), ...store === undefined ? {} : { store } };
   const listener = (event: NodeEvent) => log.event(event);
+  const isNew = store === undefined || identityIn(store) === undefined;
+  const { options, security } = whenReached === undefined || !isNew
+    ? run
+    : await whenReached(listener, signal).catch((error) => {
+      store?.close();
+      throw error;
+    });
   const further = { more, startEngine };
   if (!isSecured(store, security, options)) {
     return await startNode(ports, options, listener, signal, further);

@@ -45,11 +45,13 @@ export interface MemberStatus extends JsonObject {
  * so. The dead are not asked.
  *
  * @param timeoutMs for all together.
+ * @param relay asks observers, which an admin token cannot reach directly.
  */
 export async function clusterStatus(
   ports: Ports,
   view: MembersView,
   timeoutMs: Millis,
+  relay?: Pick<Client, "requestOf">,
 ): Promise<MemberStatus[]> {
   const giveUpAt = ports.clock.now() + timeoutMs;
   const members = view.members.filter(({ state }) => state !== "left" && state !== "guest");
@@ -57,8 +59,12 @@ export async function clusterStatus(
   const waiting = members.filter(({ state }) => state !== "dead");
   const askNext = async (): Promise<void> => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-      const leftMs = Math.round(giveUpAt - ports.clock.now());
-      answers.set(next.id, await statusOf(ports, next, leftMs));
+      const leftMs = () => Math.round(giveUpAt - ports.clock.now());
+      const relayed = next.role === "observer" && leftMs() > 1
+        ? await relay?.requestOf(next.id, { type: "status" }, Math.ceil(leftMs() / 2))
+          .catch(() => undefined)
+        : undefined;
+      answers.set(next.id, relayed ?? await statusOf(ports, next, leftMs()));
     }
   };
   await Promise.all(Array.from({ length: MEMBERS_ASKED }, askNext));
@@ -76,7 +82,7 @@ async function statusOf(
   const startedAt = ports.clock.now();
   try {
     await using client = await Client.connect(ports, [parseAddress(address)], timeoutMs);
-    if (client.node.id !== id) throw new ClusterError("UNREACHABLE", "another node is there");
+    if (client.target.id !== id) throw new ClusterError("UNREACHABLE", "another node is there");
     const leftMs = Math.max(1, Math.round(timeoutMs - (ports.clock.now() - startedAt)));
     return await client.request({ type: "status" }, leftMs) as JsonObject;
   } catch (error) {

@@ -111,3 +111,10 @@ export const EXPIRED_KEPT_MS = 86_400_000;
 export const HEARD_MS = 3_000;
 /** Milliseconds between two looks whether they have: most have at the first. */
 export const HEARD_LOOK_MS = 20;
+/**
+ * Milliseconds that checking a token waits for an election: less than `DIAL_MS`, so that the client
+ * hears `NO_QUORUM` instead of nothing.
+ */
+export const LEADERLESS_LOOKUP_MS = 800;
+/** Addresses in a referral to the voters: the largest voter set. */
+export const REFERRED_VOTERS = 5;

@@ -31,21 +31,34 @@ export async function reloadConfig(
       const reason = "A node reads its file of programs at the word of its own machine alone";
       throw new ClusterError("NOT_PERMITTED", `${reason}: run muster reload --config there`);
     }
-    if (read === undefined) {
-      const how = "muster --services FILE, or muster serve --config FILE";
-      throw new ClusterError("BAD_REQUEST", `This node was started without a file: ${how}`);
-    }
-    const plans = await read().catch((error) => {
-      throw new ClusterError("BAD_REQUEST", `Nothing has changed: ${messageOf(error)}`);
-    });
-    const { added, replaced, scaled, removed } = await (await load()).become(plans);
-    const names = (changed: readonly ProgramPlan[]) => changed.map(({ name }) => name);
     connection.send({
-      ...{ type: "reload-config", ...numberOf(message) },
-      ...{ added: names(added), replaced: names(replaced), scaled: names(scaled) },
-      removed: [...removed],
+      type: "reload-config",
+      ...numberOf(message),
+      ...await applyConfig(read, load),
     });
   } catch (error) {
     connection.send(errorMessage(ClusterError.from(error), numberOf(message)));
   }
+}
+
+/** Reads the file and applies it. Returns the names of the programs, by what happened to them. */
+export async function applyConfig(
+  read: ReadPlans | undefined,
+  load: () => Promise<ChangingPrograms>,
+): Promise<Record<string, string[]>> {
+  if (read === undefined) {
+    const how = "muster --services FILE, or muster serve --config FILE";
+    throw new ClusterError("BAD_REQUEST", `This node was started without a file: ${how}`);
+  }
+  const plans = await read().catch((error) => {
+    throw new ClusterError("BAD_REQUEST", `Nothing has changed: ${messageOf(error)}`);
+  });
+  const { added, replaced, scaled, removed } = await (await load()).become(plans);
+  const names = (changed: readonly ProgramPlan[]) => changed.map(({ name }) => name);
+  return {
+    added: names(added),
+    replaced: names(replaced),
+    scaled: names(scaled),
+    removed: [...removed],
+  };
 }

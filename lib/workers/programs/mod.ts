@@ -19,7 +19,12 @@
  * @module
  */
 export { checkProgram, processesOf, recoveredProcesses } from "./check_program.ts";
-export { type ChangingPrograms, type ReadPlans, reloadConfig } from "./config_request.ts";
+export {
+  applyConfig,
+  type ChangingPrograms,
+  type ReadPlans,
+  reloadConfig,
+} from "./config_request.ts";
 export type { ProgramChanges } from "./program_succession.ts";
 export { Programs } from "./programs.ts";
 export type { OperatedProgram, OperatedPrograms, ProgramOrder } from "./serving_requests.ts";

@@ -42,6 +42,6 @@ Deno.test("no login is looked for where none is meant", async () => {
   };
   assertEquals(await access(members), true);
   assertEquals(await access(members, "--context", "none"), false);
-  assertEquals(await access(members, "--clusterip", "a:1"), false);
+  assertEquals(await access(members, "--clusterip", "a:1"), true);
   assertEquals(await access(commandOf("version", JSON_FLAG)), false);
 });

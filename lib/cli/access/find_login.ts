@@ -1,0 +1,88 @@
+import { portsWithoutToken } from "../../client/mod.ts";
+import { type Address, DIAL_MS, formatAddress, type Millis } from "../../core/mod.ts";
+import { addressesOf, timeoutOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import type { CommandContext } from "../context.ts";
+import { UsageError } from "../exit_code.ts";
+import { readToken } from "../startup/security_flags.ts";
+import { readContexts, type SavedCluster } from "./contexts.ts";
+
+/** A saved login. */
+export interface Login {
+  readonly name: string;
+  readonly saved: SavedCluster;
+}
+
+/**
+ * Finds the login that a command means: the one of `--context`, else the one whose cluster is at
+ * `--clusterip`, else the current one.
+ *
+ * @throws {UsageError} when `--context` names no login.
+ */
+export async function findLogin(
+  args: ParsedArguments,
+  context: CommandContext,
+): Promise<Login | undefined> {
+  const named = args.text("context");
+  if (named === "none") return undefined;
+  const addresses = named === undefined ? addressesOf(args, "clusterip") : [];
+  const { current, contexts } = await readContexts(context).catch((error) => {
+    // A damaged file must not lock anybody out of a cluster that needs no login.
+    if (addresses.length === 0) throw error;
+    return { current: undefined, contexts: {} };
+  });
+  const logins = Object.entries<SavedCluster>(contexts).map(([name, saved]) => ({ name, saved }))
+    .sort((a, b) => Number(b.name === current) - Number(a.name === current));
+  if (addresses.length > 0 && logins.length > 0) {
+    return await loginAt(addresses, logins, context, Math.min(DIAL_MS, timeoutOf(args) ?? DIAL_MS));
+  }
+  const found = logins.find(({ name }) => name === (named ?? current));
+  if (found !== undefined || named === undefined) return found;
+  const known = Object.keys(contexts).join(", ") || "none";
+  throw new UsageError(
+    `There is no login "${named}" (${known}): muster login HOST:PORT --token @FILE`,
+  );
+}
+
+async function loginAt(
+  addresses: readonly Address[],
+  logins: readonly Login[],
+  context: CommandContext,
+  timeoutMs: Millis,
+): Promise<Login | undefined> {
+  for (const login of logins) {
+    const found = await identify(addresses, login, context, timeoutMs);
+    if (found === "member") return login;
+    if (found === "other") continue;
+    const texts = addresses.map(formatAddress);
+    return logins.find(({ saved }) => saved.addresses.some((each) => texts.includes(each)));
+  }
+  return undefined;
+}
+
+/** Tells by a TLS handshake, without sending the token, whose node answers first. */
+export async function identify(
+  addresses: readonly Address[],
+  { saved }: Login,
+  context: CommandContext,
+  timeoutMs: Millis = DIAL_MS,
+): Promise<"member" | "other" | "nobody"> {
+  const token = await readToken(saved.token, context);
+  const { network } = await portsWithoutToken(await context.securedPorts(), context.ports(), token);
+  const { promise, resolve } = Promise.withResolvers<"member" | "other" | "nobody">();
+  let pending = addresses.length;
+  const dials = addresses.map((address) =>
+    network.dial(address, timeoutMs, {
+      connected(link): void {
+        link.attach({ message: () => {}, closed: () => {} });
+        link.close();
+        resolve("member");
+      },
+      failed({ kind }): void {
+        if (kind === "rejected") resolve("other");
+        else if (--pending === 0) resolve("nobody");
+      },
+    })
+  );
+  return await promise.finally(() => dials.forEach((dial) => dial.cancel()));
+}
