@@ -71,6 +71,7 @@ export class MembersReport {
       ...since === undefined ? {} : {
         masterSince: new Date(this.#membership.wallTimeOf(since)).toISOString(),
       },
+      time: new Date(this.#clock.wallTime()).toISOString(),
       ...stateIn === undefined ? {} : { stateIn },
       members: [...members, ...this.#guests.flatMap((guests) => guests())],
     };

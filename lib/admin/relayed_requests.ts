@@ -11,8 +11,8 @@ import type { Part } from "../part/mod.ts";
 import type { RequestTarget } from "./admin_api.ts";
 
 /**
- * The service `muster.node`: `status`, `leave` and `reload-config` as a voter relays them. A machine
- * that joined with a `--join` token never sees an admin token, so the voter checks it instead.
+ * The service `muster.node`: `status`, `leave` and `reload-config` as a voter relays them. A
+ * machine that joined with a `--join` token never sees an admin token, so the voter checks it.
  *
  * @param kind what this node's certificate makes it; `undefined` in a plain cluster.
  */

@@ -13,6 +13,7 @@ import {
 import { GATHER_LOOK_MS } from "./limits.ts";
 import { askAddress } from "./ask_address.ts";
 import type { NodeContext } from "../part/mod.ts";
+import { hasNames, resolveAll } from "../transport/mod.ts";
 import type { Seekers } from "./seekers.ts";
 
 /** The type of the question that nodes with `--expect` ask each other, and of its answer. */
@@ -105,7 +106,7 @@ export class ExpectBootstrap {
       if (this.#seekers?.areThere === true) return "sought";
       const { id } = this.#node.self;
       const waiting = new Set(this.#waiting().map(({ node }) => node));
-      const isComplete = waiting.size === others.length;
+      const isComplete = waiting.size === others.length && others.length === this.#expected - 1;
       if (isComplete && [...waiting].every((other) => id < other)) {
         if (await this.#collect(others)) return "found";
       }
@@ -140,12 +141,15 @@ export class ExpectBootstrap {
   async #look(): Promise<Address[]> {
     const { self } = this.#node;
     const promisesBefore = this.#promises;
-    const named = new Map(this.#addresses.map((address) => [formatAddress(address), address]));
+    const isByName = hasNames(this.#node.ports, this.#addresses);
+    const addresses = isByName ? await this.#resolve() : this.#addresses;
+    const named = new Map(addresses.map((address) => [formatAddress(address), address]));
     named.delete(self.address);
     const asked = [...named.values()];
     const answers = await Promise.all(asked.map((address) => this.#ask(address, "look")));
     const others = asked.filter((_, at) => answers[at]?.node !== self.id);
-    if (others.length !== this.#expected - 1) {
+    // What a name stands for changes while nodes start, so there a wrong count is a reason to wait.
+    if (!isByName && others.length !== this.#expected - 1) {
       throw new ClusterError(
         "BAD_REQUEST",
         `Cannot wait for ${this.#expected} nodes: --clusterip names ${others.length} beside this one; name ` +
@@ -154,8 +158,18 @@ export class ExpectBootstrap {
     }
     this.#seen = answers.filter((seen) => seen !== undefined && seen.node !== self.id) as Seen[];
     this.#takeBack(promisesBefore);
-    if (this.#seen.every(({ cluster }) => cluster === undefined)) this.#show();
+    if (this.#seen.every(({ cluster }) => cluster === undefined)) this.#show(others.length + 1);
     return others;
+  }
+
+  /** One address for each node: of a name with both IP versions, those of this node's version. */
+  async #resolve(): Promise<Address[]> {
+    const { ports, self } = this.#node;
+    const lists = await Promise.all(this.#addresses.map((each) => resolveAll(ports, [each])));
+    return lists.flatMap((all) => {
+      const alike = all.filter(({ host }) => host.includes(":") === self.address.startsWith("["));
+      return alike.length > 0 ? alike : all;
+    });
   }
 
   #takeBack(promisesBefore: number): void {
@@ -215,7 +229,7 @@ export class ExpectBootstrap {
     return this.#seen.filter(({ expected }) => expected === this.#expected);
   }
 
-  #show(): void {
+  #show(listed: number): void {
     const expected = this.#expected;
     const { self, events } = this.#node;
     const waiting = this.#waiting();
@@ -228,6 +242,7 @@ export class ExpectBootstrap {
     const isGone = promised !== undefined && promised.to !== self.id &&
       !waiting.some(({ node }) => node === promised.to);
     const message = `${present.length} of ${expected} nodes are here: ${present.join(", ")}` +
+      (listed === expected ? "" : `; --clusterip resolves to ${listed}, not ${expected}`) +
       strange.join("") + (isGone ? `; waiting for ${promised.address}, which was to found` : "");
     if (message === this.#shown) return;
     this.#shown = message;

@@ -11,7 +11,7 @@ import {
 import { type LogEnd, majority, RULES } from "../consensus/raft/mod.ts";
 import type { SelfDescription } from "../membership/swim/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
-import { helloMessage, type LocalIdentity } from "../transport/mod.ts";
+import { helloMessage, type LocalIdentity, resolveAll } from "../transport/mod.ts";
 import type { BootstrapPlan } from "./bootstrap_plan.ts";
 import { type ForcedCluster, forceNewCluster, logEndIn, votersIn } from "./force_new_cluster.ts";
 import { parseJoined } from "./join.ts";
@@ -61,7 +61,8 @@ export async function forceWhereLost(
       isOver: () => false,
       attempted: () => {},
     }, { withinMs: FORCE_ASK_MS });
-  const answers = await Promise.all(othersIn(members, join, self.address).map(ask));
+  const named = await resolveAll(ports, join);
+  const answers = await Promise.all(othersIn(members, named, self.address).map(ask));
   for (const answer of answers.flat()) {
     if (answer.outcome !== "refused") continue;
     if (answer.error.code === "REMOVED" || answer.error.code === "BAD_REQUEST") throw answer.error;

@@ -17,12 +17,12 @@ import { JOIN_BACK_OFF_MS, JOIN_BUSY_MS, JOIN_ROUNDS } from "./limits.ts";
 import { type JoinAnswer, type JoinPlan, joinRound, reasonOf } from "./join_round.ts";
 import { type LeaderInfo, parseLeadership } from "../consensus/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
-import { isOfVoter } from "../transport/mod.ts";
+import { hasNames, isOfVoter, resolveAll, type ResolvedAddress } from "../transport/mod.ts";
 
 /**
  * Tries the addresses, for a few rounds, until one of them leads into a cluster.
  *
- * Nobody can be there (nothing listens, or there is no such name): `JOIN_ROUNDS` rounds and it is
+ * Nobody can be there (nothing listens): `JOIN_ROUNDS` rounds and it is
  * given up. Somebody is silent, or answers "not yet" (a node that is still joining itself): it is
  * tried again until `JOIN_MS` have passed. Somebody takes the connection and says nothing, as on a
  * machine that is busy: until `JOIN_BUSY_MS` have, with more patience each time.
@@ -32,6 +32,9 @@ import { isOfVoter } from "../transport/mod.ts";
  * member may be there. What takes connections and says nothing may be a member that is busy: no
  * cluster is founded either until it has been silent for `JOIN_BUSY_MS`.
  *
+ * Names are resolved again in each round, and one that does not resolve is awaited like a busy
+ * member. No cluster is founded while DNS itself fails, since that says nothing about the members.
+ *
  * A round seldom fails: what all its answers say together decides about the next, so this is not a
  * `retry`.
  *
@@ -39,7 +42,8 @@ import { isOfVoter } from "../transport/mod.ts";
  * @throws {ClusterError} what the cluster refused with, `NO_CLUSTER` when it did not get ready in
  * time, or `NOT_PERMITTED` when an address that may not be dialled has to be.
  */
-export async function joinCluster(ports: Ports, plan: JoinPlan): Promise<boolean> {
+export async function joinCluster(ports: Ports, given: JoinPlan): Promise<boolean> {
+  let plan = given;
   const begunAt = ports.clock.now();
   const founds = plan.otherwise === "found";
   const silentSince = new Map<number, Millis>();
@@ -50,7 +54,21 @@ export async function joinCluster(ports: Ports, plan: JoinPlan): Promise<boolean
   let emptyRounds = 0;
   let answers: readonly JoinAnswer[] = [];
   for (let round = 0; true; round++) {
-    const terms = { withinMs: leftMs(), patienceMs, silentSince, before: answers };
+    const addresses: readonly ResolvedAddress[] = hasNames(ports, given.addresses)
+      ? await resolveAll(ports, given.addresses)
+      : given.addresses;
+    const isNewList = keyOf(addresses) !== keyOf(plan.addresses);
+    if (isNewList) {
+      plan = { ...given, addresses };
+      answers = [];
+      silentSince.clear();
+    }
+    const terms = {
+      withinMs: isNewList ? Math.max(leftMs(), JOIN_MS) : leftMs(),
+      patienceMs,
+      silentSince,
+      before: answers,
+    };
     answers = await joinRound(ports, plan, terms);
     if (answers.some(({ outcome }) => outcome === "joined")) return true;
     if (plan.isOver()) return false;
@@ -69,6 +87,9 @@ export async function joinCluster(ports: Ports, plan: JoinPlan): Promise<boolean
       patienceMs = founds && isAnyoneThere ? DIAL_MS : Math.min(JOIN_MS, patienceMs * 2);
     }
     const isLast = ports.clock.now() >= giveUpAt;
+    if (founds && isLast && addresses.some(({ unresolved }) => unresolved === "failed")) {
+      throw notLetIn(plan, answers, ports.clock.now() - begunAt);
+    }
     const mayEnd = plan.otherwise === "ask-again" || (founds && (busy < 0 || isLast));
     const isEmpty = isCertain(answers) && ++emptyRounds >= JOIN_ROUNDS;
     if (!isAnyoneThere && (mayEnd || isLast || isEmpty)) return false;
@@ -87,6 +108,11 @@ export async function joinCluster(ports: Ports, plan: JoinPlan): Promise<boolean
   }
 }
 
+/** Equal for the same addresses in any order, since DNS rotates them. */
+function keyOf(addresses: readonly ResolvedAddress[]): string {
+  return addresses.map((each) => `${formatAddress(each)} ${each.unresolved}`).sort().join();
+}
+
 /** Whether nobody can be at any of the addresses. */
 function isCertain(answers: readonly JoinAnswer[]): boolean {
   return answers.every((each) =>
@@ -98,7 +124,10 @@ function isCertain(answers: readonly JoinAnswer[]): boolean {
 function tellBusy(plan: JoinPlan, at: number, leftMs: Millis): void {
   const address = formatAddress(plan.addresses[at] as Address);
   const seconds = Math.round(leftMs / 1_000);
-  const message = plan.otherwise === "found"
+  const { unresolved }: ResolvedAddress = plan.addresses[at] as Address;
+  const message = unresolved !== undefined
+    ? `waiting up to ${seconds} s for the name to resolve`
+    : plan.otherwise === "found"
     ? `it may be a busy member, so no cluster is founded beside it for up to ${seconds} s; ` +
       "if it is not, end it, or start this node without its address"
     : `it may be a busy member, and is asked again for up to ${seconds} s`;

@@ -66,7 +66,7 @@ export type JoinAnswer =
   | { outcome: "joined"; through: string }
   /**
    * Nobody is there, or only this node itself; `isCertain`: it will be so for a while. `isBusy`:
-   * somebody has taken the connection, and said nothing in time.
+   * somebody has taken the connection, and said nothing in time, or the name does not resolve yet.
    */
   | { outcome: "no-answer"; reason: string; isCertain: boolean; isBusy?: true }
   /** This program may not ask there, so nobody knows whether there is a cluster. */
@@ -320,8 +320,8 @@ function answerOf(
 ): JoinAnswer {
   if (failure.kind === "unpermitted") return { outcome: "not-asked", reason: failure.message };
   if (refusal === undefined) {
-    const isCertain = failure.kind === "refused" || failure.isNameUnknown === true;
-    return { ...silence(failure.message, failure.isMute), isCertain };
+    const isBusy = failure.isMute || failure.isNameUnknown;
+    return { ...silence(failure.message, isBusy), isCertain: failure.kind === "refused" };
   }
   if (isOfTwin(refusal, plan)) {
     return { outcome: "refused", error: runsElsewhere(address, plan.id) };

@@ -6,6 +6,15 @@ export interface Address {
   port: number;
 }
 
+/** The IP addresses of a host name, or why it has none: no such name, or no answer from DNS. */
+export type LookupResult = readonly string[] | "unknown" | "failed";
+
+/** The part of a network that resolves host names. */
+export interface NameResolver {
+  /** Looks up every address of a name, and calls back once. If absent, names are dialled as is. */
+  lookup?(address: Address, done: (result: LookupResult) => void): void;
+}
+
 /** Where a node listens, and looks for a cluster, unless it is told otherwise. */
 export const DEFAULT_PORT = 8001;
 

@@ -1,4 +1,4 @@
-import type { Address } from "./address.ts";
+import type { Address, NameResolver } from "./address.ts";
 import type { BlobStore } from "./blobs.ts";
 import type { ClusterError } from "./errors.ts";
 import type { IdSource, NodeId } from "./ids.ts";
@@ -171,7 +171,7 @@ export interface Traffic {
 }
 
 /** The network: links that carry messages. */
-export interface Network {
+export interface Network extends NameResolver {
   /**
    * What a program shows of its token to the members that it uses, once its links have proved whose
    * they are; absent where links are plain, and for members.

@@ -6,6 +6,7 @@ import {
   type Link,
   type LinkFailure,
   type Listener,
+  type LookupResult,
   messageOf,
   type Millis,
   type Network,
@@ -116,6 +117,20 @@ export class TcpNetwork implements Network {
         closed.abort();
       },
     };
+  }
+
+  /** Uses the system's resolver, so that the hosts file and search domains apply. */
+  lookup({ host, port }: Address, done: (result: LookupResult) => void): void {
+    // `--allow-net=NAME:PORT` permits dialling the name, but neither a lookup nor its addresses.
+    if (missingNetFlag({ host, port: 0 }) !== undefined) return queueMicrotask(() => done([host]));
+    const mayDial = (each: string) => missingNetFlag({ host: each, port }) === undefined;
+    import("node:dns/promises").then(({ lookup }) => lookup(host, { all: true })).then(
+      (found) => {
+        const hosts = found.map(({ address }) => address);
+        done(hosts.every(mayDial) ? hosts : [host]);
+      },
+      ({ code }) => done(code === "ENOTFOUND" || code === "ENODATA" ? "unknown" : "failed"),
+    );
   }
 
   dial(address: Address, timeout: Millis, handler: DialHandler, expected?: NodeId): Timer {

@@ -24,6 +24,7 @@ import {
   CROWD_MS,
   provenKeys,
   type Token,
+  UNRESOLVED_MS,
 } from "./rules/mod.ts";
 
 /** The message by which a machine asks for its first certificate, and the type of its answer. */
@@ -138,7 +139,9 @@ async function askInTurn(
     mayPass: (error) => {
       if (!(error instanceof ClusterError)) return false;
       const { code, details } = error;
+      const isUnresolved = details?.["unresolved"] === true;
       if (code === "OVERLOADED") giveUpAt = startedAt + CROWD_MS;
+      if (isUnresolved) return clock.now() < startedAt + UNRESOLVED_MS;
       // A member that has too many handshakes under way closes those of strangers without a word.
       const mayPass = PASSING.has(code) || details?.["closed"] === true;
       return mayPass && clock.now() < giveUpAt;
@@ -172,9 +175,10 @@ function notReached(tried: readonly FailedDial[]): ClusterError {
     return ClusterError.from({ code, message: text, retryable, details });
   }
   const list = tried.map((each) => `${where(each)} (${each.failure.message})`).join(", ");
+  const unresolved = tried.some(({ failure }) => failure.isNameUnknown);
   const closed = tried.some(({ failure: { kind } }) => kind === "reset" || kind === "closed");
   return new ClusterError("NO_CLUSTER", `No member of the cluster answered at ${list}`, {
-    ...closed ? { details: { closed } } : {},
+    ...closed ? { details: { closed } } : unresolved ? { details: { unresolved } } : {},
   });
 }
 

@@ -1,5 +1,4 @@
 import {
-  type Address,
   ClusterError,
   type Link,
   type LinkFailure,
@@ -12,6 +11,12 @@ import {
 import { LATE_WELCOME_MS } from "./limits.ts";
 import { checkIsNamed, isOfVoter } from "./link_standing.ts";
 import { parseWelcome, type Welcome } from "./handshake.ts";
+import type { ResolvedAddress } from "./resolve.ts";
+
+const UNRESOLVED: Readonly<Record<"unknown" | "failed", LinkFailure>> = {
+  unknown: { kind: "unreachable", message: "unknown host name", isNameUnknown: true },
+  failed: { kind: "unreachable", message: "the DNS lookup failed", isNameUnknown: true },
+};
 
 /** Is told what came of opening a link: exactly one of the two methods is called, once. */
 export interface OpenHandler {
@@ -41,7 +46,7 @@ export interface DialAttempt extends Timer {
  */
 export function dial(
   ports: Pick<Ports, "network" | "clock">,
-  address: Address,
+  address: ResolvedAddress,
   hello: Message,
   timeout: Millis,
   handler: OpenHandler,
@@ -63,7 +68,7 @@ class Handshake implements DialAttempt {
 
   constructor(
     { clock, network }: Pick<Ports, "network" | "clock">,
-    address: Address,
+    address: ResolvedAddress,
     hello: Message,
     timeout: Millis,
     handler: OpenHandler,
@@ -83,7 +88,10 @@ class Handshake implements DialAttempt {
       connected: (link: Link) => this.#greet(link, hello),
       failed: (failure: LinkFailure) => this.#fail(failure),
     };
-    this.#connecting = network.dial(address, timeout, connecting, expected);
+    const { unresolved } = address;
+    this.#connecting = unresolved === undefined
+      ? network.dial(address, timeout, connecting, expected)
+      : clock.setTimer(0, () => this.#fail(UNRESOLVED[unresolved]));
   }
 
   timeoutFailure(ms: Millis): LinkFailure {

@@ -8,10 +8,12 @@ import {
   type Millis,
   onAbort,
   type Ports,
+  sleep,
   type Timer,
 } from "../core/mod.ts";
 import type { Welcome } from "./handshake.ts";
 import { dial, type DialAttempt } from "./dial.ts";
+import { hasNames, resolveAll } from "./resolve.ts";
 
 /** Why one of several addresses gave no link. */
 export interface FailedDial {
@@ -64,7 +66,9 @@ export function openFirstLink(
 /** The attempts to open a link to one of several addresses. */
 class Race {
   readonly #ports: Pick<Ports, "network" | "clock">;
-  readonly #addresses: readonly Address[];
+  #addresses: readonly Address[];
+  /** Those that are not among the addresses yet, because they are being looked up. */
+  #resolving = new Set<Address>();
   readonly #hello: Message;
   readonly #options: FirstLinkOptions;
   readonly #handler: FirstLinkHandler;
@@ -74,6 +78,7 @@ class Race {
   /** The index of the next address. */
   #next = 0;
   #isOver = false;
+  readonly #ended = new AbortController();
   /** Dials the next address. */
   #stagger: Timer | undefined;
   /** Ends it when the time for all addresses is over. */
@@ -102,17 +107,41 @@ class Race {
       const giveUp = () => this.#giveUp((at) => this.#timeoutFailureOf(at, withinMs));
       this.#deadline = this.#ports.clock.setTimer(withinMs, giveUp);
     }
-    this.#dialNext();
+    if (!hasNames(this.#ports, this.#addresses)) return this.#dialNext();
+    this.#resolveAndDial();
+  }
+
+  /** Each name joins the race when it is resolved: a slow lookup holds up no other address. */
+  #resolveAndDial(): void {
+    const given = this.#addresses;
+    this.#addresses = [];
+    this.#resolving = new Set(given);
+    const { clock } = this.#ports;
+    // The order of the list holds as long as the lookups are quick.
+    const patience = sleep(clock, DIAL_STAGGER_MS, this.#ended.signal);
+    let previous: Promise<void> = Promise.resolve();
+    for (const address of this.#resolving) {
+      const turn = Promise.race([previous, patience]);
+      previous = Promise.all([resolveAll(this.#ports, [address]), turn]).then(([found]) => {
+        if (this.#isOver) return;
+        this.#resolving.delete(address);
+        const isIdle = this.#next === this.#addresses.length;
+        this.#addresses = [...this.#addresses, ...found];
+        if (this.#underWay.size === 0) this.#dialNext();
+        else if (isIdle) this.#staggerNext();
+      });
+    }
   }
 
   #dialNext(): void {
     this.#stagger?.cancel();
-    const at = this.#next++;
+    const at = this.#next;
     const address = this.#addresses[at];
     if (address === undefined) {
-      if (this.#failed.size === this.#addresses.length) this.#fail();
+      if (this.#failed.size === this.#addresses.length + this.#resolving.size) this.#fail();
       return;
     }
+    this.#next++;
     const { clock } = this.#ports;
     const since = clock.now();
     const attempt = dial(this.#ports, address, this.#hello, this.#options.eachMs, {
@@ -121,8 +150,11 @@ class Race {
     });
     if (this.#isOver || this.#failed.has(at)) return;
     this.#underWay.set(at, { attempt, since });
-    if (this.#next === this.#addresses.length) return;
-    this.#stagger = clock.setTimer(DIAL_STAGGER_MS, () => this.#dialNext());
+    if (this.#next < this.#addresses.length) this.#staggerNext();
+  }
+
+  #staggerNext(): void {
+    this.#stagger = this.#ports.clock.setTimer(DIAL_STAGGER_MS, () => this.#dialNext());
   }
 
   #opened(at: number, address: Address, link: Link, welcome: Welcome): void {
@@ -150,6 +182,7 @@ class Race {
   /** Ends all attempts: each address that has not failed yet has failed now, for its own reason. */
   #giveUp(failureOf: (at: number) => LinkFailure): void {
     if (this.#isOver) return;
+    this.#addresses = [...this.#addresses, ...this.#resolving];
     for (const [at, address] of this.#addresses.entries()) {
       if (this.#failed.has(at)) continue;
       this.#failed.set(at, { address, failure: failureOf(at), refusal: undefined });
@@ -172,6 +205,7 @@ class Race {
 
   #end(): void {
     this.#isOver = true;
+    this.#ended.abort();
     this.#stagger?.cancel();
     this.#deadline?.cancel();
     this.#stopListening?.();

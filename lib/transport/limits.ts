@@ -66,3 +66,7 @@ export const CONTROL_QUEUE_MESSAGES = 64;
  * have more than half of all connections.
  */
 export const STRANGER_MS = 10_000;
+/** Milliseconds for a name lookup: a resolver asks its second server after five seconds. */
+export const LOOKUP_MS = 6_000;
+/** Addresses of one name that are used: the most that `--expect` takes, in both IP versions. */
+export const ADDRESSES_PER_NAME = 128;

@@ -44,6 +44,7 @@
  * | the links to members                                    | `peer_pool.ts`, `member_links.ts`  |
  * | a link that this node opens: to one address, or to the first of several | `dial.ts`, `first_link.ts`         |
  * | dialling members, and when it is worth another try      | `member_dialer.ts`, `occupants.ts` |
+ * | host names, resolved to all of their addresses          | `resolve.ts`                       |
  * | what a failed dial says of a member                     | `unreachable.ts`                   |
  * | this node's id, name and address, as others are told    | `local_identity.ts`                |
  * | warnings about links                                    | `link_warnings.ts`                 |
@@ -68,3 +69,4 @@ export {
 } from "./first_link.ts";
 export * from "./local_identity.ts";
 export * from "./link_warnings.ts";
+export * from "./resolve.ts";

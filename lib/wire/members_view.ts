@@ -47,6 +47,8 @@ export interface MembersView {
   term: number;
   /** Since when the asked node has known that one for the master, in ISO 8601. */
   masterSince?: string;
+  /** The clock of the asked node in ISO 8601: ages are measured against it. */
+  time?: string;
   /** What the state is in, such as `etcd`; absent: the voters among the members keep it. */
   stateIn?: string;
   /** In the order in which they joined. */

@@ -37,7 +37,12 @@ Deno.test("each answer to a join says what it means for the next try", async () 
   const self = nobody("that is this node itself", true);
   const table: [house: House, answer: unknown][] = [
     [REFUSED, nobody("nothing listens there", true)],
-    [{ kind: "unreachable", message: "m", isNameUnknown: true }, nobody("m", true)],
+    [{ kind: "unreachable", message: "m", isNameUnknown: true }, {
+      outcome: "no-answer",
+      reason: "m",
+      isCertain: false,
+      isBusy: true,
+    }],
     [{ kind: "unreachable", message: "m" }, nobody("m", false)],
     [{ kind: "unpermitted", message: "m" }, { outcome: "not-asked", reason: "m" }],
     // The same process, an older one that does not tell its life, and what nobody says.

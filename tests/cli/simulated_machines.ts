@@ -1,4 +1,11 @@
-import type { Clock, Ports, ProgramStart } from "../../lib/core/mod.ts";
+import type {
+  Address,
+  Clock,
+  LookupResult,
+  Network,
+  Ports,
+  ProgramStart,
+} from "../../lib/core/mod.ts";
 import {
   type HostProcess,
   portsOf,
@@ -62,6 +69,8 @@ export class SimulatedMachines {
   readonly served: ProgramStart[] = [];
   /** The data folders of all machines. */
   readonly disks = new Map<string, SimDisk>();
+  /** What DNS answers. Other names are unknown. */
+  readonly names = new Map<string, LookupResult | "silent">();
   readonly #certificates = new PaperCertificates(this.world.random);
 
   /** Starts the program on a machine, which had none, or whose last one is gone. */
@@ -83,6 +92,7 @@ export class SimulatedMachines {
       ...{ ...portsOf(process), clock: clockOf(process) },
       loadProcesses: (loaded) => loaded(processes),
     };
+    this.#withDns(ports.network, process);
     const own = { ...this.#machineOf(process), ...more };
     return { ...startProgram(args, { ports, ...surroundings, machine: own }), process };
   }
@@ -126,6 +136,14 @@ export class SimulatedMachines {
     }
   }
 
+  #withDns(network: Network, { clock }: HostProcess): Network {
+    const lookup = ({ host }: Address, done: (result: LookupResult) => void) => {
+      const result = this.names.get(host) ?? "unknown";
+      if (result !== "silent") clock.setTimer(1, () => done(result));
+    };
+    return Object.assign(network, { lookup });
+  }
+
   #machineOf(process: HostProcess): Partial<CommandContext> {
     const cryptography = this.#certificates;
     const disk = (folder: string) => {
@@ -148,7 +166,8 @@ export class SimulatedMachines {
       securedPorts: () =>
         Promise.resolve({
           cryptography,
-          network: (security, token) => new SecuredNetwork(process, security, cryptography, token),
+          network: (security, token) =>
+            this.#withDns(new SecuredNetwork(process, security, cryptography, token), process),
         }),
     };
   }

@@ -124,7 +124,7 @@ Deno.test("a node that two members welcome asks one of them to let it in", async
 Deno.test("only what is certain counts as a round of a join: silence lasts its ten seconds", async () => {
   const table: [houses: House[], fromMs: number, toMs: number][] = [
     [[REFUSED], 500, 1_000],
-    [[NO_NAME, REFUSED], 500, 1_000],
+    [[NO_NAME, REFUSED], JOIN_BUSY_MS, JOIN_BUSY_MS + 5 * STEP_MS],
     [["silent"], JOIN_MS, JOIN_MS + 5 * STEP_MS],
     [[REFUSED, "silent"], JOIN_MS, JOIN_MS + 5 * STEP_MS],
     [[NO_ROUTE], JOIN_MS, JOIN_MS + 5 * STEP_MS],

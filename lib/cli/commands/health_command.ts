@@ -7,7 +7,7 @@ import {
   type Millis,
   sleep,
 } from "../../core/mod.ts";
-import { clusterHealth, quorumReadMs } from "../../client/surveys/mod.ts";
+import { clusterHealth, quorumReadMs, timeOfView } from "../../client/surveys/mod.ts";
 import { HEALTH_POLL_MS, HEALTH_WAIT_MS } from "../limits.ts";
 import { KEY_VALUE_SERVICE } from "../../state/access/mod.ts";
 import type { Command } from "../command.ts";
@@ -171,10 +171,8 @@ async function stillMissing(
   const missing: string[] = [];
   const wanted = integerOf(args, "may-fail") ?? 0;
   if (wanted > 0) {
-    const { mayFail, sentence } = clusterHealth(
-      readMembersView(await ask({ type: "members" })),
-      wallTime,
-    );
+    const view = readMembersView(await ask({ type: "members" }));
+    const { mayFail, sentence } = clusterHealth(view, timeOfView(view, wallTime));
     if (mayFail < wanted) missing.push(sentence);
   }
   if (!args.isOn("wait")) return missing;

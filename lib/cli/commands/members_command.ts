@@ -3,6 +3,7 @@ import {
   clusterHealth,
   hasTags,
   LISTED_STATES,
+  timeOfView,
 } from "../../client/surveys/mod.ts";
 import { CALL_TIMEOUT_MS, isJsonObject } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
@@ -87,8 +88,8 @@ async function show(
   access: ClusterAccess,
   filter: MemberFilter,
 ): Promise<void> {
-  const now = ports().clock.wallTime();
   const heard = await hear(access, filter);
+  const now = timeOfView(heard.view, ports().clock.wallTime());
   output.out(
     args.isOn("json")
       ? jsonLine({ ...heard.view, health: heard.health(now) })
@@ -133,8 +134,9 @@ async function follow(
     return await onScreen(context, async (screen) => {
       const look = async () => {
         const heard = await hear(access, filter);
+        const offset = timeOfView(heard.view, clock.wallTime()) - clock.now();
         screen.show(({ columns }) =>
-          linesOf(heard, clock.wallTime(), paletteFor(true, columns), true)
+          linesOf(heard, clock.now() + offset, paletteFor(true, columns), true)
         );
       };
       await watchMember(access, context, timeoutOf(args), { begun: look, happened: look });

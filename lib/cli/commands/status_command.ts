@@ -5,6 +5,7 @@ import {
   clusterStatus,
   type MemberNumbers,
   type MemberStatus,
+  timeOfView,
 } from "../../client/surveys/mod.ts";
 import { filterMembers, healthLines, NO_MASTER, readMembersView } from "../output/members_table.ts";
 import type { Command } from "../command.ts";
@@ -85,7 +86,11 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
     ]);
     const byId = new Map(numbers.map((each) => [each.member.id, each.numbers]));
     const rows = statuses.map((row) => ({ ...row, numbers: byId.get(row.id) ?? null }));
-    return { view, health: clusterHealth(everybody, clock.wallTime()), rows };
+    return {
+      view,
+      health: clusterHealth(everybody, timeOfView(everybody, clock.wallTime())),
+      rows,
+    };
   });
   const { cluster, master, term } = view;
   if (args.isOn("json")) output.out(jsonLine({ cluster, master, term, health, members: rows }));

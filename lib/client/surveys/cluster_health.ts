@@ -113,3 +113,9 @@ function spareText(
 export function quorumReadMs(profile: unknown): Millis {
   return profile === "wan" ? WAN_QUORUM_READ_MS : QUORUM_READ_MS;
 }
+
+/** The time of a view by its own node's clock, or `fallback` if that node is too old to say. */
+export function timeOfView({ time }: MembersView, fallback: number): number {
+  const told = Date.parse(time ?? "");
+  return Number.isNaN(told) ? fallback : told;
+}

@@ -7,7 +7,7 @@ import {
   readMembersView,
 } from "../../wire/mod.ts";
 import { askEach, type SurveyAccess } from "./asked_members.ts";
-import { type ClusterHealth, clusterHealth } from "./cluster_health.ts";
+import { type ClusterHealth, clusterHealth, timeOfView } from "./cluster_health.ts";
 import { ROUND_TRIP_MEMBERS } from "./limits.ts";
 
 /**
@@ -132,7 +132,7 @@ export class ClusterNumbers {
     const wallTime = this.#clock.wallTime();
     return {
       time: new Date(wallTime).toISOString(),
-      health: clusterHealth(view, wallTime),
+      health: clusterHealth(view, timeOfView(view, wallTime)),
       master: view.master,
       term: view.term,
       totals: totalsOf(members, readings, before),

@@ -1,5 +1,5 @@
 import { type MembersView, type MemberView, readMembersView } from "../../wire/mod.ts";
-import { type ClusterHealth, clusterHealth } from "./cluster_health.ts";
+import { type ClusterHealth, clusterHealth, timeOfView } from "./cluster_health.ts";
 import type { SurveyAccess } from "./asked_members.ts";
 
 /** The states that members are listed in. */
@@ -64,5 +64,8 @@ export async function membersDocument(
   now: number,
 ): Promise<MembersDocument> {
   const everybody = readMembersView(await access.ask({ type: "members" }));
-  return { ...filterMembers(everybody, filter), health: clusterHealth(everybody, now) };
+  return {
+    ...filterMembers(everybody, filter),
+    health: clusterHealth(everybody, timeOfView(everybody, now)),
+  };
 }

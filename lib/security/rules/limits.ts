@@ -118,3 +118,5 @@ export const HEARD_LOOK_MS = 20;
 export const LEADERLESS_LOOKUP_MS = 800;
 /** Addresses in a referral to the voters: the largest voter set. */
 export const REFERRED_VOTERS = 5;
+/** Milliseconds that a joining machine waits for a name to resolve: DNS caches a miss for 30 s. */
+export const UNRESOLVED_MS = 60_000;
