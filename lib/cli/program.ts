@@ -124,7 +124,7 @@ function checkPositionals(command: Command, given: ParsedArguments): void {
   if (length <= most) return;
   const extra = given.positionals[most] as string;
   const hint = Object.hasOwn(COMMANDS, extra) && command.name === ""
-    ? `: a command stands before its flags, as in muster ${extra} --json`
+    ? `: put the command before its flags, as in muster ${extra} --json`
     : usage;
   throw new UsageError(`Unexpected argument "${extra}"${hint}`);
 }
@@ -142,10 +142,9 @@ function checkText(typed: readonly string[]): void {
   const at = typed.findIndex((argument) => argument.includes(REPLACEMENT));
   if (at === -1) return;
   throw new UsageError(
-    `Argument ${at + 1}, "${
-      typed[at]
-    }", is not text in UTF-8, or has a character that stands for bytes ` +
-      "that are not\nKeys, names and paths are UTF-8; a value can also come from the standard input: " +
-      "muster kv put KEY -",
+    `Argument ${at + 1}, "${typed[at]}", is not valid UTF-8, or contains a replacement ` +
+      "character\n" +
+      "Keys, names and paths must be UTF-8; a value can also come from stdin: muster kv put KEY " +
+      "-",
   );
 }

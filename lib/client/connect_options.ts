@@ -58,7 +58,7 @@ export async function connectTarget(
   const variable = (name: string) => settings.environment(`MUSTER_${name}`) || undefined;
   const { timeoutMs = JOIN_MS, context = variable("CONTEXT") } = options;
   if (!Number.isInteger(timeoutMs) || timeoutMs < 1) {
-    throw new TypeError(`Invalid timeoutMs ${timeoutMs}: it is a whole number from 1`);
+    throw new TypeError(`Invalid timeoutMs ${timeoutMs}: expected an integer from 1`);
   }
   let token = options.token ?? (context === "none" ? undefined : variable("TOKEN"));
   let clusterip = options.clusterip ?? variable("CLUSTERIP");
@@ -86,6 +86,6 @@ function addressesOf(clusterip: string | readonly string[]): Address[] {
   if (!Array.isArray(texts)) {
     throw new TypeError('Invalid clusterip: it is a string or an array, like ["127.0.0.1:8001"]');
   }
-  if (texts.length === 0) throw new TypeError("clusterip names no member to connect to");
+  if (texts.length === 0) throw new TypeError("clusterip must list at least one member");
   return texts.map((text) => parseTypedAddress(text));
 }

@@ -224,7 +224,7 @@ Deno.test("a text that lost its quotes in the shell is told how to be the body o
   const call = (...typed: string[]) => run(["call", ...typed, "--clusterip", node.address]);
   const { code, err } = await call("greet", "Ada");
   assertEquals(code, 1);
-  const [, body = ""] = /with the text Ada: muster call greet '(.*)'$/.exec(err) ?? [];
+  const [, body = ""] = /with the string Ada: muster call greet '(.*)'$/.exec(err) ?? [];
   assertEquals((await call("greet", body)).out, '"Hello Ada"');
   const unknown = [["gret", 'did you mean "greet"?'], ["sum", "muster ps shows programs"]];
   for (const [typed = "", hint = ""] of unknown) {
@@ -232,5 +232,5 @@ Deno.test("a text that lost its quotes in the shell is told how to be the body o
     assertStringIncludes((await call(typed)).err, hint);
   }
   // Whoever gives a body has named a member.
-  assertEquals((await call("greet", "Ada", "1")).err.includes("with the text"), false);
+  assertEquals((await call("greet", "Ada", "1")).err.includes("with the string"), false);
 });

@@ -10,7 +10,10 @@ Deno.test("context lists the clusters of a person, chooses one and forgets one",
     const file = `${folder}/muster.contexts.json`;
     const saved = () => JSON.parse(Deno.readTextFileSync(file));
     const context = (...args: string[]) => run(["context", ...args], person);
-    assertStringIncludes((await context()).out, "You have logged in to no cluster: muster login");
+    assertStringIncludes(
+      (await context()).out,
+      "You are not logged in to any cluster: muster login",
+    );
     const contexts = { shop: SHOP, work: { ...SHOP, addresses: ["10.1.0.1:8001"] } };
     Deno.writeTextFileSync(file, JSON.stringify({ current: "work", contexts }));
     const { code, out } = await context();
@@ -19,7 +22,7 @@ Deno.test("context lists the clusters of a person, chooses one and forgets one",
       "  shop  10.0.0.1:8001, 10.0.0.2:8001",
       "* work  10.1.0.1:8001",
     ]]);
-    assertEquals((await context("shop")).out, "Commands mean shop from now on");
+    assertEquals((await context("shop")).out, "Commands now use shop");
     assertEquals(saved(), { current: "shop", contexts });
     assertEquals(JSON.parse((await context("--json")).out).contexts, [
       { name: "shop", isCurrent: true, addresses: SHOP.addresses },
@@ -50,5 +53,5 @@ Deno.test("a file of contexts that is damaged is said to be, and nothing is kept
       assertStringIncludes(err, `${file} is damaged: remove it, and log in again`);
     }
   });
-  assertStringIncludes((await run(["context"])).out, "You have logged in to no cluster");
+  assertStringIncludes((await run(["context"])).out, "You are not logged in to any cluster");
 });

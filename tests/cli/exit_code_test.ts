@@ -54,7 +54,7 @@ const USAGE: [typed: string[], message: string][] = [
   [["--jsn"], "Unknown flag"],
   [["members", "--satte", "dead"], "did you mean --state?"],
   [["members", "extra"], 'Unexpected argument "extra": muster members'],
-  [["members", "--state", "ill"], "it is one of alive, suspect, dead, left, guest"],
+  [["members", "--state", "ill"], "expected one of alive, suspect, dead, left, guest"],
   [["--json"], "Unknown flag"],
   [["vresion"], 'did you mean "version"?'],
   [["kv", "lst"], 'did you mean "kv list"?'],
@@ -65,10 +65,10 @@ const USAGE: [typed: string[], message: string][] = [
   [["set", "a", "1"], 'Unknown command "set"; did you mean "kv put"?'],
   [["members", "--certificates"], 'Unknown flag "--certificates" (--help lists all)'],
   [["-v"], "did you mean --version?"],
-  [["--insecure", "members"], "a command stands before its flags, as in muster members --json"],
+  [["--insecure", "members"], "put the command before its flags, as in muster members --json"],
   [["--myport", "8002", "8003"], 'Unexpected argument "8003"'],
-  [["--profile", "fast"], 'Invalid --profile "fast": it is one of lan, wan, local'],
-  [["--log", "loud"], 'Invalid --log "loud": it is one of pretty, json, quiet'],
+  [["--profile", "fast"], 'Invalid --profile "fast": expected one of lan, wan, local'],
+  [["--log", "loud"], 'Invalid --log "loud": expected one of pretty, json, quiet'],
   [["--name", "two words"], 'Invalid name "two words"'],
   [["frobnicate"], 'Unknown command "frobnicate" (muster --help lists all)'],
   [["mem"], 'did you mean "members"?'],
@@ -159,5 +159,5 @@ Deno.test("an empty part of a list of addresses is ignored, and a bad one is nam
   const bad = await run(["members", "--clusterip", `${node.address},127.0.0.1:99999`]);
   assertEquals([bad.code, bad.err.includes('"127.0.0.1:99999"')], [2, true], bad.err);
   const none = await run(["members", "--clusterip", ", ,"]);
-  assertEquals([none.code, none.err.includes("names no address")], [2, true], none.err);
+  assertEquals([none.code, none.err.includes("contains no address")], [2, true], none.err);
 });

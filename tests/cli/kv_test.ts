@@ -54,7 +54,7 @@ Deno.test("kv puts, gets, lists, compares and deletes through any member", async
     assertEquals((await kv("cas", "color", "red", "green")).code, 0);
     const failed = await kv("cas", "color", "red", "blue");
     assertEquals([failed.code, failed.out], [1, ""]);
-    assertStringIncludes(failed.err, "it is green, of revision 7");
+    assertStringIncludes(failed.err, "it is green, at revision 7");
     assertEquals((await kv("cas", "color", "blue", "--revision", "7")).out, "revision 8");
     assertEquals((await kv("cas", "color", "x", "--absent")).code, 1);
     assertEquals((await kv("cas", "owner", "ada", "--absent")).code, 0);

@@ -130,7 +130,7 @@ Deno.test({
       for (const child of children) {
         const { code, out, err } = await child.ended();
         assertEquals([code, out], [1, ""]);
-        assertStringIncludes(err, 'Waiting for the lock "door" was given up');
+        assertStringIncludes(err, 'Stopped waiting for the lock "door"');
       }
     };
     const connecting = signals.map(() =>

@@ -97,13 +97,13 @@ Deno.test("run --on-master runs a program where the master is, and moves it", as
 Deno.test("transfer hands the master's part to the member named, or to any voter", async () => {
   await using first = await found({ name: "ada" });
   const at = ["--clusterip", first.address];
-  assertEquals((await run(["transfer", "ada", ...at])).out, "ada is the master already");
+  assertEquals((await run(["transfer", "ada", ...at])).out, "ada is already the master");
   assertEquals((await run(["transfer", "nobody", ...at])).code, 1);
   await using second = await joinThrough(first, { name: "grace" });
   const early = await run(["transfer", "grace", ...at]);
   assertEquals([early.code, early.err], [
     1,
-    "muster: grace is not a voter: the master is the only one that is here",
+    "muster: grace is not a voter: the master is the only available voter",
   ]);
   await using third = await joinThrough(first, { name: "alan" });
   const roles = () => third.members.filter(({ role }) => role === "voter").length;

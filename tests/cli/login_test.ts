@@ -27,7 +27,8 @@ Deno.test("a person who has logged in names neither token nor members, and other
     [
       login.slice(0, -1),
       2,
-      "muster: login needs --token @FILE: the founder of the cluster has the first one",
+      "muster: login needs --token @FILE: the first admin token is on the node that created the " +
+      "cluster",
     ],
     [
       [...login, "@/node/join.token"],
@@ -37,7 +38,7 @@ Deno.test("a person who has logged in names neither token nor members, and other
     [
       [...login, "@/node/admin.token", "--name", "shop"],
       0,
-      "Logged in to shop: commands without --clusterip mean it from now on",
+      "Logged in to shop: commands now use this cluster by default",
     ],
   ];
   for (const [args, code, says] of table) {

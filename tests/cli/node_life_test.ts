@@ -49,7 +49,7 @@ Deno.test("a node tells how it came in, what happens, and how it ended", async (
 Deno.test("a node that a call keeps busy leaves at one signal, and ends at once at a second", async () => {
   const leaves = (signal: string) => [0, `stopped: got ${signal}`];
   const ends = (signal: string) => {
-    const waits = "waits for the calls that are under way (1), at most 9 s";
+    const waits = "waiting for calls in flight (1), at most 9 s";
     return [1, `leaving: got ${signal}; ${waits}`];
   };
   const table: [signals: string, isOnTerminal: boolean, end: unknown[]][] = [
@@ -132,9 +132,13 @@ Deno.test("what a node cannot be started with is said before anything is opened"
   const machines = new SimulatedMachines();
   const etcd = "--state-ca, --state-cert, --state-key and --state-user are about an etcd";
   const table: [flags: string, code: number, says: string][] = [
-    ["--force-new-cluster", 2, "--force-new-cluster needs --data DIR: the folder to go on from"],
+    [
+      "--force-new-cluster",
+      2,
+      "--force-new-cluster needs --data DIR: the directory to recover from",
+    ],
     ["--state-user ada", 2, `${etcd}: name it with --state etcds://HOST:PORT`],
-    ["--http-name shop", 2, "--http-name is by which --http is asked for: say --http PORT, too"],
+    ["--http-name shop", 2, "--http-name needs --http PORT"],
     ["--expect 0 --clusterip 10.0.0.1", 2, "Cannot expect 0 nodes: it is 1 to 64"],
     ["--observer --makeMasterOnError", 2, "An observer (--observer) never votes, and so founds no"],
     ["--services /none", 1, "Cannot read /none: there is no such file or folder"],

@@ -76,7 +76,7 @@ Deno.test("lock: another cluster at the address ends the lock at once, and CMD, 
     await has(folder, "ended");
     const { code, err } = await locked.done;
     assertEquals([code, JSON.parse(err).code], [4, "OTHER_CLUSTER"]);
-    assertStringIncludes(err, 'The lock \\"job\\" was lost, and the program ended');
+    assertStringIncludes(err, 'The lock \\"job\\" was lost, so the program was stopped');
     // The first's end has revoked nothing there.
     const { entries } = await stranger.kv.list("$lock/");
     assertEquals(entries.map(({ lease }) => lease), [theirs.lease.id]);

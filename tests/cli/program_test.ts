@@ -73,7 +73,7 @@ Deno.test("an argument that is not text is refused, wherever it stands", async (
     const { code, err } = await run(typed);
     const at = typed.findIndex((argument) => argument.includes("\ufffd"));
     assertEquals(code, 2, typed.join(" "));
-    assertStringIncludes(err, `Argument ${at + 1}, "${typed[at]}", is not text in UTF-8`);
+    assertStringIncludes(err, `Argument ${at + 1}, "${typed[at]}", is not valid UTF-8`);
   }
 });
 
@@ -85,7 +85,7 @@ Deno.test({
     const put = ["sh", "-c", `exec "$@" "$(printf 'a\\377')" 1`, "sh", ...PROGRAM, "kv", "put"];
     const { code, err } = await new Child(put).ended();
     assertEquals(code, 2);
-    assertStringIncludes(err, 'muster: Argument 3, "a\ufffd", is not text in UTF-8');
+    assertStringIncludes(err, 'muster: Argument 3, "a�", is not valid UTF-8');
 
     const script =
       `export XDG_CONFIG_HOME="$(printf '/andr\\351')" MUSTER_NAME="$(printf '\\351')"; ` +

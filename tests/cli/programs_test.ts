@@ -45,8 +45,8 @@ Deno.test("the programs of all members are shown, and operated, through any of t
 Deno.test("a program that nobody runs is named with the nearest that there is", async () => {
   await using ada = await found({ name: "ada" });
   const at = ["--clusterip", ada.address];
-  assertEquals((await run(["ps", ...at])).out, "No program serves");
-  assertStringIncludes((await run(["reload", "od", ...at])).err, "no program serves");
+  assertEquals((await run(["ps", ...at])).out, "No programs are running");
+  assertStringIncludes((await run(["reload", "od", ...at])).err, "no programs are running");
   await ada.serve("odd", ODD);
   const { code, err } = await run(["reload", "ood", ...at]);
   assertEquals([code, err], [
@@ -57,7 +57,7 @@ Deno.test("a program that nobody runs is named with the nearest that there is", 
   await using _grace = grace;
   assertEquals(
     (await run(["logs", "odd", "--node", "grace", ...at])).err,
-    'muster: grace runs no program "odd": no program serves',
+    'muster: grace runs no program "odd": no programs are running',
   );
   await grace.serve("pair", { ...ODD, services: ["left", "right"] });
   assertEquals(
@@ -89,7 +89,7 @@ Deno.test("a person who calls a worker that ends is told where to look, and that
   const { code, err } = await run(["call", "odd", '"crash"', "--clusterip", ada.address]);
   assertEquals([code, err.split("\n")], [1, [
     "muster: The worker is gone: it ended with exit code 7 (muster logs odd)",
-    "It may have been done all the same",
+    "The operation may still have taken effect",
   ]]);
 });
 
@@ -120,7 +120,7 @@ Deno.test("a group is stopped and started as one, in its order", async () => {
   await eventually("both run", () => told.length === 2, [ada]);
   assertEquals(told, ["first", "second"]);
   const none = await run(["restart", "--group", "h", ...at]);
-  assertEquals(none.err, 'muster: No member has programs of a group "h": there are g');
+  assertEquals(none.err, 'muster: No member has programs in the group "h": there are g');
   assertEquals((await run(["stop", "first", "--group", "g", ...at])).code, 2);
   assertEquals((await run(["stop", ...at])).code, 2);
 });

@@ -73,15 +73,18 @@ Deno.test("a fault that nobody can mean is told what its flag looks like", () =>
   const [moment, lasting] = ["N@T or N@T+D, like 3@10s+5s", "N@T+D, like 2@5s+10s"];
   const parts = "A,B/C,D@T+D, like 1,2/3,4,5@10s+10s";
   const table: [typed: string, says: string][] = [
-    ["--kill 3", `Invalid --kill "3": write ${moment}`],
-    ["--off 3@1s+1s+1s", `Invalid --off "3@1s+1s+1s": write ${moment}`],
-    ["--stop 2@1s", `Invalid --stop "2@1s": say for how long: ${lasting}`],
-    ["--slow 2@1s", `Invalid --slow "2@1s": say for how long: ${lasting}`],
-    ["--leave 3@1s+1s", 'Invalid --leave "3@1s+1s": write N@T, like 4@20s'],
-    ["--join 6", 'Invalid --join "6": write N@T, like 4@20s'],
-    ["--partition 1/2@1s", `Invalid --partition "1/2@1s": say for how long: ${parts}`],
-    ["--cut 1/2@1s", 'Invalid --cut "1/2@1s": say for how long: A/B@T+D, like 1/2@10s+10s'],
-    ["--cut 1/2/3@1s+1s", 'Invalid --cut "1/2/3@1s+1s": two members, with / between: 1/2'],
+    ["--kill 3", `Invalid --kill "3": expected ${moment}`],
+    ["--off 3@1s+1s+1s", `Invalid --off "3@1s+1s+1s": expected ${moment}`],
+    ["--stop 2@1s", `Invalid --stop "2@1s": add a duration: ${lasting}`],
+    ["--slow 2@1s", `Invalid --slow "2@1s": add a duration: ${lasting}`],
+    ["--leave 3@1s+1s", 'Invalid --leave "3@1s+1s": expected N@T, like 4@20s'],
+    ["--join 6", 'Invalid --join "6": expected N@T, like 4@20s'],
+    ["--partition 1/2@1s", `Invalid --partition "1/2@1s": add a duration: ${parts}`],
+    ["--cut 1/2@1s", 'Invalid --cut "1/2@1s": add a duration: A/B@T+D, like 1/2@10s+10s'],
+    [
+      "--cut 1/2/3@1s+1s",
+      'Invalid --cut "1/2/3@1s+1s": expected two members separated by /, like 1/2',
+    ],
     ["--kill 0@1s", 'Invalid --kill "0@1s": "0" is not a member: they are numbered from 1'],
     ["--kill x@1s", 'Invalid --kill "x@1s": "x" is not a member: they are numbered from 1'],
     ["--kill 1@5", 'Invalid --kill "1@5": Invalid duration "5": give it a unit, like 5s or 5ms'],
@@ -92,14 +95,15 @@ Deno.test("a fault that nobody can mean is told what its flag looks like", () =>
     ["--kill 6@1s --join 6@1s", "There is no member 6 to kill: --nodes is 5"],
     ["--for 2500ms --kill 3@2500ms", 'A "kill" at 2.5s is after the end: --for is 2.5s'],
     ["--for 61m", "Invalid --for: at most 60 minutes"],
-    ["--loss 5", 'Invalid --loss "5": it is a share below 100%, like 5%'],
+    ["--loss 5", 'Invalid --loss "5": expected a percentage below 100%, like 5%'],
   ];
   for (const [typed, says] of table) assertEquals(planned(typed), says);
 });
 
 Deno.test("only one that is away can join, and those that are there can be told apart", () => {
   const there = (member: number, at: string, free: number) =>
-    `Member ${member} is there already at ${at}: a new one has a new number, like ${free}@${at}`;
+    `Member ${member} already exists at ${at}: give a new member a new number, like ` +
+    `${free}@${at}`;
   const table: [typed: string, says: string | undefined][] = [
     ["--join 6@1s", undefined],
     ["--join 3@2s", there(3, "2s", 6)],
@@ -111,10 +115,10 @@ Deno.test("only one that is away can join, and those that are there can be told 
     ["--join 8@1s --join 8@2s", there(8, "2s", 9)],
     ["--join 8@1s --kill 8@2s", undefined],
     ["--join 8@3s --kill 8@2s", "There is no member 8 to kill: --nodes is 5"],
-    ["--partition 1,2/2,3@1s+1s", "a member is in one part only"],
-    ["--partition 1,2@1s+1s", "a partition has parts, with / between: 1,2/3,4,5"],
-    ["--cut 1/1@1s+1s", "two members, with / between: 1/2"],
-    ["--cut 1@1s+1s", "two members, with / between: 1/2"],
+    ["--partition 1,2/2,3@1s+1s", "a member can be on only one side"],
+    ["--partition 1,2@1s+1s", "separate the sides of a partition with /, like 1,2/3,4,5"],
+    ["--cut 1/1@1s+1s", "expected two members separated by /, like 1/2"],
+    ["--cut 1@1s+1s", "expected two members separated by /, like 1/2"],
     ["--cut 1/2@1s+1s", undefined],
     ["--join 10000@1s", undefined],
     ["--kill 10001@1s", '"10001" is not a member: they are numbered from 1'],

@@ -57,7 +57,7 @@ Deno.test("an admin sees and changes roles, tokens and the authority by commands
     assertEquals([view.authorities.length, view.step], [1, null]);
     const stolen = await ask("ca", "--rotate", "--stolen");
     assertMatch(stolen.out, /^muster-1-[0-9a-f]{64}-a/);
-    assertStringIncludes(stolen.err, "That is the only token that counts soon");
+    assertStringIncludes(stolen.err, "This will be the only valid token");
     node.signal();
     await node.done;
   });
@@ -65,15 +65,15 @@ Deno.test("an admin sees and changes roles, tokens and the authority by commands
 
 Deno.test("flags of a secured node that contradict each other are refused in words", async () => {
   const table: [flags: string[], words: string][] = [
-    [["--secure"], "say --makeMasterOnError as well"],
-    [["--secure", "--makeMasterOnError", "--insecure"], "say one"],
+    [["--secure"], "add --makeMasterOnError"],
+    [["--secure", "--makeMasterOnError", "--insecure"], "cannot be combined"],
     [
       ["--secure", "--makeMasterOnError", "--token", "@/none"],
-      "--token joins one: say one of them",
+      "--token joins one: use only one of them",
     ],
     [
       ["--token", "@/none", "--new-admin-token", "/tmp/x"],
-      "--new-admin-token is for a node that was",
+      "--new-admin-token needs an existing",
     ],
   ];
   for (const [flags, words] of table) {

@@ -75,7 +75,10 @@ Deno.test("services, stats and policy, asked of a node of two", async (t) => {
       /^policy: \{"idempotent":true\}\nMEMBER .*BREAKER\nada .*closed\ngrace .*closed$/,
     );
     assertEquals((await json("services", "greet")).policy, { idempotent: true });
-    assertEquals((await run(["policy", "del", "greet", ...at])).out, "Deleted that of greet");
+    assertEquals(
+      (await run(["policy", "del", "greet", ...at])).out,
+      "Deleted the policy for greet",
+    );
     assertEquals((await run(["policy", "get", "greet", ...at])).code, 1);
     assertEquals((await run(["policy", "get", "greet", "--json", ...at])).out, "null");
     assertEquals((await run(["policy", "list", ...at])).out, "No service has a policy");

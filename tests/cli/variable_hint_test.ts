@@ -58,7 +58,7 @@ Deno.test("which variable could have helped follows from what went wrong", () =>
   ];
   for (const [thrown, variables] of table) {
     const told = withVariableHint(thrown, unread) as Error;
-    const hint = variables === "" ? "" : `; ${variables} not looked at without --allow-env`;
+    const hint = variables === "" ? "" : `; ${variables} ignored without --allow-env`;
     assertEquals([told.message, told.constructor], [`x${hint}`, (thrown as Error).constructor]);
   }
 });

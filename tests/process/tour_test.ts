@@ -52,7 +52,7 @@ Deno.test("the tour: the first is killed and another leads, it starts again as b
   const at = ["--clusterip", first.address];
   assertEquals((await run("kv", "put", "colour", "blue", ...at)).out, "revision 2, version 1\n");
   const cas = await run("kv", "cas", "colour", "red", "green", ...at);
-  assertEquals(cas.err, 'muster: "colour" is not as expected: it is blue, of revision 2\n');
+  assertEquals(cas.err, 'muster: "colour" is not as expected: it is blue, at revision 2\n');
   assertStringIncludes((await run("kv", "list", ...at)).out, "colour  blue");
   again.signal("SIGTERM");
   assertEquals((await again.ended()).code, 0);

@@ -14,7 +14,7 @@ Deno.test("rehearse prints what was done, what was believed, and what came of it
   assertStringIncludes(text, "member 3 is dead to");
   assertStringIncludes(text, "member 3, ended at 10.000 s: suspected after");
   assertStringIncludes(text, "0 wrong suspicions, 0 wrong verdicts");
-  assertStringIncludes(text, "in the end all that run see all that run alive");
+  assertStringIncludes(text, "at the end, all running members see each other as alive");
 });
 
 Deno.test("rehearse --json is one document, and the same for the same seed", async () => {
@@ -31,21 +31,21 @@ Deno.test("rehearse --json is one document, and the same for the same seed", asy
 Deno.test("what makes no sense to rehearse is refused, saying what to write", async () => {
   for (
     const [args, message] of [
-      [["--nodes", "1"], "a whole number from 2 to 10000"],
+      [["--nodes", "1"], "an integer from 2 to 10000"],
       [["--kill", "9@1s"], "There is no member 9 to kill: --nodes is 5"],
-      [["--kill", "3"], "write N@T or N@T+D"],
+      [["--kill", "3"], "expected N@T or N@T+D"],
       [["--kill", "0@1s"], "numbered from 1"],
       [["--kill", "3@90s"], "after the end"],
       [["--kill", "3@5"], "give it a unit"],
-      [["--stop", "2@5s"], "say for how long"],
+      [["--stop", "2@5s"], "add a duration"],
       [["--loss", "5"], "like 5%"],
-      [["--partition", "1,2@3s+3s"], "with / between"],
-      [["--partition", "1,2/2,3@3s+3s"], "one part only"],
+      [["--partition", "1,2@3s+3s"], "sides of a partition"],
+      [["--partition", "1,2/2,3@3s+3s"], "one side"],
       [["--cut", "1/1@3s+3s"], "two members"],
       [["--join", "7@3s", "--kill", "7@2s"], "no member 7 to kill"],
       [
         ["--join", "1@3s"],
-        "Member 1 is there already at 3s: a new one has a new number, like 6@3s",
+        "Member 1 already exists at 3s: give a new member a new number, like 6@3s",
       ],
       [["--join", "6@3s", "--join", "6@4s"], "like 7@4s"],
       [["--for", "2h"], "at most 60 minutes"],
@@ -63,7 +63,7 @@ Deno.test("a member that has ended joins again, also when it would have started 
   const ends = ["--leave", "2@2s", "--join", "2@9s", "--kill", "3@2s+3s", "--join", "3@9s"];
   const { code, out } = await run(...ends, "--for", "15s");
   assertEquals(code, 0);
-  assertStringIncludes(out.join("\n"), "in the end all that run see all that run alive");
+  assertStringIncludes(out.join("\n"), "at the end, all running members see each other as alive");
 });
 
 Deno.test({

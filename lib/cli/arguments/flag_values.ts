@@ -16,24 +16,24 @@ export const CLUSTER_FLAG: Flag = {
   aliases: ["e", "endpoints"],
   value: "HOST:PORT[,…]",
   isRepeatable: true,
-  summary: "members to go through, any that answers (127.0.0.1:8001)",
+  summary: "members to connect to; any that answers is used (127.0.0.1:8001)",
 };
 /** `--json`, of every command. */
 export const JSON_FLAG: Flag = {
   name: "json",
   choice: { names: ["o", "output"], on: ["json"], off: ["table", "text"] },
-  summary: "one JSON document, for programs",
+  summary: "print JSON",
 };
 /** `--timeout`, of every command. */
 export const TIMEOUT_FLAG: Flag = {
   name: "timeout",
   value: "DURATION",
-  summary: "how long it may take in all, like 500ms, 5s or 1m30s (5s an answer)",
+  summary: "overall timeout, like 500ms, 5s or 1m30s (5s per request)",
 };
 /** `--force`, of the commands that take a voter out. */
 export const FORCE_FLAG: Flag = {
   name: "force",
-  summary: "also when no majority of the voters is left without it: then nothing can be written",
+  summary: "proceed even if the cluster loses its quorum and can no longer write",
 };
 /** The flags that every command of a client takes. */
 export const CLIENT_FLAGS: readonly Flag[] = [CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG];
@@ -56,7 +56,7 @@ export function integerOf(
   if (number !== undefined) return number;
   const bounds = most === Number.MAX_SAFE_INTEGER ? `${least}` : `${least} to ${most}`;
   throw new UsageError(
-    `Invalid ${args.sourceOf(name)} "${text}": it is a whole number from ${bounds}`,
+    `Invalid ${args.sourceOf(name)} "${text}": expected an integer from ${bounds}`,
   );
 }
 
@@ -70,7 +70,7 @@ export function portOf(args: ParsedArguments, name: string): number | undefined 
   const port = text === undefined ? undefined : integerIn(text, 0, 65_535);
   if (port !== undefined || text === undefined) return port;
   throw new UsageError(
-    `Invalid ${args.sourceOf(name)} "${text}": it is a number from 0 (any free port) to 65535`,
+    `Invalid ${args.sourceOf(name)} "${text}": expected a number from 0 (any free port) to 65535`,
   );
 }
 
@@ -89,7 +89,7 @@ export function addressesOf(args: ParsedArguments, name: string): Address[] {
   const texts = args.texts(name);
   const addresses = texts.map((text) => text.trim()).filter((text) => text !== "");
   if (texts.length > 0 && addresses.length === 0) {
-    throw new UsageError(`${args.sourceOf(name)} "${texts.join(",")}" names no address`);
+    throw new UsageError(`${args.sourceOf(name)} "${texts.join(",")}" contains no address`);
   }
   return addresses.map((text) => readAddress(text, args.sourceOf(name)));
 }
@@ -128,7 +128,7 @@ export function durationOf(args: ParsedArguments, name: string): Millis | undefi
   if (text === undefined) return undefined;
   const durationMs = parseDuration(text);
   if (durationMs <= CALL_TIMEOUT_MAX_MS) return durationMs;
-  throw new UsageError(`Invalid ${args.sourceOf(name)} "${text}": it is at most 1h`);
+  throw new UsageError(`Invalid ${args.sourceOf(name)} "${text}": expected at most 1h`);
 }
 
 /**
@@ -145,7 +145,7 @@ export function tagsOf(args: ParsedArguments, name: string): Record<string, stri
       throw new UsageError(
         `Invalid ${
           args.sourceOf(name)
-        } "${text}": write KEY=VALUE, with a key of at most ${TAG_KEY_CHARACTERS} characters`,
+        } "${text}": expected KEY=VALUE, with a key of at most ${TAG_KEY_CHARACTERS} characters`,
       );
     }
     if (tags.has(key)) throw new UsageError(`${args.sourceOf(name)} gives "${key}" twice`);
@@ -169,7 +169,7 @@ export function choiceOf<T extends string>(
   const choice = choices.find((each) => each === text);
   if (choice !== undefined) return choice;
   throw new UsageError(
-    `Invalid ${args.sourceOf(name)} "${text}": it is one of ${choices.join(", ")}`,
+    `Invalid ${args.sourceOf(name)} "${text}": expected one of ${choices.join(", ")}`,
   );
 }
 

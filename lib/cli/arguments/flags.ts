@@ -87,7 +87,7 @@ export function parseFlags(
       throw new UsageError(`--${flag.name} needs a value: --${flag.name} ${flag.value}`);
     }
     if (texts.length > 1 && flag.isRepeatable !== true) {
-      throw new UsageError(`--${flag.name} is given ${texts.length} times; it has one value`);
+      throw new UsageError(`--${flag.name} was given ${texts.length} times, but takes one value`);
     }
     values.set(flag.name, texts);
   }
@@ -172,7 +172,9 @@ function isChosen({ choice }: Flag, arg: string, value: string | undefined): boo
   if (value !== undefined && on.includes(value)) return true;
   if (value !== undefined && off.includes(value)) return false;
   const typed = arg.replace(/=.*$/s, "");
-  throw new UsageError(`Invalid ${typed} "${value ?? ""}": it is ${[...on, ...off].join(" or ")}`);
+  throw new UsageError(
+    `Invalid ${typed} "${value ?? ""}": expected ${[...on, ...off].join(" or ")}`,
+  );
 }
 
 /** The tutorial wrote long flags with one dash; a single letter stays a short flag. */
@@ -188,7 +190,7 @@ function withTwoDashes(args: readonly string[], flags: readonly Flag[]): string[
     if (flag === undefined || flag.value !== undefined) return `--${name}${value}`;
     if (value !== "" && value !== "=true" && value !== "=false") {
       throw new UsageError(
-        `--${name} is on or off: it takes true or false, not "${value.slice(1)}"`,
+        `--${name} takes true or false, not "${value.slice(1)}"`,
       );
     }
     // Otherwise the library would take a "true" that follows for the flag's own, wherever it
@@ -240,7 +242,7 @@ function isOf(arg: string, name: string): boolean {
 function unknownFlag(arg: string, flags: readonly Flag[]): UsageError {
   const name = arg.replace(/^-+/, "").replace(/=.*$/s, "");
   if (/^-\d/.test(arg)) {
-    return new UsageError(`Unknown flag "${arg}"; a value that starts with a dash stands after --`);
+    return new UsageError(`Unknown flag "${arg}"; put a value that starts with a dash after --`);
   }
   const known = flags.flatMap((flag) => [flag.name, ...flag.aliases ?? []]);
   const nearest = nearestOf(name, [...known, "help"]);
@@ -263,7 +265,7 @@ function addFromEnvironment(
   if (variable === undefined) return undefined;
   const value = environment(variable) as string;
   if (flag.value === undefined && value !== "true" && value !== "false") {
-    throw new UsageError(`${variable} is true or false, not "${value}"`);
+    throw new UsageError(`${variable} must be true or false, not "${value}"`);
   }
   values.set(flag.name, [value]);
   return variable;

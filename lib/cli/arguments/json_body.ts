@@ -49,8 +49,9 @@ function parse(text: string, what: string, advice: string): Json {
     return JSON.parse(text) as Json;
   } catch (error) {
     throw new UsageError(
-      `The ${what} is not JSON: ${faultIn(text)}` +
-        '\nTexts and keys stand in double quotes, the whole in single quotes: \'{"name":"Ada"}\'' +
+      `The ${what} is not JSON: ${faultIn(text)}\n` +
+        "Put strings and keys in double quotes, and the whole argument in single quotes: " +
+        '\'{"name":"Ada"}\'' +
         advice,
       { cause: messageOf(error) },
     );

@@ -9,17 +9,17 @@ import { integerOf } from "./flag_values.ts";
 
 /** `--text` and `--json-value`, of the commands that write values. */
 export const VALUE_FLAGS: readonly Flag[] = [
-  { name: "text", summary: "values are text as it stands, never JSON" },
-  { name: "json-value", summary: "values are JSON, or it is an error" },
+  { name: "text", summary: "treat values as strings, never as JSON" },
+  { name: "json-value", summary: "require values to be JSON" },
 ];
 
 /** What the help says of values. */
 export const VALUE_DETAILS =
-  "A value is JSON if it reads as JSON and would be written the same again, else text: 42, true, null " +
-  `and '{"a":1}' are JSON; blue, 007, 1.10 and 12345678901234567890 are text. So kv get prints what kv ` +
-  "put was given. Errors are: what begins like an object, an array or a quoted text and is not JSON (say " +
-  "--text if you mean it), a number in JSON that is not exact in 64 bits (9007199254740993: put it in " +
-  "quotes), and a key that an object has twice.";
+  "A value is stored as JSON if it parses and prints back unchanged, and otherwise as a string: " +
+  "42, true, null and '{\"a\":1}' are JSON; blue, 007, 1.10 and 12345678901234567890 are " +
+  "strings. These are rejected: invalid JSON that starts like an object, array or quoted " +
+  "string (use --text), a number inside JSON that a 64-bit float cannot hold (quote " +
+  "9007199254740993), and duplicate object keys.";
 
 /**
  * The value that an argument stands for; {@linkcode VALUE_DETAILS} tells the rule.
@@ -29,12 +29,12 @@ export const VALUE_DETAILS =
 export function readValue(text: string, args: ParsedArguments): Json {
   const isJson = args.isOn("json-value");
   if (args.isOn("text")) {
-    if (isJson) throw new UsageError("--text and --json-value exclude each other");
+    if (isJson) throw new UsageError("--text and --json-value cannot be combined");
     return text;
   }
   // White space includes the byte order mark of a file.
   if (isJson || /^\s*[{["]/.test(text)) {
-    return parseBody(text, "value", "\nText that only looks like JSON is written with --text");
+    return parseBody(text, "value", "\nTo store it as a string, use --text");
   }
   try {
     const value = JSON.parse(text) as Json;
@@ -69,12 +69,12 @@ export function showValue(value: unknown): string {
 export const REVISION_FLAG: Flag = {
   name: "revision",
   value: "R",
-  summary: "as it was at that revision, while history goes back to it",
+  summary: "read at this revision, if it has not been compacted",
 };
 /** `--stale` of reads. */
 export const STALE_FLAG: Flag = {
   name: "stale",
-  summary: "any copy will do: perhaps old, but readable without a majority",
+  summary: "allow a possibly outdated read, which needs no quorum",
 };
 
 /** `--revision` and `--stale` as fields of a request. */
@@ -97,7 +97,7 @@ export function selectorOf(
   const [key] = args.positionals;
   const prefix = args.text("prefix");
   if (key !== undefined && prefix !== undefined) {
-    throw new UsageError("Either a KEY or --prefix is given, not both");
+    throw new UsageError("Specify a KEY or --prefix, not both");
   }
   if (key !== undefined) return { key };
   return prefix === undefined ? undefined : { prefix };

@@ -20,21 +20,25 @@ export interface RehearsalPlan {
 
 /** The flags of `rehearse`, `--json` aside. */
 export const REHEARSAL_FLAGS: readonly Flag[] = [
-  { name: "nodes", value: "N", summary: "members at the beginning (5)" },
-  { name: "seed", value: "S", summary: "the same seed is the same run (1)" },
+  { name: "nodes", value: "N", summary: "initial number of members (5)" },
+  { name: "seed", value: "S", summary: "random seed; the same seed repeats the run (1)" },
   { name: "profile", value: "lan|wan|local", summary: "timing (lan)" },
-  { name: "loss", value: "SHARE", summary: "what the network loses, like 5% (0%)" },
-  { name: "latency", value: "DURATION", summary: "one way, in the mean (1ms)" },
-  { name: "for", value: "DURATION", summary: "how long (60s)" },
-  flag("kill", "N@T[+D]", "the process is killed, and started anew after D"),
-  flag("off", "N@T[+D]", "the machine loses power, and starts anew after D"),
-  flag("stop", "N@T+D", "the process is stopped, and goes on after D"),
-  flag("slow", "N@T+D", "messages to it come up to a second late"),
-  flag("leave", "N@T", "it leaves in order"),
-  flag("join", "N@T", "a new member"),
-  flag("partition", "A,B/C,D@T+D", "the network falls into parts"),
-  flag("cut", "A/B@T+D", "nothing that A sends reaches B"),
-  { name: "svg", value: "FILE", summary: "draws who believed what when (needs --allow-write)" },
+  { name: "loss", value: "SHARE", summary: "packet loss, like 5% (0%)" },
+  { name: "latency", value: "DURATION", summary: "mean one-way latency (1ms)" },
+  { name: "for", value: "DURATION", summary: "simulated duration (60s)" },
+  flag("kill", "N@T[+D]", "kill the process, and restart it after D"),
+  flag("off", "N@T[+D]", "cut the machine's power, and restart it after D"),
+  flag("stop", "N@T+D", "pause the process, and resume it after D"),
+  flag("slow", "N@T+D", "delay messages to the member by up to a second"),
+  flag("leave", "N@T", "make the member leave gracefully"),
+  flag("join", "N@T", "add a member"),
+  flag("partition", "A,B/C,D@T+D", "partition the network"),
+  flag("cut", "A/B@T+D", "drop all messages from A to B"),
+  {
+    name: "svg",
+    value: "FILE",
+    summary: "plot each member's view over time (needs --allow-write)",
+  },
 ];
 
 /** How late messages to a slow member are, at most. */
@@ -96,16 +100,18 @@ function faultsOf(args: ParsedArguments): Fault[] {
   for (const type of ["leave", "join"] as const) {
     each(type, (text) => {
       const { what, at, forMs } = split(text, "N@T, like 4@20s");
-      if (forMs !== undefined) throw new UsageError("write N@T, like 4@20s");
+      if (forMs !== undefined) throw new UsageError("expected N@T, like 4@20s");
       return { type, at, member: memberIn(what) };
     });
   }
   each("partition", (text) => {
     const { what, at, forMs } = splitLasting(text, "A,B/C,D@T+D, like 1,2/3,4,5@10s+10s");
     const parts = what.split("/").map((part) => part.split(",").map(memberIn));
-    if (parts.length < 2) throw new UsageError("a partition has parts, with / between: 1,2/3,4,5");
+    if (parts.length < 2) {
+      throw new UsageError("separate the sides of a partition with /, like 1,2/3,4,5");
+    }
     if (new Set(parts.flat()).size < parts.flat().length) {
-      throw new UsageError("a member is in one part only");
+      throw new UsageError("a member can be on only one side");
     }
     return { type: "partition", at, forMs, parts };
   });
@@ -113,7 +119,7 @@ function faultsOf(args: ParsedArguments): Fault[] {
     const { what, at, forMs } = splitLasting(text, "A/B@T+D, like 1/2@10s+10s");
     const [from, to, ...rest] = what.split("/").map(memberIn);
     if (from === undefined || to === undefined || from === to || rest.length > 0) {
-      throw new UsageError("two members, with / between: 1/2");
+      throw new UsageError("expected two members separated by /, like 1/2");
     }
     return { type: "cut", at, forMs, from, to };
   });
@@ -159,13 +165,14 @@ function checkIsAway(joining: Fault & { type: "join" }, { nodes, faults }: Rehea
   const at = `${joining.at / 1_000}s`;
   const free = Math.max(nodes, ...joined) + 1;
   throw new UsageError(
-    `Member ${member} is there already at ${at}: a new one has a new number, like ${free}@${at}`,
+    `Member ${member} already exists at ${at}: give a new member a new number, like ` +
+      `${free}@${at}`,
   );
 }
 
 function split(text: string, shape: string): { what: string; at: Millis; forMs?: Millis } {
   const parts = /^([^@]+)@([^+@]+)(?:\+([^+@]+))?$/.exec(text);
-  if (parts === null) throw new UsageError(`write ${shape}`);
+  if (parts === null) throw new UsageError(`expected ${shape}`);
   const [, what = "", at = "", forText] = parts;
   const read = { what, at: /^0(?:ms|s|m)?$/.test(at) ? 0 : parseDuration(at) };
   return forText === undefined ? read : { ...read, forMs: parseDuration(forText) };
@@ -173,7 +180,7 @@ function split(text: string, shape: string): { what: string; at: Millis; forMs?:
 
 function splitLasting(text: string, shape: string): { what: string; at: Millis; forMs: Millis } {
   const { what, at, forMs } = split(text, shape);
-  if (forMs === undefined) throw new UsageError(`say for how long: ${shape}`);
+  if (forMs === undefined) throw new UsageError(`add a duration: ${shape}`);
   return { what, at, forMs };
 }
 
@@ -190,7 +197,7 @@ function shareOf(args: ParsedArguments, name: string): number {
   if (text === undefined) return 0;
   const percent = /^(\d{1,2}(?:\.\d+)?)%$/.exec(text)?.[1];
   if (percent === undefined) {
-    throw new UsageError(`Invalid --${name} "${text}": it is a share below 100%, like 5%`);
+    throw new UsageError(`Invalid --${name} "${text}": expected a percentage below 100%, like 5%`);
   }
   return Number(percent) / 100;
 }

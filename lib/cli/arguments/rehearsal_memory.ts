@@ -23,8 +23,8 @@ export function checkMemory(plan: RehearsalPlan, memoryBytes: number): void {
   const fewer = largest(nodes, (nodes) => nodes >= 2 && fits({ nodes }));
   const seconds = largest(durationMs / 1_000, (seconds) => fits({ durationMs: seconds * 1_000 }));
   const ways = [
-    ...fewer >= 2 ? [`make it fewer (--nodes ${fewer})`] : [],
-    ...seconds >= 1 ? [`make it shorter (--for ${seconds}s)`] : [],
+    ...fewer >= 2 ? [`use fewer members (--nodes ${fewer})`] : [],
+    ...seconds >= 1 ? [`shorten the run (--for ${seconds}s)`] : [],
     moreThan(bytes),
   ];
   throw new UsageError(
@@ -85,11 +85,9 @@ export class MemoryWatch {
     const keptBytes = this.#heap.usedBytes();
     if (keptBytes > FULL_SHARE * limitBytes) {
       throw new UsageError(
-        `After ${(now / 1_000).toFixed(1)} s the rehearsal has ${
-          gigabytes(keptBytes)
-        } in memory, ` +
-          `and this process may use ${gigabytes(limitBytes)}: make it fewer (--nodes) or shorter ` +
-          `(--for), or ${moreThan(2 * limitBytes)}`,
+        `After ${(now / 1_000).toFixed(1)} s the simulation has ${gigabytes(keptBytes)} in ` +
+          `memory, and this process may use ${gigabytes(limitBytes)}: reduce --nodes or --for, ` +
+          `or ${moreThan(2 * limitBytes)}`,
       );
     }
     // Collecting takes a while: it pays only when there may be much.
@@ -114,7 +112,9 @@ function largest(end: number, fits: (number: number) => boolean): number {
 }
 
 function moreThan(bytes: number): string {
-  return `give it more (DENO_V8_FLAGS=--max-old-space-size=${Math.ceil(1.1 * bytes / MEGABYTE)})`;
+  return `raise the limit (DENO_V8_FLAGS=--max-old-space-size=${
+    Math.ceil(1.1 * bytes / MEGABYTE)
+  })`;
 }
 
 function gigabytes(bytes: number): string {

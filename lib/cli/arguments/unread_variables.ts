@@ -35,7 +35,7 @@ export function withVariableHint(thrown: unknown, unread: readonly string[]): un
 export function variableHint(flags: readonly string[]): string {
   if (flags.length === 0) return "";
   const verb = flags.length === 1 ? "is" : "are";
-  return `; ${flags.map(variableOf).join(" and ")} ${verb} not looked at without --allow-env`;
+  return `; ${flags.map(variableOf).join(" and ")} ${verb} ignored without --allow-env`;
 }
 
 /** The flags without which there is such a failure. */

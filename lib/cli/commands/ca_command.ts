@@ -8,28 +8,30 @@ import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 /** `muster ca`: the authority that signs the members' certificates, and its replacement. */
 export const caCommand: Command = {
   name: "ca",
-  summary: "secured clusters: the authority that signs certificates; --rotate replaces it",
+  summary: "show, export or rotate the certificate authority (CA)",
   usage: ["ca", "ca --export", "ca --rotate [--over DURATION]", "ca --rotate --stolen"],
   flags: [
-    { name: "export", summary: "print the certificates that are trusted, in PEM: for other tools" },
-    { name: "rotate", summary: "make a new authority, and give every member its certificate" },
-    { name: "stolen", summary: "with --rotate: its key is in wrong hands, so no token counts on" },
-    { name: "over", value: "DURATION", summary: "how long members take to change over (0s)" },
+    { name: "export", summary: "print the trusted CA certificates as PEM" },
+    { name: "rotate", summary: "create a new CA and reissue every member's certificate" },
+    { name: "stolen", summary: "with --rotate: the CA key is compromised, so revoke every token" },
+    {
+      name: "over",
+      value: "DURATION",
+      summary: "spread the certificate renewals over this time (0s)",
+    },
     ...CLIENT_FLAGS,
   ],
-  details: "Any member that may vote knows the authority's key, with which one can pass for the " +
-    "cluster to all who have a token. When such a machine was removed and may be hostile, " +
-    "say --stolen: the token that is then printed is the only valid one, for you to log in " +
-    "with.\n" +
-    "The change has three steps, while calls go on: all members trust both authorities, " +
-    "then they get certificates of the new one, then the old one is no longer valid. " +
-    "Members that are off are waited for, for ten minutes (with --stolen not at all): start " +
-    "one that comes later once with a new --token, and it keeps its identity. Without " +
-    "--stolen, tokens remain valid for three such changes.",
+  details: "Every member that may vote knows the CA key, which is enough to impersonate the " +
+    "cluster. If such a machine was removed and may be compromised, use --stolen. It prints a " +
+    "new admin token, which becomes the only valid token.\n" +
+    "Rotation needs no downtime: members first trust both CAs, then get new certificates, and " +
+    "finally drop the old CA. It waits up to ten minutes for offline members (not at all with " +
+    "--stolen). Start a member that missed it once with a new --token; it keeps its identity. " +
+    "Without --stolen, tokens survive three rotations.",
   examples: [
-    ["muster ca --export > ca.pem", "for openssl s_client -CAfile, or a client of your own"],
-    ["muster ca", "who signs, and who is waited for"],
-    ["muster ca --rotate --stolen > admin.token", "when somebody has the key who should not"],
+    ["muster ca --export > ca.pem", "for client libraries, or openssl s_client -CAfile"],
+    ["muster ca", "show the active CA and the rotation's progress"],
+    ["muster ca --rotate --stolen > admin.token", "after the CA key was compromised"],
     ["muster ca --rotate --over 1h", "in a large cluster, a few members at a time"],
   ],
   arguments: [0, 0],
@@ -48,8 +50,8 @@ export const caCommand: Command = {
     else if (typeof view["admin"] === "string") {
       context.output.out(view["admin"]);
       context.output.err(
-        "That is the only token that counts soon: log in with it (muster login), and make others anew. " +
-          "muster ca says how far it is",
+        "This will be the only valid token: log in with it (muster login), and reissue the " +
+          "others. muster ca shows the progress",
       );
     } else {
       const all = Array.isArray(view["authorities"])
@@ -59,11 +61,11 @@ export const caCommand: Command = {
       context.output.out(formatTable([["AUTHORITY", "SIGNS"], ...rows]));
       const awaited = Array.isArray(view["awaited"]) ? view["awaited"].map(String) : [];
       if (view["step"] !== null) {
-        const what = view["step"] === "announced" ? "hear of the new one" : "get its certificates";
+        const what = view["step"] === "announced" ? "trust the new CA" : "get new certificates";
         context.output.out(
           awaited.length === 0
-            ? "The authority is being replaced: it is over in a moment"
-            : `The authority is being replaced: still to ${what}: ${sanitize(awaited.join(", "))}`,
+            ? "The CA is being rotated: almost done"
+            : `The CA is being rotated: yet to ${what}: ${sanitize(awaited.join(", "))}`,
         );
       }
     }

@@ -20,28 +20,28 @@ export interface CallRequest {
 /** `muster call`: a service, wherever it runs. */
 export const callCommand: Command = {
   name: "call",
-  summary: "call a service of a member, or of any that offers it",
+  summary: "call a service",
   usage: ["call [NODE] SERVICE [JSON]", "call --any SERVICE [JSON]"],
   flags: [
-    { name: "any", summary: "any member that offers the service: no NODE is given" },
+    { name: "any", summary: "call any member that offers the service; omit NODE" },
     { name: "key", value: "TEXT", summary: "calls with the same key go to the same member" },
-    { name: "idempotent", summary: "done twice it is harmless: try again whatever became of it" },
+    { name: "idempotent", summary: "the call is safe to repeat: retry it even if it may have run" },
     CLUSTER_FLAG,
-    { ...JSON_FLAG, summary: "the reply's body alone, on one line" },
+    { ...JSON_FLAG, summary: "print only the reply body, on one line" },
     { ...TIMEOUT_FLAG, summary: "how long to wait for the reply, like 500ms or 1m (5s)" },
   ],
   details:
-    "NODE is a name, an address or an id. Of two arguments the second is the body if it is " +
-    "JSON or begins as an object, an array or a text does, or is a dash; else they are NODE " +
-    "and SERVICE. Without JSON the body is null; a dash reads it from the standard input. A " +
-    "body like -5 stands after --. Every node has the services echo and info.\n" +
-    "A call that nobody has begun is tried at other members; one that may have been done only " +
-    "if it is --idempotent, or its policy says so. With NODE no other member is tried.",
+    "NODE is a name, an address or an id. With two arguments, the second is the body if it is " +
+    "JSON, starts like an object, array or string, or is a dash; otherwise they are NODE and " +
+    "SERVICE. The default body is null, and a dash reads it from stdin. Put a body like -5 " +
+    "after --. Every node offers the services echo and info.\n" +
+    "A call that never started is retried on other members. One that may have run is retried " +
+    "only with --idempotent or an idempotent policy. With NODE, no other member is tried.",
   examples: [
     [`muster call greet '{"name":"Ada"}'`, "any member that offers greet"],
     ["muster call 127.0.0.1:8002 info", "that member, without a body"],
     ["muster call node3 echo - < body.json", "the body from a file"],
-    ["muster call cart --key ada", "where ada's other calls go, too"],
+    ["muster call cart --key ada", "route all of ada's calls to the same member"],
   ],
   arguments: [1, 3],
   async run(args, context) {
@@ -49,7 +49,7 @@ export const callCommand: Command = {
     const value = await bodyOf(body, context);
     const key = args.text("key");
     if (node !== undefined && key !== undefined) {
-      throw new UsageError("--key chooses the member: no NODE is given with it");
+      throw new UsageError("--key chooses the member, so it cannot be combined with NODE");
     }
     const idempotent = args.isOn("idempotent") ? true : undefined;
     // Without the flag the service's policy may say how long a call takes.
@@ -83,7 +83,7 @@ export const callCommand: Command = {
 export function readCallRequest(positionals: readonly string[], isAny: boolean): CallRequest {
   const [first, second, third] = positionals as [string, string?, string?];
   if (isAny && third !== undefined) {
-    throw new UsageError(`Unexpected argument "${third}": with --any no NODE is given`);
+    throw new UsageError(`Unexpected argument "${third}": --any takes no NODE`);
   }
   if (isAny || second === undefined) return { node: undefined, service: first, body: second };
   if (third !== undefined) return { node: first, service: second, body: third };
@@ -101,7 +101,7 @@ function withoutMember(
   const meant = `muster call ${node} '${JSON.stringify(service)}'`;
   return ClusterError.from({
     code,
-    message: `${message}. To call the service ${node} with the text ${service}: ${meant}`,
+    message: `${message}. To call the service ${node} with the string ${service}: ${meant}`,
     retryable,
   });
 }

@@ -6,25 +6,27 @@ import { EXIT, UsageError } from "../exit_code.ts";
 export function completionsCommandOf(catalog: Catalog): Command {
   return {
     name: "completions",
-    summary: "a script that lets your shell complete commands, flags and names",
+    summary: "print a shell completion script",
     usage: [`completions ${SHELLS.join("|")}`],
     flags: [],
-    details: "Put one of these where your shell starts, and open another:\n" +
-      `  ~/.bashrc  eval "$(muster completions bash)"\n` +
-      `  ~/.zshrc   eval "$(muster completions zsh)", after compinit\n` +
+    details: "Add one of these to your shell's startup file, then open a new shell:\n" +
+      '  ~/.bashrc  eval "$(muster completions bash)"\n' +
+      '  ~/.zshrc   eval "$(muster completions zsh)", after compinit\n' +
       "  fish       muster completions fish > ~/.config/fish/completions/muster.fish\n" +
-      "Commands and flags stand in the script: make it anew with another version. At TAB it " +
-      "asks the cluster that --clusterip, --token or --context name for members, services, " +
-      "programs, keys, roles and logins, and waits for 0.3 s at most.",
+      "Regenerate the script after an upgrade. To complete members, services, programs, keys, " +
+      "roles and logins, it queries the cluster given by --clusterip, --token or --context, for " +
+      "at most 0.3 s.",
     examples: [
-      [`eval "$(muster completions bash)"`, "for this bash alone"],
-      ["muster call gr<TAB>", "becomes muster call greet, if a member offers that"],
+      [`eval "$(muster completions bash)"`, "for the current shell only"],
+      ["muster call gr<TAB>", "completes to muster call greet, if that service exists"],
     ],
     arguments: [1, 1],
     async run(args, { output }) {
       const shell = args.positionals[0] as Shell;
       if (!SHELLS.includes(shell)) {
-        throw new UsageError(`There is no completion for "${shell}": it is ${SHELLS.join(", ")}`);
+        throw new UsageError(
+          `There is no completion for "${shell}": expected ${SHELLS.join(", ")}`,
+        );
       }
       output.out(await shellScript(shell, catalog));
       return EXIT.done;

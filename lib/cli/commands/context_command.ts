@@ -7,13 +7,13 @@ import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 /** `muster context [NAME]`: the clusters that a person logged in to, and which one is meant. */
 export const contextCommand: Command = {
   name: "context",
-  summary: "secured clusters that you logged in to: list them, choose one, forget one",
+  summary: "list, select or delete saved logins",
   usage: ["context", "context CONTEXT [--delete]"],
-  flags: [{ name: "delete", summary: "forget it, and its token" }, JSON_FLAG],
+  flags: [{ name: "delete", summary: "delete the login and its saved token" }, JSON_FLAG],
   examples: [
-    ["muster context", "the one with a star is meant by commands without --clusterip"],
-    ["muster context shop", "mean that one from now on"],
-    ["muster members --context none", "as if you had never logged in"],
+    ["muster context", "a star marks the default login"],
+    ["muster context shop", "make it the default"],
+    ["muster members --context none", "log out"],
   ],
   arguments: [0, 1],
   async run(args, context) {
@@ -29,7 +29,9 @@ export const contextCommand: Command = {
       }));
       if (args.isOn("json")) output.out(jsonLine({ contexts: shown }));
       else if (shown.length === 0) {
-        output.out("You have logged in to no cluster: muster login --clusterip HOST --token @FILE");
+        output.out(
+          "You are not logged in to any cluster: muster login --clusterip HOST --token @FILE",
+        );
       } else {
         const rows = shown.map((each) => [
           `${each.isCurrent ? "*" : " "} ${sanitize(each.name)}`,
@@ -53,7 +55,7 @@ export const contextCommand: Command = {
     }
     await writeContexts(context, { ...saved, current: name });
     output.out(
-      args.isOn("json") ? jsonLine({ current: name }) : `Commands mean ${name} from now on`,
+      args.isOn("json") ? jsonLine({ current: name }) : `Commands now use ${name}`,
     );
     return EXIT.done;
   },

@@ -27,21 +27,20 @@ export interface MemberGroup extends GroupView {
 /** `muster groups`: programs that run on one member at a time. */
 export const groupsCommand: Command = {
   name: "groups",
-  summary: "programs that run on one member at a time, and on which",
+  summary: "list singleton groups and where they run",
   usage: ["groups"],
   flags: CLIENT_FLAGS,
-  details: 'A group (serve --group, or "groups" in services.json) runs on the member that holds ' +
-    "its lock; those under WAITING take it over: at once when that member leaves, within 5 " +
-    "s when it dies. When it loses touch with the majority its programs are killed 1 s " +
-    "before another member may run them.\n" +
-    "\n" +
-    "That is not promised when the machine was suspended, or its node stopped or stalled " +
-    "(its programs run on), and of a program that does not end with its input. For these " +
-    "there is the token: it only grows, each program finds it in MUSTER_GROUP_TOKEN, and " +
-    "what it writes to should refuse a smaller one than it has seen.",
+  details: 'A group (serve --group, or "groups" in services.json) runs on the member that ' +
+    "holds its lock. A member under WAITING takes over immediately if the holder leaves, and " +
+    "within 5 s if it dies. If the holder loses contact with the quorum, its programs are " +
+    "killed 1 s before another member may start them.\n\n" +
+    "Two copies can still overlap if the machine is suspended, the node stalls, or a program " +
+    "keeps running after its input closes. Each program therefore gets an increasing fencing " +
+    "token in MUSTER_GROUP_TOKEN. The resource that it writes to should reject any token below " +
+    "the highest it has seen.",
   examples: [
     ["muster groups", "who runs what"],
-    ["muster stop billing --node node1", "has another member take the group of billing over"],
+    ["muster stop billing --node node1", "move the billing group to another member"],
   ],
   arguments: [0, 0],
   async run(args, context) {

@@ -7,7 +7,7 @@ import { helpOf } from "../output/help_text.ts";
 export function helpCommandOf(catalog: Catalog): Command {
   return {
     name: "help",
-    summary: "what the program, or one of its commands, can do",
+    summary: "show help for a command",
     usage: ["help [COMMAND [SUBCOMMAND]]"],
     flags: [],
     examples: [["muster help call", "everything about call"]],

@@ -18,21 +18,21 @@ import { withClient } from "../access/with_client.ts";
 /** `muster kv cas KEY EXPECTED NEW`: writes a key if it is as expected. */
 export const kvCasCommand: Command = {
   name: "kv cas",
-  summary: "write a key if it is as expected (compare and set)",
+  summary: "compare-and-set a key",
   usage: ["kv cas KEY EXPECTED NEW", "kv cas KEY NEW --revision R", "kv cas KEY NEW --absent"],
   flags: [
-    { name: "revision", value: "R", summary: "expect that revision to have written it last" },
-    { name: "absent", summary: "expect that there is no such key" },
+    { name: "revision", value: "R", summary: "expect the key to be at this revision" },
+    { name: "absent", summary: "expect the key not to exist" },
     ...VALUE_FLAGS,
     ...CLIENT_FLAGS,
   ],
-  details:
-    `When it is not as expected nothing is written, and the exit code is 1.\n${VALUE_DETAILS}` +
-    "\nNEW may be -, for the standard input.",
+  details: "If the comparison fails, nothing is written and the exit code is 1.\n" +
+    `${VALUE_DETAILS}\n` +
+    "Use - as NEW to read stdin.",
   examples: [
     ["muster kv cas owner ada grace", "from ada to grace"],
     ["muster kv cas owner ada --absent", "only the first one succeeds"],
-    ["muster kv cas owner grace --revision 7", "if nobody wrote it since"],
+    ["muster kv cas owner grace --revision 7", "only if unchanged since then"],
   ],
   arguments: [2, 3],
   async run(args, context) {
@@ -52,7 +52,7 @@ export const kvCasCommand: Command = {
     else {
       const found = entry === null
         ? "there is no such key"
-        : `it is ${showValue(entry.value)}, of revision ${entry.modRevision}`;
+        : `it is ${showValue(entry.value)}, at revision ${entry.modRevision}`;
       context.output.err(`muster: "${sanitize(key)}" is not as expected: ${found}`);
     }
     return succeeded ? EXIT.done : EXIT.failed;
@@ -68,7 +68,7 @@ function readCompareAndSet(
   const ways = [second !== undefined, revision !== undefined, isAbsent].filter(Boolean).length;
   if (ways !== 1) {
     throw new UsageError(
-      "What is expected? Give EXPECTED before NEW, or --revision R, or --absent: one of them",
+      "Specify exactly one of EXPECTED (before NEW), --revision R and --absent",
     );
   }
   if (second !== undefined) {

@@ -7,15 +7,13 @@ export const kvCommand: Command = {
   summary: "the shared state: get, put, del, cas, list, watch, txn, export, import",
   usage: ["kv get|put|del|cas|list|watch|txn|export|import [ARGUMENTS] [FLAGS]"],
   flags: [],
-  details:
-    "Keys are text, values JSON. Every write has a revision, one more than the last; reads " +
-    "are as of the last write that anybody was told of, and need a majority, unless they " +
-    "say --stale. Keys that start with $ are the cluster's own: they may be read. muster kv " +
-    "COMMAND --help says more of each.",
+  details: "Keys are strings and values are JSON. Every write gets the next revision. Reads are " +
+    "linearizable and need a quorum, unless you pass --stale. Keys that start with $ are " +
+    "reserved and read-only. See muster kv COMMAND --help for details.",
   examples: [
-    ["muster kv put color blue", "a text"],
+    ["muster kv put color blue", "a string"],
     [`muster kv put limits '{"cpu":2}'`, "a JSON document"],
-    ["muster kv get color", "its value alone"],
+    ["muster kv get color", "print the value"],
     ["muster kv watch --prefix jobs/", "changes as they happen"],
   ],
   arguments: [0, 0],

@@ -13,18 +13,18 @@ export const kvDelCommand: Command = {
   summary: "delete a key, or all with a prefix",
   usage: ["kv del KEY", "kv del --prefix P"],
   flags: [
-    { name: "prefix", value: "P", summary: "all keys that start so, at one revision" },
+    { name: "prefix", value: "P", summary: "delete all keys with this prefix atomically" },
     ...CLIENT_FLAGS,
   ],
-  details: "It says how many keys there were; none is no failure.",
+  details: "Prints the number of deleted keys. Deleting nothing is not an error.",
   examples: [
     ["muster kv del color", "one key"],
-    ["muster kv del --prefix jobs/", "all that start so"],
+    ["muster kv del --prefix jobs/", "all keys with the prefix"],
   ],
   arguments: [0, 1],
   async run(args, context) {
     const selector = selectorOf(args);
-    if (selector === undefined) throw new UsageError("Which key? Give a KEY, or --prefix P");
+    if (selector === undefined) throw new UsageError("Specify a KEY or --prefix P");
     const command = { type: "delete", ...selector } as const;
     const { revision, result } = await withClient(
       args,

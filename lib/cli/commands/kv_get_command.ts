@@ -10,7 +10,7 @@ import { withClient } from "../access/with_client.ts";
 /** `muster kv get KEY`: one key. */
 export const kvGetCommand: Command = {
   name: "kv get",
-  summary: "the value of a key",
+  summary: "read a key",
   usage: ["kv get KEY"],
   flags: [
     REVISION_FLAG,
@@ -19,14 +19,13 @@ export const kvGetCommand: Command = {
     { ...JSON_FLAG, summary: "key, value, revision and more as one JSON document, or null" },
     TIMEOUT_FLAG,
   ],
-  details: "It prints the value alone and a line break: text as it stands, everything else as " +
-    "JSON. On a terminal what could control it is shown escaped; a file or a pipe gets the " +
-    "value exactly. A key that does not exist is a failure (exit code 1); with --json it is " +
-    "null, and no failure.",
+  details: "Prints the value and a newline: strings as they are, everything else as JSON. " +
+    "Control characters are escaped on a terminal, but not in a file or pipe. A missing key " +
+    "exits with 1; with --json it prints null and exits with 0.",
   examples: [
     ["muster kv get color", "blue"],
     ["muster kv get color --json", `{"key":"color","value":"blue","revision":7,…}`],
-    ["muster kv get color --stale", "also without a majority"],
+    ["muster kv get color --stale", "works without a quorum"],
   ],
   arguments: [1, 1],
   async run(args, context) {

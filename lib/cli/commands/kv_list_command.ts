@@ -24,23 +24,21 @@ const VALUE_COLUMNS = 60;
 /** `muster kv list [PREFIX]`: keys in order. */
 export const kvListCommand: Command = {
   name: "kv list",
-  summary: "the keys with a prefix, or all, in order",
+  summary: "list keys in order",
   usage: ["kv list [PREFIX]"],
   flags: [
-    { name: "keys", summary: "the keys alone, one a line" },
+    { name: "keys", summary: "print only the keys, one per line" },
     { name: "limit", value: "N", summary: "only the first N (all)" },
     REVISION_FLAG,
     STALE_FLAG,
     ...CLIENT_FLAGS,
   ],
-  details:
-    "The whole list is as of one revision, however long it is. The table and --keys escape " +
-    "what could control a terminal, also in a file: a line break in a key would make two " +
-    "lines. The table cuts long values short; --json has everything exactly. REVISION is " +
-    "that of the write of the value, VERSION counts the writes since the key was created.",
+  details: "The whole list is read at one revision. The table and --keys always escape control " +
+    "characters, and the table truncates long values; use --json for exact data. REVISION is " +
+    "the key's last write, and VERSION counts its writes since it was created.",
   examples: [
     ["muster kv list", "everything"],
-    ["muster kv list jobs/ --keys", "the keys that start so"],
+    ["muster kv list jobs/ --keys", "the keys with the prefix"],
     ["muster kv list '$lock/'", "the leases that hold locks and wait for them"],
   ],
   arguments: [0, 1],

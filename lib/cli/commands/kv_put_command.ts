@@ -14,18 +14,18 @@ export const kvPutCommand: Command = {
   usage: ["kv put KEY VALUE", "kv put KEY -"],
   flags: [
     ...VALUE_FLAGS,
-    { name: "lease", value: "ID", summary: "the lease at whose end the key is deleted" },
+    { name: "lease", value: "ID", summary: "delete the key when this lease ends" },
     ...CLIENT_FLAGS,
   ],
   details: `${VALUE_DETAILS}\n` +
-    "For - the value is read from the standard input, as UTF-8, without the line break at its " +
-    "end. A value like -5 stands after --.\n" +
-    "A program that muster lock runs finds its lock's lease in MUSTER_LOCK_LEASE. When the link " +
-    "breaks before the answer, whether the key was written is unknown.",
+    "With -, the value is read from stdin as UTF-8, without its final newline. Put a value like " +
+    "-5 after --.\n" +
+    "A program run by muster lock gets the lock's lease in MUSTER_LOCK_LEASE. If the connection " +
+    "breaks before the reply, the key may or may not have been written.",
   examples: [
-    ["muster kv put color blue", "a text"],
+    ["muster kv put color blue", "a string"],
     [`muster kv put limits '{"cpu":2}'`, "a JSON document"],
-    ["muster kv put --text version 2", `the text "2"`],
+    ["muster kv put --text version 2", 'the string "2"'],
     ["muster kv put motd - < motd.txt", "from a file"],
   ],
   arguments: [2, 2],

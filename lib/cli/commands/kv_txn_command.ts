@@ -20,21 +20,20 @@ const OPERATION_FIELDS: ReadonlyMap<unknown, readonly string[]> = new Map([
 /** `muster kv txn JSON`: one of two lists of operations, all or nothing. */
 export const kvTxnCommand: Command = {
   name: "kv txn",
-  summary: "a transaction: if, then, else, all or nothing",
+  summary: "run an atomic if/then/else transaction",
   usage: ["kv txn JSON", "kv txn -"],
   flags: CLIENT_FLAGS,
-  details: "The JSON has up to three lists; - reads it from the standard input:\n" +
+  details: "The JSON has up to three arrays; - reads it from stdin:\n" +
     '  {"if": [COMPARE…], "then": [OPERATION…], "else": [OPERATION…]}\n' +
-    "A compare has these fields:\n" +
-    '  {"key", "target": "version|createRevision|modRevision|lease|value", "operator": "=|!=|<|>", ' +
-    '"operand"}\n' +
-    "For a key that does not exist all of these but the value are 0. An operation is one of these:\n" +
+    "A comparison has these fields:\n" +
+    '  {"key", "target": "version|createRevision|modRevision|lease|value", "operator": ' +
+    '"=|!=|<|>", "operand"}\n' +
+    "For a missing key, every target except value is 0. An operation is one of these:\n" +
     '  {"type": "put", "key", "value"}\n' +
     '  {"type": "delete", "key"}, or with "prefix"\n' +
     '  {"type": "get", "key"}\n' +
     '  {"type": "list", "prefix"}\n' +
-    "The command prints which branch was done, and what each operation gave. Compares that do " +
-    "not hold are not a failure.",
+    "Prints the branch that ran and each operation's result. A false comparison is not an error.",
   examples: [
     [`muster kv txn '{"then":[{"type":"put","key":"a","value":1}]}'`, "without a condition"],
     ["muster kv txn - < move.json", "from a file"],
@@ -44,7 +43,7 @@ export const kvTxnCommand: Command = {
     const [argument = ""] = args.positionals;
     const text = argument === "-" ? await context.readInput(FRAME_BYTES) : argument;
     const transaction = parseBody(text, "transaction");
-    if (!isJsonObject(transaction)) throw new UsageError("A transaction is a JSON object");
+    if (!isJsonObject(transaction)) throw new UsageError("A transaction must be a JSON object");
     const odd = Object.keys(transaction).find((name) => !PARTS.has(name));
     if (odd !== undefined) {
       throw new UsageError(`A transaction has "if", "then" and "else", not ${JSON.stringify(odd)}`);

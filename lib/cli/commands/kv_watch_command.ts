@@ -35,24 +35,23 @@ const TRY_MS: Millis = POLL_MS + 2_000;
 /** `muster kv watch`: changes as they happen. */
 export const kvWatchCommand: Command = {
   name: "kv watch",
-  summary: "changes of keys, as they happen",
+  summary: "stream changes to keys",
   usage: ["kv watch [KEY]", "kv watch --prefix P"],
   flags: [
-    { name: "prefix", value: "P", summary: "all keys that start so" },
-    { name: "from", value: "R", summary: "from that revision on (from now on)" },
+    { name: "prefix", value: "P", summary: "watch all keys with this prefix" },
+    { name: "from", value: "R", summary: "start at this revision (now)" },
     CLUSTER_FLAG,
-    { ...JSON_FLAG, summary: "one JSON object a line, for programs" },
-    { ...TIMEOUT_FLAG, summary: "when to end, like 30s or 5m (never)" },
+    { ...JSON_FLAG, summary: "print one JSON object per line" },
+    { ...TIMEOUT_FLAG, summary: "stop after this time, like 30s or 5m (never)" },
   ],
-  details: "Without KEY and --prefix it watches every key. Each line has the revision and the " +
-    "change. It goes on, without a gap and without a repetition, when the master changes or " +
-    "the member that it asks dies or falls silent, until Ctrl-C or --timeout. For a " +
-    "revision that is already forgotten (COMPACTED) the error names the lowest one left. " +
-    "When another cluster answers at the address, it ends with exit code 4.",
+  details: "Watches every key unless you give KEY or --prefix. Each line shows the revision and " +
+    "the change. The watch continues across failovers, without gaps or duplicates, until Ctrl-C " +
+    "or --timeout. If the revision has been compacted (COMPACTED), the error gives the oldest " +
+    "one available. If a different cluster answers at the address, the exit code is 4.",
   examples: [
     ["muster kv watch color", "7 put color = blue"],
     ["muster kv watch --prefix jobs/ --json", "for a program"],
-    ["muster kv watch color --from 5", "what came since, too"],
+    ["muster kv watch color --from 5", "include earlier changes"],
   ],
   arguments: [0, 1],
   async run(args, context) {

@@ -31,26 +31,30 @@ export const lockCommand: Command = {
   summary: "run a program while holding a lock",
   usage: ["lock NAME [FLAGS] -- CMD [ARGUMENTS]"],
   flags: [
-    { name: "ttl", value: "DURATION", summary: "how long the lock outlives us when we die (10s)" },
-    { name: "try", summary: "do not wait while another holds it: fail" },
-    { ...TIMEOUT_FLAG, summary: "how long to wait for the lock, like 30s or 5m (for ever)" },
+    {
+      name: "ttl",
+      value: "DURATION",
+      summary: "how long the lock lasts after its holder dies (10s)",
+    },
+    { name: "try", summary: "fail instead of waiting if the lock is held" },
+    { ...TIMEOUT_FLAG, summary: "how long to wait for the lock, like 30s or 5m (forever)" },
     CLUSTER_FLAG,
-    { ...JSON_FLAG, summary: "errors as JSON; the output is CMD's own" },
+    { ...JSON_FLAG, summary: "print errors as JSON; CMD's output is unchanged" },
   ],
   details:
-    "It waits for the lock, runs CMD, releases the lock when CMD ends, and exits with CMD's " +
-    "exit code. CMD finds in its environment MUSTER_LOCK_NAME, MUSTER_LOCK_TOKEN (the " +
-    "fencing token: larger than that of every holder before; what CMD writes to should " +
-    "refuse a smaller one than it has seen) and MUSTER_LOCK_LEASE (for kv put --lease).\n" +
-    "When the member that it uses dies, it goes on through another. A lock that cannot be " +
-    "kept alive is lost within its TTL: CMD is sent SIGTERM, after 5 s SIGKILL, and the " +
-    "exit code is 1, as when the lock was not acquired. When another cluster answers at the " +
-    "address, the lock is lost at once, and the exit code is 4.\n" +
+    "Waits for the lock, runs CMD, releases the lock, and exits with CMD's exit code. CMD gets " +
+    "MUSTER_LOCK_NAME, MUSTER_LOCK_LEASE (for kv put --lease) and MUSTER_LOCK_TOKEN, an " +
+    "increasing fencing token. The resource that CMD writes to should reject any token below " +
+    "the highest it has seen.\n" +
+    "If the contacted member dies, another is used. A lock that cannot be renewed is lost " +
+    "within its TTL: CMD gets SIGTERM, then SIGKILL after 5 s. The exit code is 1 if the lock " +
+    "is lost or not acquired. If a different cluster answers at the address, the lock is lost " +
+    "immediately and the exit code is 4.\n" +
     PROGRAM_DETAILS,
   examples: [
     ["muster lock nightly -- ./backup.sh /data", "one machine at a time"],
-    ["muster lock --try nightly -- ./backup.sh", "or not at all"],
-    ["muster locks nightly", "who holds it, and who waits for it"],
+    ["muster lock --try nightly -- ./backup.sh", "skip the run if the lock is held"],
+    ["muster locks nightly", "show the holder and the waiters"],
   ],
   arguments: [2, Infinity],
   async run(args, context) {
@@ -92,7 +96,7 @@ export const lockCommand: Command = {
     const { code: errorCode, message, details } = ClusterError.from(lock.signal.reason);
     throw ClusterError.from({
       code: errorCode,
-      message: `The lock "${name}" was lost, and the program ended: ${message}`,
+      message: `The lock "${name}" was lost, so the program was stopped: ${message}`,
       details,
     });
   },
@@ -160,12 +164,14 @@ class LockNotice {
 }
 
 function givenUp(name: string): ClusterError {
-  return new ClusterError("CANCELLED", `Waiting for the lock "${name}" was given up`);
+  return new ClusterError("CANCELLED", `Stopped waiting for the lock "${name}"`);
 }
 
 function ttlOf(args: ParsedArguments): Millis {
   const text = args.text("ttl");
   const ttlMs = text === undefined ? LEASE_TTL_MS : parseDuration(text);
   if (ttlMs >= LEASE_MIN_MS && ttlMs <= LEASE_MAX_MS) return ttlMs;
-  throw new UsageError(`Invalid ${args.sourceOf("ttl")} "${text}": it is ${LEASE_MIN_MS}ms to 24h`);
+  throw new UsageError(
+    `Invalid ${args.sourceOf("ttl")} "${text}": expected ${LEASE_MIN_MS}ms to 24h`,
+  );
 }

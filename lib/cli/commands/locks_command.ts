@@ -10,19 +10,17 @@ import { formatAge } from "../../core/mod.ts";
 /** `muster locks [PREFIX]`: who holds what. */
 export const locksCommand: Command = {
   name: "locks",
-  summary: "the locks that are held: by whom, and who waits",
+  summary: "list locks with their holders and waiters",
   usage: ["locks [LOCK]"],
   flags: CLIENT_FLAGS,
-  details: "Below the holder of a lock stand those that wait, in the order in which they get it. " +
-    "LEASE is what it is held with (MUSTER_LOCK_LEASE of muster lock), TOKEN the fencing " +
-    "token, TTL how long the holder may be silent, LEFT when the lock goes to the next " +
-    "unless the holder is heard. OWNER is the token with which a program uses a secured " +
-    "cluster (muster token list); it is - for members, and in a plain cluster. The master " +
-    "answers, through any member.",
+  details: "Waiters are listed below the holder, in queue order. LEASE is the holder's lease " +
+    "(MUSTER_LOCK_LEASE), TOKEN the fencing token, TTL the lease's time to live, and LEFT the " +
+    "time until it expires unless renewed. OWNER is the client's access token (muster token " +
+    "list), or - for members and in an unsecured cluster. The data comes from the master.",
   examples: [
     ["muster locks", "all of them"],
-    ["muster locks nightly --json", "those whose names begin so, for a program"],
-    ["muster leases", "what else lives only while somebody keeps it alive"],
+    ["muster locks nightly --json", "locks with this prefix, as JSON"],
+    ["muster leases", "list the leases"],
   ],
   arguments: [0, 1],
   async run(args, context) {
@@ -38,13 +36,12 @@ export const locksCommand: Command = {
 /** `muster leases`: what lives only while somebody keeps it alive. */
 export const leasesCommand: Command = {
   name: "leases",
-  summary: "the leases, and the keys that end with them",
+  summary: "list leases and their keys",
   usage: ["leases"],
   flags: CLIENT_FLAGS,
-  details: "A lease ends when nobody has kept it alive for its TTL; LEFT is when that is, unless " +
-    "its program is heard. Then its keys are deleted (kv put --lease), and its locks go to " +
-    "the next (muster locks). NAMES are some of the keys: in a secured cluster those that " +
-    "you may read.",
+  details: "A lease expires if it is not renewed within its TTL; LEFT is the time remaining. " +
+    "Its keys (kv put --lease) are then deleted and its locks released. NAMES shows some of its " +
+    "keys, limited to those that you may read.",
   examples: [["muster leases", "all of them"], ["muster leases --json", "for a program"]],
   arguments: [0, 0],
   async run(args, context) {

@@ -13,25 +13,26 @@ import { membersOf, withClient } from "../access/with_client.ts";
 /** `muster login`: remembers how to use a secured cluster. */
 export const loginCommand: Command = {
   name: "login",
-  summary: "secured clusters: remember the token and the members, so that commands need neither",
+  summary: "save a secured cluster's address and token for later commands",
   usage: ["login --clusterip HOST:PORT --token @FILE [FLAGS]"],
   flags: [
     CLUSTER_FLAG,
-    { name: "name", value: "NAME", summary: "what to call it (the beginning of the cluster's id)" },
+    { name: "name", value: "NAME", summary: "name of the login (the start of the cluster's id)" },
     JSON_FLAG,
     TIMEOUT_FLAG,
   ],
-  details: "The token is tried, and then stored in your configuration folder, readable by you " +
-    "alone. Commands without --clusterip use the latest login; muster context lists and " +
-    "chooses. From the source tree it needs --allow-env, and --allow-read and --allow-write " +
-    "of that folder.",
+  details: "Verifies the token and stores it in your configuration directory, readable only by " +
+    "you. Commands without --clusterip use the latest login; muster context lists and selects " +
+    "logins. When run from source, this needs --allow-env, and --allow-read and --allow-write " +
+    "for that directory.",
   examples: [["muster login --clusterip 10.0.0.1 --token @admin.token", "then: muster members"]],
   arguments: [0, 0],
   async run(args, context) {
     const given = args.text("token");
     if (given === undefined) {
       throw new UsageError(
-        "login needs --token @FILE: the founder of the cluster has the first one",
+        "login needs --token @FILE: the first admin token is on the node that created the " +
+          "cluster",
         {
           missing: "token",
         },
@@ -51,7 +52,7 @@ export const loginCommand: Command = {
     context.output.out(
       args.isOn("json")
         ? jsonLine({ name, cluster: view.cluster, addresses })
-        : `Logged in to ${sanitize(name)}: commands without --clusterip mean it from now on`,
+        : `Logged in to ${sanitize(name)}: commands now use this cluster by default`,
     );
     return EXIT.done;
   },

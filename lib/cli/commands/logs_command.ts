@@ -27,20 +27,29 @@ const LINES = 20;
 /** `muster logs NAME`: what the workers of a program write. */
 export const logsCommand: Command = {
   name: "logs",
-  summary: "what the workers of a program write",
+  summary: "show a program's logs",
   usage: ["logs PROGRAM[#WORKER] [--lines N] [--follow] [--node NODE]"],
   flags: [
-    { name: "follow", aliases: ["f"], summary: "go on with what comes, until Ctrl-C or --timeout" },
-    { name: "lines", aliases: ["n", "tail"], value: "N", summary: `the last so many (${LINES})` },
+    {
+      name: "follow",
+      aliases: ["f"],
+      summary: "keep printing new lines until Ctrl-C or --timeout",
+    },
+    {
+      name: "lines",
+      aliases: ["n", "tail"],
+      value: "N",
+      summary: `number of recent lines to show (${LINES})`,
+    },
     NODE_FLAG,
     ...CLIENT_FLAGS,
   ],
-  details: "A node keeps the last 200 lines of each worker, and those of the worker before it: " +
-    "what it writes to standard error, what it writes to standard output that is not " +
-    "a message, and what became of the worker. With --json each line is an object.",
+  details: "A node keeps the last 200 lines of each worker and of its predecessor: stderr, any " +
+    "stdout that is not a protocol message, and lifecycle events. With --json, each line is an " +
+    "object.",
   examples: [
-    ["muster logs greet --follow", "of all its workers in the cluster"],
-    ["muster logs greet#2 -n 100", "of one"],
+    ["muster logs greet --follow", "all of its workers in the cluster"],
+    ["muster logs greet#2 -n 100", "one worker"],
   ],
   arguments: [1, 1],
   async run(args, context) {

@@ -31,22 +31,22 @@ import { type ClusterAccess, withClient } from "../access/with_client.ts";
 /** `muster members`: who is here. */
 export const membersCommand: Command = {
   name: "members",
-  summary: "who is here, and who is the master",
+  summary: "list the members and the master",
   usage: ["members [--state STATE] [--tag K=V] [--all] [--watch]"],
   flags: [
     { name: "state", value: LISTED_STATES.join("|"), summary: "only members in this state" },
     { name: "tag", value: "K=V", isRepeatable: true, summary: "only members with this tag" },
-    { name: "all", summary: "earlier lives, removed members and observers that left, too" },
-    { name: "watch", summary: "go on: redraw on a terminal, else a line for each change" },
+    { name: "all", summary: "include replaced and removed members, and observers that left" },
+    { name: "watch", summary: "keep updating: redraw on a terminal, otherwise print each change" },
     ...CLIENT_FLAGS,
   ],
-  details: "SINCE is how long the asked node has known the state, RTT what its own probes take. " +
-    "--watch goes on until --timeout; with --json it prints all members again, on one line, " +
-    "after each change. It fails when the asked node goes away, or is silent for 15 s.",
+  details: "SINCE is how long the contacted node has seen that state, and RTT is the round-trip " +
+    "time of its probes. --watch runs until --timeout; with --json it prints the whole list on " +
+    "one line after each change. It fails if the node disconnects or is unresponsive for 15 s.",
   examples: [
     ["muster members", "the members as the node on port 8001 sees them"],
-    ["muster members --state dead --json", "the dead, for a program"],
-    ["muster members --tag zone=a --watch", "those of one zone, until Ctrl-C"],
+    ["muster members --state dead --json", "dead members, as JSON"],
+    ["muster members --tag zone=a --watch", "watch one zone until Ctrl-C"],
   ],
   arguments: [0, 0],
   async run(args, context) {

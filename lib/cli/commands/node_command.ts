@@ -26,95 +26,99 @@ const STATE_FLAGS: readonly Flag[] = [
   {
     name: "state",
     value: "URL",
-    summary: "what keeps the state: the members (embedded), or etcd://HOST:PORT[,…][/PREFIX]",
+    summary: "state backend: embedded (default), or etcd://HOST:PORT[,…][/PREFIX]",
   },
   {
     name: "state-ca",
     value: "FILE",
-    summary: "with etcds://, the authority that signed etcd's certificates (the system's)",
+    summary: "CA certificate for etcds:// (the system's trust store)",
   },
-  { name: "state-cert", value: "FILE", summary: "a certificate, when etcd asks for one" },
-  { name: "state-key", value: "FILE", summary: "its key" },
-  { name: "state-user", value: "NAME", summary: "a user of etcd" },
+  { name: "state-cert", value: "FILE", summary: "client certificate for etcd" },
+  { name: "state-key", value: "FILE", summary: "private key of that certificate" },
+  { name: "state-user", value: "NAME", summary: "etcd user name" },
   {
     name: "state-password-file",
     value: "FILE",
-    summary: "the password of that user; or set MUSTER_STATE_PASSWORD",
+    summary: "file with that user's password; or set MUSTER_STATE_PASSWORD",
   },
 ];
 
 /** What a node is told by. */
 export const NODE_FLAGS: readonly Flag[] = [
-  { name: "myport", value: "N", summary: "port to listen on (8001); 0: any free one, printed" },
+  { name: "myport", value: "N", summary: "port to listen on (8001); 0 picks a free port" },
   {
     ...CLUSTER_FLAG,
-    summary: "members to join through (127.0.0.1:8001; with --data none)",
+    summary: "members to join through (127.0.0.1:8001; none with --data)",
   },
   {
     name: "makeMasterOnError",
     mayBeFollowedByTruth: true,
-    summary: "found a new cluster, as its master, if none of them answers",
+    summary: "create a new cluster, as its master, if no member answers",
   },
-  { name: "expect", value: "N", summary: "found one cluster with N nodes that name each other" },
+  {
+    name: "expect",
+    value: "N",
+    summary: "create a cluster once N nodes that list each other are up",
+  },
   {
     name: "host",
     value: "ADDR",
-    summary: "address to bind (127.0.0.1; all to join other machines)",
+    summary: "address to bind (127.0.0.1; all interfaces when joining another machine)",
   },
   { name: "advertise", value: "HOST:PORT", summary: "address that others dial (inferred)" },
-  { name: "name", value: "NAME", summary: "a name for people, unique in the cluster (HOST:PORT)" },
+  { name: "name", value: "NAME", summary: "node name, unique in the cluster (HOST:PORT)" },
   { name: "tag", value: "K=V", isRepeatable: true, summary: "metadata that other members see" },
   {
     name: "data",
     value: "DIR",
-    summary: "keep identity, log and state on disk, to come back with them",
+    summary: "data directory: keeps the identity, log and state across restarts",
   },
   {
     name: "force-new-cluster",
-    summary: "with --data, when most voters are lost for good: go on with what this node has",
+    summary: "recover from a permanently lost majority, using this node's --data",
   },
   {
     name: "services",
     value: "FILE",
-    summary: "programs that serve here, as muster serve --config runs them",
+    summary: "run the programs in this services.json",
   },
   { name: "profile", value: PROFILES.join("|"), summary: "timing (lan)" },
-  { name: "log", value: LOG_MODES.join("|"), summary: "what the node prints (pretty)" },
+  { name: "log", value: LOG_MODES.join("|"), summary: "log format (pretty)" },
   {
     name: "http",
     value: "[HOST:]PORT",
-    summary: "a status page, metrics and the cluster over HTTP, on this machine alone",
+    summary: "serve the status page, metrics and HTTP API on loopback",
   },
   {
     name: "http-name",
     value: "HOST[:PORT]",
     isRepeatable: true,
-    summary: "a name by which a proxy with its own TLS asks for them",
+    summary: "host name to accept from a reverse proxy",
   },
   TRACE_FLAG,
-  { name: "observer", summary: "a member that never votes, and founds no cluster" },
+  { name: "observer", summary: "never vote or create a cluster" },
   {
     name: "drain-timeout",
     value: "DURATION",
-    summary: "how long leaving may take: it waits for the calls that are under way (10s)",
+    summary: "how long shutdown waits for calls in flight (10s)",
   },
   ...STATE_FLAGS,
   ...SECURITY_FLAGS,
-  { name: "insecure", summary: "allow an open cluster beyond this machine, on purpose" },
+  { name: "insecure", summary: "allow an unsecured node to listen beyond loopback" },
   { name: "version", summary: "print the version" },
 ];
 
 /** `muster`: a node, until it leaves. */
 export const nodeCommand: Command = {
   name: "",
-  summary: "turn machines into a cluster: this one becomes a node of it",
+  summary: "turn a few machines into a cluster",
   usage: ["[FLAGS]", "COMMAND [ARGUMENTS] [FLAGS]"],
   flags: NODE_FLAGS,
   examples: [
     ["muster --makeMasterOnError", "the first node: master, on port 8001"],
     ["muster --myport 8002 --clusterip 127.0.0.1:8001", "join through it"],
     ["muster --myport 8003 --clusterip 127.0.0.1:8002", "or through any other member"],
-    ["muster members", "who is here"],
+    ["muster members", "list the members"],
   ],
   details: "Before it founds a cluster, a node waits half a second: if members of a cluster that " +
     "it was in before dial its address, it joins through them. So a first node that is " +
@@ -165,7 +169,7 @@ async function runNode(args: ParsedArguments, context: CommandContext): Promise<
   const isOpen = security === undefined && folder === undefined;
   checkOptions(isOpen ? options : { ...options, insecure: true });
   if (options.forceNewCluster === true && folder === undefined) {
-    throw new UsageError("--force-new-cluster needs --data DIR: the folder to go on from", {
+    throw new UsageError("--force-new-cluster needs --data DIR: the directory to recover from", {
       missing: "data",
     });
   }

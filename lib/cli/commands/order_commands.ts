@@ -8,11 +8,11 @@ import { UsageError } from "../exit_code.ts";
 /** `muster start NAME`: of a program that serves. */
 export const startCommand: Command = {
   name: "start",
-  summary: "run a stopped program again",
+  summary: "start a stopped program",
   usage: ["start PROGRAM [--node NODE]", "start --group GROUP [--node NODE]"],
   flags: [GROUP_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
-  details: "A worker that waits for its back-off after a crash is started at once. The command " +
-    "fails when the first worker does; the node keeps trying all the same.",
+  details: "Also starts workers that are in crash backoff. The command fails if the first " +
+    "worker does, but the node keeps retrying.",
   examples: [
     ["muster start greet", "on all members that have it"],
   ],
@@ -23,14 +23,14 @@ export const startCommand: Command = {
 /** `muster stop NAME`: of a program that serves. */
 export const stopCommand: Command = {
   name: "stop",
-  summary: "end a program that serves, in order",
+  summary: "stop a program gracefully",
   usage: ["stop PROGRAM [--node NODE]", "stop --group GROUP [--node NODE]"],
   flags: [GROUP_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
-  details: "Calls that are under way are answered; those that wait are refused, and callers try " +
-    "other members. This is not remembered: a node that is restarted runs the program again.",
+  details: "Calls in flight finish. Queued calls are rejected, and their callers try other " +
+    "members. The program runs again when its node restarts.",
   examples: [
     ["muster stop greet", "on all members that run it"],
-    ["muster stop greet --node node2", "there alone: the others go on serving"],
+    ["muster stop greet --node node2", "on one member only"],
   ],
   arguments: [0, 1],
   run: (args, context) => orderPrograms(args, context, "stop", "stopped"),
@@ -39,13 +39,13 @@ export const stopCommand: Command = {
 /** `muster restart NAME`: of a program that serves. */
 export const restartCommand: Command = {
   name: "restart",
-  summary: "stop the workers of a program in order, and start them again",
+  summary: "stop a program's workers gracefully and start them again",
   usage: ["restart PROGRAM [--node NODE]", "restart --group GROUP [--node NODE]"],
   flags: [GROUP_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
   details:
-    "All members do so at once, each when its calls are answered; calls that come meanwhile " +
-    "wait, or go elsewhere. Counted crashes are forgotten. To lose no time and no call, use " +
-    "muster reload.",
+    "All members restart the program at the same time, after its calls finish. New calls wait " +
+    "or go elsewhere, and crash counts are reset. To avoid the interruption, use muster " +
+    "reload.",
   examples: [
     ["muster restart greet", "on all members that run it"],
   ],
@@ -56,15 +56,14 @@ export const restartCommand: Command = {
 /** `muster scale NAME N`: another number of workers. */
 export const scaleCommand: Command = {
   name: "scale",
-  summary: "change the number of workers of a program",
+  summary: "change a program's number of workers",
   usage: ["scale PROGRAM N|MIN..MAX [--node NODE]"],
   flags: [NODE_FLAG, ...CLIENT_FLAGS],
-  details: "Each member that runs the program then has that many workers; with a range, more run " +
-    "while calls wait. This is not remembered: a node that is restarted has as many as it " +
-    "is started with.",
+  details: "Sets the number of workers on each member that runs the program. With a range, " +
+    "workers are added while calls are queued. The setting lasts until the node restarts.",
   examples: [
-    ["muster scale greet 4", "four at each member"],
-    ["muster scale greet 1..8 --node node2", "one to eight there"],
+    ["muster scale greet 4", "four on each member"],
+    ["muster scale greet 1..8 --node node2", "one to eight on that member"],
   ],
   arguments: [2, 2],
   run(args, context) {

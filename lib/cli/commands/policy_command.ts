@@ -12,20 +12,20 @@ import { askState } from "../../client/mod.ts";
 /** `muster policy …`: how services are called, cluster-wide. */
 export const policyCommand: Command = {
   name: "policy",
-  summary: "how a service is called, cluster-wide: set, get, list and del",
+  summary: "manage a service's timeout, retry and load-balancing policy",
   usage: ["policy set|get|list|del [ARGUMENTS] [FLAGS]"],
   flags: [],
-  details:
-    "What a call itself says counts more than its service's policy, and that more than the defaults:\n" +
-    "  timeoutMs   when a call is given up (5000)\n" +
-    "  balance     least: the less loaded of two, this member first; round-robin; random (least)\n" +
-    "  idempotent  whether calls are harmless when done twice: then they are tried again (false)\n" +
-    "  retries     how often, when it is unknown whether they were done: 0 to 8 (2)\n" +
-    "  breaker     null: members at which calls fail get further calls all the same",
+  details: "A call's own options override the service's policy, which overrides the defaults:\n" +
+    "  timeoutMs   call timeout (5000)\n" +
+    "  balance     least (the less loaded of two, preferring this member), round-robin or " +
+    "random (least)\n" +
+    "  idempotent  whether calls are safe to repeat, and so to retry (false)\n" +
+    "  retries     retries after an unknown outcome: 0 to 8 (2)\n" +
+    "  breaker     null disables the circuit breaker",
   examples: [
-    [`muster policy set report '{"timeoutMs":60000}'`, "its calls have a minute"],
-    [`muster policy set price '{"idempotent":true}'`, "lost ones are made again"],
-    ["muster policy del report", "as without"],
+    [`muster policy set report '{"timeoutMs":60000}'`, "a one-minute timeout"],
+    [`muster policy set price '{"idempotent":true}'`, "retry lost calls"],
+    ["muster policy del report", "return to the defaults"],
   ],
   arguments: [0, 0],
   subcommands: {
@@ -40,11 +40,10 @@ export const policyCommand: Command = {
 /** `muster policy set SERVICE JSON`. */
 const policySetCommand: Command = {
   name: "policy set",
-  summary: "set how a service is called, in the place of what was set",
+  summary: "set or replace a service's policy",
   usage: ["policy set SERVICE JSON"],
   flags: CLIENT_FLAGS,
-  details:
-    "The fields are those of muster policy --help; those that are left out have their defaults.",
+  details: "See muster policy --help for the fields. Omitted fields use their defaults.",
   examples: [[`muster policy set greet '{"timeoutMs":2000,"balance":"round-robin"}'`, ""]],
   arguments: [2, 2],
   async run(args, context) {
@@ -64,11 +63,10 @@ const policySetCommand: Command = {
 /** `muster policy get SERVICE`. */
 const policyGetCommand: Command = {
   name: "policy get",
-  summary: "how a service is called",
+  summary: "show a service's policy",
   usage: ["policy get SERVICE"],
   flags: CLIENT_FLAGS,
-  details:
-    "A service without a policy is a failure (exit code 1); with --json it is null, and no failure.",
+  details: "A service without a policy exits with 1; with --json it prints null and exits with 0.",
   examples: [["muster policy get greet", '{"timeoutMs":2000}']],
   arguments: [1, 1],
   async run(args, context) {
@@ -88,10 +86,10 @@ const policyGetCommand: Command = {
 /** `muster policy list`. */
 const policyListCommand: Command = {
   name: "policy list",
-  summary: "all policies",
+  summary: "list all policies",
   usage: ["policy list"],
   flags: CLIENT_FLAGS,
-  examples: [["muster policy list", "by the names of the services"]],
+  examples: [["muster policy list", "sorted by service"]],
   arguments: [0, 0],
   async run(args, context) {
     const policies = await withClient(args, context, allPolicies);
@@ -114,7 +112,7 @@ const policyListCommand: Command = {
 /** `muster policy del SERVICE`. */
 const policyDelCommand: Command = {
   name: "policy del",
-  summary: "take a service's policy away: it is called as any other then",
+  summary: "delete a service's policy",
   usage: ["policy del SERVICE"],
   flags: CLIENT_FLAGS,
   examples: [["muster policy del greet", ""]],
@@ -129,7 +127,7 @@ const policyDelCommand: Command = {
     const { output } = context;
     const name = sanitize(service);
     if (args.isOn("json")) output.out(jsonLine({ service, deleted }));
-    else output.out(deleted ? `Deleted that of ${name}` : `${name} had no policy`);
+    else output.out(deleted ? `Deleted the policy for ${name}` : `${name} had no policy`);
     return EXIT.done;
   },
 };

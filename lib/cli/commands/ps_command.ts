@@ -26,27 +26,27 @@ import { type ClusterAccess, withClient } from "../access/with_client.ts";
 export const NODE_FLAG = {
   name: "node",
   value: "NODE",
-  summary: "only this member: a name, an address or an id (all that serve)",
+  summary: "only this member: a name, an address or an id (all that run programs)",
 } as const;
 
 /** `muster ps`: the programs that serve. */
 export const psCommand: Command = {
   name: "ps",
-  summary: "the programs that serve, with their workers",
+  summary: "list supervised programs and their workers",
   usage: ["ps [--node NODE] [--watch]"],
   flags: [
     NODE_FLAG,
-    { name: "watch", summary: "look again each second, until Ctrl-C or --timeout" },
+    { name: "watch", summary: "refresh every second until Ctrl-C or --timeout" },
     ...CLIENT_FLAGS,
   ],
   details:
-    "BUSY is how many calls a worker has, of those that it takes at once; WAITING how many " +
-    "wait until a worker of the program has time. A worker in the state waiting has ended, " +
-    "and is started again after its back-off. MEMORY and CPU include all that the worker " +
-    "started; they need --allow-run=ps at its node. With --json --watch each look is a line.",
+    "BUSY is a worker's calls in flight and its concurrency limit. WAITING is the program's " +
+    "queued calls. A worker in the state waiting has exited and restarts after a backoff. " +
+    "MEMORY and CPU include child processes, and need --allow-run=ps on the node. With --json " +
+    "--watch, each refresh is one line.",
   examples: [
-    ["muster ps", "of the whole cluster"],
-    ["muster ps --watch", "each second anew"],
+    ["muster ps", "the whole cluster"],
+    ["muster ps --watch", "refresh every second"],
   ],
   arguments: [0, 0],
   async run(args, context) {
@@ -112,8 +112,8 @@ export function programsTable({ programs, silent }: ClusterPrograms, paint: Pain
   const header = titles.map((title) => paint("heading", title));
   // Whether members that do not answer run any is unknown.
   const nothing = silent.length === 0
-    ? "No program serves"
-    : "No program serves, as far as is known";
+    ? "No programs are running"
+    : "No programs are running on the members that answered";
   return [
     programs.length === 0 ? nothing : formatTable([header, ...rows], RIGHT_ALIGNED, {
       columns: paint.columns,

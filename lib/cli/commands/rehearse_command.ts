@@ -19,16 +19,16 @@ import type { Millis } from "../../core/mod.ts";
 /** `muster rehearse`: what would happen, before it does. */
 export const rehearseCommand: Command = {
   name: "rehearse",
-  summary: "simulate a cluster's membership under faults: who would believe what when",
+  summary: "simulate failure detection under faults",
   usage: ["rehearse [--nodes N] [--kill N@T] [--stop N@T+D] [--partition A,B/C,D@T+D] [FLAGS]"],
   flags: [...REHEARSAL_FLAGS, JSON_FLAG],
-  details: "It runs the very code of the nodes over a simulated network: nothing is started, no " +
-    "cluster is touched, and the same seed gives the same run. Members are numbered from 1; " +
-    "T is the time from the beginning, D how long.",
+  details: "Runs the real membership code on a simulated network, without starting processes or " +
+    "contacting a cluster. The same seed repeats the run. Members are numbered from 1, T is the " +
+    "time since the start, and D is a duration.",
   examples: [
     ["muster rehearse --kill 3@10s", "a crash in a cluster of five"],
     ["muster rehearse --stop 2@5s+10s --loss 5%", "a process that stalls, on a poor network"],
-    ["muster rehearse --partition 1,2/3,4,5@10s+10s --svg plot.svg", "a partition, drawn"],
+    ["muster rehearse --partition 1,2/3,4,5@10s+10s --svg plot.svg", "plot a partition"],
   ],
   arguments: [0, 0],
   async run(args, { output, replaceFile, progress: begin }) {
@@ -63,7 +63,7 @@ export const rehearseCommand: Command = {
     } else {
       const paint = paletteFor(output.isTerminal, output.columns);
       for (const line of timelineLines(timeline, paint)) output.out(line);
-      if (timeline.dropped > 0) output.out(`(${timeline.dropped} later beliefs are not shown)`);
+      if (timeline.dropped > 0) output.out(`(${timeline.dropped} later changes are not shown)`);
       if (timeline.beliefs.length + timeline.marks.length > 0) output.out("");
       for (const line of summaryLines(summary, paint)) output.out(line);
     }
@@ -125,10 +125,10 @@ export function summaryLines(summary: Summary, paint: Paint): string[] {
     `${wrongSuspicions} wrong suspicions, ${wrongDeaths} wrong verdicts`,
     `each member sent ${messagesPerSecond.toFixed(1)} messages, ${
       bytesPerSecond.toFixed(0)
-    } bytes a second`,
+    } bytes per second`,
     summary.isWhole
-      ? paint("good", "in the end all that run see all that run alive")
-      : paint("bad", "in the end not all that run see all that run alive"),
+      ? paint("good", "at the end, all running members see each other as alive")
+      : paint("bad", "at the end, some running members do not see each other as alive"),
   ];
 }
 

@@ -23,7 +23,7 @@ import { type ClusterAccess, withClient } from "../access/with_client.ts";
 /** `muster remove NODE`: a member is forced out. */
 export const removeCommand: Command = {
   name: "remove",
-  summary: "force a member out, or forget one that is gone; it can come back only as a new node",
+  summary: "remove a member permanently",
   usage: ["remove NODE"],
   flags: [
     CLUSTER_FLAG,
@@ -31,14 +31,13 @@ export const removeCommand: Command = {
     { ...TIMEOUT_FLAG, summary: "how long to wait, like 500ms, 5s or 1m30s (20s)" },
     FORCE_FLAG,
   ],
-  details: "NODE is a name, an address, an id or the beginning of one; when it means several " +
-    "members, their ids are listed and nobody is removed. A removed node that is still " +
-    "running ends with exit code 4. members lists removed nodes only with --all. A voter " +
-    "loses its vote first, as in leave: when the others are not a majority it stays, unless " +
-    "you say --force.",
+  details: "NODE is a name, an address, an id or an id prefix. If it is ambiguous, the matching " +
+    "ids are listed and nothing is removed. A removed node exits with code 4 and can rejoin " +
+    "only as a new node; members --all lists it. A voter is not removed if the others would " +
+    "lose their quorum, unless you pass --force.",
   examples: [
     ["muster remove node3", "through the node on port 8001"],
-    ["muster remove 01a214f0-4c2e", "of two that had one name, that one"],
+    ["muster remove 01a214f0-4c2e", "by id, when two share a name"],
   ],
   arguments: [1, 1],
   async run(args, context) {
@@ -60,7 +59,9 @@ export const removeCommand: Command = {
       const { unheard } = answer;
       if (Array.isArray(unheard) && unheard.length > 0) {
         const names = sanitize(unheard.join(", "));
-        context.output.err(`Not all have heard of it, and let it in until they do: ${names}`);
+        context.output.err(
+          `These members have not learned of the removal and still accept the node: ${names}`,
+        );
       }
       const advice = adviceAfter(answer);
       if (advice !== undefined) context.output.err(advice);
@@ -85,7 +86,7 @@ async function othersThan(node: string, { client, ask }: ClusterAccess): Promise
 function adviceAfter({ certificateEndsAt, knewAuthority }: JsonObject): string | undefined {
   if (typeof certificateEndsAt !== "number") return undefined;
   const until = isoTime(certificateEndsAt);
-  const danger = `Until ${until} it can still pose as a member to programs and new machines`;
-  const more = knewAuthority === true ? ", and it knew the key that signs certificates" : "";
-  return `${danger}${more}: if it may be hostile, muster ca --rotate --stolen`;
+  const danger = `Until ${until} it can still impersonate a member to clients and new machines`;
+  const more = knewAuthority === true ? ", and it knew the CA key" : "";
+  return `${danger}${more}: if it may be compromised, run muster ca --rotate --stolen`;
 }

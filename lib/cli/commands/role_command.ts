@@ -8,17 +8,16 @@ import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 /** `muster role [NAME [RULE…]]`: what tokens allow. */
 export const roleCommand: Command = {
   name: "role",
-  summary: "secured clusters: the roles of tokens, and what each allows",
+  summary: "list, define or delete access control roles",
   usage: ["role [ROLE]", "role ROLE RULE…", "role ROLE --delete"],
   flags: [{ name: "delete", summary: "delete the role" }, ...CLIENT_FLAGS],
-  details: "A rule is an action, and for keys, locks and services the names that it is for: one " +
-    "name, or with a star at its end all that begin so. Actions: see, read, write, lock, " +
-    "call, offer, operate, admin. What no rule allows is forbidden; no rule forbids. " +
-    "Changes hold for tokens in use within a second.",
+  details: "A rule allows an action: see, read, write, lock, call, offer, operate or admin. For " +
+    "keys, locks and services it also takes a name, or a prefix followed by *. Anything that no " +
+    "rule allows is denied. Changes apply to existing tokens within a second.",
   examples: [
     ["muster role", "all roles"],
-    ["muster role shop see 'read:shop/*' 'write:shop/*' 'call:mail'", "make or change one"],
-    ["muster token create --role shop", "a token with it"],
+    ["muster role shop see 'read:shop/*' 'write:shop/*' 'call:mail'", "create or replace a role"],
+    ["muster token create --role shop", "create a token with that role"],
   ],
   arguments: [0, Infinity],
   async run(args, context) {

@@ -7,12 +7,13 @@ import { withClient } from "../access/with_client.ts";
 /** `muster rtt [FROM] TO`: how far apart two members are. */
 export const rttCommand: Command = {
   name: "rtt",
-  summary: "the round-trip time between two members, as the first measures it",
+  summary: "show the round-trip time between two members",
   usage: ["rtt [FROM] TO"],
   flags: CLIENT_FLAGS,
   details:
-    "FROM and TO are names, addresses or ids; FROM is the asked node when it is not given. " +
-    "It is the smoothed time of FROM's own probes, which come every few hundred milliseconds.",
+    "FROM and TO are names, addresses or ids. FROM defaults to the contacted node. The result " +
+    "is the smoothed round-trip time of FROM's probes, which it sends every few hundred " +
+    "milliseconds.",
   examples: [
     ["muster rtt node3", "from the node on port 8001"],
     ["muster rtt node2 node3", "between two others"],

@@ -26,31 +26,33 @@ import { membersOf } from "../access/with_client.ts";
 /** `muster run --on-master -- CMD…`: a program that runs where the master is. */
 export const runCommand: Command = {
   name: "run",
-  summary: "run a program exactly while the node beside it is the master",
+  summary: "run a program only while the local node is the master",
   usage: ["run --on-master [FLAGS] -- CMD [ARGUMENTS]"],
   flags: [
-    { name: "on-master", summary: "while the node is the master: a singleton that moves with it" },
-    { ...CLUSTER_FLAG, summary: "the node beside it: the first address alone (127.0.0.1:8001)" },
-    { ...JSON_FLAG, summary: "errors as JSON; the output is CMD's own" },
+    { name: "on-master", summary: "run CMD while the node is the master" },
+    {
+      ...CLUSTER_FLAG,
+      summary: "the node to follow; only the first address is used (127.0.0.1:8001)",
+    },
+    { ...JSON_FLAG, summary: "print errors as JSON; CMD's output is unchanged" },
   ],
-  details: "Start it beside the node on each machine. It starts CMD when its node becomes the " +
-    "master, with MUSTER_TERM (the term, which is the fencing token: larger than that of " +
-    "every master before) and MUSTER_NODE (the node's name) in the environment. It ends CMD " +
-    "(SIGTERM, after 5 s SIGKILL) when the node is no longer the master, leads another " +
-    "term, or does not answer for a second. Until then two may overlap: what CMD writes to " +
-    "should refuse a smaller term. When CMD ends by itself, muster exits with its exit " +
-    "code: a service manager may start it again. It waits until the node is there; when a " +
-    "node of another cluster is in its place, it exits with code 4.\n" +
+  details: "Run this next to the node on each machine. It starts CMD when the node becomes the " +
+    "master, with MUSTER_NODE (the node's name) and MUSTER_TERM (an increasing fencing token). " +
+    "It stops CMD (SIGTERM, then SIGKILL after 5 s) when the node loses leadership, starts a " +
+    "new term, or is unresponsive for a second. Two copies can briefly overlap, so the resource " +
+    "that CMD writes to should reject older terms. If CMD exits, muster exits with the same " +
+    "code. It waits for the node to come up, and exits with 4 if the node belongs to a " +
+    "different cluster than before.\n" +
     PROGRAM_DETAILS,
   examples: [
-    ["muster run --on-master -- ./scheduler", "beside the node on port 8001"],
-    ["muster run --on-master --clusterip 127.0.0.1:8002 -- ./scheduler", "beside another"],
+    ["muster run --on-master -- ./scheduler", "follow the node on port 8001"],
+    ["muster run --on-master --clusterip 127.0.0.1:8002 -- ./scheduler", "follow another node"],
   ],
   arguments: [1, Infinity],
   async run(args, context) {
     const command = args.positionals;
     if (!args.isOn("on-master")) {
-      throw new UsageError("run needs --on-master: where else should it run?");
+      throw new UsageError("run needs --on-master");
     }
     const supervising = await checkProgram(context, command[0] as string, args.isOn("json"));
     const [address] = membersOf(args);

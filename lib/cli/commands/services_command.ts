@@ -17,18 +17,16 @@ import { type ClusterAccess, withClient } from "../access/with_client.ts";
 /** `muster services [NAME]`: what the cluster does. */
 export const servicesCommand: Command = {
   name: "services",
-  summary: "the services that members offer, and how they do",
+  summary: "list services with their call rates and latency",
   usage: ["services [SERVICE]"],
   flags: CLIENT_FLAGS,
-  details:
-    "CALLS/S and FAILED/S are averages of the last ten seconds; P50 and P99 are percentiles " +
-    "of the duration since the members started. WORKERS counts programs: a - is a handler " +
-    "in a member's own process. With SERVICE there is a row for each member that offers it, " +
-    "and its policy. BREAKER lists callers that send a member no calls at present, because " +
-    "their last ones failed there.",
+  details: "CALLS/S and FAILED/S are averages over the last ten seconds. P50 and P99 are latency " +
+    "percentiles since the members started. WORKERS is - for a handler inside a member's own " +
+    "process. With SERVICE, shows its policy and one row per member. BREAKER lists the " +
+    "callers whose circuit breaker for that member is open.",
   examples: [
     ["muster services", "all of them"],
-    ["muster services greet", "who offers greet, and how each does"],
+    ["muster services greet", "greet, by member"],
   ],
   arguments: [0, 1],
   async run(args, context) {

@@ -12,19 +12,19 @@ import { NODE_FLAG } from "./ps_command.ts";
 /** `muster stats`: what members counted of their calls. */
 export const statsCommand: Command = {
   name: "stats",
-  summary: "what each member counted: calls served, calls made, and their times",
+  summary: "show call counts and latency per member",
   usage: ["stats [--node NODE]"],
   flags: [
     { ...NODE_FLAG, summary: "only this member: a name, an address or an id (all)" },
     ...CLIENT_FLAGS,
   ],
-  details: "REPLIES and FAILURES count since the member started; muster services --help explains " +
-    "the other columns. RETRIES counts calls that a member made again: those that were " +
-    "never started, and idempotent ones. For each service a member may retry 100 times at " +
-    "once, and once more for every ten calls that succeed.",
+  details: "REPLIES and FAILURES count from the member's start; muster services --help explains " +
+    "the other columns. RETRIES counts repeated calls, which either never started or are " +
+    "idempotent. Each member has a retry budget of 100 per service, refilled by one for every " +
+    "ten successful calls.",
   examples: [
-    ["muster stats", "of all members"],
-    ["muster stats --node node2 --json", "of one, for a program"],
+    ["muster stats", "all members"],
+    ["muster stats --node node2 --json", "one member, as JSON"],
   ],
   arguments: [0, 0],
   async run(args, context) {

@@ -10,21 +10,20 @@ import { membersOf } from "../access/with_client.ts";
 /** `muster top`: the cluster on one screen. */
 export const topCommand: Command = {
   name: "top",
-  summary: "the cluster on one screen, live: health, load, events",
+  summary: "show a live view of health, load and events",
   usage: ["top [--once]"],
   flags: [
-    { name: "once", summary: "print it once, as it does when the output is not a terminal" },
+    { name: "once", summary: "print once and exit (the default when not on a terminal)" },
     ...CLIENT_FLAGS,
   ],
   details:
-    "On a terminal ? lists the keys: choose a member, Enter says why it is in its state, s " +
-    "sorts, / filters. When the member that is asked dies, top goes on through another. " +
-    "With --json it prints all numbers each second, on one line. MEMORY and CPU need a " +
-    "member whose process may read them.",
+    "Press ? for the keys: Enter explains the selected member's state, s sorts, and / filters. " +
+    "If the contacted member dies, top switches to another. With --json it prints one line " +
+    "per second. MEMORY and CPU appear for members that have permission to read them.",
   examples: [
     ["muster top", "until q, Ctrl-C or --timeout"],
     ["muster top --once", "for a file, or a script"],
-    ["muster top --json", "a document a second, for a program"],
+    ["muster top --json", "one JSON document per second"],
   ],
   arguments: [0, 0],
   async run(args, context) {

@@ -10,15 +10,16 @@ import { withClient } from "../access/with_client.ts";
 /** `muster transfer [NODE]`: hands the master's part over. */
 export const transferCommand: Command = {
   name: "transfer",
-  summary: "make another voter the master: the one named, or the one that lags least",
+  summary: "transfer leadership to another voter",
   usage: ["transfer [NODE]"],
   flags: CLIENT_FLAGS,
   details:
-    "NODE is the name, address or id of a voter. Writes wait for the moment that it takes; " +
-    "when NODE does not take over in time, the master stays and the exit code is 1.",
+    "NODE is the name, address or id of a voter; the default is the most up-to-date one. Writes " +
+    "pause briefly. If NODE does not take over in time, the master stays and the exit code is " +
+    "1.",
   examples: [
     ["muster transfer node2", "before the master's machine is restarted"],
-    ["muster transfer", "to the voter that lags least"],
+    ["muster transfer", "to the most up-to-date voter"],
   ],
   arguments: [0, 1],
   async run(args, context) {
@@ -30,7 +31,7 @@ export const transferCommand: Command = {
         const { client, ask } = access;
         const view = readMembersView(await ask({ type: "members" }));
         if (view.master === null) {
-          throw new ClusterError("NO_QUORUM", "There is no master that could hand over");
+          throw new ClusterError("NO_QUORUM", "There is no master to transfer leadership from");
         }
         const heir = text === undefined ? undefined : findMember(view.members, text);
         if (heir?.id === view.master) return { view, master: view.master };
@@ -51,7 +52,7 @@ export const transferCommand: Command = {
       args.isOn("json")
         ? jsonLine({ master, name, address, previous: view.master })
         : master === view.master
-        ? `${sanitize(name)} is the master already`
+        ? `${sanitize(name)} is already the master`
         : `${sanitize(name)} is the master now`,
     );
     return EXIT.done;
@@ -67,7 +68,7 @@ function checkVotes(heir: MemberView | undefined, { members, stateIn }: MembersV
   if (isHere && heir.role === "voter") return;
   const voters = members.filter(({ role, state }) => role === "voter" && state === "alive");
   const others = voters.length === 0
-    ? "the master is the only one that is here"
+    ? "the master is the only available voter"
     : `of the others ${voters.map(({ name }) => name).join(", ")} can take over`;
   const flaw = isHere ? "not a voter" : heir.state;
   throw new ClusterError("BAD_REQUEST", `${heir.name} is ${flaw}: ${others}`);

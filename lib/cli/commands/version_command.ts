@@ -8,7 +8,7 @@ import { COMMIT, VERSION } from "../../core/mod.ts";
 /** `muster version`, as `muster --version`. */
 export const versionCommand: Command = {
   name: "version",
-  summary: "the version of this program, its commit, and what it runs on",
+  summary: "print the version, commit and runtime",
   usage: ["version"],
   flags: [JSON_FLAG],
   examples: [["muster version", "muster --version says the same"]],

@@ -12,19 +12,19 @@ import { withClient } from "../access/with_client.ts";
 /** `muster watch`: what happens, as it happens. */
 export const watchCommand: Command = {
   name: "watch",
-  summary: "what happens to members, master and voters, as it happens",
+  summary: "stream membership and leadership events",
   usage: ["watch"],
   flags: [
     CLUSTER_FLAG,
-    { ...JSON_FLAG, summary: "one JSON object a line, for programs" },
-    { ...TIMEOUT_FLAG, summary: "when to end, like 30s or 5m (never)" },
+    { ...JSON_FLAG, summary: "print one JSON object per line" },
+    { ...TIMEOUT_FLAG, summary: "stop after this time, like 30s or 5m (never)" },
   ],
-  details: "Each line has the time, the change, its reason, and the members on whose word it is " +
-    "believed. It runs until Ctrl-C or --timeout, and fails when the asked node goes away, " +
-    "or is silent for 15 s.",
+  details: "Each line shows the time, the change, its reason, and the members that reported it. " +
+    "Runs until Ctrl-C or --timeout, and fails if the node disconnects or is unresponsive for " +
+    "15 s.",
   examples: [
     ["muster watch", "until Ctrl-C"],
-    ["muster watch --json --timeout 1m", "a minute of changes, for a program"],
+    ["muster watch --json --timeout 1m", "a minute of changes, as JSON"],
   ],
   arguments: [0, 0],
   async run(args, context) {

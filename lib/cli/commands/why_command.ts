@@ -10,16 +10,16 @@ import { withClient } from "../access/with_client.ts";
 /** `muster why NODE|master`: what led to a member's present state, or to the present master. */
 export const whyCommand: Command = {
   name: "why",
-  summary: "what led to a member's present state, or to the present master",
+  summary: "explain a member's state or the last election",
   usage: ["why NODE|master"],
   flags: CLIENT_FLAGS,
-  details: "NODE is a name, an address or an id. The events are those that the node you ask " +
-    "recorded, by its own clock: who suspected the member, who confirmed it, what refuted " +
-    "it. For the master, the master itself answers if it can: who elected it and why, and " +
-    "what became of the one before.",
+  details: "NODE is a name, an address or an id. Shows the events that the contacted node " +
+    "recorded, by its own clock: suspicions, confirmations and refutations. For the master, " +
+    "shows who elected it, why, and what happened to its predecessor, as reported by the master " +
+    "itself if possible.",
   examples: [
     ["muster why node3", "as the node on port 8001 saw it"],
-    ["muster why master", "why this one, and where the last one went"],
+    ["muster why master", "explain the last election"],
   ],
   arguments: [1, 1],
   async run(args, context) {

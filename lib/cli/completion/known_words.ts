@@ -19,7 +19,7 @@ export async function commandWords(commands: Loaders): Promise<Word[]> {
 
 /** The flags of a command. */
 export function flagWords(command: Command): Word[] {
-  return [...flagsOf(command), { name: "help", summary: "what it does, with examples" }]
+  return [...flagsOf(command), { name: "help", summary: "show help and examples" }]
     .map(({ name, summary }) => ({ text: `--${name}`, summary }));
 }
 

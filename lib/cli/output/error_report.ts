@@ -24,7 +24,7 @@ export function reportError(output: Output, thrown: unknown, asJson: boolean): v
     `muster: ${isOurs ? message.split("\n").map(sanitize).join("\n") : sanitize(message)}`,
   );
   for (const line of workerLinesOf(thrown)) output.err(line);
-  if (isInDoubt(thrown)) output.err("It may have been done all the same");
+  if (isInDoubt(thrown)) output.err("The operation may still have taken effect");
   // What nobody foresaw is a bug, and the stack is what its report needs.
   const isForeseen = isOurs || thrown instanceof ClusterError;
   if (!isForeseen && thrown instanceof Error && thrown.stack !== undefined) {

@@ -4,7 +4,8 @@ import { flagsOf } from "../access/cluster_access.ts";
 import { type Flag, variableOf } from "../arguments/flags.ts";
 import { formatTable } from "../terminal/mod.ts";
 
-const EXIT_CODES = "0 done, 1 failed, 2 usage, 3 no cluster reachable, 4 refused by the cluster";
+const EXIT_CODES =
+  "0 success, 1 failure, 2 usage error, 3 no cluster reachable, 4 refused by the cluster";
 
 /** The first node flags are enough to form a cluster, so the help lists them above the commands. */
 const STARTING_FLAGS = 3;
@@ -21,7 +22,7 @@ export async function helpOf(
   ];
   const others = Object.keys(aliases).filter((typed) => aliases[typed] === command.name);
   if (others.length > 0) {
-    blocks.push(`Also typed as: ${others.map((typed) => `muster ${typed}`).join(", ")}.`);
+    blocks.push(`Aliases: ${others.map((typed) => `muster ${typed}`).join(", ")}.`);
   }
   const flags = flagLines(flagsOf(command));
   if (isNode) {
@@ -44,10 +45,12 @@ export async function helpOf(
   blocks.push(
     isNode
       ? wrapped(
-        `An address without a port has port ${DEFAULT_PORT}; that of --advertise has the node's own.\n` +
-          "Every flag can also be set in the environment, if the program may read it: --myport as " +
+        `Defaults are in parentheses. An address without a port uses ${DEFAULT_PORT}, or the ` +
+          "node's own port for --advertise.\n" +
+          "Every flag can also be an environment variable (with --allow-env): --myport as " +
           `${variableOf("myport")}, --makeMasterOnError as ${variableOf("makeMasterOnError")}.\n` +
-          `Exit codes: ${EXIT_CODES}.\n"muster help COMMAND" says more about each command.`,
+          `Exit codes: ${EXIT_CODES}.\n` +
+          'Run "muster help COMMAND" for details on a command.',
       )
       : `Exit codes: ${EXIT_CODES}.`,
   );
@@ -75,7 +78,7 @@ function flagLines(flags: readonly Flag[]): string[] {
     flag.value === undefined ? `--${flag.name}` : `--${flag.name} ${flag.value}`,
     `${flag.summary}${alsoText(flag)}`,
   ]);
-  return tableLines([...rows, ["-h, --help", "this text"]]);
+  return tableLines([...rows, ["-h, --help", "show this help"]]);
 }
 
 function alsoText({ aliases = [], choice }: Flag): string {

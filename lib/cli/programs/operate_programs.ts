@@ -14,7 +14,7 @@ import { workerLinesOf } from "../output/error_report.ts";
 export const GROUP_FLAG = {
   name: "group",
   value: "GROUP",
-  summary: "all programs of that group, in their order, instead of one",
+  summary: "apply to all programs in this group, in order",
 } as const;
 
 /** What a person wants done with a program. */
@@ -54,7 +54,7 @@ export function orderPrograms(
   if (program === undefined && group !== undefined) {
     return operatePrograms(args, context, { request: { op, group }, done });
   }
-  throw new UsageError(`Name a program, or a group: muster ${op} PROGRAM, or --group GROUP`);
+  throw new UsageError(`Specify a program or a group: muster ${op} PROGRAM, or --group GROUP`);
 }
 
 /**

@@ -51,7 +51,7 @@ export function membersOfGroup({ programs }: ClusterPrograms, name: string): Ask
   if (members.size > 0) return [...members.values()];
   const groups = [...new Set(programs.flatMap(({ group }) => group ?? []))];
   const hint = groups.length === 0 ? "there are no groups" : `there are ${groups.join(", ")}`;
-  throw new ClusterError("BAD_REQUEST", `No member has programs of a group "${name}": ${hint}`);
+  throw new ClusterError("BAD_REQUEST", `No member has programs in the group "${name}": ${hint}`);
 }
 
 /** What a person may have meant who names a program that is not there. */
@@ -61,7 +61,7 @@ function hintFor(name: string, programs: readonly MemberProgram[]): string {
   const names = [...new Set(programs.map(({ program }) => program))];
   const nearest = nearestOf(name, names);
   if (nearest !== undefined) return `did you mean "${nearest}"?`;
-  return names.length === 0 ? "no program serves" : `there are ${names.join(", ")}`;
+  return names.length === 0 ? "no programs are running" : `there are ${names.join(", ")}`;
 }
 
 /**

@@ -5,14 +5,14 @@ import type { ShutdownSignal } from "./shutdown_signal.ts";
 
 /** What the help of the commands that run a program says of it. */
 export const PROGRAM_DETAILS =
-  "Every signal is passed on to CMD and to what it started; after one that comes before CMD runs, CMD is " +
-  "not started. From the source tree this needs --allow-run=CMD; with that alone signals reach CMD, but not " +
-  "what it started: that takes --allow-run=CMD,kill, or --allow-run. What CMD started ends with it (SIGTERM, " +
-  "after 5 s SIGKILL). On a terminal CMD stays in muster's process group, so that it can read input, " +
-  "and the terminal's own signals reach all. SIGKILL of muster cannot be passed on: with --allow-run, or " +
-  "--allow-run=CMD,sh, a guard then ends CMD; without, CMD lives on.\n" +
-  "The exit code is 127 when there is no CMD, 126 when it cannot be executed, and 128 + N when signal N " +
-  "ended it.";
+  "Signals are forwarded to CMD and its children; a signal before CMD starts cancels it. When " +
+  "run from source, this needs --allow-run=CMD, or --allow-run=CMD,kill to reach the " +
+  "children. When CMD exits, its children get SIGTERM, then SIGKILL after 5 s. On a terminal, " +
+  "CMD stays in muster's process group, so it can read input and gets the terminal's signals. " +
+  "If muster itself gets SIGKILL, a watchdog stops CMD, given --allow-run or " +
+  "--allow-run=CMD,sh; otherwise CMD keeps running.\n" +
+  "The exit code is 127 if CMD is not found, 126 if it is not executable, and 128 + N if " +
+  "signal N killed it.";
 
 /** What a command needs to run a program. */
 export type SupervisingContext = CommandContext & ChildPrograms;

@@ -19,7 +19,7 @@ export async function httpOf(
   const names = args.texts("http-name");
   if (text === undefined) {
     if (names.length === 0) return [];
-    throw new UsageError("--http-name is by which --http is asked for: say --http PORT, too");
+    throw new UsageError("--http-name needs --http PORT");
   }
   const { HttpPart, readHttpPlan } = await import("../../http/mod.ts");
   const sources = { text: args.sourceOf("http"), names: args.sourceOf("http-name") };

@@ -5,11 +5,11 @@ import { UsageError } from "../exit_code.ts";
 
 /** The flags by which a node comes into a secured cluster. */
 export const SECURITY_FLAGS: readonly Flag[] = [
-  { name: "secure", summary: "found a secured cluster: only machines with a token come in" },
+  { name: "secure", summary: "create a secured cluster, with mutual TLS and tokens" },
   {
     name: "token",
     value: "@FILE",
-    summary: "join a secured cluster: the token, a file that holds it, or - for the input",
+    summary: "join token for a secured cluster: the token, @FILE, or - for stdin",
   },
   {
     name: "new-admin-token",
@@ -47,23 +47,25 @@ export async function securityOf(
   if (newAdminToken !== undefined) {
     const flag = founds ? "--secure" : "--token";
     throw new UsageError(
-      `--new-admin-token is for a node that was a member: start it with its --data, and without ${flag}`,
+      `--new-admin-token needs an existing member: start it with its --data, and without ${flag}`,
     );
   }
   if (args.isOn("insecure")) {
-    throw new UsageError("--insecure opens a cluster that --secure and --token close: say one");
+    throw new UsageError("--insecure cannot be combined with --secure or --token");
   }
   if (given === undefined) {
     if (args.isOn("makeMasterOnError")) return { founds };
-    throw new UsageError("--secure founds a cluster: say --makeMasterOnError as well", {
+    throw new UsageError("--secure creates a cluster: add --makeMasterOnError", {
       missing: "makeMasterOnError",
     });
   }
-  if (founds) throw new UsageError("--secure founds a cluster, --token joins one: say one of them");
+  if (founds) {
+    throw new UsageError("--secure creates a cluster and --token joins one: use only one of them");
+  }
   const token = await readToken(given, context);
   if (token.kind === "voter" || token.kind === "join") return { founds, token };
   throw new UsageError(
-    "That token is for using a cluster, not for joining it: ask for one to join",
+    "That is an access token: joining needs a join token (muster token create --voter or --join)",
   );
 }
 
@@ -90,9 +92,9 @@ export async function readToken(
   const token = parseToken(text);
   if (token !== undefined) return token;
   const [where, advice] = given === "-" || given.startsWith("@")
-    ? [`What ${given} holds`, ""]
-    : ["That", "; a file that holds one is said with @, as @join.token"];
+    ? [`The content of ${given}`, ""]
+    : ["That", "; to read a file, prefix it with @, like @join.token"];
   throw new UsageError(
-    `${where} is not a token: one begins with "muster-1-" and has 126 characters${advice}`,
+    `${where} is not a token: tokens start with "muster-1-" and have 126 characters${advice}`,
   );
 }

@@ -10,7 +10,7 @@ const ENDPOINT_VARIABLES = ["OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_T
 export const TRACE_FLAG: Flag = {
   name: "trace",
   value: "URL[,RATIO]",
-  summary: "trace calls (0.01 of them) for an OpenTelemetry collector, http://HOST:4318",
+  summary: "send traces to an OpenTelemetry collector, like http://HOST:4318 (ratio 0.01)",
 };
 
 /**

@@ -212,7 +212,7 @@ export async function inputText(
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(whole);
   } catch (error) {
     throw new UsageError(
-      "The standard input is not text in UTF-8, and values are texts and JSON: encode it, as base64 does",
+      "The standard input is not valid UTF-8: encode binary data, for example with base64",
       { cause: error },
     );
   }

@@ -163,7 +163,7 @@ function mayPass(error: unknown): boolean {
 }
 
 /** Why something is told late. */
-const SEEN_LATE = "seen when another member was asked";
+const SEEN_LATE = "noticed after switching to another member";
 
 /**
  * What happens in a cluster, as one member after another tells it. What is told by none, since it

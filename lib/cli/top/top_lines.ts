@@ -37,17 +37,17 @@ const EVENTS_SHOWN = [3, 10] as const;
 
 const KEYS = [
   ["up, down, j, k", "choose a member"],
-  ["Enter", "why it is in its state"],
+  ["Enter", "explain its state"],
   ["s", "sort by the next column"],
-  ["/", "show only those with a text in their name, tags, services, …"],
-  ["p", "pause, or go on"],
-  ["Esc", "back, or show all again"],
+  ["/", "filter by name, tag, service, …"],
+  ["p", "pause or resume"],
+  ["Esc", "go back, or clear the filter"],
   ["q, Ctrl-C", "end"],
 ];
 const MEANINGS =
-  "CALLS/S, FAILED/S and P99 are of the calls that a member served in the last second. BUSY are " +
-  "those that run or wait, LAG the entries of the log that it has yet to get. RTT is what the " +
-  "probes of the asked member take. A silent member lives, as others say, and does not answer.";
+  "CALLS/S, FAILED/S and P99 cover the calls that a member served in the last second. BUSY " +
+  "counts running and queued calls, and LAG the log entries that it is behind. RTT is " +
+  "measured by the contacted member. A silent member is reported alive but does not answer.";
 
 /** The lines of the whole screen: no more than it has. */
 export function topLines(
@@ -216,7 +216,7 @@ function footLine(state: TopState, now: number, paint: Paint): string {
     ...isPaused ? ["paused"] : [],
     ...filter === "" ? [] : [`only "${sanitize(filter)}"`],
     ...order === 0 ? [] : [`by ${ORDERS[order]?.name}`],
-    page === "members" ? "q ends, ? tells the keys" : "Esc leads back",
+    page === "members" ? "q quits, ? shows the keys" : "Esc goes back",
   ];
   return paint("gone", parts.join("; "));
 }

@@ -97,7 +97,7 @@ export function describeEvent(event: JsonObject, names: MemberNames): EventText 
       };
     case "leaving": {
       const seconds = Number((Number(event["withinMs"]) / 1_000).toFixed(1));
-      const text = `leaving: ${shown(event["reason"])}; waits for the calls that are under way ` +
+      const text = `leaving: ${shown(event["reason"])}; waiting for calls in flight ` +
         `(${shown(event["calls"])}), at most ${seconds} s`;
       return { text, tone: "doubtful" };
     }

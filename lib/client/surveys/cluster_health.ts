@@ -45,7 +45,7 @@ export function clusterHealth(view: MembersView, now: number): ClusterHealth {
     parts.push(
       view.stateIn === undefined
         ? "there is no master, and nothing can be written"
-        : `there is no master: one follows within seconds while ${view.stateIn} answers`,
+        : `there is no master: one will be elected within seconds if ${view.stateIn} answers`,
     );
   } else parts.push(masterText(master, view, now));
   if (!isBad) parts.push(spareText(view, members, voters, spare));
@@ -100,7 +100,7 @@ function spareText(
   return voters.length === 1 && members.length > 1
     ? `without ${only?.name} nothing can be written`
     : members.length === 1
-    ? "with two more any one may fail"
+    ? "add two members to tolerate a failure"
     : "no other may fail";
 }
 

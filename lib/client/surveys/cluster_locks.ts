@@ -46,5 +46,5 @@ async function* pagesOf(
     if (next === undefined) return;
     body = { ...request, after: next };
   }
-  throw new ClusterError("BAD_MESSAGE", "The pages of the locks have no end");
+  throw new ClusterError("BAD_MESSAGE", "The lock list has too many pages");
 }

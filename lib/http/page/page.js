@@ -480,7 +480,10 @@ async function showServices(signal) {
       number(sum(({ restarts }) => restarts)),
     );
   });
-  fill(byId("program-rows"), programs.length > 0 ? programRows : nothing(7, "No program serves"));
+  fill(
+    byId("program-rows"),
+    programs.length > 0 ? programRows : nothing(7, "No programs are running"),
+  );
 }
 
 async function showKeys(signal) {

@@ -124,7 +124,7 @@ export async function acquireLock(
   const { ttlMs = LEASE_TTL_MS, wait = true, timeoutMs = Infinity, signal, marginMs } = options;
   const giveUpAt = engine.clock.now() + timeoutMs;
   const givenUp = () =>
-    new ClusterError("CANCELLED", `Waiting for the lock "${name}" was given up`, {
+    new ClusterError("CANCELLED", `Stopped waiting for the lock "${name}"`, {
       cause: signal?.reason,
     });
   const withinMs = Math.min(ttlMs, timeoutMs);

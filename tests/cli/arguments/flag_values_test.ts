@@ -29,13 +29,13 @@ Deno.test("a whole number is taken between its bounds, and they are said", () =>
   const between = (text: string) => readAs((args) => integerOf(args, "x", 2, 10), text);
   assertEquals(["2", "3", "10", "010"].map(between), [2, 3, 10, 10]);
   for (const text of ["1", "11", "2.5", "-2", "+2", "two", " 3", "1e1", "99999999999999999"]) {
-    assertEquals(between(text), `Invalid --x "${text}": it is a whole number from 2 to 10`);
+    assertEquals(between(text), `Invalid --x "${text}": expected an integer from 2 to 10`);
   }
   const any = (text: string) => readAs((args) => integerOf(args, "x"), text);
   assertEquals(["0", "9007199254740991"].map(any), [0, Number.MAX_SAFE_INTEGER]);
   assertEquals(
     any("9007199254740992"),
-    'Invalid --x "9007199254740992": it is a whole number from 0',
+    'Invalid --x "9007199254740992": expected an integer from 0',
   );
 });
 
@@ -55,12 +55,12 @@ Deno.test("a flag that is not given has no value of any kind", () => {
 Deno.test("a duration is at most an hour, and a choice one of a few", () => {
   const duration = (text: string) => readAs((args) => durationOf(args, "x"), text);
   assertEquals(["1ms", "1h", "60m"].map(duration), [1, 3_600_000, 3_600_000]);
-  assertEquals(duration("3600001ms"), 'Invalid --x "3600001ms": it is at most 1h');
+  assertEquals(duration("3600001ms"), 'Invalid --x "3600001ms": expected at most 1h');
   const choice = (text: string) => readAs((args) => choiceOf(args, "x", ["lan", "wan"]), text);
   assertEquals([choice("lan"), choice("wan"), choice("la")], [
     "lan",
     "wan",
-    'Invalid --x "la": it is one of lan, wan',
+    'Invalid --x "la": expected one of lan, wan',
   ]);
 });
 
@@ -74,7 +74,7 @@ Deno.test("a tag has a key of some length, and any value", () => {
   for (const text of [`${longest}k=1`, "=1", "a"]) {
     assertEquals(
       tags(text),
-      `Invalid --x "${text}": write KEY=VALUE, with a key of at most 64 characters`,
+      `Invalid --x "${text}": expected KEY=VALUE, with a key of at most 64 characters`,
     );
   }
 });
@@ -87,5 +87,5 @@ Deno.test("an address may leave out its port, and white space around it does not
     { host: "b", port: 2 },
   ]);
   const nothing = parseFlags(["--x=,"], FLAGS);
-  assertThrows(() => addressesOf(nothing, "x"), UsageError, '--x "," names no address');
+  assertThrows(() => addressesOf(nothing, "x"), UsageError, '--x "," contains no address');
 });

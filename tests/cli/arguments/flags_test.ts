@@ -64,16 +64,16 @@ const FAULTY: [typed: string, message: string][] = [
   ["-x", 'Unknown flag "-x" (--help lists all)'],
   ["--certificates", 'Unknown flag "--certificates" (--help lists all)'],
   ["--port 1", 'Unknown flag "--port"; did you mean --myport?'],
-  ["-o yaml", 'Invalid -o "yaml": it is json or table or text'],
+  ["-o yaml", 'Invalid -o "yaml": expected json or table or text'],
   ["--output", 'Invalid --output ""'],
   ["--data.dir x", 'Unknown flag "--data.dir"'],
   ["--__proto__ x", 'Unknown flag "--__proto__"'],
-  ["call -5", 'Unknown flag "-5"; a value that starts with a dash stands after --'],
+  ["call -5", 'Unknown flag "-5"; put a value that starts with a dash after --'],
   ["--myport", "--myport needs a value: --myport N"],
   ["--myport --json", "--myport needs a value"],
   ["--myport=", "--myport needs a value"],
-  ["--myport 1 --myport 2", "--myport is given 2 times"],
-  ["--json=maybe", '--json is on or off: it takes true or false, not "maybe"'],
+  ["--myport 1 --myport 2", "--myport was given 2 times"],
+  ["--json=maybe", '--json takes true or false, not "maybe"'],
 ];
 
 for (const [typed, message] of FAULTY) {
@@ -124,7 +124,7 @@ Deno.test("the environment gives what the arguments do not", () => {
   assertThrows(
     () => parseFlags([], FLAGS, (name) => name === "MUSTER_JSON" ? "1" : undefined),
     UsageError,
-    'MUSTER_JSON is true or false, not "1"',
+    'MUSTER_JSON must be true or false, not "1"',
   );
 });
 
@@ -217,7 +217,7 @@ Deno.test("every port there is is taken, from any free one to the last", () => {
 });
 
 const VALUES: [typed: string, message: string][] = [
-  ["--myport abc", 'Invalid --myport "abc": it is a number from 0 (any free port) to 65535'],
+  ["--myport abc", 'Invalid --myport "abc": expected a number from 0 (any free port) to 65535'],
   ["--myport 65536", 'Invalid --myport "65536"'],
   ["--myport -1", 'Invalid --myport "-1"'],
   ["--timeout -5s", 'Invalid duration "-5s"'],
@@ -226,13 +226,13 @@ const VALUES: [typed: string, message: string][] = [
   ["--clusterip a:", "the port is a number"],
   ["--clusterip a:0", "the port is a number"],
   ["--clusterip http://a:1", '--clusterip: Invalid address "http://a:1": write HOST:PORT'],
-  ["--clusterip ,,", '--clusterip ",," names no address'],
+  ["--clusterip ,,", '--clusterip ",," contains no address'],
   ["--clusterip ::1:8001", "an IPv6 address stands in brackets"],
-  ["--tag zone", 'Invalid --tag "zone": write KEY=VALUE'],
-  ["--tag =a", 'Invalid --tag "=a": write KEY=VALUE'],
+  ["--tag zone", 'Invalid --tag "zone": expected KEY=VALUE'],
+  ["--tag =a", 'Invalid --tag "=a": expected KEY=VALUE'],
   ["--tag a=1 --tag a=2", '--tag gives "a" twice'],
   ["--timeout 5", "give it a unit, like 5s or 5ms"],
-  ["--timeout 2h", "it is at most 1h"],
+  ["--timeout 2h", "expected at most 1h"],
 ];
 
 for (const [typed, message] of VALUES) {

@@ -152,7 +152,7 @@ Deno.test("two arguments of call are SERVICE and JSON when the second is meant a
   for (const [typed, isAny, node, service, body] of table) {
     assertEquals(readCallRequest(typed, isAny), { node, service, body });
   }
-  assertThrows(() => readCallRequest(["a", "b", "1"], true), UsageError, "no NODE is given");
+  assertThrows(() => readCallRequest(["a", "b", "1"], true), UsageError, "takes no NODE");
   assertEquals(["true", "null", "[", "greet", "2fa"].map(isMeantAsJson), [
     true,
     true,

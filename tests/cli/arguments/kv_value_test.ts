@@ -138,5 +138,5 @@ Deno.test("a command is about a key or all below a prefix, and not both", () => 
 
 Deno.test("a value cannot be meant as text and as JSON", () => {
   const both = parseFlags(["--text", "--json-value"], VALUE_FLAGS);
-  assertThrows(() => readValue("1", both), UsageError, "exclude each other");
+  assertThrows(() => readValue("1", both), UsageError, "cannot be combined");
 });

@@ -19,7 +19,7 @@ function refusalOf(...args: string[]): string {
 Deno.test("a rehearsal that does not fit into memory is refused, and what would fit is named", () => {
   const message = refusalOf("--nodes", "10000", "--for", "10m");
   assertStringIncludes(message, "GB of memory, and this process may use 1.0 GB: ");
-  const fitting = /\(--nodes (\d+)\), or make it shorter \(--for (\d+s)\), or give it/.exec(
+  const fitting = /\(--nodes (\d+)\), or shorten the run \(--for (\d+s)\), or raise the limit/.exec(
     message,
   );
   const [, nodes = "", duration = ""] = fitting ?? [];
@@ -60,7 +60,7 @@ Deno.test("what would fit is named in two digits, and only where something would
   for (const memory of [enough - 1, enough / 1.5, enough / 2, enough / 3]) {
     const said = saidWith(memory, 5_000, 60) ?? "";
     const [, nodes, seconds, more] =
-      /--nodes (\d+)\), or make it shorter \(--for (\d+)s\), or .*size=(\d+)\)$/.exec(said)?.map(
+      /--nodes (\d+)\), or shorten the run \(--for (\d+)s\), or .*size=(\d+)\)$/.exec(said)?.map(
         Number,
       ) ??
         [];
@@ -83,16 +83,16 @@ Deno.test("what would fit is named in two digits, and only where something would
   const names = (memory: number) => {
     const said = saidWith(memory, 5_000, 60) ?? "";
     return [
-      said.includes("make it fewer (--nodes 2)"),
-      said.includes("make it shorter (--for 1s)"),
+      said.includes("use fewer members (--nodes 2)"),
+      said.includes("shorten the run (--for 1s)"),
     ];
   };
   assertEquals([names(two)[0], names(two - 1)[0]], [true, false]);
   assertEquals([names(second)[1], names(second - 1)[1]], [true, false]);
   assertEquals(
     saidWith(1e7, 5, 10),
-    "5 members for 10 s need about 0.08 GB of memory, and this process may use 0.01 GB: " +
-      "give it more (DENO_V8_FLAGS=--max-old-space-size=84)",
+    "5 members for 10 s need about 0.08 GB of memory, and this process may use 0.01 GB: raise " +
+      "the limit (DENO_V8_FLAGS=--max-old-space-size=84)",
   );
 });
 
@@ -121,8 +121,7 @@ Deno.test("a rehearsal that takes more than was reckoned ends before memory does
   const { message } = assertThrows(() => look(0.6, 0.1), UsageError);
   assertEquals(
     message,
-    "After 1.5 s the rehearsal has 0.60 GB in memory, and this process may use 1.0 GB: make it " +
-      "fewer (--nodes) or shorter (--for), or give it more " +
-      "(DENO_V8_FLAGS=--max-old-space-size=2099)",
+    "After 1.5 s the simulation has 0.60 GB in memory, and this process may use 1.0 GB: reduce " +
+      "--nodes or --for, or raise the limit (DENO_V8_FLAGS=--max-old-space-size=2099)",
   );
 });

@@ -10,17 +10,17 @@ Deno.test("a join that fails without --clusterip says that its variable is not l
   const { code, err } = await runProcess("members", "--timeout", "500ms");
   // Where something listens at the usual port there is nothing to say.
   if (code !== 3) return;
-  assertStringIncludes(err, "MUSTER_CLUSTERIP is not looked at without --allow-env");
+  assertStringIncludes(err, "MUSTER_CLUSTERIP is ignored without --allow-env");
   assertEquals(err.match(/MUSTER_/g)?.length, 1);
 });
 
 Deno.test("a port that is in use, and a flag that is missing, say so too", async () => {
   const missing = await runProcess("--force-new-cluster");
   assertEquals(missing.code, 2);
-  assertStringIncludes(missing.err, "MUSTER_DATA is not looked at without --allow-env");
+  assertStringIncludes(missing.err, "MUSTER_DATA is ignored without --allow-env");
   const open = await runProcess("--host", "0.0.0.0", "--myport", "0");
   assertEquals(open.code, 1);
-  assertStringIncludes(open.err, "MUSTER_INSECURE is not looked at without --allow-env");
+  assertStringIncludes(open.err, "MUSTER_INSECURE is ignored without --allow-env");
 });
 
 Deno.test("nothing is said of a variable whose flag was given, or that may be read", async () => {
@@ -38,7 +38,7 @@ Deno.test("a node that finds no cluster says which variables could have helped, 
   assertEquals(alone.code, 3);
   assertStringIncludes(
     alone.err,
-    "MUSTER_MAKE_MASTER_ON_ERROR is not looked at without --allow-env",
+    "MUSTER_MAKE_MASTER_ON_ERROR is ignored without --allow-env",
   );
   assertEquals(alone.err.match(/MUSTER_/g)?.length, 1);
 });
@@ -48,7 +48,7 @@ Deno.test("a folder that may not be used is no matter of a variable; a restore w
   assertEquals([barred.code, barred.err.includes("MUSTER_")], [1, false]);
   const restore = await runProcess("restore", "state.backup");
   assertEquals(restore.code, 2);
-  assertStringIncludes(restore.err, "MUSTER_DATA is not looked at without --allow-env");
+  assertStringIncludes(restore.err, "MUSTER_DATA is ignored without --allow-env");
 });
 
 Deno.test("a hint names the variables of flags that were not given", () => {
@@ -61,7 +61,7 @@ Deno.test("a hint names the variables of flags that were not given", () => {
   assertEquals(unread, ["clusterip", "data"]);
   assertEquals(
     variableHint(unread),
-    "; MUSTER_CLUSTERIP and MUSTER_DATA are not looked at without --allow-env",
+    "; MUSTER_CLUSTERIP and MUSTER_DATA are ignored without --allow-env",
   );
   assertEquals(variableHint([]), "");
 });

@@ -34,8 +34,11 @@ Deno.test("a call asks for what was typed, and prints the reply alone", async ()
     assertEquals([JSON.parse(out), out.split("\n").length], [reply.body, lines]);
   }
   const refused: [args: string[], says: string][] = [
-    [["ada", "greet", "--key", "k"], "--key chooses the member: no NODE is given with it"],
-    [["--any", "a", "b", "c"], 'Unexpected argument "c": with --any no NODE is given'],
+    [
+      ["ada", "greet", "--key", "k"],
+      "--key chooses the member, so it cannot be combined with NODE",
+    ],
+    [["--any", "a", "b", "c"], 'Unexpected argument "c": --any takes no NODE'],
   ];
   for (const [args, says] of refused) {
     const { code, err, asked } = await runWith(["call", ...args], () => reply);
@@ -68,7 +71,7 @@ Deno.test("policies are set, told and deleted, and listed page by page", async (
     [["set", "greet", "{}", "--json"], true, {
       ...{ op: "set", service: "greet", policy: {} },
     }, '{"service":"greet","policy":{}}'],
-    [["del", "greet"], true, { op: "del", service: "greet" }, "Deleted that of greet"],
+    [["del", "greet"], true, { op: "del", service: "greet" }, "Deleted the policy for greet"],
     [["del", "greet"], false, { op: "del", service: "greet" }, "greet had no policy"],
     [
       ["del", "greet", "--json"],

@@ -83,7 +83,7 @@ Deno.test("what is not there, or not as expected, is a failure that says what is
   assertEquals([json.code, json.out], [0, "null"]);
   const table: [entry: object | null, says: string][] = [
     [null, "there is no such key"],
-    [entryOf("k", { a: 1 }), 'it is {"a":1}, of revision 7'],
+    [entryOf("k", { a: 1 }), 'it is {"a":1}, at revision 7'],
   ];
   for (const [entry, says] of table) {
     const { answer } = state({ result: { succeeded: false, entry } });
@@ -164,7 +164,7 @@ Deno.test("a program reads the same of keys as a person, exactly", async () => {
   );
   assertEquals(out.split("\n").length > 9, true);
   const refused: [transaction: string, says: string][] = [
-    ["[]", "A transaction is a JSON object"],
+    ["[]", "A transaction must be a JSON object"],
     ['{"than":[]}', 'A transaction has "if", "then" and "else", not "than"'],
   ];
   for (const [transaction, says] of refused) {

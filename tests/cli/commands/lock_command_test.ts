@@ -52,7 +52,7 @@ Deno.test("one holder has a lock, and the others wait for as long as they say", 
   fourth.signal();
   assertEquals(await machines.until(fourth.done), {
     ...{ code: 1, out: "" },
-    err: `${WAITING}\nmuster: Waiting for the lock "door" was given up`,
+    err: `${WAITING}\nmuster: Stopped waiting for the lock "door"`,
   });
   job.end(7);
   assertEquals(await machines.until(first.done), { code: 7, out: "", err: "" });
@@ -85,7 +85,10 @@ Deno.test("a lock that cannot be kept alive is lost within its time, and its pro
     const { code, err } = await machines.until(held.done);
     assertEquals([code, job.signals], [1, ["SIGTERM", "SIGKILL"]]);
     assertEquals(Math.round((machines.world.now - since - lostMs) / 100), 50);
-    assertStringIncludes(err, 'muster: The lock "door" was lost, and the program ended: Lease ');
+    assertStringIncludes(
+      err,
+      'muster: The lock "door" was lost, so the program was stopped: Lease ',
+    );
     assertStringIncludes(err, `could not be kept alive for its ${ttlMs} ms: No member answers`);
   }
 });
@@ -101,7 +104,7 @@ Deno.test("a lock that the cluster has ended is lost at once, and so is its prog
   assertEquals([code, job.signals], [1, ["SIGTERM"]]);
   assertEquals(
     err,
-    `muster: The lock "door" was lost, and the program ended: Lease ${lease} has ended in the cluster`,
+    `muster: The lock "door" was lost, so the program was stopped: Lease ${lease} has ended in the cluster`,
   );
 });
 
@@ -137,7 +140,7 @@ Deno.test("how long a lock outlives its program has bounds", async () => {
     const running = lock("--ttl", ttl);
     if (shown === undefined) {
       const { code, err } = await machines.until(running.done);
-      assertEquals([code, err], [2, `muster: Invalid --ttl "${ttl}": it is 500ms to 24h`]);
+      assertEquals([code, err], [2, `muster: Invalid --ttl "${ttl}": expected 500ms to 24h`]);
       continue;
     }
     const job = await machines.until(programs.run(before + 1));

@@ -38,7 +38,7 @@ Deno.test("remove says what became of the member, and who has not heard of it", 
     [
       { removed, was: "alive", unheard: ["eve", "joe"] },
       "bob (10.0.0.1:8001) is removed",
-      "Not all have heard of it, and let it in until they do: eve, joe",
+      "These members have not learned of the removal and still accept the node: eve, joe",
     ],
   ];
   for (const [answer, out, err] of table) {
@@ -49,7 +49,7 @@ Deno.test("remove says what became of the member, and who has not heard of it", 
   const ends = { removed, was: "alive", certificateEndsAt: 0, knewAuthority: true };
   const secured = await runWith(["remove", "bob", "--force"], () => ends);
   assertStringIncludes(secured.err, "Until 1970-01-01T00:00:00");
-  assertStringIncludes(secured.err, "it knew the key that signs certificates");
+  assertStringIncludes(secured.err, "it knew the CA key");
   assertEquals(secured.asked, [{ type: "remove", node: "bob", force: true }]);
   // The asked node itself is removed through another, if there is one.
   const alone = answering({
@@ -82,7 +82,7 @@ Deno.test("transfer asks the master alone, and says before that who could not ta
     previous: idOf(0),
   });
   const same = await runWith(["transfer", "ada"], answer);
-  assertEquals([same.out, same.asked.length], ["ada is the master already", 1]);
+  assertEquals([same.out, same.asked.length], ["ada is already the master", 1]);
   const dead = await runWith(["transfer", "eve"], answer);
   assertEquals([dead.code, dead.asked.length], [1, 1]);
   assertStringIncludes(dead.err, "eve is dead: of the others bob can take over");
@@ -96,10 +96,10 @@ Deno.test("transfer asks the master alone, and says before that who could not ta
   const alone = answering({ members: { ...members, members: observers(members) } });
   assertStringIncludes(
     (await runWith(["transfer", "bob"], alone)).err,
-    "bob is not a voter: the master is the only one that is here",
+    "bob is not a voter: the master is the only available voter",
   );
   const none = await runWith(["transfer"], answering({ members: { ...members, master: null } }));
-  assertStringIncludes(none.err, "There is no master that could hand over");
+  assertStringIncludes(none.err, "There is no master to transfer leadership from");
 });
 
 Deno.test("reload --config tells each change of the asked node, and that there was none", async () => {
@@ -173,8 +173,8 @@ Deno.test("a person who names a program that nobody runs is told which there are
     [["stop", "gret"], 'No member runs a program "gret": did you mean "greet"?'],
     [["stop", "x-service"], 'No member runs a program "x-service": it is a service of "x"'],
     [["stop", "other"], 'No member runs a program "other": there are greet, x'],
-    [["stop", "x", "--node", "bob"], 'bob runs no program "x": no program serves'],
-    [["stop", "--group", "h"], 'No member has programs of a group "h": there are g'],
+    [["stop", "x", "--node", "bob"], 'bob runs no program "x": no programs are running'],
+    [["stop", "--group", "h"], 'No member has programs in the group "h": there are g'],
   ];
   for (const [args, says] of table) {
     const { code, err } = await runWith(args, running(members));
@@ -196,7 +196,7 @@ Deno.test("ps names who does not answer, and groups who runs each and who waits 
   assertEquals(
     ps.out,
     [
-      "No program serves, as far as is known",
+      "No programs are running on the members that answered",
       "ada did not answer: not for you",
     ].join("\n"),
   );

@@ -21,7 +21,10 @@ Deno.test("what members that do not answer run is not known", () => {
   const error = new ClusterError("TIMEOUT", "No answer");
   const silent = [{ member: { id: "a", name: "ada" }, error }];
   const table = programsTable({ programs: [], silent }, (_tone, text) => text);
-  assertEquals(table, "No program serves, as far as is known\nada did not answer: No answer");
+  assertEquals(
+    table,
+    "No programs are running on the members that answered\nada did not answer: No answer",
+  );
 });
 
 /** A program with workers, of which one has what there is to tell. */

@@ -20,13 +20,15 @@ Deno.test("a rehearsal ends with how soon deaths were seen, what was wrong, and 
     "to all after 1.00 s",
     "member 4, ended at 1.500 s: suspected after 61.23 s, dead to the first never, to all never",
     "2 wrong suspicions, 1 wrong verdicts",
-    "each member sent 8.9 messages, 1474 bytes a second",
+    "each member sent 8.9 messages, 1474 bytes per second",
   ];
-  const end = "all that run see all that run alive";
-  assertEquals(summaryLines(summary, (_, text) => text), [...says, `in the end ${end}`]);
-  assertEquals(tonesIn(summaryLines(summary, painted())), [`good: in the end ${end}`]);
+  const end = "all running members see each other as alive";
+  assertEquals(summaryLines(summary, (_, text) => text), [...says, `at the end, ${end}`]);
+  assertEquals(tonesIn(summaryLines(summary, painted())), [`good: at the end, ${end}`]);
   const torn = { ...summary, isWhole: false };
-  assertEquals(tonesIn(summaryLines(torn, painted())), [`bad: in the end not ${end}`]);
+  assertEquals(tonesIn(summaryLines(torn, painted())), [
+    "bad: at the end, some running members do not see each other as alive",
+  ]);
 });
 
 Deno.test("a rehearsal tells what happened before what came of it, and draws it where it is told to", async () => {

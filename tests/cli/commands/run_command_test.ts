@@ -136,6 +136,6 @@ Deno.test("what signals do not reach is said to a person, and run has to be told
   const nowhere = await runWith(["run", "--", "job"], never, { machine: programs });
   assertEquals([nowhere.code, nowhere.err.split("\n")[0]], [
     2,
-    "muster: run needs --on-master: where else should it run?",
+    "muster: run needs --on-master",
   ]);
 });

@@ -31,7 +31,7 @@ Deno.test("an admin sees, makes and changes the roles of a cluster, and its auth
   const rotated = await machines.run(["ca", "--rotate", ...admin]);
   assertMatch(
     rotated.out,
-    /^AUTHORITY +SIGNS\n\w{12} +yes\n\w{12} +no\nThe authority is being replaced: still to hear of the new one: node1$/,
+    /^AUTHORITY +SIGNS\n\w{12} +yes\n\w{12} +no\nThe CA is being rotated: yet to trust the new CA: node1$/,
   );
   const stolen = await machines.run(["ca", "--rotate", "--stolen", ...admin]);
   assertEquals([stolen.code, stolen.out + stolen.err], [
@@ -47,13 +47,13 @@ Deno.test("a change of the authority says who is waited for, and what for", asyn
   const table: [view: object, says: string[]][] = [
     [{ step: null }, []],
     [{ step: "announced", awaited: ["ada", "bob"] }, [
-      "The authority is being replaced: still to hear of the new one: ada, bob",
+      "The CA is being rotated: yet to trust the new CA: ada, bob",
     ]],
     [{ step: "changing", awaited: ["ada"] }, [
-      "The authority is being replaced: still to get its certificates: ada",
+      "The CA is being rotated: yet to get new certificates: ada",
     ]],
     [{ step: "changing", awaited: [] }, [
-      "The authority is being replaced: it is over in a moment",
+      "The CA is being rotated: almost done",
     ]],
   ];
   const ask = (view: object, ...flags: string[]) =>
@@ -76,6 +76,6 @@ Deno.test("a change of the authority says who is waited for, and what for", asyn
   }
   const only = await ask({ admin: "muster-1-token" }, "--rotate", "--stolen");
   assertEquals([only.out, only.err.split(":")[0]], [
-    ...["muster-1-token", "That is the only token that counts soon"],
+    ...["muster-1-token", "This will be the only valid token"],
   ]);
 });

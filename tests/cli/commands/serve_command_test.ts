@@ -70,7 +70,7 @@ Deno.test("what flags say of a program is how it is run", async () => {
       ["--plain", "--daemon"],
       "--plain and --daemon: a program answers lines, or it serves nothing",
     ],
-    [["--concurrency", "0"], 'Invalid --concurrency "0": it is a whole number from 1'],
+    [["--concurrency", "0"], 'Invalid --concurrency "0": expected an integer from 1'],
     [
       ["--config", "/services.json"],
       'Unexpected argument "repeat": with --config the file names programs',

@@ -125,6 +125,6 @@ Deno.test("completions names the shells that there are", async () => {
   const { code, err } = await run(["completions", "tcsh"]);
   assertEquals([code, err], [
     2,
-    'muster: There is no completion for "tcsh": it is bash, zsh, fish',
+    'muster: There is no completion for "tcsh": expected bash, zsh, fish',
   ]);
 });

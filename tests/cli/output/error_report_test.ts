@@ -22,7 +22,7 @@ Deno.test("an error is told in a line, and no stranger's text adds another", () 
 Deno.test("what may have been done all the same is said to, and what a worker wrote before", () => {
   const of = (details: Record<string, string | string[]>) =>
     reported(new ClusterError("TIMEOUT", "late", { details })).slice(1);
-  assertEquals(of({ outcome: "unknown" }), ["It may have been done all the same"]);
+  assertEquals(of({ outcome: "unknown" }), ["The operation may still have taken effect"]);
   assertEquals(of({ outcome: "not done" }), []);
   assertEquals(of({ log: ["one", "t\two"] }), ["  one", "  t\\x09wo"]);
   assertEquals(of({ log: "one" }), []);

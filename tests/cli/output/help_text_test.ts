@@ -37,13 +37,13 @@ Deno.test("the help of a command has all that is known of it", async () => {
     "  muster shelf list",
     "  muster shelf list PREFIX",
     "",
-    "Also typed as: muster shelf ls, muster books.",
+    "Aliases: muster shelf ls, muster books.",
     "",
     "Flags:",
     `  --clusterip HOST:PORT[,…]  ${CLUSTER_FLAG.summary}; also -e, --endpoints`,
     `  --json                     ${JSON_FLAG.summary}; also -o json`,
     "  --token T                  who asks",
-    "  -h, --help                 this text",
+    "  -h, --help                 show this help",
     "",
     "It is read from the left.",
     "",
@@ -51,14 +51,15 @@ Deno.test("the help of a command has all that is known of it", async () => {
     "  muster shelf list    all",
     "  muster shelf list a  what begins with a",
     "",
-    "Exit codes: 0 done, 1 failed, 2 usage, 3 no cluster reachable, 4 refused by the cluster.",
+    "Exit codes: 0 success, 1 failure, 2 usage error, 3 no cluster reachable, 4 refused by the " +
+    "cluster.",
   ]);
 });
 
 Deno.test("a command of commands lists its own, and the program those that there are", async () => {
   const shelf = await helpOf(SHELF, CATALOG);
   assertStringIncludes(shelf, "\n\nCommands:\n  shelf list  what stands on it\n\nFlags:\n");
-  assertStringIncludes(shelf, "\n\nAlso typed as: muster board.\n\n");
+  assertStringIncludes(shelf, "\n\nAliases: muster board.\n\n");
   const all = await helpOf(NODE, CATALOG);
   assertEquals(
     /^muster \d\S*: books\n\nUsage:\n {2}muster\n {2}muster COMMAND\n\n/.test(all),
@@ -66,7 +67,7 @@ Deno.test("a command of commands lists its own, and the program those that there
   );
   assertStringIncludes(all, "\n\nFurniture:\n  shelf  books\n\nMore node flags:\n");
   assertStringIncludes(all, "--myport as MUSTER_MYPORT,\n");
-  assertEquals(all.includes("Also typed as"), false);
+  assertEquals(all.includes("Aliases"), false);
 });
 
 Deno.test("the help of the program loads none of its commands", async () => {

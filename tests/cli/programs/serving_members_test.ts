@@ -43,13 +43,13 @@ Deno.test("a program is found wherever it runs, and a wrong name says what was m
   } as ClusterPrograms;
   assertEquals(
     named("x", undefined, silent),
-    'No member runs a program "x": no program serves; bob did not answer',
+    'No member runs a program "x": no programs are running; bob did not answer',
   );
 });
 
 Deno.test("the members of a group are those that have one of its programs, each once", () => {
   assertEquals(membersOfGroup(FOUND, "money"), [ADA, BOB]);
-  const cost = 'No member has programs of a group "other"';
+  const cost = 'No member has programs in the group "other"';
   assertEquals(refusal(() => membersOfGroup(FOUND, "other")), `${cost}: there are money`);
   const none = { programs: [program(ADA, "a", ["a"])], silent: [] };
   assertEquals(refusal(() => membersOfGroup(none, "other")), `${cost}: there are no groups`);

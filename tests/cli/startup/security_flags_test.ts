@@ -34,26 +34,26 @@ Deno.test("a node founds a secured cluster, or joins one by a token for machines
 });
 
 Deno.test("a person who says two things at once is asked which of them is meant", async () => {
-  const old =
-    "--new-admin-token is for a node that was a member: start it with its --data, and without";
-  const one = "--insecure opens a cluster that --secure and --token close: say one";
-  const client = "That token is for using a cluster, not for joining it: ask for one to join";
-  const shape = 'is not a token: one begins with "muster-1-" and has 126 characters';
+  const old = "--new-admin-token needs an existing member: start it with its --data, and without";
+  const one = "--insecure cannot be combined with --secure or --token";
+  const client =
+    "That is an access token: joining needs a join token (muster token create --voter or --join)";
+  const shape = 'is not a token: tokens start with "muster-1-" and have 126 characters';
   const table: [typed: string, says: string, missing?: string][] = [
-    ["--secure", "--secure founds a cluster: say --makeMasterOnError as well", "makeMasterOnError"],
+    ["--secure", "--secure creates a cluster: add --makeMasterOnError", "makeMasterOnError"],
     ["--secure --makeMasterOnError --new-admin-token /a", `${old} --secure`],
     ["--token @/join --new-admin-token /a", `${old} --token`],
     ["--secure --makeMasterOnError --insecure", one],
     ["--token @/join --insecure", one],
     [
       "--secure --makeMasterOnError --token @/join",
-      "--secure founds a cluster, --token joins one: say one of them",
+      "--secure creates a cluster and --token joins one: use only one of them",
     ],
     [`--token ${tokenText(CLIENT!)}`, client],
     [`--token ${tokenText(ADMIN!)}`, client],
     // It may be a secret all the same: it is not quoted.
-    ["--token secret", `That ${shape}; a file that holds one is said with @, as @join.token`],
-    ["--token @/odd", `What @/odd holds ${shape}`],
+    ["--token secret", `That ${shape}; to read a file, prefix it with @, like @join.token`],
+    ["--token @/odd", `The content of @/odd ${shape}`],
   ];
   for (const [typed, says, missing] of table) {
     const error = await assertRejects(() => chosen(typed), UsageError);

@@ -9,7 +9,7 @@ Deno.test("what happened while one member followed the other is told, once", () 
     events.take(message, 5).map(({ at, text }) => `${at} ${text}`);
   const [ada, bob] = [member("ada", "alive"), member("bob", "alive")];
   assertEquals(take({ type: "watch", master: "id-ada", term: 1, members: [ada, bob] }), []);
-  const late = "seen when another member was asked";
+  const late = "noticed after switching to another member";
   const after = { type: "watch", master: "id-bob", term: 2 };
   const dead = member("ada", "dead");
   assertEquals(take({ ...after, members: [dead, bob, member("eve", "alive")] }), [
@@ -27,7 +27,7 @@ Deno.test("a known member is reported by what became of it, and no master is not
   const events = new ClusterEvents();
   const take = (master: string | null, ...members: object[]) =>
     events.take({ type: "watch", master, term: 2, members }, 5).map(({ text }) => text);
-  const late = "seen when another member was asked";
+  const late = "noticed after switching to another member";
   take("id-ada", member("ada", "alive"), member("bob", "suspect"));
   assertEquals(take(null, member("ada", "alive"), member("bob", "alive")), [
     `bob is alive: ${late}`,

@@ -47,7 +47,7 @@ Deno.test("top on a usual terminal", () => {
   ]);
   assertEquals(lines.slice(-2), [
     "12:00:07 eve is dead: its link broke",
-    "q ends, ? tells the keys",
+    "q quits, ? shows the keys",
   ]);
   assertEquals(lines.length, 24);
 });
@@ -82,7 +82,7 @@ Deno.test("the members around the chosen one are shown, on any terminal", () => 
     ) {
       const lines = drawn({ ...state, page }, columns, rows);
       assertEquals(lines.length, rows);
-      assertMatch(lines.at(-1) ?? "", /^q ends|^Esc leads back/);
+      assertMatch(lines.at(-1) ?? "", /^q quits|^Esc goes back/);
       if (page === "members") assert(lines.some((line) => line.startsWith("> m150")), `${rows}`);
     }
   }
@@ -170,7 +170,7 @@ Deno.test("events have the room that the members leave, and a few lines where th
 Deno.test("before a member has answered there is a screen, and a way out", () => {
   const heads = "  NAME  STATE  ROLE  RTT  CALLS/S  FAILED/S  P99  BUSY  LAG  MEMORY  CPU";
   const [large, small] = [16, 5].map((rows) => drawn(TOP_BEGINNING, 80, rows));
-  const foot = "q ends, ? tells the keys";
+  const foot = "q quits, ? shows the keys";
   assertEquals(large, ["…", "", heads, ...Array.from({ length: 12 }, () => ""), foot]);
   assertEquals(small, ["…", heads, "", "", foot]);
 });
@@ -183,7 +183,7 @@ Deno.test("colours say what is well, and what is not", () => {
   assertEquals(tones({}), [
     "good: All 4 members are alive; ada has been the master for 3h0m; any one may fail",
     ...["good: alive", "name: master", "good: alive", "bad: 1.0", "bad: dead", "doubtful: silent"],
-    ...["gone: 12:00:07", "bad: eve is dead: its link broke", "gone: q ends, ? tells the keys"],
+    ...["gone: 12:00:07", "bad: eve is dead: its link broke", "gone: q quits, ? shows the keys"],
   ]);
   assertEquals(tones({ failuresPerSecond: 0.1 })[1], "bad: 0.1 failed/s");
   assertEquals(tones({ policyAgeMs: 10_000 })[1], "good: alive");
@@ -195,14 +195,14 @@ Deno.test("colours say what is well, and what is not", () => {
 
 Deno.test("the last line tells what a person did to the screen, or types", () => {
   const table: [state: Partial<TopState>, line: string][] = [
-    [{}, "q ends, ? tells the keys"],
-    [{ isPaused: true }, "paused; q ends, ? tells the keys"],
-    [{ filter: "a\x07" }, 'only "a\\x07"; q ends, ? tells the keys'],
-    [{ order: 1 }, "by calls; q ends, ? tells the keys"],
+    [{}, "q quits, ? shows the keys"],
+    [{ isPaused: true }, "paused; q quits, ? shows the keys"],
+    [{ filter: "a\x07" }, 'only "a\\x07"; q quits, ? shows the keys'],
+    [{ order: 1 }, "by calls; q quits, ? shows the keys"],
     [
       { order: 6, filter: "a", isPaused: true, page: "help" },
       [
-        ...["paused", 'only "a"', "by round trip", "Esc leads back"],
+        ...["paused", 'only "a"', "by round trip", "Esc goes back"],
       ].join("; "),
     ],
     [{ isTyping: true, filter: "a\x07" }, "/a\\x07_"],

@@ -36,7 +36,7 @@ const EVENTS: [event: JsonObject, text: string, tone: string | undefined][] = [
   [{ event: "warning", code: "TIMEOUT", message: "slow" }, "warning TIMEOUT: slow", "doubtful"],
   [
     { event: "leaving", reason: "asked to", calls: 2, withinMs: 2_500 },
-    "leaving: asked to; waits for the calls that are under way (2), at most 2.5 s",
+    "leaving: asked to; waiting for calls in flight (2), at most 2.5 s",
     "doubtful",
   ],
   [{ event: "program", program: "a", worker: 2, change: "ready", message: "is" }, "a#2 is", "good"],

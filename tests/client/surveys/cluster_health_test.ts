@@ -57,7 +57,8 @@ const CASES: [MembersView, level: string, mayFail: number, sentence: string][] =
     viewOf("ada", ["ada", "master"]),
     "good",
     0,
-    "The only member is alive; ada has been the master for 3h0m; with two more any one may fail",
+    "The only member is alive; ada has been the master for 3h0m; add two members to tolerate a " +
+    "failure",
   ],
   [
     viewOf("ada", ["ada", "master"], ["bob", "learner"]),
@@ -77,7 +78,7 @@ const CASES: [MembersView, level: string, mayFail: number, sentence: string][] =
     viewOf("ada", ["ada", "master", "suspect"]),
     "doubtful",
     0,
-    "1 of 1 members is alive: ada is suspect; ada has been the master for 3h0m; with two more any one may fail",
+    "1 of 1 members is alive: ada is suspect; ada has been the master for 3h0m; add two members to tolerate a failure",
   ],
   [
     viewOf("ada", ["ada", "master"], ["bob", "voter"]),
@@ -96,13 +97,14 @@ const CASES: [MembersView, level: string, mayFail: number, sentence: string][] =
     { ...viewOf(null, ["ada", "member"]), stateIn: "etcd" },
     "bad",
     0,
-    "The only member is alive; there is no master: one follows within seconds while etcd answers",
+    "The only member is alive; there is no master: one will be elected within seconds if etcd " +
+    "answers",
   ],
   [
     { ...viewOf("ada", ["ada", "master"]), masterSince: "long ago" },
     "good",
     0,
-    "The only member is alive; ada is the master; with two more any one may fail",
+    "The only member is alive; ada is the master; add two members to tolerate a failure",
   ],
 ];
 

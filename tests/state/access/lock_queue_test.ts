@@ -159,7 +159,7 @@ Deno.test("a caller that gives up waiting hears that, and leaves the queue", asy
     await state.answer({ type: "done", changed: true });
     const { code, message, cause } = await locking;
     assertEquals([code, cause], ["CANCELLED", reason], what);
-    assertEquals(message, 'Waiting for the lock "door" was given up');
+    assertEquals(message, 'Stopped waiting for the lock "door"');
   }
 });
 
