@@ -3,7 +3,7 @@ import { METRICS } from "../../lib/metrics/prometheus/mod.ts";
 /** The page with its generated table of all metrics. */
 export function metricsPage(page: string): string {
   const rows = [
-    ["metric", "type", "labels", "what it says"],
+    ["metric", "type", "labels", "description"],
     ...METRICS.map(({ name, type, labels = [], help }) => [
       `\`${name}\``,
       type,

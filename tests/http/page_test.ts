@@ -133,7 +133,7 @@ async function seesDeath(browser: Browser): Promise<void> {
   const views: [name: string, text: string][] = [
     ["Services", "greet"],
     ["Services", "crash-looping"],
-    ["Now", "The program broken ends again and again on ada"],
+    ["Overview", "The program broken is crash-looping on ada"],
     ["State", "<b>blue</b>"],
     ["Locks", "payroll"],
     ["Security", "This cluster is open"],
@@ -169,7 +169,7 @@ async function seesDeath(browser: Browser): Promise<void> {
   await lock.release();
   await nasty.leave();
   await ada.leave();
-  await page.getByText(/: this is how it was at \d/).waitFor();
+  await page.getByText(/: showing data from \d/).waitFor();
 }
 
 /** A node that is a cluster of its own, with its page. */

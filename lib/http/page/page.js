@@ -228,7 +228,7 @@ async function follow() {
 /** Asks the person for a token: it stays in this tab. */
 function logIn({ message }) {
   // What was known of the cluster may be wrong by now, and is not for everybody.
-  showHealth({ level: "unknown", sentence: "Who has a token sees this cluster" });
+  showHealth({ level: "unknown", sentence: "Enter a token to view this cluster" });
   byId("login-error").textContent = token ? message : "";
   byId("login").hidden = false;
   byId("token").focus();
@@ -264,7 +264,7 @@ function showLoss(reason) {
   const isOld = reason !== undefined;
   document.body.classList.toggle("stale", isOld);
   if (isOld) document.title = "⚠ Muster";
-  const of = heardAt === 0 ? "" : `: this is how it was at ${momentOf(heardAt)}`;
+  const of = heardAt === 0 ? "" : `: showing data from ${momentOf(heardAt)}`;
   const text = isOld ? reason + of : "";
   // What is set again is said again.
   if (byId("loss").textContent !== text) byId("loss").textContent = text;
@@ -355,7 +355,7 @@ function showRing(members) {
   });
   ring.setAttribute(
     "aria-label",
-    `A ring of ${members.length} members: the table of members says the same`,
+    `A ring of ${members.length} members; the members table has the same data`,
   );
   ring.replaceChildren(...links, ...nodes);
 }
@@ -372,9 +372,9 @@ function roundTrips() {
 }
 
 const CHARTS = [
-  ["Calls a second", 1, rate, [["failed", 2, "--bad"], ["calls", 1, "--accent"]]],
-  ["99 of 100 calls take at most", 3, time, [["p99", 3, "--accent"]]],
-  ["A change of the state takes", 4, time, [["commit", 4, "--accent"]]],
+  ["Calls per second", 1, rate, [["failed", 2, "--bad"], ["calls", 1, "--accent"]]],
+  ["Call latency, p99", 3, time, [["p99", 3, "--accent"]]],
+  ["Write latency", 4, time, [["commit", 4, "--accent"]]],
 ];
 const charts = [];
 const momentsOf = (_, seconds) => seconds.map((each) => momentOf(each * 1000));
@@ -519,7 +519,7 @@ async function showLocks(signal) {
       cell(waiters.length === 0 ? "nobody" : String(waiters.length)),
     )
   );
-  fill(byId("lock-rows"), rows.length > 0 ? rows : nothing(5, "Nobody holds a lock"));
+  fill(byId("lock-rows"), rows.length > 0 ? rows : nothing(5, "No lock is held"));
   const { leases } = await get("/api/v1/leases", { signal });
   const leaseRows = leases.map(({ lease, owner, ttlMs, keyCount, keys }) =>
     row(
@@ -536,9 +536,9 @@ async function showSecurity(signal) {
   const box = byId("security-text");
   const { security } = await get("/api/v1/status", { signal });
   if (security === undefined) {
-    const text = "This cluster is open to whoever reaches its ports: ";
+    const text = "This cluster is open to anyone who can reach its ports: ";
     return fill(box, [
-      make("p", {}, text, make("code", {}, "muster --secure"), " founds a secured one"),
+      make("p", {}, text, make("code", {}, "muster --secure"), " creates a secured one"),
     ]);
   }
   const { tokens } = await call("muster.security", { op: "token-list" }, signal);
@@ -624,7 +624,7 @@ async function showNotes(signal) {
   const { notes } = await get("/api/v1/status", { signal });
   const looping = (numbers?.members ?? []).flatMap(({ member, numbers: told }) =>
     (told?.crashLooping ?? []).map((program) =>
-      `The program ${program} ends again and again on ${member.name}: muster logs ${program}`
+      `The program ${program} is crash-looping on ${member.name}: muster logs ${program}`
     )
   );
   fill(byId("notes"), [...looping, ...notes].map((note) => make("li", {}, note)));
