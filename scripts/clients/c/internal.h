@@ -1,0 +1,78 @@
+/* Shared by the library's files, which include it first. Not installed. */
+#ifndef MUSTER_INTERNAL_H
+#define MUSTER_INTERNAL_H
+
+#ifndef _POSIX_C_SOURCE
+#define _POSIX_C_SOURCE 200809L
+#endif
+
+#include "muster.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <time.h>
+
+/* A request that waits for its answer, on the stack of the thread that made it. */
+typedef struct muster_request {
+    struct muster_request *next;
+    muster_call *parent;
+    double id;
+    cJSON *answer;
+    bool is_lossy; /* see muster_decode */
+} muster_request;
+
+typedef struct muster_worker {
+    const muster_service *services;
+    size_t service_count;
+    FILE *input, *output;
+
+    pthread_mutex_t mutex; /* guards the fields below and the items of both lists */
+    pthread_cond_t call_arrived, call_finished;
+    muster_call *calls; /* waiting and running, oldest first */
+    muster_request *requests;
+    double last_request_id;
+    bool is_stopping;
+} muster_worker;
+
+struct muster_call {
+    muster_call *next;
+    muster_worker *worker;
+    double id;
+    cJSON *message;
+    muster_error *error;
+    pthread_cond_t changed; /* it was cancelled, or one of its requests was answered */
+    bool is_lossy, is_running, is_cancelled;
+};
+
+/* error.c */
+
+/* Aborts if an allocation failed; the node then starts another worker. */
+void *muster_allocated(void *pointer);
+muster_error *muster_error_from(const cJSON *message);
+
+/* codec.c */
+
+/* Parses a line, which it may change. `is_lossy` tells that a string did not fit a C string. */
+cJSON *muster_decode(char *line, bool *is_lossy);
+muster_error *muster_lossy_error(const char *code);
+/* Writes and frees a message. Returns an error instead if it would not arrive unchanged. */
+muster_error *muster_send(muster_worker *worker, cJSON *message);
+cJSON *muster_new_message(const char *type);
+/* Adds a value, which the object then owns, under a string literal. */
+void muster_put(cJSON *object, const char *name, cJSON *value);
+/* These return "" and 0 for a missing field. */
+const char *muster_string_at(const cJSON *object, const char *name);
+double muster_number_at(const cJSON *object, const char *name);
+
+/* call.c */
+
+/* Runs the handler and sends its answer. */
+void muster_answer(muster_call *call);
+
+/* clock.c */
+
+void muster_condition_init(pthread_cond_t *condition);
+/* A deadline for a condition from muster_condition_init. */
+struct timespec muster_after(int ms);
+
+#endif

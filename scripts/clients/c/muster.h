@@ -1,0 +1,80 @@
+/* Muster's worker library for C and C++. The manual is docs/c.md. */
+#ifndef MUSTER_H
+#define MUSTER_H
+
+#include <cjson/cJSON.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define MUSTER_VERSION "0.2.0"
+
+#ifdef __GNUC__
+#define MUSTER_PRINTF(at) __attribute__((format(printf, at, at + 1)))
+#else
+#define MUSTER_PRINTF(at)
+#endif
+
+/* The call that a handler is serving. Valid until the handler returns. */
+typedef struct muster_call muster_call;
+
+/* A failure: match on `code`. The library allocates it; muster_error_free frees all its fields. */
+typedef struct muster_error {
+    char *code;
+    char *message;
+    bool retryable;
+    cJSON *details; /* or NULL */
+} muster_error;
+
+/* Borrows `body`. Returns a new value, which the library frees, or the result of muster_fail. */
+typedef cJSON *(*muster_handler)(muster_call *call, const cJSON *body, void *data);
+
+typedef struct muster_service {
+    const char *name;
+    muster_handler handler;
+    void *data; /* passed to the handler */
+} muster_service;
+
+/* Serves calls from `muster serve` on --concurrency threads until the node closes standard input,
+ * then returns an exit code. If a handler still runs 500 ms later, it ends the process instead. */
+int muster_serve(const muster_service *services, size_t count);
+
+/* Calls another service with the deadline, cancellation and trace of `call`. A positive
+ * `timeout_ms` shortens the deadline. Borrows `body`; NULL is sent as null.
+ * Returns the reply, or NULL with `*error` set unless `error` is NULL. The caller frees either. */
+cJSON *muster_invoke(muster_call *call, const char *service, const cJSON *body, int timeout_ms,
+                     muster_error **error);
+
+/* Fails the call and returns NULL: `return muster_fail(call, "SOLD_OUT", "No %s", item);` */
+cJSON *muster_fail(muster_call *call, const char *code, const char *format, ...) MUSTER_PRINTF(3);
+
+/* Like muster_fail, and takes ownership of `error`. */
+cJSON *muster_fail_with(muster_call *call, muster_error *error);
+
+/* Makes an error that is not retryable and has no details. */
+muster_error *muster_error_new(const char *code, const char *format, ...) MUSTER_PRINTF(2);
+
+/* Frees an error. Accepts NULL. */
+void muster_error_free(muster_error *error);
+
+/* Whether the caller has stopped waiting. */
+bool muster_cancelled(const muster_call *call);
+
+/* Sleeps for up to `ms`, and returns true as soon as the caller stops waiting. */
+bool muster_wait_cancelled(muster_call *call, int ms);
+
+/* The whole message of the call, with "service", "timeoutMs", "traceparent" and so on. */
+const cJSON *muster_message(const muster_call *call);
+
+/* Makes a number that fails to send, instead of being rounded, if a double cannot carry it. */
+cJSON *muster_integer(int64_t value);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

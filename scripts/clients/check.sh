@@ -1,0 +1,79 @@
+#!/usr/bin/env bash
+# Lints and type-checks the Python, Go and C libraries and their test programs.
+#
+#   check.sh [python] [go] [c]   check these languages (default: all)
+#   check.sh format              format the sources and regenerate the single files
+#   check.sh install             install the tools, and what the tests need (Debian, conda-forge)
+#
+# A missing tool is skipped by name, and is a failure under CI=true.
+set -uo pipefail
+cd "$(dirname "$0")" || exit
+toolchain=$(cd ../.. && pwd)/.toolchain
+PATH=$PATH:$toolchain/ruff/bin
+tests=../../tests/clients/library
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests")
+failed=0
+
+run() {
+  if ! command -v "$1" >/dev/null; then
+    echo "$1 is not installed: run scripts/clients/check.sh install" >&2
+    [ "${CI:-}" != true ] || failed=1
+  elif ! "$@"; then
+    echo "FAILED: $*" >&2
+    failed=1
+  fi
+}
+
+install_tools() {
+  local package missing=() apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq)
+  for package in cppcheck g++ git libcjson-dev make mypy pkg-config python3-{pip,setuptools,wheel}; do
+    dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
+  done
+  command -v go >/dev/null || missing+=(golang-go)
+  [ "$(id -u)" -eq 0 ] || apt=(sudo -n "${apt[@]}")
+  if [ ${#missing[@]} -gt 0 ]; then
+    run timeout 120 "${apt[@]}" update
+    run timeout 300 "${apt[@]}" install -y --no-install-recommends "${missing[@]}" >/dev/null
+  fi
+  command -v ruff >/dev/null || run micromamba create -y -q -p "$toolchain/ruff" -c conda-forge ruff=0.16
+}
+
+check_python() {
+  run ruff check "${ruff_arguments[@]}"
+  run ruff format --check "${ruff_arguments[@]}"
+  run mypy --strict --no-error-summary --cache-dir "$toolchain/mypy" python/muster
+}
+
+check_go() {
+  run go version >/dev/null
+  command -v go >/dev/null || return
+  run test -z "$(gofmt -l . "$tests")"
+  run sh -c "cd go && go vet ./..."
+  run sh -c "cd $tests/go && go vet ./..."
+}
+
+check_c() {
+  local sources=(-I c c/*.c examples/*.c "$tests"/*.c)
+  run cc -std=c11 -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror "${sources[@]}"
+  run cppcheck --quiet --error-exitcode=1 --library=posix --inline-suppr \
+    --enable=warning,performance,portability "${sources[@]}"
+}
+
+[ $# -gt 0 ] || set -- python go c
+for task; do
+  case $task in
+    python | go | c) "check_$task" ;;
+    install) install_tools ;;
+    format)
+      run ruff check --fix-only "${ruff_arguments[@]}"
+      run ruff format "${ruff_arguments[@]}"
+      run gofmt -w go "$tests"
+      run deno run -RW single_files.ts
+      ;;
+    *)
+      echo "Usage: $0 [install] [format] [python] [go] [c]" >&2
+      exit 2
+      ;;
+  esac
+done
+exit "$failed"

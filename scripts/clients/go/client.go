@@ -1,0 +1,79 @@
+package muster
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+)
+
+// A Client uses a cluster through one member at a time. Goroutines may share it.
+type Client struct {
+	mutex   sync.Mutex // guards the fields below
+	config  Config
+	current *session
+}
+
+// Connect returns a client that has reached a member. ctx bounds only the connecting.
+func Connect(ctx context.Context, config Config) (*Client, error) {
+	c := &Client{config: config}
+	if _, err := c.session().shared(ctx); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// NewClient returns a client that connects on first use, with the defaults of Config.
+func NewClient(addresses ...string) *Client {
+	return &Client{config: Config{Addresses: append([]string{}, addresses...)}}
+}
+
+// Secure sets Config.Token and Config.Authority, which may be nil. Call it before the first use.
+func (c *Client) Secure(token string, authority []byte) error {
+	if _, err := newCredentials(token, authority); err != nil {
+		return err
+	}
+	c.mutex.Lock()
+	c.config.Token, c.config.Authority = token, authority
+	c.mutex.Unlock()
+	c.Close()
+	return nil
+}
+
+// Close ends operations in flight, releases locks and leases, and disconnects. Later use reconnects.
+func (c *Client) Close() {
+	c.mutex.Lock()
+	closing := c.current
+	c.current = nil
+	c.mutex.Unlock()
+	if closing != nil {
+		closing.close()
+	}
+}
+
+// Call calls a service and returns the reply. The client never sends a call twice.
+//
+// Options are "node", the member to serve it; "key", which routes equal keys to one member; and
+// "idempotent", to let the cluster retry it.
+func (c *Client) Call(
+	ctx context.Context, service string, body any, options ...Fields,
+) (json.RawMessage, error) {
+	m, err := c.ask(ctx, Fields{"type": "call", "service": service, "body": body}.with(options...))
+	return m.Body, err
+}
+
+func (c *Client) ask(ctx context.Context, request Fields) (message, error) {
+	ctx, cancel := orTimeout(ctx, callTimeout)
+	defer cancel()
+	return c.session().ask(ctx, request, nil)
+}
+
+func (c *Client) session() *session {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.current == nil || c.current.invalid != nil {
+		resolved, err := c.config.resolve()
+		c.current = &session{closing: make(chan struct{}), numbering: newGate(),
+			connector: connector{endpoints: resolved, invalid: err, dialing: newGate()}}
+	}
+	return c.current
+}

@@ -1,0 +1,156 @@
+package muster
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net"
+	"time"
+)
+
+const (
+	dialTimeout  = 2 * time.Second  // for each address
+	readTimeout  = 30 * time.Second // a live member pings after 15 s
+	writeTimeout = 30 * time.Second
+)
+
+// A connection carries frames to and from one member.
+type connection struct {
+	*peer
+	cluster string
+	socket  net.Conn
+	reader  *bufio.Reader
+	frames  chan outgoingFrame
+}
+
+type outgoingFrame struct {
+	data    []byte
+	written chan error
+}
+
+func openConnection(
+	ctx context.Context, to candidate, access *credentials, handlers map[string]Handler,
+) (*connection, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	c := &connection{frames: make(chan outgoingFrame)}
+	hello := Fields{"type": "hello", "protocol": 1, "role": "client"}
+	if to.cluster != "" {
+		hello["cluster"] = to.cluster
+	}
+	var err error
+	if access == nil {
+		c.socket, err = new(net.Dialer).DialContext(ctx, "tcp", to.address)
+	} else {
+		c.socket, err = access.dial(ctx, to.address)
+		hello["token"] = access.secret
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.peer, c.reader = newPeer(handlers, c.writeFrame), bufio.NewReader(c.socket)
+	go c.writeLoop()
+	greeted := make(chan error, 1)
+	go func() { greeted <- c.greet(hello) }()
+	select {
+	case err = <-greeted:
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if err != nil {
+		c.close()
+		return nil, err
+	}
+	return c, nil
+}
+
+func (c *connection) greet(hello Fields) error {
+	c.notify(hello)
+	welcome, err := c.read()
+	if err != nil {
+		return err
+	}
+	c.cluster = welcome.Cluster
+	return welcome.failure()
+}
+
+func (c *connection) close() {
+	c.abort()
+	c.socket.Close()
+}
+
+// writeFrame hands the frame to writeLoop, so that a caller can give up without cutting it short.
+func (c *connection) writeFrame(ctx context.Context, payload []byte) error {
+	header := make([]byte, 4, 4+len(payload))
+	binary.BigEndian.PutUint32(header, uint32(len(payload)))
+	frame := outgoingFrame{append(header, payload...), make(chan error, 1)}
+	select {
+	case c.frames <- frame:
+	case <-c.closed:
+		return connectionLost(errNotSent)
+	case <-ctx.Done():
+		return contextError(ctx)
+	}
+	select {
+	case err := <-frame.written:
+		return err
+	case <-ctx.Done():
+		return nil // It may still arrive.
+	}
+}
+
+func (c *connection) writeLoop() {
+	defer c.close()
+	for {
+		select {
+		case <-c.drained:
+			return
+		case frame := <-c.frames:
+			_ = c.socket.SetWriteDeadline(time.Now().Add(writeTimeout))
+			if _, err := c.socket.Write(frame.data); err != nil {
+				c.retire()
+				frame.written <- connectionLost(errNotSent) // A node ignores half a frame.
+				return
+			}
+			frame.written <- nil
+		}
+	}
+}
+
+func (c *connection) read() (message, error) {
+	_ = c.socket.SetReadDeadline(time.Now().Add(readTimeout))
+	var length uint32
+	if err := binary.Read(c.reader, binary.BigEndian, &length); err != nil {
+		return message{}, err
+	}
+	if length > messageBytes {
+		return message{}, errors.New("the answer is not a Muster message")
+	}
+	payload := make([]byte, length)
+	if _, err := io.ReadFull(c.reader, payload); err != nil {
+		return message{}, err
+	}
+	return decode(payload)
+}
+
+// start begins reading, and asks for the other members.
+func (c *connection) start(onMembers func(message)) {
+	go c.readLoop(onMembers)
+	c.notify(Fields{"type": "members"})
+}
+
+func (c *connection) readLoop(onMembers func(message)) {
+	defer c.close()
+	for {
+		m, err := c.read()
+		if err != nil {
+			return
+		}
+		if m.Type == "members" && m.ID == 0 {
+			onMembers(m)
+		}
+		c.receive(m)
+	}
+}

@@ -1,0 +1,119 @@
+package muster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"time"
+)
+
+// A Handler serves one service: it gets the body of a call and returns the reply. Its context ends
+// when the caller stops waiting.
+type Handler func(ctx context.Context, body json.RawMessage) (any, error)
+
+// Typed makes a Handler of a typed function. A body that does not fit In fails with BAD_REQUEST.
+func Typed[In, Out any](handle func(context.Context, In) (Out, error)) Handler {
+	return func(ctx context.Context, body json.RawMessage) (any, error) {
+		in, err := As[In](body, nil)
+		if err != nil {
+			return nil, &Error{Code: "BAD_REQUEST", Message: err.Error()}
+		}
+		return handle(ctx, in)
+	}
+}
+
+// As decodes a reply: muster.As[string](client.Call(ctx, "greet", "Ada")).
+func As[T any](reply json.RawMessage, err error) (T, error) {
+	var value T
+	if err == nil {
+		err = json.Unmarshal(reply, &value)
+	}
+	return value, err
+}
+
+// callKey is the context key of a handler's servedCall.
+type callKey struct{}
+
+type servedCall struct {
+	peer        *peer
+	id          uint64
+	traceparent string
+	tracestate  string
+}
+
+// Call calls another service from a handler, with the deadline, cancellation and trace of the call
+// that ctx belongs to.
+func Call(ctx context.Context, service string, body any) (json.RawMessage, error) {
+	call, ok := ctx.Value(callKey{}).(servedCall)
+	if !ok {
+		return nil, errors.New("muster: Call needs the context of a handler")
+	}
+	request := Fields{"type": "call", "service": service, "body": body, "parent": call.id}
+	if call.traceparent != "" {
+		request["traceparent"] = call.traceparent
+	}
+	if call.tracestate != "" {
+		request["tracestate"] = call.tracestate
+	}
+	m, err := call.peer.ask(ctx, request)
+	return m.Body, err
+}
+
+func (p *peer) serve(m message) {
+	timeout := time.Duration(m.TimeoutMs) * time.Millisecond
+	if timeout == 0 {
+		timeout = callTimeout
+	}
+	ctx := context.WithValue(context.Background(), callKey{}, servedCall{p, m.ID, m.Traceparent, m.Tracestate})
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	p.update(func() { p.serving[m.ID] = cancel })
+	go func() {
+		defer p.update(func() { delete(p.serving, m.ID) })
+		defer cancel()
+		if failure := p.reply(ctx, m); failure != nil {
+			if err := p.fail(m.ID, failure); err != nil {
+				_ = p.fail(m.ID, handlerError(err)) // The error itself could not be encoded.
+			}
+		}
+	}()
+}
+
+// reply runs the handler and sends its reply. A panic fails only this call.
+func (p *peer) reply(ctx context.Context, m message) (failure *Error) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			fmt.Fprintf(os.Stderr, "panic: %v\n%s", reason, debug.Stack())
+			failure = handlerError(fmt.Errorf("panic: %v", reason))
+		}
+	}()
+	body, err := p.handlers[m.Service](ctx, m.Body)
+	if err == nil {
+		err = p.send(context.Background(), Fields{"type": "reply", "id": m.ID, "body": body})
+	}
+	if err != nil {
+		return handlerError(err)
+	}
+	return nil
+}
+
+func (p *peer) fail(id uint64, failure *Error) error {
+	return p.send(context.Background(), Fields{"type": "error", "id": id, "code": failure.Code,
+		"message": failure.Message, "retryable": failure.Retryable, "details": failure.Details})
+}
+
+func handlerError(err error) *Error {
+	failure := &Error{Code: "HANDLER_FAILED", Message: err.Error()}
+	errors.As(err, &failure)
+	return failure
+}
+
+func serviceNames(handlers map[string]Handler) []string {
+	names := []string{}
+	for name := range handlers {
+		names = append(names, name)
+	}
+	return names
+}

@@ -1,0 +1,140 @@
+package muster
+
+import (
+	"context"
+	"log"
+	"sync"
+	"time"
+)
+
+const (
+	callTimeout    = 5 * time.Second // of a call without a deadline
+	maxCallTimeout = time.Hour       // the longest that the protocol allows
+)
+
+// A peer is the node at the other end of a message stream. Either side may call the other.
+type peer struct {
+	// write sends a whole message, or returns an error if the node cannot have received it.
+	write    func(ctx context.Context, data []byte) error
+	handlers map[string]Handler
+	retired  chan struct{} // closed once new requests must go elsewhere
+	drained  chan struct{} // closed once it is retired and nothing is in flight
+	closed   chan struct{} // closed once no answer can arrive
+
+	mutex       sync.Mutex // guards the fields below, and closing the channels above
+	lastID      uint64
+	pending     map[uint64]chan message
+	serving     map[uint64]context.CancelFunc
+	silentSince time.Time // the first request since the last message received, or zero
+}
+
+func newPeer(handlers map[string]Handler, write func(context.Context, []byte) error) *peer {
+	return &peer{write: write, handlers: handlers,
+		retired: make(chan struct{}), drained: make(chan struct{}), closed: make(chan struct{}),
+		pending: map[uint64]chan message{}, serving: map[uint64]context.CancelFunc{}}
+}
+
+func (p *peer) send(ctx context.Context, fields Fields) error {
+	data, err := encode(fields)
+	if err != nil {
+		return err
+	}
+	return p.write(ctx, data)
+}
+
+// notify sends a message whose loss matters only if the connection is lost anyway.
+func (p *peer) notify(fields Fields) { _ = p.send(context.Background(), fields) }
+
+// ask sends a request once and waits for its answer.
+func (p *peer) ask(ctx context.Context, request Fields) (message, error) {
+	if ctx.Err() != nil {
+		return message{}, contextError(ctx)
+	}
+	var id uint64
+	answer := make(chan message, 1)
+	p.update(func() {
+		p.lastID++
+		id = p.lastID
+		p.pending[id] = answer
+		if p.silentSince.IsZero() {
+			p.silentSince = time.Now()
+		}
+	})
+	defer p.update(func() { delete(p.pending, id) })
+	if isClosed(p.drained) || isClosed(p.closed) {
+		return message{}, connectionLost(errNotSent)
+	}
+	request["id"] = id
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout := clamp(time.Until(deadline)+time.Millisecond, time.Millisecond, maxCallTimeout)
+		request["timeoutMs"] = timeout.Milliseconds()
+	}
+	if err := p.send(ctx, request); err != nil {
+		return message{}, err
+	}
+	select {
+	case m := <-answer:
+		return m, m.failure()
+	case <-p.closed:
+		if len(answer) == 0 {
+			return message{}, connectionLost(nil).withDoubt()
+		}
+		m := <-answer
+		return m, m.failure()
+	case <-ctx.Done():
+		go p.notify(Fields{"type": "cancel", "id": id})
+		return message{}, contextError(ctx).withDoubt()
+	}
+}
+
+func (p *peer) receive(m message) {
+	p.mutex.Lock()
+	p.silentSince = time.Time{}
+	answer, cancel := p.pending[m.ID], p.serving[m.ID]
+	p.mutex.Unlock()
+	switch {
+	case m.Type == "call":
+		p.serve(m)
+	case m.Type == "cancel":
+		if cancel != nil {
+			cancel()
+		}
+	case m.Type == "ping":
+		go p.notify(Fields{"type": "pong"})
+	case m.Type == "bye":
+		p.retire()
+	case m.Type == "withdraw" && m.Code != "":
+		log.Printf("muster: services withdrawn: %s", m.Message)
+	case answer != nil && len(answer) == 0:
+		answer <- m
+	}
+}
+
+// update changes the guarded fields, and notices when the peer has drained.
+func (p *peer) update(change func()) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	change()
+	if isClosed(p.retired) && len(p.pending)+len(p.serving) == 0 {
+		closeOnce(p.drained)
+	}
+}
+
+func (p *peer) retire() { p.update(func() { closeOnce(p.retired) }) }
+
+// abort fails the pending requests and cancels the running handlers.
+func (p *peer) abort() {
+	p.update(func() {
+		closeOnce(p.retired)
+		closeOnce(p.closed)
+		for _, cancel := range p.serving {
+			cancel()
+		}
+	})
+}
+
+func (p *peer) isSilentFor(duration time.Duration) bool {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return !p.silentSince.IsZero() && time.Since(p.silentSince) > duration
+}

@@ -1,0 +1,65 @@
+package muster
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+	"time"
+)
+
+const byHand = "This program waits for calls, as lines of JSON: run it with muster serve NAME -- CMD"
+
+// exitGrace is how long handlers may still run after the input has ended.
+const exitGrace = 500 * time.Millisecond
+
+// Serve serves calls from "muster serve" until the node closes standard input. Up to --concurrency
+// handlers run at once. What they print goes to the node's log.
+func Serve(handlers map[string]Handler) error {
+	if info, err := os.Stdin.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {
+		fmt.Fprintln(os.Stderr, byHand)
+	}
+	input, output := bufio.NewReader(os.Stdin), os.Stdout
+	// Handlers and their child processes must not touch the protocol stream.
+	os.Stdin, _ = os.Open(os.DevNull)
+	os.Stdout = os.Stderr
+	node := newPeer(handlers, func(_ context.Context, line []byte) error {
+		_, err := output.Write(line) // A File serializes whole writes.
+		return err
+	})
+	defer func() {
+		node.abort()
+		select {
+		case <-node.drained:
+		case <-time.After(exitGrace):
+		}
+	}()
+	for {
+		line, err := input.ReadBytes('\n')
+		if err != nil {
+			return nil // The node has closed the input, or is gone.
+		}
+		m, err := decode(line)
+		if err != nil {
+			return fmt.Errorf("muster: %q is not a message: %w", line, err)
+		}
+		if m.Type == "hello" {
+			node.notify(Fields{"type": "ready", "services": offered(handlers, m.Services), "ping": true})
+		} else {
+			node.receive(m)
+		}
+	}
+}
+
+func offered(handlers map[string]Handler, wanted []string) []string {
+	var names []string
+	for _, name := range wanted {
+		if handlers[name] != nil {
+			names = append(names, name)
+		}
+	}
+	if names == nil {
+		return serviceNames(handlers) // The node rejects them and reports why.
+	}
+	return names
+}

@@ -1,0 +1,45 @@
+"""Client and worker library for Muster. The manual is docs/python.md.
+
+Example:
+    with muster.Client("10.7.0.1", "10.7.0.2") as c:
+        c.kv.put("color", "blue")
+        print(c.call("greet", "Ada"))
+"""
+
+from ._async_client import AsyncClient, AsyncKV, AsyncLease, AsyncLock, AsyncWatch
+from ._client import Client
+from ._codec import MESSAGE_BYTES
+from ._deadline import Cancellation
+from ._errors import UNKNOWN, ClusterError
+from ._kv import KV, Compare, Entry, Op, TransactionResult
+from ._lease import Lease
+from ._lock import Lock
+from ._peer import Call
+from ._watch import Change, Watch
+from ._worker import Services, serve
+
+__version__ = "0.2.0"
+__all__ = [
+    "KV",
+    "MESSAGE_BYTES",
+    "UNKNOWN",
+    "AsyncClient",
+    "AsyncKV",
+    "AsyncLease",
+    "AsyncLock",
+    "AsyncWatch",
+    "Call",
+    "Cancellation",
+    "Change",
+    "Client",
+    "ClusterError",
+    "Compare",
+    "Entry",
+    "Lease",
+    "Lock",
+    "Op",
+    "Services",
+    "TransactionResult",
+    "Watch",
+    "serve",
+]

@@ -1,0 +1,173 @@
+"""The asyncio client: the blocking client's operations, run off the event loop."""
+
+from __future__ import annotations
+
+import math
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING, Any, AsyncIterator, Callable, Coroutine
+
+from ._client import Client
+from ._deadline import Deadline, task_cancellation
+from ._kv import KV
+from ._lease import LEASE_TTL_S, Lease
+from ._lock import Lock
+from ._peer import Handlers
+from ._threads import CoroutineRunner, T, in_thread
+from ._watch import Change, Watch
+from ._worker import blocking_handlers
+
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop, Semaphore
+
+    from typing_extensions import ParamSpec
+
+    P = ParamSpec("P")
+
+ASYNC_OPERATIONS = 256  # In flight per client, a thread each. Further ones wait their turn.
+
+
+class AsyncAdapter:
+    """Turns blocking methods that have a timeout into coroutines with the same signature."""
+
+    def __init__(self) -> None:
+        self._slots: dict[AbstractEventLoop, Semaphore] = {}
+
+    def __call__(self, method: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
+        import asyncio
+
+        async def run(*args: P.args, **kwargs: P.kwargs) -> T:
+            loop = asyncio.get_running_loop()
+            slots = self._slots.get(loop) or asyncio.Semaphore(ASYNC_OPERATIONS)
+            self._slots = {loop: slots}  # A semaphore works on one loop only.
+            async with slots:
+                return await in_thread(lambda: method(*args, **kwargs))
+
+        run.__doc__ = method.__doc__
+        return run
+
+
+class AsyncWatch:
+    """A `Watch` for `async for`. Cancelling a wait loses no change."""
+
+    def __init__(self, watch: Watch) -> None:
+        self._watch = watch
+        self.close = watch.close
+
+    def __aiter__(self) -> AsyncWatch:
+        return self
+
+    async def __anext__(self) -> Change:
+        change = next(self._watch, None) if await in_thread(self._watch.wait) else None
+        if change is None:
+            raise StopAsyncIteration
+        return change
+
+
+class AsyncKV:
+    """The methods of `KV` as coroutines."""
+
+    def __init__(self, kv: KV, adapt: AsyncAdapter) -> None:
+        self.get = adapt(kv.get)
+        self.list = adapt(kv.list)
+        self.put = adapt(kv.put)
+        self.delete = adapt(kv.delete)
+        self.compare_and_set = adapt(kv.compare_and_set)
+        self.transaction = adapt(kv.transaction)
+        self._watch = adapt(kv.watch)
+
+    @asynccontextmanager
+    async def watch(
+        self, key: str | None = None, *, prefix: str | None = None, from_revision: int | None = None
+    ) -> AsyncIterator[AsyncWatch]:
+        """Watches from the start of the block, or from a revision."""
+        with await self._watch(key, prefix=prefix, from_revision=from_revision) as watch:
+            yield AsyncWatch(watch)
+
+
+class AsyncLease:
+    """A `Lease` inside `async with`."""
+
+    def __init__(self, lease: Lease) -> None:
+        self.id = lease.id
+        self._lease = lease
+
+    @property
+    def held(self) -> bool:
+        return self._lease.held
+
+    async def wait_lost(self) -> bool:
+        """Waits for the end: returns True on loss, False if the block was left first."""
+        ended = self._lease.ended
+        await in_thread(lambda: Deadline(None, ended, task_cancellation.get()).sleep(math.inf))
+        return self._lease.lost.is_set()
+
+
+class AsyncLock:
+    """A `Lock` inside `async with`."""
+
+    def __init__(self, lock: Lock) -> None:
+        self.name = lock.name
+        self.token = lock.token
+        self.lease = AsyncLease(lock.lease)
+        self.wait_lost = self.lease.wait_lost
+
+    @property
+    def held(self) -> bool:
+        return self.lease.held
+
+
+class AsyncClient:
+    """`Client` for asyncio. Cancelling a task cancels its operation."""
+
+    def __init__(self, *addresses: str, token: str | None = None, authority: str = "") -> None:
+        self._client = Client(*addresses, token=token, authority=authority)
+        adapt = AsyncAdapter()
+        self.call = adapt(self._client.call)
+        self.members = adapt(self._client.members)
+        self.kv = AsyncKV(self._client.kv, adapt)
+
+    async def __aenter__(self) -> AsyncClient:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """See `Client.close`."""
+        await in_thread(self._client.close)
+
+    @asynccontextmanager
+    async def lease(self, ttl: float = LEASE_TTL_S) -> AsyncIterator[AsyncLease]:
+        """Holds a lease for the block; see `Client.lease`."""
+        lease = await in_thread(lambda: self._client.lease(ttl), Lease.revoke)
+        try:
+            yield AsyncLease(lease)
+            lease.check()
+        finally:
+            await in_thread(lease.revoke)
+
+    @asynccontextmanager
+    async def lock(
+        self,
+        name: str,
+        *,
+        ttl: float = LEASE_TTL_S,
+        wait: bool = True,
+        timeout: float | None = None,
+    ) -> AsyncIterator[AsyncLock]:
+        """Holds a lock for the block; see `Client.lock`."""
+        lock = await in_thread(
+            lambda: self._client.lock(name, ttl=ttl, wait=wait, timeout=timeout), Lock.release
+        )
+        try:
+            yield AsyncLock(lock)
+            lock.lease.check()
+        finally:
+            await in_thread(lock.release)
+
+    async def serve(self, handlers: Handlers, concurrency: int = 1) -> None:
+        """Offers services until the task is cancelled. Async handlers run on this event loop."""
+        import asyncio
+
+        bound = blocking_handlers(handlers, CoroutineRunner(asyncio.get_running_loop()))
+        await in_thread(lambda: self._client.serve(bound, concurrency))

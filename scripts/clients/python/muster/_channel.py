@@ -1,0 +1,134 @@
+"""Message streams: frames on a socket, and lines on standard input and output."""
+
+from __future__ import annotations
+
+import os
+import selectors
+import socket
+import ssl
+import sys
+import threading
+import weakref
+from contextlib import suppress
+from typing import Any, Callable, Protocol
+
+from ._codec import MESSAGE_BYTES
+
+WRITE_STALL_S = 10  # As long as a node waits for a peer that does not read.
+READ_BYTES = 65_536
+
+# select() fails on descriptors above 1023. Windows has neither that limit nor poll().
+_Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
+
+
+class Channel(Protocol):
+    """One thread may read while another writes."""
+
+    def read(self) -> bytes: ...
+
+    def write(self, data: bytes) -> None: ...
+
+    def shutdown(self) -> None:
+        """Makes reads and writes fail. Any thread may call it."""
+
+    def close(self) -> None:
+        """Frees the descriptor. Only the reader calls it, since the number is reused at once."""
+
+
+class StdioChannel:
+    def __init__(self) -> None:
+        self._input, self._output = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
+        # Handlers and their child processes must not touch the protocol stream.
+        with open(os.devnull, "rb") as nothing:
+            os.dup2(nothing.fileno(), 0)
+        os.dup2(2, 1)
+        if hasattr(sys.stdout, "reconfigure"):
+            sys.stdout.reconfigure(line_buffering=True)
+
+    def read(self) -> bytes:
+        return self._input.readline()
+
+    def write(self, data: bytes) -> None:
+        self._output.write(data + b"\n")
+        self._output.flush()
+
+    def shutdown(self) -> None:
+        """Does nothing: the node ends the stream."""
+
+    def close(self) -> None:
+        """Does nothing: handlers may still answer after the input has ended."""
+
+
+class SocketChannel:
+    def __init__(self, connection: socket.socket, read_timeout: float) -> None:
+        self.read_timeout = read_timeout
+        self._socket = connection
+        self._buffer = bytearray()
+        self._mutex = threading.Lock()  # OpenSSL allows one thread per connection at a time.
+        connection.setblocking(False)
+        _open_sockets.add(connection)
+
+    def read(self) -> bytes:
+        length = int.from_bytes(self._take(4), "big")
+        if length > MESSAGE_BYTES:
+            raise ValueError("the answer is not a Muster message")
+        return self._take(length)
+
+    def write(self, data: bytes) -> None:
+        rest = memoryview(len(data).to_bytes(4, "big") + data)
+        while rest:
+            sent = self._when_ready(self._socket.send, rest, selectors.EVENT_WRITE, WRITE_STALL_S)
+            rest = rest[sent:]
+
+    def shutdown(self) -> None:
+        with self._mutex, suppress(OSError):
+            self._socket.shutdown(socket.SHUT_RDWR)
+
+    def close(self) -> None:
+        self.shutdown()
+        with self._mutex:
+            self._socket.close()
+
+    def _take(self, count: int) -> bytes:
+        while len(self._buffer) < count:
+            chunk = self._when_ready(
+                self._socket.recv, READ_BYTES, selectors.EVENT_READ, self.read_timeout
+            )
+            if not chunk:
+                raise ConnectionResetError("the connection was closed")
+            self._buffer += chunk
+        data = bytes(self._buffer[:count])
+        del self._buffer[:count]
+        return data
+
+    def _when_ready(
+        self, act: Callable[[Any], Any], argument: Any, event: int, timeout: float
+    ) -> Any:
+        while True:
+            with self._mutex:
+                descriptor = self._socket.fileno()
+                try:
+                    return act(argument)
+                except BlockingIOError:
+                    awaited = event
+                except ssl.SSLWantReadError:
+                    awaited = selectors.EVENT_READ
+                except ssl.SSLWantWriteError:
+                    awaited = selectors.EVENT_WRITE
+            with _Selector() as selector:
+                selector.register(descriptor, awaited)
+                if not selector.select(timeout):
+                    raise TimeoutError("timed out")
+
+
+_open_sockets: weakref.WeakSet[socket.socket] = weakref.WeakSet()
+
+
+def _close_inherited_sockets() -> None:
+    """Otherwise a forked child would keep its parent's connections open after the parent died."""
+    for connection in list(_open_sockets):
+        connection.close()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_close_inherited_sockets)

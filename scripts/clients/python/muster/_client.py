@@ -1,0 +1,143 @@
+"""The blocking client."""
+
+from __future__ import annotations
+
+import math
+import os
+from contextlib import suppress
+from typing import Any, Iterator
+
+from ._codec import Message
+from ._config import resolve_config
+from ._connector import Connector
+from ._deadline import Cancellation, Deadline, task_cancellation
+from ._errors import ClusterError
+from ._kv import KV
+from ._lease import LEASE_TTL_S, Lease
+from ._lock import Lock, acquire_lock
+from ._peer import MAX_CALL_S, Handlers
+from ._session import STATE_TIMEOUT_S, Session
+from ._threads import CoroutineRunner
+from ._tls import Credentials
+from ._worker import blocking_handlers
+
+REOFFER_S = 1  # Between attempts to offer services while no member answers.
+
+
+class Client:
+    """A client of a cluster. It connects on first use; threads and forks may share it."""
+
+    def __init__(self, *addresses: str, token: str | None = None, authority: str = "") -> None:
+        """Takes members as HOST[:PORT], and a token or "@FILE" for a secured cluster.
+
+        The defaults are MUSTER_CLUSTERIP and MUSTER_TOKEN. `authority` names a CA certificate file
+        to trust instead of the CA that the token pins.
+        """
+        self._addresses, parsed = resolve_config(addresses, token)
+        if authority and not parsed:
+            raise ValueError("A secured cluster needs a token as well as an authority")
+        self._credentials = Credentials(parsed, authority) if parsed else None
+        self._sessions: dict[int, Session] = {}  # By process id: a fork starts its own.
+        self.kv = KV(self._session)
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Cancels operations, releases locks and leases, and disconnects. Later use reconnects."""
+        session = self._sessions.pop(os.getpid(), None)
+        if session:
+            session.close()
+
+    def call(self, service: str, body: Any = None, timeout: float = 5, **options: Any) -> Any:
+        """Calls a service and returns the reply. The client never sends a call twice.
+
+        Options: `node`, the member to serve it; `key`, which routes equal keys to one member;
+        `idempotent`, to let the cluster retry it; `cancelled`, a `Cancellation`.
+        """
+        cancelled = options.pop("cancelled", None)
+        message = {"type": "call", "service": service, "body": body, **options}
+        return self.ask(message, timeout, cancelled)
+
+    def ask(
+        self, message: Message, timeout: float = 5, cancelled: Cancellation | None = None
+    ) -> Any:
+        """Sends any request of docs/reference/protocol.md and returns its answer."""
+        session = self._session()
+        return session.connector.ask(message, session.deadline(timeout, cancelled))
+
+    def lease(self, ttl: float = LEASE_TTL_S, *, timeout: float = STATE_TIMEOUT_S) -> Lease:
+        """Grants a lease that outlives this process by at most `ttl` seconds."""
+        session = self._session()
+        return Lease(session, ttl, session.deadline(timeout))
+
+    def lock(
+        self,
+        name: str,
+        *,
+        ttl: float = LEASE_TTL_S,
+        wait: bool = True,
+        timeout: float | None = None,
+        cancelled: Cancellation | None = None,
+    ) -> Lock:
+        """Acquires a lock, in order of arrival. With `wait=False`, raises LOCKED if it is held."""
+        session = self._session()
+        return acquire_lock(session, name, ttl, wait, session.deadline(timeout, cancelled))
+
+    def members(self, **after: str) -> list[Message]:
+        """Returns the members of the cluster."""
+        page = self.ask({"type": "members", **after})
+        return [*page["members"], *(self.members(after=page["next"]) if "next" in page else [])]
+
+    def watch(self) -> Iterator[Message]:
+        """Yields the members, then each cluster event. For keys, use `kv.watch`."""
+        peer = self._session().connector.dial(Deadline(None))
+        try:
+            peer.send({"type": "watch", "id": 1})
+            while True:
+                message = peer.read()
+                if message["type"] != "ping":
+                    yield message
+                peer.send({"type": "pong"})
+        except (OSError, ValueError) as error:
+            raise ClusterError("UNREACHABLE", f"Connection lost: {error}", True) from None
+        finally:
+            peer.channel.close()
+
+    def serve(
+        self, handlers: Handlers, concurrency: int = 1, cancelled: Cancellation | None = None
+    ) -> None:
+        """Offers services from this process, through another member if the first is lost.
+
+        When cancelled or interrupted, it withdraws them and finishes the calls in flight.
+        """
+        session = self._session()
+        deadline = Deadline(None, cancelled, task_cancellation.get())
+        offer = {"type": "offer", "services": [*handlers], "concurrency": concurrency}
+        handlers = blocking_handlers(handlers, CoroutineRunner())
+        peer = None
+        try:
+            while not deadline.cancelled:
+                try:
+                    peer = session.connector.dial(deadline, offer)
+                except ClusterError:
+                    if peer is None and not deadline.cancelled:
+                        raise
+                    deadline.sleep(REOFFER_S)
+                else:
+                    session.connector.start(peer, handlers, concurrency)
+                    deadline.narrow(math.inf, peer.retired).sleep(math.inf)
+        finally:
+            if peer:
+                with suppress(ClusterError):  # The member may be gone.
+                    peer.ask({"type": "withdraw"}, Deadline(MAX_CALL_S))
+                peer.close()
+
+    def _session(self) -> Session:
+        process = os.getpid()
+        return self._sessions.get(process) or self._sessions.setdefault(
+            process, Session(Connector(self._addresses, self._credentials))
+        )

@@ -1,0 +1,64 @@
+"""JSON encoding that rejects what would not arrive unchanged."""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import Any, Dict
+
+from ._errors import ClusterError
+
+Message = Dict[str, Any]
+
+# A node closes the connection on a message over either limit.
+MESSAGE_BYTES = 1_048_576
+MESSAGE_DEPTH = 64
+
+_NEEDS_CHECK = re.compile(r"\d{16}|__proto__")
+_ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+
+
+def encode(message: Message) -> bytes:
+    text = _ENCODER.encode(message)
+    if _NEEDS_CHECK.search(text) or text.count("[") + text.count("{") > MESSAGE_DEPTH:
+        _check_value(message, 1)
+    # A lone surrogate is invalid UTF-8, but its backslash escape is valid JSON.
+    data = text.encode("utf-8", "backslashreplace")
+    if len(data) > MESSAGE_BYTES:
+        raise ClusterError(
+            "TOO_LARGE", f"The message has {len(data)} bytes; the limit is {MESSAGE_BYTES}"
+        )
+    return data
+
+
+def decode(data: bytes) -> Message:
+    if not data:
+        raise ConnectionResetError("the connection was closed")
+    message = json.loads(data)
+    if not isinstance(message, dict) or "type" not in message:
+        raise ValueError("the answer is not a Muster message")
+    return message
+
+
+def without_none(**fields: Any) -> Message:
+    return {name: value for name, value in fields.items() if value is not None}
+
+
+def _check_value(value: Any, depth: int) -> None:
+    if isinstance(value, int) and abs(value) > 2**53:
+        _check_integer(int(value))
+    elif isinstance(value, (dict, list, tuple)):
+        if depth > MESSAGE_DEPTH:
+            raise ValueError(f"A message may be nested {MESSAGE_DEPTH} levels deep at most")
+        if isinstance(value, dict) and "__proto__" in value:
+            raise ValueError('The key "__proto__" is not allowed')
+        for item in value.values() if isinstance(value, dict) else value:
+            _check_value(item, depth + 1)
+
+
+def _check_integer(value: int) -> None:
+    # A node prints a double's shortest digits: padded with zeros below 1e21, as a float above.
+    double = float(str(value))
+    digits = repr(double).partition("e")[0].replace(".", "").rstrip("0")
+    if digits != str(value).rstrip("0") or (abs(double) >= 1e21 and double != value):
+        raise ValueError(f"{value} would arrive as {double!r}: send it as a string")

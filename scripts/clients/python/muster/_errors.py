@@ -1,0 +1,56 @@
+"""Errors, and their form on the wire."""
+
+from __future__ import annotations
+
+from typing import Any
+
+UNKNOWN = {"outcome": "unknown"}
+
+
+class ClusterError(Exception):
+    """A failed operation: match on `code`. A handler raises one to answer with that code."""
+
+    def __init__(
+        self,
+        code: str,
+        message: str,
+        retryable: bool = False,
+        details: dict[str, Any] | None = None,
+        started: bool | None = None,
+    ) -> None:
+        super().__init__(f"{code}: {message}")
+        self.code = code
+        self.message = message
+        self.retryable = retryable
+        self.details = details
+        self.started = started  # False: the handler did not run. None: not known.
+
+    @property
+    def in_doubt(self) -> bool:
+        """Whether the operation may have taken effect despite this error."""
+        return isinstance(self.details, dict) and self.details.get("outcome") == "unknown"
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        # Process pools pickle exceptions, by default with the wrong arguments for this class.
+        return type(self), (self.code, self.message, self.retryable, self.details, self.started)
+
+
+class NotSentError(ClusterError):
+    """The connection ended before the request was written, so another one may carry it."""
+
+
+def error_from(fields: dict[str, Any]) -> ClusterError:
+    return ClusterError(
+        fields["code"],
+        fields.get("message", ""),
+        fields.get("retryable", False),
+        fields.get("details"),
+        fields.get("started"),
+    )
+
+
+def unwrap(answer: dict[str, Any]) -> Any:
+    """Returns the body of a reply or any other answer whole; raises an error answer."""
+    if answer["type"] in ("error", "refuse"):
+        raise error_from(answer)
+    return answer.get("body") if answer["type"] == "reply" else answer

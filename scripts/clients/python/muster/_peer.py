@@ -1,0 +1,200 @@
+"""Requests and calls in both directions over one channel."""
+
+from __future__ import annotations
+
+import math
+import queue
+import sys
+import threading
+import time
+import traceback
+from typing import Any, Callable, Mapping
+
+from ._channel import Channel
+from ._codec import Message, decode, encode
+from ._deadline import Cancellation, Deadline, task_cancellation
+from ._errors import UNKNOWN, ClusterError, NotSentError, unwrap
+from ._threads import in_thread, spawn
+
+MAX_CALL_S = 3_600  # The protocol's longest timeout.
+STALL_S = 2  # A member that is silent this long after a request gets no further ones.
+
+_TRACE = ("traceparent", "tracestate")
+
+
+class Call:
+    """The call that a handler is serving."""
+
+    def __init__(self, node: Peer, message: Message) -> None:
+        self.message = message  # As received, including fields of later versions.
+        self.deadline: float = time.monotonic() + message.get("timeoutMs", 5_000) / 1_000
+        self.cancelled = Cancellation()  # Set when the caller stops waiting.
+        self._node = node
+
+    def call(
+        self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
+    ) -> Any:
+        """Calls another service, with this call's deadline, cancellation and trace."""
+        options.update(type="call", service=service, body=body, parent=self.message["id"])
+        if "traceparent" not in options:
+            options.update({name: self.message[name] for name in _TRACE if name in self.message})
+        timeout = min(timeout, self.deadline - time.monotonic())
+        return self._node.ask(options, Deadline(timeout, self.cancelled, task_cancellation.get()))
+
+    async def acall(
+        self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
+    ) -> Any:
+        """`call` for async handlers."""
+        return await in_thread(lambda: self.call(service, body, timeout, **options))
+
+
+Handlers = Mapping[str, Callable[[Any, Call], Any]]
+
+
+class Peer:
+    """The node at the other end of a channel."""
+
+    def __init__(self, channel: Channel) -> None:
+        self.channel = channel
+        self.cluster: str | None = None
+        self.retired = Cancellation()  # Set once new requests must go elsewhere.
+        self.serving: dict[int, Call] = {}
+        self.on_members: Callable[[Message], None] | None = None  # For an answer without an id.
+        self._handlers: Handlers = {}
+        self._pending: dict[int, queue.SimpleQueue[Any]] = {}
+        self._ids = iter(range(1, 2**53))
+        self._reading, self._writing = threading.Lock(), threading.Lock()
+        self._silent_since = math.inf
+        self._is_closed = False
+
+    @property
+    def is_stalled(self) -> bool:
+        return time.monotonic() - self._silent_since > STALL_S
+
+    def start(self, handlers: Handlers, concurrency: int) -> None:
+        self._handlers = handlers
+        # The thread that reads a call serves it, so one more is needed to keep reading.
+        for _ in range(concurrency + 1):
+            spawn(self._run)
+
+    def read(self) -> Message:
+        return decode(self.channel.read())
+
+    def send(self, message: Message) -> bool:
+        """Returns whether the whole message was written."""
+        return self._write(encode(message))
+
+    def ask(self, message: Message, deadline: Deadline) -> Any:
+        """Sends a request once and returns its answer."""
+        deadline.check()
+        number, answer = next(self._ids), None
+        timeout_ms = max(1, int(min(deadline.remaining, MAX_CALL_S) * 1_000))
+        data = encode({**message, "id": number, "timeoutMs": timeout_ms})
+        inbox = self._pending[number] = queue.SimpleQueue()
+        self._silent_since = min(self._silent_since, time.monotonic())
+        try:
+            if self._is_closed or not self._write(data):
+                raise NotSentError("UNREACHABLE", "The connection is closed", True, started=False)
+            answer = deadline.receive(inbox)
+            if answer is not None:
+                return unwrap(answer)
+            if deadline.cancelled:
+                raise ClusterError("CANCELLED", "The call was cancelled", details=dict(UNKNOWN))
+            raise ClusterError("TIMEOUT", f"No answer in {timeout_ms} ms", True, dict(UNKNOWN))
+        finally:
+            del self._pending[number]
+            if answer is None:
+                self.send({"type": "cancel", "id": number})
+            self._close_if_drained()
+
+    def retire(self) -> None:
+        """Closes the connection once nothing is in flight."""
+        self.retired.set()
+        self._close_if_drained()
+
+    def close(self) -> None:
+        self._is_closed = True
+        self.retired.set()
+        self.channel.shutdown()
+
+    def _close_if_drained(self) -> None:
+        if self.retired.is_set():
+            with self._writing:  # Otherwise a request could be sent between check and close.
+                if not self._pending and not self.serving:
+                    self.close()
+
+    def _write(self, data: bytes) -> bool:
+        with self._writing:
+            try:
+                self.channel.write(data)
+            except BaseException as error:
+                self.close()  # Nothing may follow half a frame, even after KeyboardInterrupt.
+                if isinstance(error, OSError):
+                    return False
+                raise
+        return True
+
+    def _run(self) -> None:
+        while True:
+            # Dispatching under the mutex keeps a cancel from overtaking its call.
+            with self._reading:
+                try:
+                    call = self._dispatch(self.read())
+                except (OSError, ValueError) as error:
+                    self._abort(error)
+                    return
+            if call:
+                self._serve(call)
+
+    def _dispatch(self, message: Message) -> Call | None:
+        self._silent_since = math.inf
+        kind, number = message["type"], message.get("id", -1)
+        if kind == "call":
+            self.serving[number] = Call(self, message)
+            return self.serving[number]
+        if kind == "cancel":
+            if call := self.serving.get(number):
+                call.cancelled.set()
+        elif kind == "ping":
+            self.send({"type": "pong"})
+        elif kind == "bye":
+            self.retire()
+        elif inbox := self._pending.get(number):
+            inbox.put(message)
+        elif kind == "members" and number < 0 and self.on_members:
+            self.on_members(message)
+        elif kind == "withdraw" and "code" in message:
+            print(f"muster: services withdrawn: {message['message']}", file=sys.stderr)
+        return None
+
+    def _abort(self, cause: Exception) -> None:
+        self.close()
+        self.channel.close()
+        for call in self.serving.copy().values():
+            call.cancelled.set()
+        lost = {"type": "error", "code": "UNREACHABLE", "message": f"Connection lost: {cause}"}
+        for inbox in self._pending.copy().values():
+            inbox.put({**lost, "retryable": True, "details": dict(UNKNOWN)})
+
+    def _serve(self, call: Call) -> None:
+        number = call.message["id"]
+        try:
+            body = self._handlers[call.message["service"]](call.message.get("body"), call)
+            self.send({"type": "reply", "id": number, "body": body})
+        except BaseException as error:
+            self._fail(number, error)
+        del self.serving[number]
+        self._close_if_drained()
+
+    def _fail(self, number: int, error: BaseException) -> None:
+        if not isinstance(error, ClusterError):
+            sys.stderr.write(traceback.format_exc())
+            reason = traceback.format_exception_only(type(error), error)[-1].strip()
+            error = ClusterError("HANDLER_FAILED", reason)
+        fields = {
+            name: getattr(error, name) for name in ("code", "message", "retryable", "details")
+        }
+        try:
+            self.send({"type": "error", "id": number, **fields})
+        except Exception as unsendable:
+            self._fail(number, unsendable)

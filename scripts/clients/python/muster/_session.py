@@ -1,0 +1,160 @@
+"""Requests to the replicated state: retries, and writes that apply exactly once."""
+
+from __future__ import annotations
+
+import os
+import threading
+import time
+from contextlib import suppress
+from typing import Callable
+
+from ._codec import Message
+from ._connector import Connector
+from ._deadline import Cancellation, Deadline, task_cancellation
+from ._errors import UNKNOWN, ClusterError, error_from
+from ._peer import Peer
+
+STATE_TIMEOUT_S = 10.0  # By default an operation outlasts a hung member and an election.
+ATTEMPT_S = 2.5  # Then the next member is tried.
+MIN_BACKOFF_S, MAX_BACKOFF_S = 0.02, 0.5
+CLEANUP_S = 3.0  # To give back a lease or session, which otherwise expires.
+SESSION_TTL_S = 60
+SESSION_WINDOW = 512  # Writes in flight: half of the results that the cluster remembers.
+
+_FORGOTTEN = ("SESSION_EXPIRED", "STALE_SEQUENCE")
+
+
+class _Sequences:
+    """The write numbers of one server-side session."""
+
+    def __init__(self, session: int) -> None:
+        self.session = session
+        self.usable_until = time.monotonic() + SESSION_TTL_S / 2
+        self.next = 1
+        self.in_flight: set[int] = set()
+
+    def oldest(self) -> int:
+        return min(self.in_flight.copy(), default=self.next)
+
+
+class Session:
+    """What a client holds in one process, from its first use until it is closed."""
+
+    def __init__(self, connector: Connector) -> None:
+        self.connector = connector
+        self.closed = Cancellation()
+        self.on_close: set[Callable[[Deadline], object]] = set()
+        self._process = os.getpid()
+        self._sequences: _Sequences | None = None
+        self._numbering = threading.Lock()
+
+    @property
+    def is_inherited(self) -> bool:
+        return self._process != os.getpid()
+
+    def deadline(self, timeout: float | None, cancelled: Cancellation | None = None) -> Deadline:
+        """Returns the deadline for a user's operation."""
+        if self.is_inherited:
+            raise RuntimeError(
+                "This object belongs to the parent process: create it after the fork"
+            )
+        return Deadline(timeout, cancelled, self.closed, task_cancellation.get())
+
+    def request(
+        self,
+        body: Message,
+        deadline: Deadline,
+        service: str = "muster.kv",
+        on_peer: Callable[[Peer], None] | None = None,
+    ) -> Message:
+        """Sends a request that is safe to repeat until a member answers it."""
+        call = {"type": "call", "service": service, "body": body}
+        attempt_s = ATTEMPT_S + body.get("waitMs", 0) / 1_000
+        backoff, in_doubt = MIN_BACKOFF_S, False
+        used: list[Peer] = []
+
+        def note_peer(peer: Peer) -> None:
+            used.append(peer)
+            if on_peer:
+                on_peer(peer)
+
+        while True:
+            try:
+                answer: Message = self.connector.ask(call, deadline.narrow(attempt_s), note_peer)
+                break
+            except ClusterError as error:
+                in_doubt = in_doubt or error.in_doubt
+                if error.retryable:
+                    while used:  # The member may be cut off from the majority.
+                        used.pop().retire()
+                    deadline.sleep(backoff)
+                    backoff = min(backoff * 2, MAX_BACKOFF_S)
+                if not error.retryable or not deadline.remaining:
+                    if in_doubt:
+                        error.details, error.started = {**UNKNOWN, **(error.details or {})}, None
+                    raise
+        if answer["ok"]:
+            return answer
+        refusal = error_from(answer["error"])
+        if in_doubt and refusal.code in _FORGOTTEN:
+            raise ClusterError(
+                "UNREACHABLE", "The session ended before the answer came", True, dict(UNKNOWN)
+            )
+        raise refusal
+
+    def apply_idempotent(self, command: Message, deadline: Deadline) -> Message:
+        return self.request({"op": "apply", "command": command}, deadline)
+
+    def apply(self, command: Message, deadline: Deadline) -> Message:
+        """Numbers a command, so that the cluster applies it once however often it is sent."""
+        while True:
+            sequences, stamp = self._reserve(deadline)
+            try:
+                answer = self.apply_idempotent({**command, **stamp}, deadline)
+                sequences.usable_until = time.monotonic() + SESSION_TTL_S / 2
+                return answer
+            except ClusterError as error:
+                if error.code not in _FORGOTTEN or error.in_doubt:
+                    raise
+                sequences.usable_until = 0  # Certainly not applied: a new session may retry.
+            finally:
+                sequences.in_flight.discard(stamp["sequence"])
+
+    def close(self) -> None:
+        releases = self.on_close.copy()  # First, since cancelled operations remove theirs.
+        self.closed.set()
+        deadline = Deadline(CLEANUP_S)
+        for release in releases:
+            release(deadline)
+        if self._sequences:
+            with suppress(ClusterError):
+                command = {"type": "session-close", "session": self._sequences.session}
+                self.apply_idempotent(command, deadline)
+        self.connector.close()
+
+    def _reserve(self, deadline: Deadline) -> tuple[_Sequences, Message]:
+        with deadline.holding(self._numbering):
+            # An idle session is replaced early: expiry during a retry would leave a write in doubt.
+            if self._sequences is None or self._sequences.usable_until < time.monotonic():
+                self._sequences = self._open(deadline)
+            sequences = self._sequences
+            while sequences.next - (oldest := sequences.oldest()) >= SESSION_WINDOW:
+                deadline.sleep(MIN_BACKOFF_S)
+                deadline.check()
+            stamp = {
+                "session": sequences.session,
+                "sequence": sequences.next,
+                "acknowledged": oldest,
+            }
+            sequences.in_flight.add(sequences.next)
+            sequences.next += 1
+            return sequences, stamp
+
+    def _open(self, deadline: Deadline) -> _Sequences:
+        command = {"type": "session-open", "ttlMs": SESSION_TTL_S * 1_000}
+        try:
+            return _Sequences(self.apply_idempotent(command, deadline)["result"]["session"])
+        except ClusterError as error:
+            if error.in_doubt:
+                error.details = None  # The caller's write was never sent.
+            raise
