@@ -57,7 +57,7 @@ export class ClientProgram implements AsyncDisposable {
 
   /** Does something else with the client. */
   do(
-    what: "call" | "kv" | "members" | "watch" | "serve" | "cancel" | "close",
+    what: string,
     given: readonly Json[] = [],
     options: ClientOptions = {},
     until: "answered" | "interrupted" | "cancelled" = "answered",

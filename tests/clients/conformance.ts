@@ -1,7 +1,9 @@
+import { inFolder } from "../support/in_folder.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
 import { ClientProgram } from "./client_program.ts";
 import type { Language } from "./language.ts";
+import { LIBRARY_CASES } from "./library_cases.ts";
 import { NEEDS, WORKER_CASES } from "./worker_cases.ts";
 import { WorkerHost } from "./worker_host.ts";
 
@@ -48,6 +50,55 @@ export function testLanguage(language: Language): void {
       await Deno.remove(cwd, { recursive: true });
     },
   });
+}
+
+/** Runs `LIBRARY_CASES` with the driver that `language.client` starts. */
+export function testLibrary(language: Omit<Language, "worker">): void {
+  testWith(
+    [language.interpreter],
+    `the ${language.name} library conforms`,
+    async (folder, test) => {
+      await language.build?.(folder);
+      const start = (addresses: string[], env = {}) =>
+        new ClientProgram({
+          cwd: folder,
+          ...language,
+          worker: [],
+          env: { ...language.env, ...env },
+        }, addresses);
+      await using cluster = new LocalCluster();
+      const node = await cluster.found();
+      await using client = start([node.address]);
+      for (const [name, check] of Object.entries(LIBRARY_CASES)) {
+        await test.step(name, () => check({ node, client, start }));
+      }
+    },
+  );
+}
+
+/** A test in a temporary directory. Without one of the programs it is skipped, or fails in CI. */
+export function testWith(
+  programs: readonly string[],
+  name: string,
+  run: (folder: string, test: Deno.TestContext) => Promise<void>,
+): void {
+  const missing = programs.filter((program) => !isInstalled(program));
+  Deno.test({
+    name: missing.length === 0 ? name : `${name} (needs ${missing.join(", ")})`,
+    ignore: missing.length > 0 && Deno.env.get("CI") !== "true",
+    fn: (test) => inFolder((folder) => run(folder, test)),
+  });
+}
+
+/** Requirements that are not programs, each with a command that succeeds if it is installed. */
+const PROBES: Readonly<Record<string, string>> = {
+  cJSON: "pkg-config --exists libcjson",
+  "python3-wheel": "/usr/bin/python3 -c 'import pip, wheel'",
+};
+
+function isInstalled(name: string): boolean {
+  const probe = PROBES[name] ?? `command -v ${name}`;
+  return new Deno.Command("sh", { args: ["-c", probe] }).outputSync().success;
 }
 
 /** Whether a program is on the path. */

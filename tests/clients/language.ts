@@ -6,6 +6,8 @@ export type Ability =
   | "printing"
   /** To pass on half of a surrogate pair, which is no text. */
   | "half pairs"
+  /** To have U+0000 in a string. */
+  | "NUL"
   /** To have whole numbers past those that a float keeps. */
   | "long numbers";
 
@@ -32,3 +34,5 @@ export interface Language {
 export const CLIENTS: string = new URL("../../scripts/clients/", import.meta.url).pathname;
 /** Programs that use them: the same in each language. */
 export const PROGRAMS: string = new URL("./programs/", import.meta.url).pathname;
+/** Programs that use the installable libraries. */
+export const LIBRARY: string = new URL("./library/", import.meta.url).pathname;

@@ -7,6 +7,7 @@ import { DRAIN_MS, type WorkerHost } from "./worker_host.ts";
 
 /** Cases that take more than to read, answer and call. */
 export const NEEDS: Readonly<Record<string, Ability>> = {
+  "U+0000 passes": "NUL",
   "half of a surrogate pair passes": "half pairs",
   "a whole number that would arrive as another fails that call": "long numbers",
   "calls run beside each other, and each gets its own answer": "concurrency",
@@ -29,8 +30,12 @@ export const WORKER_CASES: Readonly<Record<string, (host: WorkerHost) => Promise
   },
 
   "any text passes, beyond the first plane too": async (host) => {
-    const text = 'h\u00e9llo \u{1f3bb}\n\t"\\ \u2028\u0000\u007f';
+    const text = 'h\u00e9llo \u{1f3bb}\n\t"\\ \u2028\u0001\u007f';
     assertEquals(await host.call("same", text), text);
+  },
+
+  "U+0000 passes": async (host) => {
+    assertEquals(await host.call("same", "a\0b"), "a\0b");
   },
 
   "half of a surrogate pair passes": async (host) => {

@@ -1,0 +1,73 @@
+"""The Python driver of library_cases.ts."""
+
+import json
+import sys
+import threading
+from itertools import islice
+
+import muster
+
+client = muster.Client(*sys.argv[1:])
+kv = client.kv
+leases, locks = {}, {}
+printing = threading.Lock()
+
+
+def get(key):
+    entry = kv.get(key)
+    return entry and {"value": entry.value, "modRevision": entry.mod_revision}
+
+
+def transaction(key, expected, value):
+    condition = muster.Compare(key, "value", "=", expected)
+    return kv.transaction([condition], [muster.Op.put(key, value)], [muster.Op.get(key)]).succeeded
+
+
+def changes(prefix, revision, count):
+    with kv.watch(prefix=prefix, from_revision=revision) as watch:
+        return [[change.type, change.key, change.value] for change in islice(watch, count)]
+
+
+def lease(ttl_ms):
+    granted = client.lease(ttl_ms / 1000)
+    leases[granted.id] = granted
+    return granted.id
+
+
+def lock(name, ttl_ms, wait_ms=None):
+    timeout = wait_ms / 1000 if wait_ms else None
+    held = locks[name] = client.lock(name, ttl=ttl_ms / 1000, wait=wait_ms != 0, timeout=timeout)
+    return {"token": held.token, "lease": held.lease.id}
+
+
+OPERATIONS = {
+    "call": client.call,
+    "get": get,
+    "put": lambda key, value, lease=None: kv.put(key, value, lease=lease),
+    "delete": kv.delete,
+    "list": lambda prefix: [entry.key for entry in kv.list(prefix)],
+    "cas": lambda key, revision, value: kv.compare_and_set(key, value, revision=revision),
+    "transaction": transaction,
+    "changes": changes,
+    "lease": lease,
+    "revoke": lambda lease: leases[lease].revoke(),
+    "lock": lock,
+    "lost": lambda name: locks[name].lost.wait(),
+    "unlock": lambda name: locks[name].release(),
+    "unsendable": lambda kind: kv.put("unsendable", {"nan": float("nan"), "huge": 2**53 + 1}[kind]),
+    "close": client.close,
+}
+
+
+def answer(request):
+    try:
+        outcome = {"result": OPERATIONS[request["do"]](*request["arguments"])}
+    except Exception as error:
+        outcome = {"error": {"code": "NATIVE", "message": repr(error), **vars(error)}}
+    with printing:
+        print(json.dumps({"id": request["id"], **outcome}), flush=True)
+
+
+for line in sys.stdin:
+    threading.Thread(target=answer, args=(json.loads(line),), daemon=True).start()
+printing.acquire()
