@@ -1,4 +1,4 @@
-import { type Clock, type Json, MachineRunner, type Millis } from "../core/mod.ts";
+import { type Clock, type Json, MachineRunner, type Millis, type Timer } from "../core/mod.ts";
 import type { ConsensusService, MachineReader, ReplicatedMachine } from "../consensus/mod.ts";
 import {
   type Blobs,
@@ -23,7 +23,8 @@ import {
 export class StateReplica implements ReplicatedMachine {
   readonly #clock: Clock;
   readonly #consensus: ConsensusService;
-  readonly #lessor = new Lessor();
+  readonly #lessor = new Lessor((lease) => this.#state.leaseKeyCount(lease));
+  #sweeping: Timer | undefined;
   readonly #leases: MachineRunner<LessorInput, ProposeExpire>;
   /** By the id of a watch: called when it has changes to take, or has to look again. */
   readonly #wakers = new Map<string, () => void>();
@@ -94,9 +95,14 @@ export class StateReplica implements ReplicatedMachine {
   }
 
   apply(index: number, command: Json, table?: string): Outcome {
-    const { outcome, expiry, events, hasAdvanced } = this.#state.apply(index, command, table);
+    const { outcome, expiry, events, bulkDeletes, hasAdvanced } = this.#state.apply(
+      index,
+      command,
+      table,
+    );
     for (const change of expiry) this.#leases.input(change);
-    this.#wake(this.#watches.feed(events));
+    this.#wake(this.#watches.feed(events, bulkDeletes));
+    this.#sweepSoon();
     if (hasAdvanced) this.#wake(this.#watches.rebase(this.#state));
     return outcome;
   }
@@ -128,7 +134,17 @@ export class StateReplica implements ReplicatedMachine {
   /** Wakes all watches, which then end, and stops proposing. */
   stop(): void {
     this.#leases.stop();
+    this.#sweeping?.cancel();
     for (const woken of [...this.#wakers.values()]) woken();
+  }
+
+  #sweepSoon(): void {
+    if (!this.#state.sweeper.needsSweep) return;
+    this.#sweeping ??= this.#clock.setTimer(0, () => {
+      this.#sweeping = undefined;
+      this.#state.sweeper.sweep();
+      this.#sweepSoon();
+    });
   }
 
   #compact(): void {

@@ -134,3 +134,29 @@ Deno.test("a snapshot replaces the state only when it is told to, and an empty o
   assertThrows(() => readInto(log.replica, []), ClusterError, "it is not whole");
   assertEquals(log.replica.state.revision, 2);
 });
+
+Deno.test("large leases that run out together expire one after another", () => {
+  const log = new PlayedLog();
+  for (const lease of [1, 2]) log.commit({ type: "lease-grant", ttlMs: TTL_MS, drawnId: lease });
+  for (let i = 0; i < 20_000; i++) {
+    log.commit({ type: "put", key: `k${i}`, value: 0, lease: 1 + i % 2 });
+  }
+  log.lead();
+  for (const ms of [TTL_MS + 10, 100]) {
+    log.pass(ms);
+    assertEquals(log.proposed.flatMap(({ leases }) => leases).length, 1);
+  }
+});
+
+Deno.test("a large deletion wakes the right watches, and its memory is freed over several turns", () => {
+  const log = new PlayedLog();
+  const { state } = log.replica;
+  for (let i = 0; i < 5_000; i++) log.commit({ type: "put", key: `k${i}`, value: 0 });
+  const [deleted, other] = [watching(log, "k7"), watching(log, "k")];
+  log.commit({ type: "delete", prefix: "k" });
+  assertEquals([deleted.times, other.times], [1, 0]);
+  log.commit({ type: "advance", revisions: 1 });
+  assertEquals([state.status().bytes, state.sweeper.needsSweep], [0, true]);
+  log.pass(100);
+  assertEquals(state.sweeper.needsSweep, false);
+});

@@ -1,7 +1,8 @@
 import { invariant, type Json } from "../../core/mod.ts";
-import { VERSION_BYTES } from "./limits.ts";
+import { BULK_DELETE_KEYS, VERSION_BYTES } from "./limits.ts";
 import { RESERVED_PREFIX } from "./checks.ts";
 import { isPut, type PutEvent, type PutVersion, type Version } from "./key_value.ts";
+import { BulkDelete, type KeyChange } from "./key_history.ts";
 import { jsonBytes } from "./json_value.ts";
 import { compareKeys } from "./ordered_keys.ts";
 import type { KeySpace } from "./key_space.ts";
@@ -13,7 +14,7 @@ import type { KeySpace } from "./key_space.ts";
 export class Batch {
   readonly #space: KeySpace;
   /** The changes, in the order in which they were made. */
-  readonly versions: Version[] = [];
+  readonly changes: KeyChange[] = [];
   /** Those of single keys, by key. A key is changed once at most. */
   readonly #staged = new Map<string, Version>();
   /** Prefixes whose keys are all deleted. They may be too many to note each. */
@@ -33,6 +34,11 @@ export class Batch {
   /** What the prepared changes count. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Whether it puts a key. */
+  get hasPuts(): boolean {
+    return [...this.#staged.values()].some(isPut);
   }
 
   /** Puts a key. The value was checked before. */
@@ -61,13 +67,25 @@ export class Batch {
 
   /** Deletes all keys that users may delete under a prefix. Returns how many there were. */
   deleteAll(prefix: string): number {
-    const { revision, versions: { length } } = this;
-    for (const { event: { key } } of this.scan(prefix)) {
-      if (key.startsWith(RESERVED_PREFIX)) continue;
-      this.#add(versionOf({ type: "delete", key, revision }));
+    const overlaps = (other: string): boolean =>
+      other.startsWith(prefix) || prefix.startsWith(other);
+    const staged = [...this.#staged.values()].filter(({ event }) => event.key.startsWith(prefix));
+    invariant(!staged.some(isPut), "one revision changes a key at most once");
+    // A transaction may name one large prefix many times.
+    if (this.#emptied.some((other) => prefix.startsWith(other))) return 0;
+    let keys = this.#space.select(prefix);
+    if (staged.length > 0 || [RESERVED_PREFIX, ...this.#emptied].some(overlaps)) {
+      keys = keys.filter(({ key }) =>
+        !key.startsWith(RESERVED_PREFIX) && !this.#staged.has(key) && !this.#isEmptied(key)
+      );
     }
+    const deletion = new BulkDelete(this.revision, keys);
+    if (this.changes.length + keys.length < BULK_DELETE_KEYS) {
+      this.changes.push(...deletion.versions());
+    } else if (keys.length > 0) this.changes.push(deletion);
+    this.#bytes += deletion.bytes;
     this.#emptied.push(prefix);
-    return this.versions.length - length;
+    return keys.length;
   }
 
   /** The put that a key stands at, with the changes of this command. */
@@ -79,7 +97,7 @@ export class Batch {
 
   /** The puts with a prefix in order of their keys, with the changes of this command. */
   scan(prefix: string): Generator<PutVersion> {
-    return this.versions.length === 0 ? this.#space.scan(prefix) : this.#scanBoth(prefix);
+    return this.changes.length === 0 ? this.#space.scan(prefix) : this.#scanBoth(prefix);
   }
 
   *#scanBoth(prefix: string): Generator<PutVersion> {
@@ -106,13 +124,9 @@ export class Batch {
   }
 
   #stage(version: Version): void {
-    this.#add(version);
-    this.#staged.set(version.event.key, version);
-  }
-
-  #add(version: Version): void {
     invariant(!this.#staged.has(version.event.key), "one revision changes a key at most once");
-    this.versions.push(version);
+    this.#staged.set(version.event.key, version);
+    this.changes.push(version);
     this.#bytes += version.bytes;
   }
 }

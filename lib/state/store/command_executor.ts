@@ -3,6 +3,7 @@ import { Batch } from "./batch.ts";
 import type { Blobs } from "./blobs.ts";
 import type { ExpiryChange } from "./command_result.ts";
 import { CommandError } from "./checks.ts";
+import { BulkDelete } from "./key_history.ts";
 import type { KeyEvent } from "./key_value.ts";
 import type { Lease, LeaseTable } from "./lease_table.ts";
 import type { Session, SessionTable } from "./session_table.ts";
@@ -20,6 +21,8 @@ export class CommandExecutor {
   readonly batch: Batch;
   /** The changes of keys that are committed. */
   readonly events: KeyEvent[] = [];
+  /** Committed deletions that are too large to be listed in `events`. */
+  readonly bulkDeletes: BulkDelete[] = [];
   /** Changes that the leader's {@linkcode Lessor} has to know. */
   readonly expiry: ExpiryChange[] = [];
   /** The size of the entries in the result, for commands that read. */
@@ -92,12 +95,13 @@ export class CommandExecutor {
   /** Changes the keys, all at one revision. It is called once at most. */
   commitBatch(): void {
     const { keys, leases } = this.#tables;
-    const { versions } = this.batch;
-    if (versions.length === 0) return;
-    keys.commit(versions, ({ event }, before) => {
-      leases.move(event.key, leaseOf(before?.event), leaseOf(event));
-      this.events.push(event);
-    });
+    const { changes } = this.batch;
+    if (changes.length === 0) return;
+    keys.commit(changes, leases);
+    for (const change of changes) {
+      if (change instanceof BulkDelete) this.bulkDeletes.push(change);
+      else this.events.push(change.event);
+    }
   }
 
   /** Ends a session, and forgets the outcomes of its commands. */
@@ -105,10 +109,6 @@ export class CommandExecutor {
     this.#tables.sessions.remove(id);
     this.expiry.push({ type: "ended", kind: "session", id });
   }
-}
-
-function leaseOf(event: KeyEvent | undefined): number | undefined {
-  return event?.type === "put" ? event.lease : undefined;
 }
 
 /** The error for a lease that does not exist, or has ended. */

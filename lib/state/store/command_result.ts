@@ -1,4 +1,5 @@
 import type { ErrorData } from "../../core/mod.ts";
+import type { BulkDelete } from "./key_history.ts";
 import type { Command } from "./command.ts";
 import type { KeyEvent, KeyValue } from "./key_value.ts";
 
@@ -181,6 +182,8 @@ export interface ApplyResult {
   isReplay: boolean;
   /** The changes of keys, all at one revision, each key once: feed them to {@linkcode Watches}. */
   events: KeyEvent[];
+  /** Deletions at that revision that are too large to be listed in `events`: feed them too. */
+  bulkDeletes: readonly BulkDelete[];
   /** Feed them to {@linkcode Lessor}, in order. */
   expiry: ExpiryChange[];
   /** Whether history from before is forgotten as a whole: {@linkcode Watches} must be rebased. */

@@ -38,7 +38,9 @@ export function evaluate(
   const executor = new CommandExecutor(1, tables);
   const result = tables.all[known.index]?.table.apply(command, executor);
   if (result instanceof CommandError) return result;
-  return { result: result as CommandResult, events: executor.events };
+  const deleted = executor.bulkDeletes.flatMap((deletion) => [...deletion.versions()]);
+  const events = [...executor.events, ...deleted.map(({ event }) => event)];
+  return { result: result as CommandResult, events };
 }
 
 /** The leases that a command needs. */

@@ -1,16 +1,18 @@
 import { invariant, LIST_ENTRIES } from "../../core/mod.ts";
-import { LIST_BYTES, WATCH_BYTES } from "./limits.ts";
+import { LIST_BYTES, SWEEP_KEYS, WATCH_BYTES } from "./limits.ts";
 import type { ListResult } from "./command_result.ts";
 import {
   entryOf,
-  isPut,
   type KeyEvent,
   type PutVersion,
   type Selector,
   type Version,
 } from "./key_value.ts";
 import { CommandError } from "./checks.ts";
-import { compareKeys, type Keyed, OrderedKeys } from "./ordered_keys.ts";
+import { ChangeLog, type LoggedChange } from "./change_log.ts";
+import { BulkDelete, type KeyChange, KeyHistory, putAt } from "./key_history.ts";
+import type { LeaseTable } from "./lease_table.ts";
+import { compareKeys, OrderedKeys } from "./ordered_keys.ts";
 
 /** Which page of a list. */
 export interface Page {
@@ -35,20 +37,31 @@ export interface History {
   skip: number;
 }
 
-/** The versions of one key, the oldest first. Only the first may be from before the compaction. */
-interface KeyHistory extends Keyed {
-  /** Never empty. */
-  versions: Version[];
+/** Versions for a snapshot. They can be read once, while the keys change. */
+export interface CapturedVersions {
+  /** How many there are. */
+  readonly count: number;
+  /** The versions, in order. */
+  readonly versions: Iterable<Version>;
 }
 
-/** All keys, at all revisions since the latest compaction. */
+/**
+ * All keys, at all revisions since the latest compaction.
+ *
+ * A compaction takes effect at once for reads, sizes and snapshots, which replicas must agree on.
+ * Its memory is freed afterwards, by `sweep`.
+ */
 export class KeySpace {
-  /** All keys that have versions. Deleted keys stay here until the compaction. */
+  /** All keys that have versions. Deleted keys stay here until they are swept. */
   readonly #histories = new Map<string, KeyHistory>();
   /** The same keys in order. */
   readonly #order = new OrderedKeys<KeyHistory>();
   /** All versions since the compaction, in order of their revisions. */
-  readonly #log = new VersionLog();
+  readonly #log = new ChangeLog();
+  /** The keys that compactions have left to be swept. */
+  readonly #unswept: Iterator<KeyHistory | undefined>[] = [];
+  /** The number of versions from before the compaction that can still be read. */
+  #baseCount = 0;
   #revision = 1;
   /** The lowest revision that can be read. `1 <= #compacted <= #revision`. */
   #compacted = 1;
@@ -99,35 +112,44 @@ export class KeySpace {
 
   /** The put that a key stands at, at a readable revision. */
   read(key: string, revision: number = this.#revision): PutVersion | undefined {
-    const history = this.#histories.get(key);
-    return history === undefined ? undefined : putAt(history.versions, revision);
+    return this.#histories.get(key)?.at(revision);
   }
 
   /** The puts under a prefix, in order of their keys, at a readable revision. */
   *scan(prefix: string, revision: number = this.#revision, after?: string): Generator<PutVersion> {
     const isAfter = after !== undefined && compareKeys(after, prefix) >= 0;
-    for (const { key, versions } of this.#order.from(isAfter ? after : prefix, isAfter)) {
-      if (!key.startsWith(prefix)) return;
-      const put = putAt(versions, revision);
+    let skipped = 0;
+    for (const history of this.#order.from(isAfter ? after : prefix, isAfter)) {
+      const put = history.at(revision);
+      // Comparing keys is most of what it costs to pass over many deleted ones.
+      if (put === undefined && ++skipped % 64 !== 0) continue;
+      if (!history.key.startsWith(prefix)) return;
       if (put !== undefined) yield put;
     }
   }
 
+  /** The keys with a prefix that exist now, in order. Much faster than `scan`. */
+  select(prefix: string): KeyHistory[] {
+    const selected: KeyHistory[] = [];
+    for (const run of this.#order.runsWith(prefix)) {
+      for (const history of run) if (history.liveBytes > 0) selected.push(history);
+    }
+    return selected;
+  }
+
   /**
-   * Changes keys at the next revision: each version of the batch carries it.
+   * Changes keys at the next revision: each change of the batch carries it.
    *
-   * @param changed is told each version, and the one before it.
+   * @param leases is told when a key gets another lease, or none.
    */
-  commit(
-    batch: readonly Version[],
-    changed?: (version: Version, before: Version | undefined) => void,
-  ): void {
+  commit(batch: readonly KeyChange[], leases?: LeaseTable): void {
     const revision = this.#revision + 1;
-    for (const version of batch) {
-      invariant(version.event.revision === revision, "a batch is written at the next revision");
-      const before = this.#append(version);
-      this.#log.push(version);
-      changed?.(version, before);
+    for (const change of batch) {
+      const supersededBytes = change instanceof BulkDelete
+        ? this.#deleteAll(change, leases)
+        : this.#append(change, leases);
+      this.#log.push(change, supersededBytes);
+      invariant(this.#log.lastRevision === revision, "a batch is written at the next revision");
     }
     this.#revision = revision;
   }
@@ -143,10 +165,8 @@ export class KeySpace {
     let bytes = 0;
     /** Where the changes of the revision at hand begin in `events`. */
     let begun = 0;
-    let toSkip = skip;
-    for (const version of this.#changes(selector, fromRevision)) {
+    for (const version of this.#changes(selector, fromRevision, skip)) {
       const { event } = version;
-      if (event.revision === fromRevision && toSkip-- > 0) continue;
       const isNew = event.revision !== events.at(-1)?.revision;
       const isFull = events.length > 0 && bytes + version.bytes > WATCH_BYTES;
       if (isFull && !isNew && begun === 0) {
@@ -167,12 +187,36 @@ export class KeySpace {
   /** Forgets the versions that only reads below a revision could see. */
   compact(revision: number): void {
     invariant(revision > this.#compacted && revision <= this.#revision, "compaction goes forward");
+    const changes = this.#log.compact(revision);
+    for (const change of changes) {
+      if (change.revision > this.#compacted && change.supersededBytes > 0) {
+        this.#bytes -= change.supersededBytes;
+        this.#baseCount -= change.count;
+      }
+      if (change.revision === revision) continue;
+      if (change.isPut) this.#baseCount++;
+      else this.#bytes -= change.bytes;
+    }
     this.#compacted = revision;
+    this.#unswept.push(this.#keysOf(changes));
+    this.sweep();
+  }
+
+  /** Whether `sweep` has work left. */
+  get needsSweep(): boolean {
+    return this.#unswept.length > 0;
+  }
+
+  /** Frees the compacted versions of up to `SWEEP_KEYS` keys. Nothing observable changes. */
+  sweep(): void {
     const gone: KeyHistory[] = [];
-    for (const version of this.#log.dropBelow(revision)) this.#forget(version, revision, gone);
-    for (const version of this.#log.from(revision)) {
-      if (version.event.revision > revision) break;
-      this.#forget(version, revision, gone);
+    for (let count = 0; count < SWEEP_KEYS && this.#unswept[0] !== undefined; count++) {
+      const { done, value: history } = this.#unswept[0].next();
+      if (done) this.#unswept.shift();
+      else if (history?.trim(this.#compacted) && this.#histories.get(history.key) === history) {
+        this.#histories.delete(history.key);
+        gone.push(history);
+      }
     }
     this.#order.removeAll(gone);
   }
@@ -185,24 +229,23 @@ export class KeySpace {
 
   /** The lowest revision to compact to, so that at most so many bytes of history are left. */
   revisionLeaving(historyBytes: number): number {
-    let surplus = this.#log.bytes - historyBytes;
-    for (const version of this.#log.from(0)) {
-      if (surplus <= 0) return version.event.revision;
-      surplus -= version.bytes;
-    }
-    return this.#revision;
+    return this.#log.revisionLeaving(historyBytes) ?? this.#revision;
   }
 
   /**
    * What a snapshot holds: the versions from before the compaction, in order of their keys, and the
    * history since.
    */
-  capture(): { base: Version[]; history: Version[] } {
-    const base: Version[] = [];
-    for (const { versions: [first] } of this.#order.from("")) {
-      if (first !== undefined && first.event.revision < this.#compacted) base.push(first);
-    }
-    return { base, history: this.#log.copy() };
+  capture(): { base: CapturedVersions; history: CapturedVersions } {
+    const compacted = this.#compacted;
+    const runs = Array.from(
+      this.#order.runsWith(""),
+      (run) => run.map((history) => history.isBulkDeletedAt(compacted) ? NONE : history.versions),
+    );
+    return {
+      base: { count: this.#baseCount, versions: baseOf(runs, compacted) },
+      history: { count: this.#log.count, versions: this.#log.capture() },
+    };
   }
 
   /**
@@ -215,69 +258,73 @@ export class KeySpace {
     base: Iterable<Version>,
     history: Iterable<Version>,
   ): void {
-    for (const version of base) this.#append(version);
-    for (const version of history) {
+    for (const version of base) {
       this.#append(version);
-      this.#log.push(version);
+      this.#baseCount++;
     }
+    for (const version of history) this.#log.push(version, this.#append(version));
     this.#revision = revision;
     this.#compacted = compacted;
   }
 
   /** The revision of the last change since the compaction; `undefined` when there is none. */
   get lastChange(): number | undefined {
-    return this.#log.last?.event.revision;
+    return this.#log.lastRevision;
   }
 
-  /** Adds a version of a key; returns the one before it. */
-  #append(version: Version): Version | undefined {
+  /** Adds a version of a key. Returns the size of the put that it supersedes. */
+  #append(version: Version, leases?: LeaseTable): number {
     const { key } = version.event;
-    const history = this.#histories.get(key);
-    const before = history?.versions.at(-1);
+    let history = this.#histories.get(key);
     if (history === undefined) {
-      const created: KeyHistory = { key, versions: [version] };
-      this.#histories.set(key, created);
-      this.#order.add(created);
-    } else if (before !== undefined && history.versions.length === 1) {
-      // The engine keeps room for 17 more where one is added, and most keys have two at most.
-      history.versions = [before, version];
-    } else history.versions.push(version);
+      this.#histories.set(key, history = new KeyHistory(key));
+      this.#order.add(history);
+    }
+    const { liveBytes, lease } = history;
+    history.append(version);
+    leases?.move(key, lease, history.lease);
     this.#bytes += version.bytes;
-    this.#liveKeys += Number(version.event.type === "put") - Number(before?.event.type === "put");
-    return before;
+    this.#liveKeys += Number(history.liveBytes > 0) - Number(liveBytes > 0);
+    return liveBytes;
   }
 
-  *#changes(selector: Selector, fromRevision: number): Generator<Version> {
-    if (selector.key !== undefined) {
-      const { versions } = this.#histories.get(selector.key) ?? { versions: [] };
-      for (let i = upperBound(versions, fromRevision - 1); i < versions.length; i++) {
-        yield versions[i] as Version;
-      }
-      return;
+  /** Returns the size of the puts that the deletion supersedes. */
+  #deleteAll(deletion: BulkDelete, leases?: LeaseTable): number {
+    let supersededBytes = 0;
+    for (const history of deletion.keys) {
+      supersededBytes += history.liveBytes;
+      leases?.move(history.key, history.lease, undefined);
+      history.deletedBy = deletion;
+      history.liveBytes = 0;
+      history.lease = undefined;
     }
-    for (const version of this.#log.from(fromRevision)) {
-      if (version.event.key.startsWith(selector.prefix)) yield version;
-    }
+    this.#bytes += deletion.bytes;
+    this.#liveKeys -= deletion.keys.length;
+    return supersededBytes;
   }
 
-  /**
-   * Forgets what came before a version, if it is what a key stood at by that revision. The key is
-   * added to `gone` when nothing is left of it.
-   */
-  #forget(version: Version, revision: number, gone: KeyHistory[]): void {
-    const { event } = version;
-    const history = this.#histories.get(event.key);
-    if (history === undefined) return;
-    const { versions } = history;
-    const seen = upperBound(versions, revision) - 1;
-    if (versions[seen] !== version) return;
-    // A deletion at the very revision stays: a watch from there has to see it.
-    const isGone = event.type === "delete" && event.revision < revision;
-    const dropped = versions.splice(0, Math.max(0, isGone ? seen + 1 : seen));
-    for (const version of dropped) this.#bytes -= version.bytes;
-    if (versions.length > 0) return;
-    this.#histories.delete(event.key);
-    gone.push(history);
+  #changes({ key, prefix }: Selector, fromRevision: number, skip: number): Iterable<Version> {
+    if (key === undefined) return this.#log.since(fromRevision, prefix, skip);
+    // One revision changes a key at most once.
+    return this.#histories.get(key)?.since(fromRevision + Number(skip > 0)) ?? NONE;
+  }
+
+  *#keysOf(changes: readonly LoggedChange[]): Generator<KeyHistory | undefined> {
+    for (const { change } of changes) {
+      if (change instanceof BulkDelete) yield* change.keys;
+      else yield this.#histories.get(change.event.key);
+    }
+  }
+}
+
+const NONE: readonly Version[] = [];
+
+function* baseOf(runs: readonly (readonly Version[])[][], compacted: number): Generator<Version> {
+  for (const run of runs) {
+    for (const versions of run) {
+      const put = putAt(versions, compacted);
+      if (put !== undefined && put.event.revision < compacted) yield put;
+    }
   }
 }
 
@@ -297,85 +344,4 @@ export function pageOf(
     entries.push(entryOf(put.event));
   }
   return { page: { type: "list", entries, more: false }, bytes };
-}
-
-/** The put that a key stood at, at a revision; `undefined` when the key did not exist. */
-function putAt(versions: readonly Version[], revision: number): PutVersion | undefined {
-  const version = versions[upperBound(versions, revision) - 1];
-  return version !== undefined && isPut(version) ? version : undefined;
-}
-
-/** How many of the versions are at or below a revision. */
-function upperBound(versions: readonly Version[], revision: number): number {
-  // Most reads are of the present.
-  const last = versions.at(-1);
-  if (last === undefined || last.event.revision <= revision) return versions.length;
-  let low = 0;
-  let high = versions.length - 1;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((versions[middle] as Version).event.revision <= revision) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-/** The changes of all keys in order of revision, since the last compaction. */
-class VersionLog {
-  #versions: Version[] = [];
-  /** What lies before is dropped, and given back once it is half of the array. */
-  #head = 0;
-  #bytes = 0;
-
-  /** What its versions count. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  /** The latest change. */
-  get last(): Version | undefined {
-    return this.#versions.at(-1);
-  }
-
-  /** Adds a change whose revision is not below the last one's. */
-  push(version: Version): void {
-    this.#versions.push(version);
-    this.#bytes += version.bytes;
-  }
-
-  /** Drops and returns all changes below a revision. */
-  dropBelow(revision: number): Version[] {
-    const end = this.#lowerBound(revision);
-    const dropped = this.#versions.slice(this.#head, end);
-    for (const version of dropped) this.#bytes -= version.bytes;
-    this.#head = end;
-    if (this.#head * 2 > this.#versions.length) {
-      this.#versions = this.#versions.slice(this.#head);
-      this.#head = 0;
-    }
-    return dropped;
-  }
-
-  /** The changes from a revision on. */
-  *from(revision: number): Generator<Version> {
-    for (let i = this.#lowerBound(revision); i < this.#versions.length; i++) {
-      yield this.#versions[i] as Version;
-    }
-  }
-
-  /** All changes, as an array that later ones do not touch. */
-  copy(): Version[] {
-    return this.#versions.slice(this.#head);
-  }
-
-  #lowerBound(revision: number): number {
-    let low = this.#head;
-    let high = this.#versions.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#versions[middle] as Version).event.revision < revision) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
 }

@@ -47,10 +47,7 @@ export interface DeleteEvent {
   readonly revision: number;
 }
 
-/**
- * One change of one key; one revision changes a key at most once. The same change is always the
- * same object, so that who sends it to many watches may encode it once.
- */
+/** One change of one key; one revision changes a key at most once. */
 export type KeyEvent<Value = Json> = PutEvent<Value> | DeleteEvent;
 
 /**

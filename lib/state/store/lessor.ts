@@ -1,5 +1,5 @@
 import { Heap, LEASE_STEP_MS, type Machine, type Millis } from "../../core/mod.ts";
-import { EXPIRE_BATCH, EXPIRE_RETRY_MS } from "./limits.ts";
+import { EXPIRE_BATCH, EXPIRE_RETRY_MS, EXPIRE_WINDOW_MS, LEASE_KEYS } from "./limits.ts";
 import type { Expire, Expired } from "./command.ts";
 import type { ExpiryChange } from "./command_result.ts";
 
@@ -61,6 +61,18 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
   readonly #timed = new Map<string, Timed>();
   /** One entry for each of `#timed`, and some of those that have ended since. */
   readonly #heap = new Heap<HeapEntry>((a, b) => a.at < b.at);
+  readonly #keyCount: (lease: number) => number;
+  /** How many keys the expiries of the current window delete, and when it ends. */
+  #window = { keys: 0, end: 0 };
+
+  /**
+   * Starts as a follower.
+   *
+   * @param keyCount how many keys a lease has: large leases expire one after another.
+   */
+  constructor(keyCount: (lease: number) => number = () => 0) {
+    this.#keyCount = keyCount;
+  }
 
   handle(now: Millis, input: LessorInput): ProposeExpire[] {
     this.#time += Math.max(0, Math.min(now - this.#lookedAt, LEASE_STEP_MS));
@@ -131,6 +143,7 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
       this.#heap.pop();
       const { timed } = top;
       if (this.#timed.get(nameOf(timed)) !== timed) continue;
+      if (timed.deadline <= now && !this.#fitsWindow(timed)) timed.deadline = this.#window.end;
       if (timed.deadline <= now) {
         due.push(timed);
         timed.deadline = now + EXPIRE_RETRY_MS;
@@ -142,6 +155,16 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
       effects.push({ type: "propose", command: expireOf(due.slice(i, i + EXPIRE_BATCH)) });
     }
     return effects;
+  }
+
+  #fitsWindow({ kind, id }: Timed): boolean {
+    if (kind === "session") return true;
+    if (this.#time >= this.#window.end) {
+      this.#window = { keys: 0, end: this.#time + EXPIRE_WINDOW_MS };
+    }
+    if (this.#window.keys >= LEASE_KEYS) return false;
+    this.#window.keys += this.#keyCount(id);
+    return true;
   }
 
   #prune(): void {

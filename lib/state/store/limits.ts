@@ -64,3 +64,9 @@ export const WATCH_EVENTS = 1_024;
 export const WATCH_BYTES = 524_288;
 /** Bytes of one chunk of a snapshot as JSON, unless one item alone is larger. */
 export const SNAPSHOT_CHUNK_BYTES = 262_144;
+/** Keys that one command changes one by one: past that, a prefix is deleted in bulk. */
+export const BULK_DELETE_KEYS = 1_024;
+/** Keys whose compacted versions are freed in one turn of the event loop: a few milliseconds. */
+export const SWEEP_KEYS = 4_096;
+/** Milliseconds in which expiries delete about `LEASE_KEYS` keys at most: a quarter is work. */
+export const EXPIRE_WINDOW_MS = 100;

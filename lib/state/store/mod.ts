@@ -103,9 +103,8 @@
  *
  * **Snapshots** are of one moment, and yet copy no values. Versions never change, so a snapshot
  * only gathers references at once; it is written chunk by chunk while later commands are applied.
- * It has the keys, their history since the compaction, leases, sessions and their results. With
- * 100,000 keys of 100 bytes, gathering takes tens of milliseconds, and each of the 160 chunks less
- * than one. A node writes one chunk in each turn of its event loop.
+ * It has the keys, their history since the compaction, leases, sessions and their results. A node
+ * writes one chunk in each turn of its event loop.
  *
  * ## As in etcd v3
  * - one revision for all keys; create revision, mod revision, version and lease of each key;
@@ -141,7 +140,7 @@
  * | applying one command, as a whole or not at all      | `command_executor.ts`, `batch.ts`         |
  * | transactions: checked, and done                     | `transaction.ts`                          |
  * | what a command does to keys that another store keeps | `evaluate.ts`                            |
- * | keys, values and versions; their order and history  | `key_value.ts`, `ordered_keys.ts`, `key_space.ts` |
+ * | keys, values and versions; their order and history  | `key_value.ts`, `ordered_keys.ts`, `key_space.ts`, `key_history.ts`, `change_log.ts` |
  * | what keys and values may be, and how large          | `checks.ts`, `json_value.ts`              |
  * | watches                                             | `watches.ts`                              |
  * | the time of leases and sessions                     | `lessor.ts`                               |
@@ -168,7 +167,8 @@ export {
 export type { Blobs } from "./blobs.ts";
 export { proposeCompaction } from "./compaction.ts";
 export { evaluate, type Evaluation, leasesOf } from "./evaluate.ts";
-export { type History, KeySpace, type Page, pageOf } from "./key_space.ts";
+export type { BulkDelete, KeyChange, KeyHistory } from "./key_history.ts";
+export { type CapturedVersions, type History, KeySpace, type Page, pageOf } from "./key_space.ts";
 export { type ExpiryAlive, Lessor, type LessorInput, type ProposeExpire } from "./lessor.ts";
 export { LOCK_PREFIX, lockKey, lockOf } from "./lock_table.ts";
 export { bad, checkKey, checkPut, CommandError, RESERVED_PREFIX } from "./checks.ts";
@@ -220,4 +220,4 @@ export {
   type WatchSource,
   type WatchStart,
 } from "./watches.ts";
-export { compareKeys } from "./ordered_keys.ts";
+export { compareKeys, type Keyed } from "./ordered_keys.ts";

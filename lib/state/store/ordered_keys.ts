@@ -98,6 +98,16 @@ export class OrderedKeys<Item extends Keyed> {
     }
   }
 
+  /** The items with a prefix, in runs. Each run is found by bisection. */
+  *runsWith(prefix: string): Generator<readonly Item[]> {
+    for (let at = Math.max(0, this.#chunkOf(prefix)); at < this.#chunks.length; at++) {
+      const chunk = this.#chunks[at] as Item[];
+      const [start, end] = prefixRange(chunk, prefix);
+      yield chunk.slice(start, end);
+      if (end < chunk.length) return;
+    }
+  }
+
   /** The last chunk that does not begin after the key; -1 when there is none. */
   #chunkOf(key: string): number {
     let low = 0;
@@ -113,12 +123,31 @@ export class OrderedKeys<Item extends Keyed> {
 }
 
 /** The position of the first key that is not less than the one given. */
-function lowerBound(items: readonly Keyed[], key: string): number {
+export function lowerBound(items: readonly Keyed[], key: string): number {
   let low = 0;
   let high = items.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (compareKeys((items[middle] as Keyed).key, key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Where the keys with a prefix start and end among sorted items. */
+export function prefixRange(items: readonly Keyed[], prefix: string): [number, number] {
+  const start = lowerBound(items, prefix);
+  const hasPrefix = (at: number): boolean => (items[start + at] as Keyed).key.startsWith(prefix);
+  return [start, start + bisect(items.length - start, hasPrefix)];
+}
+
+/** The first position below `length` at which `isBefore` turns false, or else `length`. */
+export function bisect(length: number, isBefore: (position: number) => boolean): number {
+  let low = 0;
+  let high = length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(middle)) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -5,7 +5,8 @@ import type { Advance, Compact, CompareAndSet, Delete, Put, Transaction } from "
 import type { CommandResult } from "./command_result.ts";
 import type { CommandExecutor, Tables } from "./command_executor.ts";
 import { jsonEquals } from "./json_value.ts";
-import { entryOf, isPut, type KeyEvent, type PutVersion, type Version } from "./key_value.ts";
+import type { CapturedVersions } from "./key_space.ts";
+import { entryOf, type KeyEvent, type PutVersion, type Version } from "./key_value.ts";
 import { execute, parseTransaction, put, remove } from "./transaction.ts";
 import type { CommandRule, ReplicatedTable, TableKind } from "./replicated_table.ts";
 import {
@@ -147,7 +148,7 @@ function transact(command: Transaction, executor: CommandExecutor): CommandResul
   const done = execute(command, executor.batch);
   if (done instanceof CommandError) return done;
   executor.readBytes = done.readBytes;
-  const error = executor.batch.versions.some(isPut) ? executor.checkSpace() : undefined;
+  const error = executor.batch.hasPuts ? executor.checkSpace() : undefined;
   return error ?? executor.commit(done.result);
 }
 
@@ -174,11 +175,11 @@ function checkAdvance({ revisions }: JsonObject): CommandError | undefined {
     : bad(`An advance is by 1 to ${REGAINED_REVISIONS} revisions`);
 }
 
-function sectionOfVersions(type: string, versions: readonly Version[]): SnapshotSection {
-  return { type, count: versions.length, items: itemsOf(versions) };
+function sectionOfVersions(type: string, { count, versions }: CapturedVersions): SnapshotSection {
+  return { type, count, items: itemsOf(versions) };
 }
 
-function* itemsOf(versions: readonly Version[]): Generator<SnapshotItem> {
+function* itemsOf(versions: Iterable<Version>): Generator<SnapshotItem> {
   for (const { event, bytes } of versions) yield { item: event, bytes };
 }
 

@@ -19,7 +19,7 @@ import {
 } from "./command_result.ts";
 import { entryOf, type Selector } from "./key_value.ts";
 import { CommandExecutor } from "./command_executor.ts";
-import { type History, type Page, pageOf } from "./key_space.ts";
+import { type History, type KeySpace, type Page, pageOf } from "./key_space.ts";
 import { orderedKeysOf } from "./lease_table.ts";
 import type { ExpiryAlive } from "./lessor.ts";
 import {
@@ -255,6 +255,16 @@ export class State {
     return this.#tables.keys.revisionLeaving(historyBytes);
   }
 
+  /** Frees the memory of compacted history, a bounded amount per call. */
+  get sweeper(): Pick<KeySpace, "needsSweep" | "sweep"> {
+    return this.#tables.keys;
+  }
+
+  /** How many keys the end of a lease would delete. */
+  leaseKeyCount(id: number): number {
+    return this.#tables.leases.get(id)?.keys.size ?? 0;
+  }
+
   /** How much there is. */
   status(): StateStatus {
     const { keys, leases, locks, sessions, bytes } = this.#tables;
@@ -379,9 +389,12 @@ export class State {
     const executor = new CommandExecutor(this.#appliedIndex, this.#tables, principal);
     const result = this.#tables.all[known.index]?.table.apply(command, executor);
     if (result instanceof CommandError) return { applied: this.#failed(result), readBytes: 0 };
-    const { events, expiry, readBytes, hasAdvanced } = executor;
+    const { events, bulkDeletes, expiry, readBytes, hasAdvanced } = executor;
     const outcome: Outcome = { ok: true, revision: this.revision, result: result as CommandResult };
-    return { applied: { ...this.#unchanged(outcome), events, expiry, hasAdvanced }, readBytes };
+    return {
+      applied: { ...this.#unchanged(outcome), events, bulkDeletes, expiry, hasAdvanced },
+      readBytes,
+    };
   }
 
   #failed({ error }: CommandError): ApplyResult {
@@ -390,7 +403,15 @@ export class State {
 
   #unchanged(outcome: Outcome): ApplyResult {
     const index = this.#appliedIndex;
-    return { index, outcome, isReplay: false, events: [], expiry: [], hasAdvanced: false };
+    return {
+      index,
+      outcome,
+      isReplay: false,
+      events: [],
+      bulkDeletes: [],
+      expiry: [],
+      hasAdvanced: false,
+    };
   }
 
   #unread({ error }: CommandError): { ok: false; revision: number; error: ErrorData } {

@@ -1,6 +1,7 @@
 import { type ErrorData, isInteger } from "../../core/mod.ts";
 import { WATCH_EVENTS, WATCHES } from "./limits.ts";
 import { bad, checkKey, CommandError } from "./checks.ts";
+import type { BulkDelete } from "./key_history.ts";
 import type { KeyEvent, Selector } from "./key_value.ts";
 import type { History } from "./key_space.ts";
 
@@ -127,14 +128,15 @@ export class Watches {
    *
    * @returns the watches that have changes now and had none before.
    */
-  feed(events: readonly KeyEvent[]): string[] {
+  feed(events: readonly KeyEvent[], bulkDeletes: readonly BulkDelete[] = []): string[] {
     const ready: string[] = [];
+    for (const deletion of bulkDeletes) this.#feedBulk(deletion, ready);
     const [first] = events;
     if (first === undefined) return ready;
     const { revision } = first;
     this.#fedRevision = Math.max(this.#fedRevision, revision);
     if (this.#watches.size === 0) return ready;
-    // The keys may be 100,000 that were deleted by their prefix, and few watches begin as they do.
+    // The keys may be thousands that went with a lease, and few watches begin as they do.
     const shared = sharedStart(events);
     const thoseFor = (watched: ReadonlyMap<string, unknown>) =>
       mayConcern(watched, shared, events.length) ? events : [];
@@ -196,6 +198,17 @@ export class Watches {
       ready.push(watch.id);
     }
     return ready;
+  }
+
+  #feedBulk(deletion: BulkDelete, ready: string[]): void {
+    const { revision } = deletion;
+    this.#fedRevision = Math.max(this.#fedRevision, revision);
+    for (const [key, watches] of this.#byKey) {
+      if (deletion.concerns({ key })) wake(watches, revision, ready);
+    }
+    for (const [prefix, watches] of this.#byPrefix) {
+      if (deletion.concerns({ prefix })) wake(watches, revision, ready);
+    }
   }
 
   #check(id: string, { key, prefix, fromRevision, skip }: WatchStart): CommandError | undefined {
