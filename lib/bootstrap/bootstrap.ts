@@ -9,6 +9,7 @@ import {
   parseAddress,
   SEE_NEEDS,
   Signal,
+  withCapabilities,
 } from "../core/mod.ts";
 import { FOUNDING_WAIT_MS, TWIN_MS } from "./limits.ts";
 import { leadershipMessage, withFolderTag } from "../consensus/mod.ts";
@@ -183,7 +184,7 @@ export class Bootstrap {
   #description(): SelfDescription {
     const { local: { self }, registry } = this.#below;
     const incarnation = (this.#kept?.incarnation ?? 0) + 1;
-    const tags = withFolderTag(this.#plan.tags, this.#context.store.isDurable);
+    const tags = withFolderTag(withCapabilities(this.#plan.tags), this.#context.store.isDurable);
     return { ...self, tags, services: registry.names, incarnation };
   }
 
@@ -374,7 +375,8 @@ export class Bootstrap {
     const { leadership, members } = parseJoined(joined, link);
     this.#below.local.learnAddress(link);
     const { id, name, address } = welcome.node;
-    const peer = { role: "member", node: id, name, channel: "control" } as const;
+    const { capabilities } = welcome;
+    const peer = { role: "member", node: id, name, channel: "control", capabilities } as const;
     this.#below.peers.accept(this.#below.connections.establish(link, peer), address);
     membership.step({ type: "join", members, through: id });
     consensus.leaderTold(id, leadershipMessage(leadership));

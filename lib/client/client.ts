@@ -2,6 +2,7 @@ import {
   ACCESS_CODES,
   type Address,
   CALL_TIMEOUT_MS,
+  type Capability,
   type Clock,
   ClusterError,
   type ClusterId,
@@ -92,10 +93,11 @@ export class Client implements AsyncDisposable {
     this.#calls = new ConnectionCalls(clock);
     const node = welcome.node.id as NodeId;
     const peer = { role: "client", node, channel: "data", isDialled: true } as const;
-    this.#connection = new Connection(link, peer, {
+    this.#connection = new Connection(link, { ...peer, capabilities: welcome.capabilities }, {
       message: (_, message) => this.#receive(message),
       closed: (_, failure) => this.#end(failure),
     });
+    this.#connection.memberName = welcome.node.name;
     this.#silence = new SilenceWatch(clock, this.#connection, silenceMs, () => {
       this.#giveUp(silenceMs / 1_000);
     });
@@ -174,6 +176,11 @@ export class Client implements AsyncDisposable {
     const body = message as Json;
     const answer = await this.call({ service: "muster.node", node, body, timeoutMs });
     return { ...isJsonObject(answer) && answer, type: message.type };
+  }
+
+  /** `NOT_SUPPORTED`, naming the member, if it lacks that protocol extension. */
+  refusalOf(capability: Capability): ClusterError | undefined {
+    return this.#connection.refusalOf(capability);
   }
 
   /** Sends a message that gets no answer. */

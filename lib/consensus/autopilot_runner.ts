@@ -1,4 +1,5 @@
 import {
+  CAPABILITIES_TAG,
   type Clock,
   type Millis,
   type NodeId,
@@ -222,6 +223,6 @@ export function keepsNothing(tags: Readonly<Record<string, string>>): boolean | 
 
 /** The tags of a member that a person gave it, or may want to see. */
 export function shownTags(tags: Readonly<Record<string, string>>): Record<string, string> {
-  const { [FOLDER_TAG]: _folder, ...shown } = tags;
+  const { [FOLDER_TAG]: _folder, [CAPABILITIES_TAG]: _capabilities, ...shown } = tags;
   return shown;
 }

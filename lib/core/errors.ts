@@ -25,7 +25,7 @@ export const CODES = {
   OTHER_CLUSTER: false,
   /** The other side's cluster keeps its state elsewhere: itself, or in another etcd. */
   ENGINE_MISMATCH: false,
-  /** The engine that keeps this cluster's state cannot do that; the message says what can. */
+  /** The state backend, or an older member, client or worker, lacks that feature. */
   NOT_SUPPORTED: false,
   /** The name is another member's. */
   NAME_TAKEN: false,

@@ -19,6 +19,7 @@
  * | who a node is, and where                             | `ids.ts`, `address.ts`            |
  * | a node's name and tags; the member that a text means | `metadata.ts`, `find_member.ts`, `member_state.ts` |
  * | what a request needs, and who has it                 | `access.ts`                       |
+ * | protocol extensions, and who supports them           | `capabilities.ts`                 |
  * | checks of JSON                                       | `json.ts`                         |
  * | texts, times and durations for people, and from them | `text.ts`, `time_text.ts`         |
  * | collections, and counts over time                    | `heap.ts`, `id_set.ts`, `renewed_map.ts`, `rate_limit.ts`, `rolling_counts.ts` |
@@ -32,6 +33,7 @@
 export * from "./access.ts";
 export * from "./address.ts";
 export * from "./blobs.ts";
+export * from "./capabilities.ts";
 export * from "./data_format.ts";
 export * from "./doubt.ts";
 export * from "./ending.ts";

@@ -132,10 +132,13 @@ export class ConnectionCalls implements MessageHandler {
   /** Why a call is not sent over that connection, if it is not. */
   #objectionTo(
     { connection, sent }: OutgoingCalls,
-    { service, signal }: OutgoingRequest,
+    { service, signal, requires }: OutgoingRequest,
   ): ClusterError | undefined {
     if (connection.isOver || connection.isClosing) {
       return new ClusterError("UNREACHABLE", `The link for "${service}" has just been closed`);
+    }
+    if (requires !== undefined && !connection.supports(requires)) {
+      return connection.refusalOf(requires);
     }
     if (sent.size >= CALLS_PER_LINK) {
       return new ClusterError(

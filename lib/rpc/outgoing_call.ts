@@ -1,5 +1,6 @@
 import {
   CALL_TIMEOUT_MS,
+  type Capability,
   ClusterError,
   type Json,
   type Millis,
@@ -66,6 +67,8 @@ export interface OutgoingRequest {
   traceparent?: string | undefined;
   /** The W3C `tracestate` that accompanies `traceparent`. */
   tracestate?: string | undefined;
+  /** A protocol extension without which the next hop would misread the call. */
+  requires?: Capability | undefined;
   /** Which try of the call it is. Default: the first. */
   attempt?: number | undefined;
   /** For whom a member passes it on: see {@linkcode CallContext}. */

@@ -189,6 +189,7 @@ export class Acceptor {
       node: node?.id,
       ...(node === undefined ? {} : { name: node.name }),
       channel,
+      capabilities: hello.capabilities,
       ...(rights === undefined ? {} : { rights }),
     });
     if (rights !== undefined) connection.onClosed.push(() => rights.leave());

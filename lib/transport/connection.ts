@@ -1,4 +1,6 @@
 import {
+  type Capability,
+  type ClusterError,
   invariant,
   type Link,
   type LinkFailure,
@@ -7,6 +9,7 @@ import {
   type Millis,
   type NodeId,
   type Rights,
+  unsupported,
 } from "../core/mod.ts";
 import type { Channel } from "./handshake.ts";
 
@@ -32,6 +35,8 @@ export interface Peer {
   isDialled?: boolean;
   /** What a program may do that showed a token to a secured cluster. */
   rights?: Rights;
+  /** The protocol extensions that it named in the handshake. Default: none. */
+  capabilities?: readonly Capability[];
 }
 
 /** What a part keeps for one connection may count the answers that are still to come over it. */
@@ -79,6 +84,8 @@ export class Connection implements LinkHandler {
   isOver = false;
   /** Whether the other side understands `bye`: the programs of the tutorial do not. */
   knowsBye = true;
+  /** In a client, the name of the member that it talks to. */
+  memberName: string | undefined;
   /** Called, once each, when the connection has closed. */
   readonly onClosed: Array<() => void> = [];
 
@@ -125,6 +132,19 @@ export class Connection implements LinkHandler {
     const { role, node } = this.peer;
     invariant(role === "member" && node !== undefined, "only members are asked for their id");
     return node;
+  }
+
+  /** Whether the other end named that protocol extension in the handshake. */
+  supports(capability: Capability): boolean {
+    return this.peer.capabilities?.includes(capability) === true;
+  }
+
+  /** `NOT_SUPPORTED`, naming the other end, if it lacks that protocol extension. */
+  refusalOf(capability: Capability): ClusterError | undefined {
+    if (this.supports(capability)) return undefined;
+    const { name, node } = this.peer;
+    const who = node === undefined ? "The client" : `Member ${name ?? this.memberName ?? node}`;
+    return unsupported(capability, who);
   }
 
   message(message: Message, characters = 0): void {

@@ -1,4 +1,6 @@
 import {
+  CAPABILITIES,
+  type Capability,
   ClusterError,
   type ClusterId,
   composedName,
@@ -11,6 +13,7 @@ import {
   type Message,
   NAME_CHARACTERS,
   type NodeId,
+  parseCapabilities,
 } from "../core/mod.ts";
 
 /** The protocol versions that this program speaks: from the oldest to the newest. */
@@ -51,6 +54,8 @@ export interface Hello {
   channel: Channel;
   /** Whether the sender reads arrays of messages. */
   batch: boolean;
+  /** The protocol extensions that it supports. */
+  capabilities: readonly Capability[];
   /**
    * Whether the sender dials this address to find a member that left its cluster in order: a node
    * that is started there anew need not join that cluster again.
@@ -76,6 +81,8 @@ export interface Welcome {
   life: string | undefined;
   /** Whether that node reads arrays of messages. */
   batch: boolean;
+  /** The protocol extensions that it supports. */
+  capabilities: readonly Capability[];
   /** What keeps its state: see `Hello`. */
   engine?: EngineIdentity | undefined;
 }
@@ -95,6 +102,7 @@ export function helloMessage(
     ...(hello.node === undefined ? {} : { node: hello.node }),
     channel: hello.channel,
     batch: true,
+    capabilities: CAPABILITIES,
     ...(hello.leftInOrder === true ? { leftInOrder: true } : {}),
     ...(hello.dialled === undefined ? {} : { dialled: hello.dialled }),
     ...(hello.token === undefined ? {} : { token: hello.token }),
@@ -131,6 +139,7 @@ export function parseHello(message: Message): Hello {
     node: node === undefined ? undefined : parseNodeIdentity(node),
     channel,
     batch: message["batch"] === true,
+    capabilities: parseCapabilities(message["capabilities"]),
     leftInOrder: message["leftInOrder"] === true,
     dialled: isAddress(dialled) ? dialled : undefined,
     token,
@@ -147,7 +156,15 @@ export function welcomeMessage(
   engine?: EngineIdentity,
 ): Message {
   const known = { ...(cluster ? { cluster } : {}), ...(engine ? { engine } : {}) };
-  return { type: "welcome", protocol, ...known, node, life, batch: true };
+  return {
+    type: "welcome",
+    protocol,
+    ...known,
+    node,
+    life,
+    batch: true,
+    capabilities: CAPABILITIES,
+  };
 }
 
 /**
@@ -169,6 +186,7 @@ export function parseWelcome(message: Message): Welcome {
     node: parseNodeIdentity(node),
     life: isId(life) ? life : undefined,
     batch: message["batch"] === true,
+    capabilities: parseCapabilities(message["capabilities"]),
     ...(engine === undefined ? {} : { engine }),
   };
 }

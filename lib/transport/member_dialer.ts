@@ -1,4 +1,5 @@
 import {
+  type Capability,
   type ClusterError,
   type ClusterId,
   DIAL_MS,
@@ -27,7 +28,7 @@ import {
 /** Is told what came of dialling a member: exactly one of the first two methods is called. */
 export interface MemberDialHandler {
   /** The member welcomed us. Attach a handler at once: messages may follow in the same turn. */
-  opened(link: Link, name: string): void;
+  opened(link: Link, name: string, capabilities: readonly Capability[]): void;
   /** The member was not reached at that address. */
   failed(found: UnreachableAddress): void;
   /**
@@ -93,7 +94,7 @@ export class MemberDialer {
         const replaced = replacedBy(welcome, node, this.#local.cluster);
         if (replaced === undefined) {
           this.#local.learnAddress(link);
-          return handler.opened(link, welcome.node.name);
+          return handler.opened(link, welcome.node.name, welcome.capabilities);
         }
         link.close("not the member that was dialled");
         const found = { address, ...replaced };

@@ -331,10 +331,10 @@ export class PeerPool {
     const member = { role: "member", channel, cluster, node: self, engine } as const;
     const hello = helloMessage({ ...member, leftInOrder, dialled: address });
     links.dialling[channel] = this.#dialer.dial(node, address, hello, {
-      opened: (link, name) => {
+      opened: (link, name, capabilities) => {
         links.endDialling(channel);
         const member = { role: "member", node, name, channel, isDialled: true } as const;
-        this.#opened(node, links, this.#connections.establish(link, member));
+        this.#opened(node, links, this.#connections.establish(link, { ...member, capabilities }));
       },
       failed: (found) => {
         links.endDialling(channel);

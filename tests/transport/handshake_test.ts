@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { ClusterError, type Message } from "../../lib/core/mod.ts";
+import { CAPABILITIES, ClusterError, type Message } from "../../lib/core/mod.ts";
 import {
   helloMessage,
   judgeHello,
@@ -32,6 +32,7 @@ Deno.test("a hello reads as it was written", () => {
     node: NODE,
     channel: "control",
     batch: true,
+    capabilities: CAPABILITIES,
     leftInOrder: false,
     dialled: undefined,
   });
@@ -121,7 +122,14 @@ Deno.test("a node that an operator removed is refused for good", () => {
 
 Deno.test("a welcome reads as it was written, and a refusal is its error", () => {
   const welcome = parseWelcome(welcomeMessage(1, CLUSTER, NODE, OTHER));
-  assertEquals(welcome, { protocol: 1, cluster: CLUSTER, node: NODE, life: OTHER, batch: true });
+  assertEquals(welcome, {
+    protocol: 1,
+    cluster: CLUSTER,
+    node: NODE,
+    life: OTHER,
+    batch: true,
+    capabilities: CAPABILITIES,
+  });
   const { life: _life, ...earlier } = welcomeMessage(1, undefined, NODE, OTHER);
   const { cluster, life } = parseWelcome(earlier as Message);
   assertEquals([cluster, life], [undefined, undefined]);
