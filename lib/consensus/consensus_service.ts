@@ -321,6 +321,7 @@ export class ConsensusService implements Leadership {
     yield ["muster_quorum", Number(hasQuorum)];
     yield* this.#raft.counts.metrics();
     if (status === undefined) return;
+    yield* this.#space.metrics();
     yield ["muster_commit_index", status.commitIndex];
     yield ["muster_applied_index", status.appliedIndex];
     for (const [name, lag] of isLeader ? lagsOf(status, view, (id) => this.nameOf(id)) : []) {

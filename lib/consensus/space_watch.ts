@@ -1,6 +1,7 @@
 import {
   ClusterError,
   isMetadataInBounds,
+  type Metric,
   type NodeId,
   RESERVED_TAG_PREFIX,
   type Timer,
@@ -21,7 +22,7 @@ const UNKNOWN_SPACE = "Cannot measure free disk space, so jobs are not refused b
  * Refuses new blobs while any replica is nearly full, so that consuming and key writes still work.
  *
  * Each replica measures its own store and gossips a tag. Free space differs between replicas, so
- * the leader decides before it proposes, never while a command is applied. Nothing is measured
+ * the leader decides before it proposes, never while a command is applied. No timer runs
  * until the cluster uses blobs.
  */
 export class SpaceWatch {
@@ -71,6 +72,12 @@ export class SpaceWatch {
     return this.#warning === undefined ? [] : [this.#warning];
   }
 
+  /** The room that is left, if it can be measured. */
+  *metrics(): Iterable<Metric> {
+    const room = this.#roomNow() ?? Infinity;
+    if (room !== Infinity) yield ["muster_job_room_bytes", Math.max(0, room)];
+  }
+
   /** Stops measuring. */
   stop(): void {
     this.#isStopped = true;
@@ -99,13 +106,19 @@ export class SpaceWatch {
     if (this.#room < SNAPSHOT_BYTES) this.#raft.reclaimSpace();
   }
 
-  #measure(): void {
-    if (this.#isStopped) return;
-    const { id, store, events } = this.#context;
+  #roomNow(): number | undefined {
+    const { store } = this.#context;
     const room = store.blobs.room();
     const nextSnapshotBytes = store.isDurable ? this.#raft.machine.bytes : 0;
+    return room === undefined ? undefined : room - this.#unsavedBytes - nextSnapshotBytes;
+  }
+
+  #measure(): void {
+    if (this.#isStopped) return;
+    const { id, events } = this.#context;
+    const room = this.#roomNow();
     this.#measuredAt = this.#unsavedBytes;
-    this.#room = (room ?? Infinity) - this.#unsavedBytes - nextSnapshotBytes;
+    this.#room = room ?? Infinity;
     const own = this.#membership.member(id);
     if (own === undefined) return;
     const full = this.#fullAfter(SPACE_CHECK_BYTES);

@@ -5,11 +5,21 @@ import { inFolder } from "./in_folder.ts";
 const DISK_BYTES = 256 * 1024;
 
 /** Runs a check on a disk of its own, in memory, on which nothing is free. */
-export async function onFullDisk(check: (folder: string) => Promise<void>): Promise<void> {
+export function onFullDisk(check: (folder: string) => Promise<void>): Promise<void> {
+  return onSmallDisk(DISK_BYTES, (folder) => {
+    Deno.writeFileSync(`${folder}/filling`, new Uint8Array(DISK_BYTES));
+    return check(folder);
+  });
+}
+
+/** Runs a check on an empty disk of that size. */
+export async function onSmallDisk(
+  bytes: number,
+  check: (folder: string) => Promise<void>,
+): Promise<void> {
   await inFolder(async (folder) => {
-    assertEquals(await mount(folder), true);
+    assertEquals(await mount(folder, bytes), true);
     try {
-      Deno.writeFileSync(`${folder}/filling`, new Uint8Array(DISK_BYTES));
       await check(folder);
     } finally {
       await succeeds("umount", "--lazy", folder);
@@ -30,8 +40,8 @@ async function mayMount(): Promise<boolean> {
   return isMounted;
 }
 
-function mount(folder: string): Promise<boolean> {
-  return succeeds("mount", "-t", "tmpfs", "-o", `size=${DISK_BYTES}`, "tmpfs", folder);
+function mount(folder: string, bytes = DISK_BYTES): Promise<boolean> {
+  return succeeds("mount", "-t", "tmpfs", "-o", `size=${bytes}`, "tmpfs", folder);
 }
 
 async function succeeds(command: string, ...args: string[]): Promise<boolean> {

@@ -182,7 +182,11 @@ export class ProcessCluster implements AsyncDisposable {
    *
    * @param flags further flags of the node.
    */
-  async start(name: string, through?: ProcessNode, ...flags: string[]): Promise<ProcessNode> {
+  async start(
+    name: string,
+    through?: Pick<ProcessNode, "address">,
+    ...flags: string[]
+  ): Promise<ProcessNode> {
     const where = through === undefined
       ? ["--makeMasterOnError", "--clusterip", "127.0.0.1:1"]
       : ["--clusterip", through.address];
@@ -258,7 +262,9 @@ function permissionsFor(flags: readonly string[]): string[] {
     flags.includes(flag) ? flags[flags.indexOf(flag) + 1] : undefined
   );
   return [
-    ...(folder === undefined ? [] : [`--allow-read=${folder}`, `--allow-write=${folder}`]),
+    ...(folder === undefined
+      ? []
+      : [`--allow-read=${folder}`, `--allow-write=${folder}`, "--allow-sys=statfs"]),
     ...(services === undefined ? [] : [`--allow-read=${services}`, "--allow-run"]),
   ];
 }

@@ -100,6 +100,11 @@ export const METRICS: readonly MetricKind[] = [
     type: "gauge",
     help: "Size of the store, including history, as counted against its limit",
   },
+  {
+    name: "muster_job_room_bytes",
+    type: "gauge",
+    help: "Space left on this node before new jobs are refused",
+  },
   { name: "muster_leases", type: "gauge", help: "Active leases" },
   { name: "muster_locks_held", type: "gauge", help: "Locks currently held" },
   { name: "muster_watches", type: "gauge", help: "Watches served by this node" },

@@ -28,6 +28,7 @@ const [program, ...args] = binary !== undefined ? [binary] : [
   // No deno.json or package.json of the user's project applies.
   ...["run", "--quiet", "--no-config", "--no-lock", "--no-npm", "--unstable-no-legacy-abort"],
   ...["--no-prompt", "--allow-net", "--allow-read", "--allow-write", "--allow-run", "--allow-env"],
+  "--allow-sys=statfs",
   join(__dirname, "../../../dist/bundle/main.js"),
 ];
 
