@@ -121,7 +121,7 @@ export class HandlerHost {
       this.#channel.send({ type: "reply", id, body: reply });
     } catch (thrown) {
       if (!(thrown instanceof ClusterError || context.isAbandoned)) this.#channel.report?.(thrown);
-      this.#channel.send(errorMessage(failureOf(`Service "${service}"`, thrown), { id }));
+      this.#channel.send(errorMessage(sendableFailure(service, thrown), { id }));
     } finally {
       this.#running.delete(id);
     }
@@ -147,5 +147,16 @@ export class HandlerHost {
       timeoutMs: Math.min(timeoutMs, leftMs),
       signal: signal === undefined ? context.signal : AbortSignal.any([signal, context.signal]),
     }, parent);
+  }
+}
+
+/** The error for the caller. Details that are not JSON are a bug in the handler. */
+function sendableFailure(service: string, thrown: unknown): ClusterError {
+  const error = failureOf(`Service "${service}"`, thrown);
+  try {
+    JSON.stringify(error.details);
+    return error;
+  } catch (cause) {
+    return failureOf(`Encoding the ${error.code} error of "${service}"`, cause);
   }
 }

@@ -21,7 +21,7 @@ export class WorkerStreams {
     if (stdin.listenerCount("data") > 0) {
       throw new TypeError("The standard input is in use: call serve() once, with all handlers");
     }
-    if (stdin.isTTY) console.error("This is a worker: run it with muster serve NAME -- COMMAND");
+    if (stdin.isTTY) console.error("This is a worker: run it with muster serve NAME -- CMD");
     this.#write = stdout.write.bind(stdout);
     stdout.write = stderr.write.bind(stderr);
     // Deno's console bypasses process.stdout.
