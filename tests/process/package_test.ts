@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { VERSION } from "../../lib/core/mod.ts";
 import { packForJsr } from "../../scripts/package/jsr.ts";
+import { outputOf } from "../support/npm_package.ts";
 
 const TREE = new URL("../../", import.meta.url);
 
@@ -119,6 +120,10 @@ Deno.test("deno publish sends the package for JSR alone: few files, with types, 
 
     const ran = await deno(["run", "--check", "--no-prompt", "--allow-net", "main.ts"], project);
     assertEquals([ran.code, ran.out], [0, "Hello Ada function\n"], ran.err);
+    await Deno.writeTextFile(`${tree}/dist/jsr/package.json`, '{ "type": "module" }');
+    const load =
+      'import("./dist/jsr/lib/mod.js").then(({ connect }) => console.log(typeof connect))';
+    assertEquals(await outputOf(["node", "-e", load], tree), "function");
     const program = await deno(
       ["run", "--no-prompt", `${tree}/dist/jsr/main.js`, "--version"],
       "/",
