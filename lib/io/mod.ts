@@ -16,6 +16,7 @@ import { TcpNetwork } from "./tcp_network.ts";
 export type * from "./securing.ts";
 export * from "./clock_and_entropy.ts";
 export * from "./runtime.ts";
+export type { AcceptLoop } from "./accept_loop.ts";
 export type { Sockets } from "./sockets.ts";
 export * from "./tcp_limits.ts";
 export * from "./tcp_link.ts";

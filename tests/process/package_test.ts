@@ -100,7 +100,8 @@ Deno.test("deno publish sends the package for JSR alone: few files, with types, 
   });
   try {
     await packForJsr(`${tree}/dist/jsr`);
-    const links = ["assert", "cli", "streams"].map((name) => `lib/std/${name}/deno.json`);
+    const settings = JSON.parse(await Deno.readTextFile(new URL("deno.json", TREE)));
+    const links = settings.links.map((link: string) => `${link}/deno.json`);
     for (const path of ["deno.json", "deno.lock", "lib/mod.ts", ...links]) {
       await Deno.mkdir(`${tree}/${path.slice(0, path.lastIndexOf("/") + 1)}`, { recursive: true });
       await Deno.copyFile(new URL(path, TREE), `${tree}/${path}`);
