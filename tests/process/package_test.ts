@@ -115,7 +115,10 @@ Deno.test("deno publish sends the package for JSR alone: few files, with types, 
       .map(([, file = ""]) => file);
     const ours = ["LICENSE", "README.md", "deno.json", "lib/mod.d.ts", "lib/mod.js"]
       .concat("docs/reference/protocol.md", "main.d.ts", "main.js");
-    assertEquals(files.filter((file) => !/^[\w-]+-[0-9A-Z]{8}\.js$/.test(file)).toSorted(), ours);
+    assertEquals(
+      files.filter((file) => !/^[\w-]+-[0-9A-Z]{8}\.js$/.test(file)).toSorted(),
+      ours.toSorted(),
+    );
     assertEquals([...published.err.matchAll(/^ +file:/gm)].length, files.length);
     assert(files.length < 300, `${files.length} files`);
 
