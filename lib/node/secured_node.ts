@@ -14,8 +14,8 @@ export type FirstTokens = Pick<FoundedSecurity, "admin" | "voter">;
 export interface SecuredStart extends Omit<SecurityWish, "join"> {
   /** The world of a secured node. */
   readonly secured: SecuredPorts;
-  /** Told the first tokens, when the cluster that the node founds knows them. */
-  readonly founded?: (tokens: FirstTokens) => void;
+  /** Receives the first tokens of a new cluster. The node awaits it, then forgets them. */
+  readonly founded?: (tokens: FirstTokens) => unknown;
   /** Called before the node starts, if it creates a new cluster: `founded` will follow. */
   readonly founding?: () => void;
 }

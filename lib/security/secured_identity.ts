@@ -21,8 +21,8 @@ export class SecuredIdentity implements Certified {
   readonly guard: LinkGuard;
   /** With which it signs, if it may. */
   readonly keys: AuthorityKeys;
-  /** What the cluster begins with, of a node that founds it, until that is agreed on. */
-  readonly founding: FoundedSecurity | undefined;
+  /** What the cluster begins with, of a node that founds it, until its tokens are handed out. */
+  founding: FoundedSecurity | undefined;
   /** Called when there is more to keep; set by the part that keeps it. */
   changed: () => void = () => {};
   /** The authorities as the cluster had them last, their keys sealed: a voter can sign by them. */

@@ -46,8 +46,8 @@ export const SECURITY_SERVICE = "muster.security";
 
 /** What is to be done once the node is a member. */
 export interface SecurityStart {
-  /** Called when the cluster that this node founds has its authority and tokens. */
-  readonly founded?: ((first: FoundedSecurity) => void) | undefined;
+  /** Called when the cluster that this node founds has its authority and tokens. Awaited. */
+  readonly founded?: ((first: FoundedSecurity) => unknown) | undefined;
   /**
    * Whether the node was forced to go on without the majority: the other voters are lost, and may
    * not come back with what they know. Default: false.
@@ -335,9 +335,16 @@ export class Security implements Part {
 
   /** What a crash cuts short is done after the restart. */
   async #found(founding: FoundedSecurity): Promise<void> {
-    const { authorities } = await this.#table.read();
-    if (authorities.length === 0) await this.#table.propose(founding.command);
-    this.#start.founded?.(founding);
+    const { authorities: [first], tokens } = await this.#table.read();
+    if (first === undefined) await this.#table.propose(founding.command);
+    // Earlier versions kept the tokens for good, even after they were revoked or the CA replaced.
+    const { pin, id } = founding.admin;
+    if (first === undefined || (first.pin === pin && tokens.has(id))) {
+      await this.#start.founded?.(founding);
+    }
+    if (this.#over.signal.aborted) return;
+    this.#identity.founding = undefined;
+    this.#identity.changed();
   }
 
   /** The voters that this node went on without: their certificates are no longer valid. */

@@ -32,7 +32,7 @@ export const LEASE_KEYS_SHOWN = 16;
 export const PATH_SILENCE_MS = 400;
 /** Milliseconds by which the direct probe precedes relayed ones: a working path always wins. */
 export const DIRECT_HEAD_START_MS = 250;
-/** Milliseconds between two tries of the direct path while a relay is in use. */
+/** Milliseconds between two tries of the direct path during a detour: one hop costs little. */
 export const RELAY_REVIEW_MS = 5_000;
 /** Relays that are probed at once: all other voters of the largest set. */
 export const RELAYS_PROBED = 4;

@@ -30,13 +30,18 @@ export async function startSecured(
   const secured = await context.securedPorts();
   let isFounding = false;
   const founding = () => isFounding = true;
-  const node = await start({ secured, founds, token, founding, founded: founded.resolve });
+  const delivered = Promise.withResolvers<void>();
+  const receive = (tokens: Founded) => {
+    founded.resolve(tokens);
+    return place === undefined ? undefined : delivered.promise;
+  };
+  const node = await start({ secured, founds, token, founding, founded: receive });
   if (place !== undefined) {
     // Scripts read the token files as soon as they see `ready`, which stays the first line.
     const noteLater = (text: string) => context.ports().clock.setTimer(0, () => note(text));
     const given = founded.promise.then((tokens) =>
       giveFirstTokens(context, place, tokens, node, noteLater)
-    );
+    ).then(delivered.resolve);
     if (isFounding && place !== "terminal") await untilWritten(given, node, signal);
   }
   if (newAdminToken !== undefined) await giveAdminToken(context, newAdminToken, node, note);
@@ -67,14 +72,14 @@ type TokenPlace = { readonly folder: string } | "terminal";
 /**
  * Chooses where the founder of a secured cluster finds its first tokens, before it founds.
  *
- * What a service prints is kept in a journal that many may read: hence only a terminal shows them,
- * and elsewhere they are in the data folder, in files that only this user may read.
+ * What a service prints is kept in a journal that many may read: hence only a terminal shows them.
+ * A data directory always gets them, in files that only this user may read.
  *
  * @throws {UsageError} when there is neither.
  */
 function tokenPlace({ output }: CommandContext, folder: string | undefined): TokenPlace {
-  if (output.isTerminal) return "terminal";
   if (folder !== undefined) return { folder };
+  if (output.isTerminal) return "terminal";
   throw new UsageError(
     "--secure prints the cluster's first tokens on a terminal, or keeps them in --data DIR: here is " +
       "neither",
@@ -96,13 +101,13 @@ async function giveFirstTokens(
   note: (text: string) => void,
 ): Promise<void> {
   const { who, join } = nextMachine(founder);
-  if (place === "terminal") {
+  if (output.isTerminal) {
     output.out(`secured by authority ${admin.pin.slice(0, 12)}. Keep this, it may do everything:`);
     output.out(tokenText(admin));
     output.out(`${who} joins within the hour with ${join} @FILE, and in FILE:`);
     output.out(tokenText(voter));
-    return;
   }
+  if (place === "terminal") return;
   const files = { "admin.token": admin, "join.token": voter };
   for (const [name, token] of Object.entries(files)) {
     await using file = await replaceFile(`${place.folder}/${name}`, true);

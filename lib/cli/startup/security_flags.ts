@@ -54,7 +54,8 @@ export async function securityOf(
     throw new UsageError("--insecure cannot be combined with --secure or --token");
   }
   if (given === undefined) {
-    if (args.isOn("makeMasterOnError")) return { founds };
+    // A data directory may hold a cluster already. An empty one still founds nothing by itself.
+    if (args.isOn("makeMasterOnError") || args.text("data") !== undefined) return { founds };
     throw new UsageError("--secure creates a cluster: add --makeMasterOnError", {
       missing: "makeMasterOnError",
     });

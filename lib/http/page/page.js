@@ -113,6 +113,8 @@ function call(service, body, signal) {
 // ── What the stream tells ───────────────────────────────────────────────────────────────────────
 
 let view = { members: [], master: null };
+/** How far the node's clock is ahead of the browser's, in milliseconds. */
+let clockOffset = 0;
 let numbers = null;
 let lastId = "";
 /** Of the node, when this page came from it. */
@@ -130,6 +132,7 @@ const history = [[], [], [], [], []];
 const TOLD = {
   members(told) {
     view = told;
+    clockOffset = Date.parse(told.time) - Date.now();
     showHealth(told.health);
     showMembers();
   },
@@ -286,7 +289,7 @@ function showMembers() {
         make("td", { "data-state": member.state }, member.state),
         cell(member.role),
         cell(member.address, "wide"),
-        number(age(Date.now() - Date.parse(member.since)), "wide"),
+        number(age(Date.now() + clockOffset - Date.parse(member.since)), "wide"),
         number(time(member.roundTripMs), "wide"),
         number(counted ? rate(counted.callsPerSecond) : "–"),
         number(counted ? time(counted.p99Ms) : "–", "wide"),
