@@ -68,6 +68,14 @@ export class Sandbox implements AsyncDisposable {
     }
   }
 
+  /** Stops the long-running commands gracefully, except for the first `kept`. */
+  async stopAllBut(kept: number): Promise<void> {
+    for (const { child, done } of this.#background.splice(kept)) {
+      child.kill("SIGTERM");
+      await done;
+    }
+  }
+
   /** Starts a long-running command and waits until it prints the word `ready`. */
   async #start(line: string): Promise<void> {
     const child = this.#command(["bash", "-c", `exec ${line}`]).spawn();
