@@ -19,6 +19,7 @@ import {
   type Ports,
   REDIAL_MS,
   retry,
+  turnOf,
 } from "../core/mod.ts";
 import { AnswerTimes, type AskTimeouts } from "./answer_times.ts";
 import { LeaderLink } from "./leader_link.ts";
@@ -198,17 +199,29 @@ export class FailoverClient implements AsyncDisposable {
    *
    * @throws {ClusterError} the handler's, or as `ask`.
    */
-  async call(request: OutgoingRequest): Promise<Json> {
+  call(request: OutgoingRequest): Promise<Json> {
     const { timeoutMs = CALL_TIMEOUT_MS, signal } = request;
     const fate: CallFate = { isUnstarted: true };
     // A member that asked several others has tried what there is: it decides, and nobody behind it.
     const isOver = ({ code, details }: ClusterError) =>
       !fate.isUnstarted || !PASSING.has(code) || details?.["tries"] !== undefined;
-    const patience = { timeoutMs, tryMs: timeoutMs, signal };
     // On Node.js 20, a spread followed by more fields gives each request a hidden class of its own.
     const attempt = (client: Client, leftMs: Millis) =>
       client.call(Object.assign({}, request, { timeoutMs: leftMs, fate }));
-    return await this.#anew(patience, attempt, isOver);
+    const withFailover = (leftMs: Millis) =>
+      this.#anew({ timeoutMs: leftMs, tryMs: leftMs, signal }, attempt, isOver);
+    const client = this.#client;
+    if (client === undefined || signal?.aborted === true) return withFailover(timeoutMs);
+    // Nearly every call succeeds at once, and so skips the cost of the retry loop.
+    const { clock } = this.#ports;
+    const giveUpAt = turnOf(clock) + timeoutMs;
+    return attempt(client, timeoutMs).catch((error) => {
+      if (!(error instanceof ClusterError) || !error.retryable || isOver(error)) throw error;
+      this.#drop(client);
+      const leftMs = Math.floor(giveUpAt - clock.now());
+      if (leftMs <= RETRY_MS) throw error;
+      return withFailover(leftMs);
+    });
   }
 
   /**
