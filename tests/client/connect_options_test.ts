@@ -22,5 +22,5 @@ Deno.test("options win over variables, and variables over a named login", async 
   assertEquals(await resolved({}, { MUSTER_CONTEXT: "prod" }), "p:1 saved");
   assertEquals(await resolved("b", { MUSTER_CONTEXT: "prod" }), "b:8001 saved");
   await assertRejects(() => resolved({ context: "test" }), TypeError, 'no login "test"');
-  await assertRejects(() => resolved(" , "), TypeError, "names no member");
+  await assertRejects(() => resolved(" , "), TypeError, "clusterip");
 });
