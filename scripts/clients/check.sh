@@ -35,7 +35,8 @@ install_tools() {
     run timeout 120 "${apt[@]}" update
     run timeout 300 "${apt[@]}" install -y --no-install-recommends "${missing[@]}" >/dev/null
   fi
-  command -v ruff >/dev/null || run micromamba create -y -q -p "$toolchain/ruff" -c conda-forge ruff=0.16
+  command -v ruff >/dev/null || run "$(command -v micromamba || command -v conda || echo micromamba)" \
+    create -y -q -p "$toolchain/ruff" --override-channels -c conda-forge ruff=0.16
 }
 
 check_python() {

@@ -795,8 +795,8 @@ class Connector:
                 return peer.ask(message, deadline)
             except NotSentError:
                 continue
-            except ClusterError as error:
-                if error.code == "TIMEOUT" and peer.is_stalled:
+            except ClusterError:
+                if peer.is_stalled:
                     peer.retire()
                 raise
 
@@ -1536,8 +1536,17 @@ def serve(handlers: Handlers) -> None:
 REOFFER_S = 1  # Between attempts to offer services while no member answers.
 
 
+class _KVAttribute:
+    """`kv` is also a released method, so subclasses may override it and tests may patch it."""
+
+    def __get__(self, client: Client, _: object = None) -> KV:
+        return KV(lambda: client._session())
+
+
 class Client:
     """A client of a cluster. It connects on first use; threads and forks may share it."""
+
+    kv = _KVAttribute()
 
     def __init__(self, *addresses: str, token: str | None = None, authority: str = "") -> None:
         """Takes members as HOST[:PORT], and a token or "@FILE" for a secured cluster.
@@ -1550,7 +1559,6 @@ class Client:
             raise ValueError("A secured cluster needs a token as well as an authority")
         self._credentials = Credentials(parsed, authority) if parsed else None
         self._sessions: dict[int, Session] = {}  # By process id: a fork starts its own.
-        self.kv = KV(self._session)
 
     def __enter__(self) -> Client:
         return self

@@ -1,6 +1,6 @@
 import { outputOf } from "../support/npm_package.ts";
-import { testLibrary } from "./conformance.ts";
-import { LIBRARY } from "./language.ts";
+import { testLibrary, testWith } from "./conformance.ts";
+import { CLIENTS, LIBRARY } from "./language.ts";
 
 testLibrary({
   name: "Go",
@@ -9,4 +9,8 @@ testLibrary({
     await outputOf(["go", "build", "-buildvcs=false", "-o", folder, "."], `${LIBRARY}go`);
   },
   client: ["./driver"],
+});
+
+testWith(["go"], "the Go module passes its own tests", async () => {
+  await outputOf(["go", "test", "-vet=off", "./..."], `${CLIENTS}go`);
 });

@@ -23,11 +23,15 @@
  *
  * @module
  */
+import { once } from "node:events";
+import type { AddressInfo } from "node:net";
+import { createServer } from "node:tls";
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Json, JsonObject, Node } from "../../lib/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { deadAddress, failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { memberCredentials, testAuthority } from "../support/secured_members.ts";
 import type { ClientProgram } from "./client_program.ts";
 import { lossyProxy } from "./lossy_proxy.ts";
 import { foundSecured, tokenFor } from "./secured_node.ts";
@@ -43,6 +47,7 @@ export interface LibraryFixture {
 
 /** Longer than any case, so that expiry cannot pass for a release. */
 const LONG_TTL_MS = 600_000;
+const FAILOVER_TTL_MS = 8_000;
 const SHORT_TTL_MS = 3_000;
 
 /** The cases, by name. */
@@ -100,13 +105,11 @@ export const LIBRARY_CASES: Record<string, (fixture: LibraryFixture) => Promise<
   async "a lease outlives its TTL, and its keys end with it"({ client, node }) {
     const lease = await client.do("lease", [SHORT_TTL_MS]);
     const revision = await client.do("put", ["leased/kept", 1, lease]);
-    const unrenewed = await apply(node, { type: "lease-grant", ttlMs: SHORT_TTL_MS + 200 });
-    await node.kv.put("leased/expires", 2, { lease: unrenewed["lease"] as number });
-    const changes = await client.do("changes", ["leased/", revision, 3]) as Json[];
-    assertEquals(changes[2], ["delete", "leased/expires", null]);
+    await outlive(node, SHORT_TTL_MS);
     assertEquals(await client.do("list", ["leased/"]), ["leased/kept"]);
     await client.do("revoke", [lease]);
-    assertEquals(await client.do("list", ["leased/"]), []);
+    const changes = await client.do("changes", ["leased/", revision, 2]) as Json[];
+    assertEquals(changes[1], ["delete", "leased/kept", null]);
   },
 
   async "a lock excludes others, and passes on with a greater token"({ client, node }) {
@@ -157,7 +160,7 @@ export const LIBRARY_CASES: Record<string, (fixture: LibraryFixture) => Promise<
     // The holder has to discover the other members.
     await using holder = start([master.address]);
     await using waiter = start([master.address, survivor.address]);
-    const held = await lock(holder, "job", LONG_TTL_MS);
+    const held = await lock(holder, "job", FAILOVER_TTL_MS);
     const next = lock(waiter, "job", LONG_TTL_MS);
     await hasWaiter(survivor, "job");
     const values = Array.from({ length: 40 }, (_, index) => index);
@@ -169,9 +172,39 @@ export const LIBRARY_CASES: Record<string, (fixture: LibraryFixture) => Promise<
       assertEquals(await written, true);
     }
     assertEquals(await changes, values.map((value) => ["put", "count", value]));
+    await outlive(survivor, FAILOVER_TTL_MS);
     assertEquals((await lockReport(survivor, "job"))?.token, held.token);
     await holder.do("unlock", ["job"]);
     assert((await next).token > held.token);
+  },
+
+  async "a token reaches neither an impostor nor, if it is an admin's, a non-voter"({ start }) {
+    const real = await testAuthority();
+    const fake = await testAuthority(real.cluster);
+    const isShown = async (letter: string, signer: typeof real, kind: "voter" | "node") => {
+      const { chain, key } = await memberCredentials(signer, real.cluster, { kind });
+      let heard = "";
+      const cert = signer === real ? chain : chain + real.certificate;
+      const server = createServer({ cert, key }, (socket) => {
+        socket.on("error", () => {}).on("data", (data) => {
+          heard += data;
+          socket.destroy();
+        });
+      });
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      const secret = "5".repeat(40);
+      {
+        const MUSTER_TOKEN = `muster-1-${real.pin}-${letter}0123456789-${secret}`;
+        const { port } = server.address() as AddressInfo;
+        await using client = start([`127.0.0.1:${port}`], { MUSTER_TOKEN });
+        await assertRejects(() => client.call("echo"));
+      }
+      await once(server.close(), "close");
+      return heard.includes(secret);
+    };
+    assertEquals(await isShown("c", real, "node"), true);
+    assertEquals(await isShown("c", fake, "voter"), false);
+    assertEquals(await isShown("a", real, "node"), false);
   },
 
   "a token alone is enough, from the environment, a file or a login": ({ start }) =>
@@ -214,6 +247,13 @@ async function lock(client: ClientProgram, name: string, ...ttlAndWaitMs: number
 async function apply(node: Node, command: JsonObject) {
   const answer = await node.call("muster.kv", { op: "apply", command } as Json);
   return (answer as { result: JsonObject }).result;
+}
+
+/** Waits until the cluster would have ended a lease with this TTL that nobody renewed. */
+async function outlive(node: Node, ttlMs: number) {
+  const { lease } = await apply(node, { type: "lease-grant", ttlMs: ttlMs + 200 });
+  await node.kv.put("unrenewed", null, { lease: lease as number });
+  for await (const _deleted of node.kv.watch("unrenewed")) return;
 }
 
 async function lockReport(node: Node, prefix: string) {

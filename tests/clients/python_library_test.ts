@@ -1,5 +1,8 @@
-import { testLibrary } from "./conformance.ts";
+import { LocalCluster } from "../support/local_cluster.ts";
+import { outputOf } from "../support/npm_package.ts";
+import { testLibrary, testWith } from "./conformance.ts";
 import { CLIENTS, LIBRARY } from "./language.ts";
+import { foundSecured, tokenFor } from "./secured_node.ts";
 
 const PYTHONPATH = `${CLIENTS}python`;
 
@@ -8,4 +11,11 @@ testLibrary({
   interpreter: "python3",
   client: ["python3", "-B", `${LIBRARY}driver.py`],
   env: { PYTHONPATH },
+});
+
+testWith(["python3"], "the Python library works with threads, forks and asyncio", async (cwd) => {
+  await using cluster = new LocalCluster();
+  const node = await foundSecured(cluster);
+  const access = { MUSTER_CLUSTERIP: node.address, MUSTER_TOKEN: await tokenFor(node, "admin") };
+  await outputOf(["python3", "-B", `${LIBRARY}test_python.py`], cwd, { PYTHONPATH, ...access });
 });

@@ -45,8 +45,8 @@ class Connector:
                 return peer.ask(message, deadline)
             except NotSentError:
                 continue
-            except ClusterError as error:
-                if error.code == "TIMEOUT" and peer.is_stalled:
+            except ClusterError:
+                if peer.is_stalled:
                     peer.retire()
                 raise
 

@@ -1,0 +1,181 @@
+"""What is particular to Python. python_library_test.ts supplies a cluster in MUSTER_CLUSTERIP."""
+
+import asyncio
+import os
+import pickle
+import random
+import resource
+import ssl
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, suppress
+from hashlib import sha256
+
+import muster
+from muster._config import parse_address
+from muster._tls import public_key_of
+
+ADDRESS = os.environ["MUSTER_CLUSTERIP"]
+
+
+class Blocking(unittest.TestCase):
+    def setUp(self):
+        self.client = muster.Client(ADDRESS)
+        self.addCleanup(self.client.close)
+
+    def fails(self, code):
+        return self.assertRaisesRegex(muster.ClusterError, f"^{code}:")
+
+    def test_threads_share_a_client_among_thousands_of_files(self):
+        def increment(_):
+            with self.client.lock("counter"):
+                self.client.kv.put("counter", self.client.kv.get("counter").value + 1)
+
+        resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
+        with ExitStack() as files, ThreadPoolExecutor(8) as pool:
+            for _ in range(3000):
+                files.callback(os.close, os.dup(2))
+            self.client.kv.put("counter", 0)
+            list(pool.map(increment, range(24)))
+        self.assertEqual(self.client.kv.get("counter").value, 24)
+
+    def test_a_fork_writes_beside_its_parent_and_leaves_its_lock_alone(self):
+        self.client.kv.delete(prefix="fork/")
+        with self.client.lock("parent") as lock:
+            child = os.fork()
+            if child == 0:
+                try:
+                    self.client.kv.put("fork/child", [lock.held, lock.release()])
+                    self.client.close()
+                finally:
+                    os._exit(0)
+            os.waitpid(child, 0)
+            self.client.kv.put("fork/parent", lock.held, lease=lock.lease.id)
+            values = [entry.value for entry in self.client.kv.list("fork/")]
+        self.assertEqual(values, [[False, False], True])
+
+    def test_leaving_a_lost_lock_raises(self):
+        with self.fails("LEASE_NOT_FOUND"), self.client.lock("lost") as lock:
+            self.client.close()
+            self.assertTrue(lock.lost.is_set())
+
+    def test_close_ends_a_watch(self):
+        with ThreadPoolExecutor() as pool:
+            changes = pool.submit(list, self.client.kv.watch("quiet"))
+            self.client.close()
+            self.assertEqual(changes.result(30), [])
+
+    def test_a_write_replaces_an_expired_session(self):
+        first = self.client.kv.put("expiry", 1)
+        session = self.client._session()._sequences.session
+        self.client.kv("apply", command={"type": "session-close", "session": session})
+        self.client.kv.put("expiry", 2)
+        self.assertEqual(self.client.kv.get("expiry", revision=first).value, 1)
+        result = self.client.kv.transaction(
+            then=[muster.Op.get("expiry"), muster.Op.delete("expiry")]
+        )
+        self.assertEqual((result.results[0].value, result.results[1]), (2, 1))
+
+    def test_values_arrive_unchanged_or_raise(self):
+        deep = []
+        for _ in range(64):
+            deep = [deep]
+        for value in (float("inf"), 2**60, -(2**53) - 1, 10**30, 10**400, {"__proto__": 1}, deep):
+            self.assertRaises(ValueError, self.client.call, "echo", value)
+        for value in (2**53, 10**18, 1e30, "9007199254740993", "__proto__", [[]] * 100):
+            self.assertEqual(self.client.call("echo", value), value)
+
+    def test_a_wrong_token_is_reported_and_not_retried(self):
+        wrong = os.environ["MUSTER_TOKEN"][:-40] + "0" * 40
+        for token, code in ((wrong, "TOKEN_INVALID"), ("", "SECURED")):
+            with self.fails(code), muster.Client(ADDRESS, token=token) as client:
+                client.kv.get("key")
+
+
+class Async(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        self.client = muster.AsyncClient(ADDRESS)
+        self.addAsyncCleanup(self.client.close)
+
+    async def test_more_calls_than_threads(self):
+        replies = await asyncio.gather(*(self.client.call("echo", n, 60) for n in range(300)))
+        self.assertEqual(replies, list(range(300)))
+
+    async def test_a_cancelled_waiter_leaves_the_queue(self):
+        async def acquire():
+            async with self.client.lock("queue", ttl=600):
+                pass
+
+        async with self.client.lock("queue") as lock:
+            with self.assertRaises(asyncio.TimeoutError):
+                await asyncio.wait_for(acquire(), 0.2)
+        self.assertFalse(await lock.wait_lost())
+        await asyncio.wait_for(acquire(), 30)
+
+    async def test_a_cancelled_wait_loses_no_change(self):
+        async with self.client.kv.watch("later") as changes, self.client.lease() as lease:
+            with self.assertRaises(asyncio.TimeoutError):
+                await asyncio.wait_for(changes.__anext__(), 0.01)
+            await self.client.kv.put("later", 1, lease=lease.id)
+            self.assertEqual((await changes.__anext__()).value, 1)
+
+    async def test_a_handler_runs_on_this_loop_and_is_cancelled_with_its_caller(self):
+        app, events = muster.Services(), asyncio.Queue()
+
+        @app.service("slow.one")
+        async def slow(_):
+            events.put_nowait(asyncio.get_running_loop())
+            try:
+                await asyncio.Future()
+            finally:
+                events.put_nowait("cancelled")
+
+        serving = asyncio.create_task(self.client.serve(app))
+        while "slow.one" not in (await self.client.members())[0]["services"]:
+            self.assertFalse(serving.done())
+        call = asyncio.create_task(self.client.call("slow.one", timeout=600))
+        self.assertIs(await asyncio.wait_for(events.get(), 30), asyncio.get_running_loop())
+        call.cancel()
+        self.assertEqual(await asyncio.wait_for(events.get(), 30), "cancelled")
+        serving.cancel()
+        await asyncio.wait([call, serving])
+
+
+class Parsing(unittest.TestCase):
+    def test_addresses(self):
+        for text, full in {
+            "a.b": "a.b:8001",
+            "a:1": "a:1",
+            "::1": "[::1]:8001",
+            "[::1]:2": "[::1]:2",
+        }.items():
+            self.assertEqual(str(parse_address(text)), full)
+        for text in ("", "8001", "a:", "a:0", "a:65536", "::1:8001", "[a]", "http://a"):
+            self.assertRaises(ValueError, parse_address, text)
+        rng = random.Random(1)
+        for _ in range(2000):
+            try:
+                address = parse_address("".join(rng.choices("a1.::[]", k=rng.randrange(8))))
+            except ValueError:
+                continue
+            self.assertEqual(parse_address(str(address)), address)
+
+    def test_a_damaged_certificate_raises_only_value_error(self):
+        with muster.Client(ADDRESS) as client:
+            authority = client.call("muster.security", {"op": "ca-status"})["authorities"][0]
+        der = ssl.PEM_cert_to_DER_cert(authority["certificate"])
+        self.assertEqual(sha256(public_key_of(der)).hexdigest(), authority["pin"])
+        rng = random.Random(1)
+        for at in range(len(der)):
+            self.assertRaises(ValueError, public_key_of, der[:at])
+            damaged = der[:at] + bytes([rng.randrange(256)]) + der[at + 1 :]
+            with suppress(ValueError):
+                self.assertIn(public_key_of(damaged), damaged)
+
+    def test_errors_survive_pickling(self):
+        error = muster.ClusterError("TIMEOUT", "late", True, {"outcome": "unknown"})
+        self.assertEqual(vars(pickle.loads(pickle.dumps(error))), vars(error))
+
+
+if __name__ == "__main__":
+    unittest.main()
