@@ -277,7 +277,7 @@ export async function join(options: JoinOptions = {}): Promise<Node> {
     startEngine: state === undefined ? undefined : await engineFor(state),
   };
   if (further.startEngine !== undefined && nodeOptions.forceNewCluster === true) {
-    throw new ClusterError("NOT_SUPPORTED", "The state is etcd's: use etcdctl snapshot");
+    throw new ClusterError("NOT_SUPPORTED", "The state is stored in etcd: use etcdctl snapshot");
   }
   const ports = data === undefined ? systemPorts() : await portsWithFolder(data, onEvent);
   const wantsSecurity = secure === true || shown !== undefined;
@@ -305,18 +305,18 @@ function checkTogether(options: JoinOptions, nodeOptions: NodeOptions): void {
   for (const [name, callback] of Object.entries({ onEvent, onTokens })) {
     if (callback !== undefined) checkCallback(name, callback);
   }
-  if (data === "") throw new TypeError("Invalid data: it is the path of a folder");
+  if (data === "") throw new TypeError("Invalid data: expected the path of a directory");
   if (data === undefined && options.forceNewCluster === true) {
-    throw new TypeError("forceNewCluster needs data: the folder to go on from");
+    throw new TypeError("forceNewCluster needs data: the directory to recover from");
   }
   if (secure === true && token !== undefined) {
-    throw new TypeError("secure founds a cluster, and token joins one: say one of them");
+    throw new TypeError("secure creates a cluster and token joins one: use only one of them");
   }
   if (secure === true && options.makeMasterOnError !== true) {
-    throw new TypeError("secure founds a cluster: it needs makeMasterOnError");
+    throw new TypeError("secure creates a cluster: it needs makeMasterOnError");
   }
   if (http === undefined && httpName.length > 0) {
-    throw new TypeError("httpName is a name for http: give http, too");
+    throw new TypeError("httpName needs the http option");
   }
   // A secured node may listen anywhere, and whether a folder is of one is not known yet.
   const mayBeSecured = secure === true || token !== undefined || data !== undefined;
@@ -371,7 +371,7 @@ function tokenOf(text: string, ...kinds: readonly Token["kind"][]): Token {
   const token = parseToken(text);
   if (token !== undefined && kinds.includes(token.kind)) return token;
   // It is not quoted: it may be a secret all the same.
-  throw new TypeError(`Invalid token: one of the kind ${kinds.join(" or ")} has 126 characters`);
+  throw new TypeError(`Invalid token: expected a ${kinds.join(" or ")} token of 126 characters`);
 }
 
 /**
@@ -419,5 +419,5 @@ export async function serve(handlers: Handlers): Promise<void> {
 /** Reads the members to go through. */
 function addressesOf(clusterip: readonly string[]): Address[] {
   if (Array.isArray(clusterip)) return clusterip.map((text) => parseTypedAddress(text));
-  throw new TypeError('Invalid clusterip: it is a list of texts, like ["127.0.0.1:8001"]');
+  throw new TypeError('Invalid clusterip: expected an array of strings, like ["127.0.0.1:8001"]');
 }

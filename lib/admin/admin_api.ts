@@ -140,11 +140,11 @@ export class AdminApi {
     const id = numberOf(message);
     const underWay = connection.slot(UnderWay);
     if (this.#watchers >= WATCHERS) {
-      const reason = `${WATCHERS} clients watch this node already`;
+      const reason = `This node already has ${WATCHERS} watching clients`;
       return refuse(connection, message, new ClusterError("OVERLOADED", reason));
     }
     if (underWay.watches >= WATCHES_PER_LINK) {
-      const reason = `${WATCHES_PER_LINK} watches go over this link already`;
+      const reason = `This connection already has ${WATCHES_PER_LINK} watches`;
       return refuse(connection, message, new ClusterError("OVERLOADED", reason));
     }
     connection.send({ type: "watch", ...id, ...membersPage(this.#node.membersView()) });
@@ -153,7 +153,7 @@ export class AdminApi {
     const stop = this.#node.on((event) => {
       if (!connection.link.isWritable) {
         stop();
-        connection.close("a watcher that does not read");
+        connection.close("the watcher is not reading");
         return;
       }
       connection.send({ type: "event", ...id, ...event });
@@ -185,7 +185,8 @@ async function answer(
   const underWay = connection.slot(UnderWay);
   try {
     if (underWay.requests >= REQUESTS_PER_LINK) {
-      const reason = `${REQUESTS_PER_LINK} requests of one link wait for other members already`;
+      const reason =
+        `${REQUESTS_PER_LINK} requests on this connection are already waiting for other members`;
       throw new ClusterError("OVERLOADED", reason);
     }
     const given = answerTo(message);
@@ -215,5 +216,5 @@ function refuse(connection: Connection, message: Message, error: unknown): void 
 function textOf(message: Message, field: string): string {
   const text = message[field];
   if (isNonEmptyString(text, 300)) return text;
-  throw new ClusterError("BAD_REQUEST", `"${message.type}" needs a text "${field}"`);
+  throw new ClusterError("BAD_REQUEST", `"${message.type}" needs a string "${field}"`);
 }

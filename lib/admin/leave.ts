@@ -182,7 +182,7 @@ export class Leave {
     });
     await this.#until(this.#startedAt + withinMs, underWay.ended);
     if (underWay.size === 0) return;
-    const reason = `The node leaves, and waited for ${Math.round(withinMs)} ms`;
+    const reason = `The node is leaving, and has waited ${Math.round(withinMs)} ms`;
     rpc.abandon(new ClusterError("SHUTTING_DOWN", reason, OUTCOME_UNKNOWN));
   }
 
@@ -216,6 +216,6 @@ export class Leave {
 export function checkDrainTimeout(timeoutMs: Millis): void {
   if (isInteger(timeoutMs, 0, CALL_TIMEOUT_MAX_MS)) return;
   throw new TypeError(
-    `Invalid drainTimeoutMs ${timeoutMs}: it is 0 to ${CALL_TIMEOUT_MAX_MS} milliseconds`,
+    `Invalid drainTimeoutMs ${timeoutMs}: expected 0 to ${CALL_TIMEOUT_MAX_MS} milliseconds`,
   );
 }

@@ -59,7 +59,7 @@ export class Admission {
     const from = connection.member;
     const request = connection.slot(JoinRequest);
     if (request.isJudged) {
-      const reason = "A link carries one request to join at a time";
+      const reason = "Only one join request at a time is allowed per connection";
       connection.send(errorMessage(new ClusterError("OVERLOADED", reason), numberOf(message)));
       return;
     }
@@ -108,8 +108,8 @@ export class Admission {
     if (leader !== undefined || voters.includes(node)) return;
     const living = this.#membership.members().filter(({ state }) => isLive(state));
     if (!living.every(isObserver)) return;
-    const who = "the members that are left never vote, and there is no master";
-    const reason = `${this.#context.self.name} lets nobody in: ${who}`;
+    const who = "the remaining members cannot vote, and there is no master";
+    const reason = `${this.#context.self.name} cannot accept new members: ${who}`;
     // Asking again is no use: another cluster may be founded, or the voters come back.
     throw new ClusterError("NO_QUORUM", reason, { retryable: false });
   }
@@ -146,17 +146,17 @@ export async function validateJoin(
 function parseJoin(from: NodeId, asked: unknown): MemberRecord {
   const given: JsonObject = isJsonObject(asked) ? asked : {};
   const { id, name, address, tags, services, incarnation } = given;
-  if (id !== from) throw bad('"member.id" is the id of the hello');
+  if (id !== from) throw bad('"member.id" must match the id in the hello');
   if (!isNonEmptyString(name, NAME_CHARACTERS)) {
-    throw bad(`"member.name" is 1 to ${NAME_CHARACTERS} characters`);
+    throw bad(`"member.name" must be 1 to ${NAME_CHARACTERS} characters`);
   }
-  if (isReservedName(name)) throw bad('"member.name": "master" means whichever node leads');
-  if (!isAddress(address)) throw bad('"member.address" is HOST:PORT');
+  if (isReservedName(name)) throw bad('"member.name": "master" is reserved for the current leader');
+  if (!isAddress(address)) throw bad('"member.address" must be HOST:PORT');
   if (!isJsonObject(tags) || Object.values(tags).some((value) => typeof value !== "string")) {
-    throw bad('"member.tags" is an object of texts');
+    throw bad('"member.tags" must be an object of strings');
   }
   if (!Array.isArray(services) || services.some((service) => typeof service !== "string")) {
-    throw bad('"member.services" is an array of names');
+    throw bad('"member.services" must be an array of names');
   }
   if (!isMetadataInBounds(tags as Record<string, string>, services)) {
     throw bad(`Tags and services are over ${METADATA_BYTES} bytes`);

@@ -48,7 +48,7 @@ export function askAddress(
         const end = (answer?: Message) => {
           timer.cancel();
           link.attach({ message: () => {}, closed: () => {} });
-          link.close("only asked who listens");
+          link.close("identity check complete");
           resolve({ welcome, ...(answer === undefined ? {} : { answer }) });
         };
         if (asked === undefined) return end();

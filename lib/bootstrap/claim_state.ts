@@ -22,9 +22,9 @@ export async function clusterToFound(
     if (certified === undefined || certified === cluster) return cluster;
     throw new ClusterError(
       "OTHER_CLUSTER",
-      `${where} is the state of an earlier cluster, and a secured one cannot be founded on it: ` +
-        "start a member that it had with its --data folder, or give this one a --state with a " +
-        "prefix of its own",
+      `${where} holds the state of an earlier cluster, so a secured cluster cannot be created ` +
+        "there: start one of its members with its --data directory, or use a different --state " +
+        "prefix",
       { details: { cluster } },
     );
   };
@@ -33,8 +33,8 @@ export async function clusterToFound(
   if (!("welcome" in asked) || asked.welcome.cluster !== cluster) return goOn();
   throw new ClusterError(
     "OTHER_CLUSTER",
-    `${where} is the state of a cluster that runs: join it with --clusterip ${master.address}, ` +
-      `where its master ${master.name} is, or give this one a --state with a prefix of its own`,
+    `${where} is in use by a running cluster: join it with --clusterip ${master.address}, the ` +
+      `address of its master ${master.name}, or use a different --state prefix`,
     { details: { cluster, master: master.address } },
   );
 }
@@ -48,8 +48,8 @@ export function checkOwner({ cluster, where }: StateOwner, kept: ClusterId): voi
   if (cluster === kept) return;
   throw new ClusterError(
     "OTHER_CLUSTER",
-    `This node's data folder is of cluster ${kept}, and ${where} is the state of ${cluster}: ` +
-      "start it with the --state that it had, or with another --data folder",
+    `This node's data directory belongs to cluster ${kept}, but ${where} holds the state of ` +
+      `${cluster}: start it with its previous --state, or with another --data directory`,
     { details: { cluster } },
   );
 }

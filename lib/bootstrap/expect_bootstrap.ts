@@ -152,8 +152,8 @@ export class ExpectBootstrap {
     if (!isByName && others.length !== this.#expected - 1) {
       throw new ClusterError(
         "BAD_REQUEST",
-        `Cannot wait for ${this.#expected} nodes: --clusterip names ${others.length} beside this one; name ` +
-          "every node that is expected, with the same flags on each",
+        `Cannot wait for ${this.#expected} nodes: --clusterip lists ${others.length} besides ` +
+          "this one; list every expected node, with the same flags on each",
       );
     }
     this.#seen = answers.filter((seen) => seen !== undefined && seen.node !== self.id) as Seen[];
@@ -243,7 +243,7 @@ export class ExpectBootstrap {
       !waiting.some(({ node }) => node === promised.to);
     const message = `${present.length} of ${expected} nodes are here: ${present.join(", ")}` +
       (listed === expected ? "" : `; --clusterip resolves to ${listed}, not ${expected}`) +
-      strange.join("") + (isGone ? `; waiting for ${promised.address}, which was to found` : "");
+      strange.join("") + (isGone ? `; waiting for ${promised.address} to create the cluster` : "");
     if (message === this.#shown) return;
     this.#shown = message;
     events.emit({ event: "gathering", expected, present, message });

@@ -47,8 +47,8 @@ export function forceNewCluster(store: Store, id: NodeId): ForcedCluster | undef
   if (stored === undefined || config === undefined) {
     throw new ClusterError(
       "BAD_REQUEST",
-      "--force-new-cluster has nothing to go on from: this node never had the cluster's log; force " +
-        "a node that was a voter",
+      "--force-new-cluster has nothing to recover from: this node never had the cluster's log; " +
+        "use a node that was a voter",
     );
   }
   const lostVoters = config.voters.filter((voter) => voter !== id);
@@ -91,9 +91,9 @@ function readLog(stored: StoredLog | undefined): {
 
 /** What an operator is told whose node was forced. */
 export function forcedText({ lastIndex }: ForcedCluster, lostNames: readonly string[]): string {
-  return "THIS NODE WAS FORCED TO BE THE ONLY VOTER, from its log up to index " +
-    `${lastIndex}: what was agreed on beyond that is lost. ${lostNames.join(", ")} may come back ` +
-    "only as new nodes, with empty folders. Start this node without --force-new-cluster from now on";
+  return `THIS NODE WAS FORCED TO BE THE ONLY VOTER, from its log up to index ${lastIndex}: any ` +
+    `later commits are lost. ${lostNames.join(", ")} can rejoin only as new nodes, with empty ` +
+    "directories. Start this node without --force-new-cluster from now on";
 }
 
 /**

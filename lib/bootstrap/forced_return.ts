@@ -56,7 +56,7 @@ export async function forceWhereLost(
         }
         // This node's life before may still be taken for the master.
         if (leader === undefined || leader === id) throw noMaster();
-        throw notLost(`has a master, as ${node.name} (${node.address}) says`);
+        throw notLost(`has a master, according to ${node.name} (${node.address})`);
       },
       isOver: () => false,
       attempted: () => {},
@@ -99,15 +99,17 @@ function parseLogEnd({ lastIndex, lastTerm }: Message): LogEnd {
 function hasLater(who: string): ClusterError {
   return new ClusterError(
     "BAD_REQUEST",
-    `${who} has later writes than this node, which --force-new-cluster would lose: force that one, and ` +
-      "start this one with an empty folder. To go on from this folder all the same, stop that one first",
+    `${who} has newer writes than this node, which --force-new-cluster would lose: force that ` +
+      "node instead, and start this one with an empty directory. To recover from this directory " +
+      "anyway, stop that node first",
   );
 }
 
 function notLost(why: string): ClusterError {
   return new ClusterError(
     "BAD_REQUEST",
-    `--force-new-cluster is for a cluster that has lost most of its voters, and this one ${why}: start this ` +
-      "node without it. To go on from this folder all the same, stop the others first",
+    "--force-new-cluster is for a cluster that has lost most of its voters, but this one " +
+      `${why}: start this node without the flag. To recover from this directory anyway, stop ` +
+      "the others first",
   );
 }

@@ -128,9 +128,9 @@ function tellBusy(plan: JoinPlan, at: number, leftMs: Millis): void {
   const message = unresolved !== undefined
     ? `waiting up to ${seconds} s for the name to resolve`
     : plan.otherwise === "found"
-    ? `it may be a busy member, so no cluster is founded beside it for up to ${seconds} s; ` +
-      "if it is not, end it, or start this node without its address"
-    : `it may be a busy member, and is asked again for up to ${seconds} s`;
+    ? `it may be a busy member, so no new cluster is created for up to ${seconds} s; if it is ` +
+      "not, stop it, or start this node without its address"
+    : `it may be a busy member; retrying for up to ${seconds} s`;
   plan.attempted(address, false, message);
 }
 
@@ -148,14 +148,14 @@ export function noCluster(
 ): ClusterError {
   const reasons = [...tried].map(([address, reason]) => `${address} (${reason})`);
   const problem = reasons.length === 0
-    ? "No member is named to join through"
+    ? "No member address was given to join through"
     : `No cluster answered at ${reasons.join(", ")}`;
   const before = former.length === 0
     ? ""
-    : `; the cluster that this node left in order is at ${former.join(", ")}`;
+    : `; the cluster that this node left is at ${former.join(", ")}`;
   return new ClusterError(
     "NO_CLUSTER",
-    `${problem}${before}; name a member that runs with --clusterip HOST:PORT, or become the ` +
+    `${problem}${before}; specify a running member with --clusterip HOST:PORT, or become the ` +
       "master of a new cluster with --makeMasterOnError",
     { details: { tried: join.map(formatAddress) } },
   );
@@ -199,7 +199,7 @@ function notLetIn(plan: JoinPlan, answers: readonly JoinAnswer[], withinMs: Mill
   );
   return new ClusterError(
     "NO_CLUSTER",
-    `No cluster let this node in within ${Math.round(withinMs)} ms: ${reasons.join(", ")}`,
+    `No cluster accepted this node within ${Math.round(withinMs)} ms: ${reasons.join(", ")}`,
   );
 }
 

@@ -63,7 +63,7 @@ export function readIdentity(store: Store): KeptIdentity | undefined {
   const kept = identityIn(store);
   if (kept === undefined) {
     if (store.load() === undefined) return undefined;
-    throw new ClusterError("STORE_FAILED", "The data folder holds a log, but not whose it is");
+    throw new ClusterError("STORE_FAILED", "The data directory has a log but no node identity");
   }
   const fields: Record<string, unknown> = isJsonObject(kept) ? kept : {};
   const { id, cluster, isFounder, incarnation, address, members, voters } = fields;
@@ -71,7 +71,7 @@ export function readIdentity(store: Store): KeptIdentity | undefined {
     Array.isArray(members) &&
     typeof address === "string";
   if (!isSound) {
-    throw new ClusterError("STORE_FAILED", "The data folder does not say which node it is of");
+    throw new ClusterError("STORE_FAILED", "The data directory has no valid node identity");
   }
   const known = { voters: readVoterNames(voters), members };
   const certified = fields["certified"] as Json | undefined;
@@ -124,8 +124,8 @@ export function checkKeptEngine(
   if (!isRestored || node === undefined) return checkEngine(kept, node);
   throw new ClusterError(
     "ENGINE_MISMATCH",
-    "This folder was restored from a backup, and has the state in it: start the node without " +
-      `--state. What ${node.kind} keeps is backed up and restored by its own snapshots`,
+    "This directory was restored from a backup and contains the state: start the node without " +
+      `--state. To back up and restore state in ${node.kind}, use its own snapshots`,
     { details: { cluster: null, node } },
   );
 }

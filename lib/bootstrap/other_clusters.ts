@@ -103,11 +103,10 @@ export class OtherClusters {
 
   #dialledText({ cluster, addresses }: Met): string {
     const where = [...addresses].join(",");
-    return `Members of another cluster, ${cluster}, look for one of theirs at this node's address: ` +
-      `${
-        where.replaceAll(",", ", ")
-      }. This node is of ${this.#membership.cluster}; to rejoin them, ` +
-      `end it and start it with: muster ${this.#flags()} --clusterip ${where}`;
+    return `Members of another cluster, ${cluster}, are looking for a member at this node's ` +
+      `address: ${where.replaceAll(",", ", ")}. This node belongs to ` +
+      `${this.#membership.cluster}; to rejoin them, stop it and start it with: muster ` +
+      `${this.#flags()} --clusterip ${where}`;
   }
 
   /** What starts a node where this one is, without its way into a cluster. */
@@ -120,7 +119,7 @@ export class OtherClusters {
       ...(name === undefined ? [] : [`--name ${name}`]),
       ...(insecure ? ["--insecure"] : []),
       // One cluster's folder is of no use in another.
-      ...(this.#context.store.isDurable ? ["--data AN_EMPTY_FOLDER"] : []),
+      ...(this.#context.store.isDurable ? ["--data EMPTY_DIRECTORY"] : []),
     ].join(" ");
   }
 
@@ -128,11 +127,10 @@ export class OtherClusters {
     const [address = ""] = addresses;
     const port = address.slice(address.lastIndexOf(":") + 1);
     const member = name === address ? "a member" : name;
-    return `At ${address}, where ${member} was, a node of another cluster` +
-      `${
-        cluster === undefined ? "" : `, ${cluster},`
-      } listens; to have it in this one, end it and ` +
-      `start it with: muster --myport ${port} --clusterip ${this.#context.self.address}`;
+    return `At ${address}, where ${member} was, a node of another ` +
+      `cluster${cluster === undefined ? "" : `, ${cluster},`} is listening; to add it to this ` +
+      `cluster, stop it and start it with: muster --myport ${port} --clusterip ` +
+      `${this.#context.self.address}`;
   }
 
   #meet<T extends Met>(all: Map<string, T>, key: string, first: Omit<T, "seenAt" | "telling">): T {

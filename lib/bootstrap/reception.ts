@@ -95,7 +95,7 @@ export class Reception implements Gatekeeper {
     const isLost = code === "OTHER_CLUSTER" && hello?.cluster !== undefined;
     const who = isLost ? `${link.remote.host} of ${hello.cluster}` : hello?.node?.id;
     if (!retryable && who !== undefined && this.#isTold(`${who} ${code}`)) return;
-    this.#warnings.warn(code, `Turned ${formatAddress(link.remote)} away: ${message}`);
+    this.#warnings.warn(code, `Rejected ${formatAddress(link.remote)}: ${message}`);
   }
 
   /** Whether a person was told that lately; it is taken for told now. */
@@ -114,6 +114,6 @@ export class Reception implements Gatekeeper {
   disconnected(connection: Connection, failure: LinkFailure): void {
     if (failure.kind !== "rejected") return;
     const who = formatAddress(connection.link.remote);
-    this.#warnings.warn("BAD_MESSAGE", `Closed the link to ${who}: ${failure.message}`);
+    this.#warnings.warn("BAD_MESSAGE", `Closed the connection to ${who}: ${failure.message}`);
   }
 }

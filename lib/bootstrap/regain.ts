@@ -10,7 +10,7 @@ export function regainedTerm(term: number): number {
   if (term <= Number.MAX_SAFE_INTEGER - 2 * REGAINED_TERMS) return term + REGAINED_TERMS;
   throw new ClusterError(
     "BAD_REQUEST",
-    `Its term, ${term}, leaves no room for another ${REGAINED_TERMS}: put its keys into a new cluster`,
+    `Its term, ${term}, is too large to advance by ${REGAINED_TERMS}: copy its keys into a new cluster`,
   );
 }
 
@@ -23,7 +23,7 @@ export function checkRegainable(revision: number): void {
   if (revision <= HIGHEST_REVISION - REGAINED_REVISIONS) return;
   throw new ClusterError(
     "BAD_REQUEST",
-    `Its revision, ${revision}, leaves no room for another ${REGAINED_REVISIONS}: put its keys ` +
+    `Its revision, ${revision}, is too large to advance by ${REGAINED_REVISIONS}: copy its keys ` +
       "into a new cluster",
   );
 }

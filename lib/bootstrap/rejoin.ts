@@ -52,7 +52,7 @@ export async function rejoinCluster(ports: Ports, plan: RejoinPlan): Promise<voi
     if (isOver() || (!isFirst && plan.hasCompany())) return;
     const attempted = isFirst ? plan.attempted : () => {};
     const isDone = await joinCluster(ports, { ...everyTime, attempted });
-    if (!isDone && !isOver()) throw new ClusterError("NO_CLUSTER", "Nobody is there yet");
+    if (!isDone && !isOver()) throw new ClusterError("NO_CLUSTER", "No member is reachable yet");
   };
   await retry(ports.clock, once, {
     pauseMs: REJOIN_SHORTEST_MS,
@@ -76,14 +76,15 @@ export function refusedReturn(thrown: unknown, cluster: ClusterId): ClusterError
   const { code, message } = error;
   return ClusterError.from({
     code,
-    message: `This node's data folder is of cluster ${cluster}: ${message}; ${advice}`,
+    message: `This node's data directory belongs to cluster ${cluster}: ${message}; ${advice}`,
   });
 }
 
 const ADVICE: Readonly<Record<string, string>> = {
-  OTHER_CLUSTER: "name members of its own cluster with --clusterip, or use another --data folder",
-  REMOVED: "an empty --data folder makes it a new member",
+  OTHER_CLUSTER: "list members of its own cluster in --clusterip, or use another --data directory",
+  REMOVED: "use an empty --data directory to join as a new member",
   WRONG_AUTHORITY:
-    "if the authority was replaced while this node was off, start it once with a new --token; if " +
-    "that cluster is another one, as after a restore, an empty --data folder makes it a new member",
+    "if the CA was rotated while this node was offline, start it once with a new --token; if it " +
+    "is a different cluster, for example after a restore, use an empty --data directory to " +
+    "join as a new member",
 };

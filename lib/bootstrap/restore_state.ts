@@ -72,7 +72,8 @@ export class Restore {
     if (identityIn(store) !== undefined || store.load() !== undefined) {
       throw new ClusterError(
         "BAD_REQUEST",
-        "The data folder is of a node already: restore into an empty one, or remove it first",
+        "The data directory already belongs to a node: restore into an empty one, or remove it " +
+          "first",
       );
     }
     this.#store = store;

@@ -68,7 +68,7 @@ export function watchFormer(
     if (life === undefined) return;
     if (times > 2) found();
     dial(ports, former, hello(), TWIN_MS, {
-      opened: (link) => link.close("only said who is here too"),
+      opened: (link) => link.close("duplicate node reported"),
       failed: () => {},
     });
   };
@@ -139,9 +139,9 @@ export function runsElsewhere(address: Address | string, id: NodeId): ClusterErr
   const where = typeof address === "string" ? address : formatAddress(address);
   return new ClusterError(
     "RUNS_ELSEWHERE",
-    `This node runs at ${where} already: its data folder and that node's are copies of one another (node ` +
-      `${id}), and a folder is for one node. To move the node, stop the other before this one is started; to ` +
-      "have one member more, start this one with another, empty folder",
+    `This node is already running at ${where}: the two data directories are copies of one ` +
+      `another (node ${id}). To move the node, stop the other process first; to add a member, ` +
+      "start this one with an empty directory",
     { details: { node: id, address: where } },
   );
 }
@@ -150,9 +150,9 @@ export function runsElsewhere(address: Address | string, id: NodeId): ClusterErr
 function replacedAt(address: string, id: NodeId): ClusterError {
   return new ClusterError(
     "RUNS_ELSEWHERE",
-    `This node was silent for a while, and runs at ${address} since, from a copy of its data folder (node ` +
-      `${id}): the cluster goes on with that one. Do not start this folder again; to have one member more, ` +
-      "start this one with another, empty folder",
+    `This node was unresponsive and has been replaced at ${address} by a copy of its data ` +
+      `directory (node ${id}). Do not use this directory again; to add a member, start this one ` +
+      "with an empty directory",
     { details: { node: id, address } },
   );
 }

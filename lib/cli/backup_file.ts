@@ -66,7 +66,7 @@ export class BackupReader {
     const { type, format, part, parts, checksum, chunk } = fields;
     if (this.#hasEnded) throw malformed("it continues after its end");
     if (this.#about === undefined) {
-      if (type !== "muster-backup") throw malformed("it does not begin as one");
+      if (type !== "muster-backup") throw malformed("it has no backup header");
       if (!isInteger(format, FORMAT, LATEST_FORMAT)) {
         throw malformed(`its format is ${format}, and this version reads ${LATEST_FORMAT}`);
       }
@@ -74,14 +74,14 @@ export class BackupReader {
       return undefined;
     }
     if (type === "end") {
-      if (parts !== this.#parts) throw malformed("parts are missing: it was cut short");
-      if (checksum !== this.#checksum) throw malformed("it is not as written");
+      if (parts !== this.#parts) throw malformed("parts are missing: it is truncated");
+      if (checksum !== this.#checksum) throw malformed("it is corrupt");
       this.#hasEnded = true;
       return undefined;
     }
     const json = JSON.stringify(chunk) ?? "";
     if (part !== this.#parts || checksum !== crc32(json)) {
-      throw malformed(`part ${this.#parts} is not as written`);
+      throw malformed(`part ${this.#parts} is corrupt`);
     }
     this.#checksum = crc32(json, this.#checksum);
     this.#parts++;
@@ -94,8 +94,8 @@ export class BackupReader {
    * @throws {ClusterError} `BAD_MESSAGE` when the backup is incomplete.
    */
   finish(): JsonObject {
-    if (this.#about === undefined) throw malformed("it does not begin as one");
-    if (!this.#hasEnded) throw malformed("its end is missing: it was cut short");
+    if (this.#about === undefined) throw malformed("it has no backup header");
+    if (!this.#hasEnded) throw malformed("it is truncated");
     return this.#about;
   }
 }
@@ -115,5 +115,5 @@ function parse(text: string, at: number): JsonObject {
 }
 
 function malformed(what: string): ClusterError {
-  return new ClusterError("BAD_MESSAGE", `This is not a backup that can be restored: ${what}`);
+  return new ClusterError("BAD_MESSAGE", `Cannot restore this backup: ${what}`);
 }

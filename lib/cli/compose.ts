@@ -131,6 +131,6 @@ function readVariable(variable: string): string | undefined {
   } catch (error) {
     // Somebody's home may have such a name: it says nothing to us then.
     if (!variable.startsWith("MUSTER_")) return undefined;
-    throw new UsageError(`${variable} is not text in UTF-8`, { cause: error });
+    throw new UsageError(`${variable} is not valid UTF-8`, { cause: error });
   }
 }

@@ -17,7 +17,7 @@ export function connectAs(
     const { parseToken } = await import("../security/rules/mod.ts");
     const token = parseToken(text);
     if (token === undefined || (token.kind !== "admin" && token.kind !== "client")) {
-      throw new ClusterError("TOKEN_INVALID", "That is not a token for programs");
+      throw new ClusterError("TOKEN_INVALID", "That is not an access token");
     }
     return await Client.connect(await portsWithToken(await securedPorts(), ports(), token), [node]);
   };

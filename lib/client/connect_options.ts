@@ -84,7 +84,9 @@ function addressesOf(clusterip: string | readonly string[]): Address[] {
     ? clusterip.split(",").map((text) => text.trim()).filter((text) => text !== "")
     : clusterip;
   if (!Array.isArray(texts)) {
-    throw new TypeError('Invalid clusterip: it is a string or an array, like ["127.0.0.1:8001"]');
+    throw new TypeError(
+      'Invalid clusterip: expected a string or an array, like ["127.0.0.1:8001"]',
+    );
   }
   if (texts.length === 0) throw new TypeError("clusterip must list at least one member");
   return texts.map((text) => parseTypedAddress(text));

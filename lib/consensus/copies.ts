@@ -50,14 +50,14 @@ export function keptHere(second: SecondCopyView | undefined): string | undefined
   if (second === undefined) return undefined;
   const { voter, lastIndex, isWhole, others } = second;
   const what = isWhole
-    ? `everything that ${voter} acknowledged as long as this node heard it, up to entry ${lastIndex}; ` +
-      "what it may have acknowledged alone since is in its folder alone"
+    ? `everything that ${voter} acknowledged while connected to this node, up to entry ` +
+      `${lastIndex}; any later writes are only in that node's directory`
     : `everything up to entry ${lastIndex}, and nothing that ${voter} acknowledged later`;
   const who = others.length === 0
-    ? "this node goes on from here"
-    : `the one of this node and ${others.join(", ")} that has the latest entry goes on`;
-  return `${voter} was the only voter; this folder has ${what}: if that one is lost for good, ${who} ` +
-    "with --force-new-cluster";
+    ? "restart this node"
+    : `restart whichever of this node and ${others.join(", ")} has the latest entry`;
+  return `${voter} was the only voter; this directory has ${what}: if that voter is lost for ` +
+    `good, ${who} with --force-new-cluster`;
 }
 
 /**

@@ -102,8 +102,8 @@ export class Departures implements MemberDepartures {
   }
 
   #waits(silent: readonly NodeId[]): void {
-    this.#note = `This node leaves, and waits ${this.#forWhom(silent)}: ` +
-      "without its vote no majority of the voters would be left";
+    this.#note = `This node is leaving, and is waiting ${this.#forWhom(silent)}: without its ` +
+      "vote no majority of the voters would be left";
     this.#warn(this.#note);
   }
 
@@ -133,17 +133,17 @@ export class Departures implements MemberDepartures {
     const cost = `Without ${what} no majority of the voters is left`;
     if (isForced) {
       const until = missing.length === 0
-        ? "a majority is there again"
-        : `${names} ${isOne ? "is" : "are"} there again`;
+        ? "a majority is back"
+        : `${names} ${isOne ? "is" : "are"} back`;
       this.#warn(`${cost}: nothing can be written until ${until}`);
       return;
     }
     const [why, advice] = missing.length === 0
-      ? [`no master let it go in ${seconds} s`, "try again"]
+      ? [`no master released it in ${seconds} s`, "try again"]
       : [`no answer from ${names} in ${seconds} s`, `start ${isOne ? "that one" : "those"} again`];
     throw new ClusterError(
       "NO_QUORUM",
-      `${cost}: ${why}, so it stays; ${advice}, or ${how} it at that price (--force)`,
+      `${cost}: ${why}, so it stays; ${advice}, or ${how} it anyway (--force)`,
       { details: { missing } },
     );
   }
@@ -163,6 +163,6 @@ export class Departures implements MemberDepartures {
 
   #forWhom(silent: readonly NodeId[]): string {
     const names = silent.map((id) => this.#leaders.nameOf(id));
-    return names.length === 0 ? "to be let go by a master" : `for ${names.join(", ")}`;
+    return names.length === 0 ? "for a master to release it" : `for ${names.join(", ")}`;
   }
 }

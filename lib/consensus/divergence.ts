@@ -69,23 +69,23 @@ function contradicted({ index, how }: Contradiction, other: string): ClusterErro
   switch (how) {
     case "other-entry":
       return error(
-        `Entry ${index} of the log was agreed on here, and the master ${other} has another one there: one of ` +
-          `the two has a data folder that is older or newer than the cluster's. ${choose(other)}`,
+        `Log entry ${index} was committed here, but the master ${other} has a different one: ` +
+          "one of the two has a data directory that is older or newer than the cluster's. " +
+          `${choose(other)}`,
         { index, how },
       );
     case "lost-entries":
       return error(
-        `This node had acknowledged entries up to ${index} to the master ${other}, and its log ends before ` +
-          "that: its data folder is older than the cluster's. Start it with another, empty folder: it joins " +
-          "as a new member and gets everything",
+        `This node had acknowledged entries up to ${index} to the master ${other}, but its log ` +
+          "ends before that: its data directory is older than the cluster's. Start it with an " +
+          "empty directory to join as a new member",
         { index, how },
       );
     case "leader-behind":
       return error(
-        `This node leads, and ${other} has entries up to ${index} that were agreed on, which this node's log ` +
-          `does not have: its data folder, or that of a voter which elected it, is older than the cluster's. ${
-            choose(other)
-          }`,
+        `This node is the master, but ${other} has committed entries up to ${index} that this ` +
+          "node lacks: its data directory, or that of a voter which elected it, is older than " +
+          `the cluster's. ${choose(other)}`,
         { index, how },
       );
   }
@@ -93,17 +93,16 @@ function contradicted({ index, how }: Contradiction, other: string): ClusterErro
 
 function otherLeader(ownTerm: number, term: number, other: string): ClusterError {
   return error(
-    `This node leads term ${ownTerm} as the only voter, and its cluster has a master of term ${term}, ` +
-      `${other}: one of the two has a data folder that is older or newer than the cluster's. ${
-        choose(other)
-      }`,
+    `This node leads term ${ownTerm} as the only voter, and its cluster has a master of term ` +
+      `${term}, ${other}: one of the two has a data directory that is older or newer than the ` +
+      `cluster's. ${choose(other)}`,
     { term, how: "other-master" },
   );
 }
 
 function choose(other: string): string {
-  return `If ${other} is right, start this node with another, empty folder. If this node is, stop ${other}, ` +
-    "start this node with --force-new-cluster, and the others with empty folders";
+  return `If ${other} is right, start this node with an empty directory. If this node is, stop ` +
+    `${other}, start this node with --force-new-cluster, and the others with empty directories`;
 }
 
 function error(message: string, details: Record<string, unknown>): ClusterError {

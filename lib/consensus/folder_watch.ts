@@ -6,8 +6,9 @@ import { FOLDER_LOOK_MS } from "./limits.ts";
 
 /** What a person is told whose node writes into files that nobody finds again. */
 const REMOVED =
-  "The data folder was removed while this node runs: all that it stores is gone when it ends. If no other " +
-  "member has a copy, take a backup first (muster backup). Then start this node again: it joins as a new one";
+  "The data directory was removed while this node was running: its data will be lost when it " +
+  "exits. If no other member has a copy, take a backup first (muster backup). Then restart " +
+  "this node: it joins as a new member";
 
 /**
  * Looks whether the data folder is still there. The system lets a process go on writing into files

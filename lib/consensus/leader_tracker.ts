@@ -118,7 +118,7 @@ export class LeaderTracker {
     if (told.leader === from && from !== this.#id) {
       // What a master says of copies is news also to who hears it by consensus.
       const counted = this.told.countedAnew(told, this.#view);
-      if (counted !== undefined) this.#adopt(counted, "the master said so");
+      if (counted !== undefined) this.#adopt(counted, "announced by the master");
     }
     if (told.leader === undefined) {
       this.#raft.step({ type: "leader-resigned", node: from, term: told.term });
@@ -128,7 +128,7 @@ export class LeaderTracker {
     // tell.
     const isHearing = this.#raft.hasState && this.#raft.status().leader !== undefined;
     if (isHearing || !isNews(told, this.#view, from, this.#id)) return;
-    this.#adopt(told, "the master said so");
+    this.#adopt(told, "announced by the master");
   }
 
   /** Another member asks who leads. */
@@ -179,12 +179,12 @@ function takesPart({ voters, learners }: LeaderInfo, node: NodeId): boolean {
 /** Each reason for people: they know the master, whom consensus calls leader as the field does. */
 const TEXTS: Readonly<Record<Extract<LeaderReason, string>, string>> = {
   "started": "this node has just started",
-  "the leader was heard": "the master was heard",
-  "the leader fell silent": "the master fell silent",
-  "no leader was heard": "no master was heard",
-  "the link to the leader broke": "the link to the master broke",
+  "the leader was heard": "the master made contact",
+  "the leader fell silent": "the master stopped responding",
+  "no leader was heard": "no master made contact",
+  "the link to the leader broke": "the connection to the master broke",
   "the leader stepped down": "the master stepped down",
-  "the leader hands over": "the master hands over",
+  "the leader hands over": "the master is transferring leadership",
   "no majority of the voters answers": "no majority of the voters answers",
   "a node has a higher term": "a node has a higher term",
   "a voter has a higher term": "a voter has a higher term",

@@ -133,7 +133,7 @@ export function noMasterText(
   if (gone !== undefined) return `${gone}; ${advice ?? missingAdvice(missing)}`;
   const away = (missing.away ?? []).map(nameAndAddress).join(", ");
   if (away === "") return `none is elected yet${advice === undefined ? "" : `; ${advice}`}`;
-  return `no member that is here knows who votes; start those that are away: ${away}`;
+  return `no reachable member knows the voters; start the missing members: ${away}`;
 }
 
 /**
@@ -144,11 +144,11 @@ export function noMasterText(
 export function missingAdvice({ replaced, left, isYoung }: MissingVoters): string {
   if (replaced !== undefined) {
     const who = replaced.map(({ name }) => name).join(", ");
-    return `start them again, ${who} with the data folder that voted; or, if that is lost, ` +
-      "found the cluster anew from what is left elsewhere (--force-new-cluster)";
+    return `start them again, ${who} with its original data directory; if that is lost, recover ` +
+      "the cluster from a survivor (--force-new-cluster)";
   }
   return left.length > 0 || isYoung === true
     ? "start them again"
-    : "start them again, or mend the network between; only when they are lost for good found the " +
-      "cluster anew from what is left (--force-new-cluster)";
+    : "start them again, or fix the network; only if they are lost for good, recover the " +
+      "cluster from a survivor (--force-new-cluster)";
 }

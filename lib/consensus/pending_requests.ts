@@ -157,7 +157,7 @@ function outcomeUnknown(): ClusterError {
 }
 
 function overtaken(): ClusterError {
-  return refusal("NOT_MASTER", "Another master took over before it was agreed", undefined, []);
+  return refusal("NOT_MASTER", "Another master took over before the commit", undefined, []);
 }
 
 function refusal(
@@ -173,6 +173,6 @@ function refusal(
 /** Why a node ends whose disk threw something. */
 export function storeFailure(error: unknown): ClusterError {
   if (error instanceof ClusterError) return error;
-  const reason = `The data folder failed: ${messageOf(error)}`;
+  const reason = `The data directory failed: ${messageOf(error)}`;
   return new ClusterError("STORE_FAILED", reason, { cause: error });
 }

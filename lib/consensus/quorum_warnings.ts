@@ -54,8 +54,8 @@ export function quorumWarnings(view: VotersView): string[] {
 function observerNote(only: VotersView["members"][number] | undefined): string[] {
   if (only === undefined || !isObserver(only)) return [];
   return [
-    `${only.name} is an observer, and by its folder the only voter all the same: it gives its vote up when ` +
-    "a member that may vote has joined it",
+    `${only.name} is an observer, but its data directory makes it the only voter: it will give ` +
+    "up its vote when a member that may vote joins",
   ];
 }
 
@@ -64,7 +64,7 @@ function absentNote({ members, learners = [], counts }: VotersView): string[] {
   const [learner] = learners;
   if (learner === undefined || counts?.copies !== 1) return [];
   const name = nameIn(members, learner);
-  return [`There is one copy of what is written now, for ${name} is not here: start it again`];
+  return [`New writes have only one copy, because ${name} is down: start it again`];
 }
 
 function nameIn(members: VotersView["members"], id: NodeId): string {
@@ -72,14 +72,14 @@ function nameIn(members: VotersView["members"], id: NodeId): string {
 }
 
 function twoMembers({ members, learners = [], counts }: VotersView, only: NodeId): string {
-  const third = "with a third member any one may go";
+  const third = "add a third member to tolerate any one failure";
   const voter = `Two members have one voter, ${nameIn(members, only)}`;
   const [learner] = learners;
   if (learner === undefined || counts === undefined) {
     return `${voter}: without it nothing can be written; ${third}`;
   }
   const second = counts.copies > 1
-    ? `${nameIn(members, learner)} has all that it acknowledges, too`
-    : `there is one copy, for ${nameIn(members, learner)} is not in step`;
+    ? `${nameIn(members, learner)} also stores every acknowledged write`
+    : `there is one copy, because ${nameIn(members, learner)} is not in sync`;
   return `${voter}: without it nothing can be written; ${second}; ${third}`;
 }

@@ -46,9 +46,9 @@ export class Readiness {
   check(): void {
     if (this.#isReady) return;
     const why = this.#entries === 0
-      ? "its copy of the state has not come yet"
-      : `it has restarted, and no master has told it yet which of the ${this.#entries} entries of its log ` +
-        "were agreed on; start the other voters again";
+      ? "it has not received a copy of the state yet"
+      : `it has restarted, and no master has told it yet which of its ${this.#entries} log ` +
+        "entries are committed; start the other voters again";
     throw new ClusterError("NOT_READY", `This node cannot be read without a majority: ${why}`);
   }
 }

@@ -141,7 +141,7 @@ export class Release {
     let silent: NodeId[] = [];
     while (!this.#isStopped && this.#leaders.hasVote(node)) {
       if (this.#leaders.leader !== this.#id) {
-        throw new ClusterError("NOT_MASTER", "Another node leads");
+        throw new ClusterError("NOT_MASTER", "Another node is the master");
       }
       if (isAsked !== true) silent = this.#autopilot.leaves(node);
       else {

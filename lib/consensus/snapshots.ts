@@ -187,7 +187,7 @@ export class Snapshots {
     const reader = machine.restore();
     const check = () => {
       if (!signal.aborted) return;
-      throw new ClusterError("BAD_REQUEST", "Another snapshot was begun meanwhile");
+      throw new ClusterError("BAD_REQUEST", "Another snapshot has started");
     };
     let part = 0;
     const take = (chunk: Json) => {

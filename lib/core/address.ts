@@ -29,8 +29,10 @@ const IPV6_SHAPE = /^[0-9A-Fa-f:.]{2,45}(?:%[A-Za-z0-9_.-]{1,32})?$/;
 export function parseAddress(text: string): Address {
   const shape = /^(?:\[([^\]]*)\]|([^:[\]]*)):([^:]*)$/.exec(text);
   if (shape === null) {
-    const hint = /:.*:/.test(text) ? "; an IPv6 address stands in brackets: [::1]:8001" : "";
-    throw new TypeError(`Invalid address "${text}": write HOST:PORT, like 127.0.0.1:8001${hint}`);
+    const hint = /:.*:/.test(text) ? "; put an IPv6 address in brackets: [::1]:8001" : "";
+    throw new TypeError(
+      `Invalid address "${text}": expected HOST:PORT, like 127.0.0.1:8001${hint}`,
+    );
   }
   const [, bracketed, plain, portText = ""] = shape;
   const host = bracketed ?? plain ?? "";
@@ -49,7 +51,7 @@ export function parseAddress(text: string): Address {
  */
 export function parseTypedAddress(text: string, defaultPort: number = DEFAULT_PORT): Address {
   // A program may have it from a variable that is not set.
-  if (typeof text !== "string") throw new TypeError(`Invalid address ${text}: write HOST:PORT`);
+  if (typeof text !== "string") throw new TypeError(`Invalid address ${text}: expected HOST:PORT`);
   const bracketed = /^\[([^\]]*)\]$/.exec(text)?.[1];
   const host = bracketed ?? text;
   const isAddressAlone = bracketed === undefined
@@ -91,7 +93,7 @@ function endsLikePort(host: string): boolean {
 export function parsePort(text: string, context = text): number {
   const port = /^\d{1,5}$/.test(text) ? Number(text) : NaN;
   if (!(port >= 1 && port <= 65_535)) {
-    throw new TypeError(`Invalid address "${context}": the port is a number from 1 to 65535`);
+    throw new TypeError(`Invalid address "${context}": the port must be a number from 1 to 65535`);
   }
   return port;
 }

@@ -131,7 +131,7 @@ function ambiguous(text: string, meant: readonly Findable[]): ClusterError {
     .map(({ id, name, address, state }) => ({ id, name, address, state }));
   return new ClusterError(
     "BAD_REQUEST",
-    `"${text}" means ${meant.length} members, give the id of one: ${listed.join("; ")}${more}`,
+    `"${text}" matches ${meant.length} members, give the id of one: ${listed.join("; ")}${more}`,
     { details: { members } },
   );
 }

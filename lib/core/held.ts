@@ -65,22 +65,22 @@ export function heldIn(identity: Json | undefined, log: StoredLog | undefined): 
  */
 export function findLoss(known: Held, found: Held): string | undefined {
   if (known.node !== null && found.node === null) {
-    return "it no longer says which node it is of";
+    return "its node identity is missing";
   }
   if (known.node !== null && known.node !== found.node) {
-    return `it was of node ${known.node}, and what is in it is of ${found.node}`;
+    return `it belonged to node ${known.node}, but its contents belong to ${found.node}`;
   }
   if (known.cluster !== null && known.cluster !== found.cluster) {
-    return `it was of cluster ${known.cluster}, and what is in it is of ${found.cluster}`;
+    return `it belonged to cluster ${known.cluster}, but its contents belong to ${found.cluster}`;
   }
   if (found.last < known.last) {
     const end = found.last === 0 ? "is empty" : `ends at entry ${found.last}`;
-    return `its log ${end}, and entries up to ${known.last} were durable in it`;
+    return `its log ${end}, but entries up to ${known.last} had been persisted`;
   }
   if (found.term < known.term) {
     return found.term === 0
       ? "its term and vote are gone"
-      : `its vote is of term ${found.term}, and it had one of term ${known.term}`;
+      : `its vote is from term ${found.term}, but it had voted in term ${known.term}`;
   }
   const isVoteGone = found.term === known.term && known.votedFor !== null &&
     found.votedFor !== known.votedFor;

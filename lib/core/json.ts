@@ -141,9 +141,7 @@ export function inexactNumberIn(json: string): string | undefined {
 export function numberFault(token: string): string | undefined {
   const kept = Number(token);
   if (Number.isFinite(kept) && isSpellingOf(kept, token)) return undefined;
-  const fate = Number.isFinite(kept)
-    ? `would become ${kept}`
-    : "is larger than any number that is kept";
+  const fate = Number.isFinite(kept) ? `would become ${kept}` : "is out of range";
   const shown = token.length > SHOWN ? `${token.slice(0, SHOWN)}…` : token;
   return `The number ${shown} ${fate}: numbers have 64 bits here\n` +
     `In quotes it is a string, and kept as it stands: "${shown}"`;
@@ -195,7 +193,7 @@ export function repeatedKeyIn(json: string): string | undefined {
       const key = last.includes("\\") ? JSON.stringify(JSON.parse(last)) : last;
       if (keys.has(key)) {
         const shown = key.length > SHOWN ? `${key.slice(0, SHOWN)}…` : key;
-        return `The key ${shown} stands twice in one object: only the last value would be kept`;
+        return `The key ${shown} appears twice in one object: only the last value would be kept`;
       }
       keys.add(key);
     }

@@ -31,7 +31,7 @@ export function checkTags(tags: Readonly<Record<string, string>>): void {
   const reserved = Object.keys(tags).find((key) => key.startsWith(RESERVED_TAG_PREFIX));
   if (reserved !== undefined) {
     throw new TypeError(
-      `Invalid tag "${reserved}": what begins with ${RESERVED_TAG_PREFIX} is the program's own`,
+      `Invalid tag "${reserved}": the prefix ${RESERVED_TAG_PREFIX} is reserved`,
     );
   }
   if (utf8Bytes(JSON.stringify(tags)) > METADATA_BYTES / 2) {
@@ -60,10 +60,10 @@ export function isReservedName(name: string): boolean {
 export function checkNodeName(name: string): void {
   if (!isNonEmptyString(name, NAME_CHARACTERS) || /[\p{Cc}\s]/u.test(name)) {
     throw new TypeError(
-      `Invalid name "${name}": it is 1 to ${NAME_CHARACTERS} characters without spaces`,
+      `Invalid name "${name}": expected 1 to ${NAME_CHARACTERS} characters without spaces`,
     );
   }
   if (isReservedName(name)) {
-    throw new TypeError(`Invalid name "${name}": it means whichever node is the master`);
+    throw new TypeError(`Invalid name "${name}": it is reserved for the current master`);
   }
 }

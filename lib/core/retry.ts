@@ -11,7 +11,7 @@ import { type Random, randomBetween } from "./random.ts";
  */
 export function checkSignal(signal: AbortSignal | undefined): void {
   if (signal === undefined || signal instanceof AbortSignal) return;
-  throw new TypeError("Invalid signal: it is an AbortSignal, as the signal of an AbortController");
+  throw new TypeError("Invalid signal: expected an AbortSignal");
 }
 
 /** How something that failed is tried again. */

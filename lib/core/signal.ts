@@ -36,5 +36,5 @@ export class Signal<Told extends readonly unknown[] = []> {
 export function checkCallback(name: string, callback: unknown): void {
   if (typeof callback === "function") return;
   const what = callback === null ? "null" : typeof callback;
-  throw new TypeError(`Invalid ${name}: it is a function, and not ${what}`);
+  throw new TypeError(`Invalid ${name}: expected a function, not ${what}`);
 }

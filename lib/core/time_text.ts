@@ -28,7 +28,7 @@ export function parseDuration(text: string): Millis {
     totalMs += Number(number) * (UNITS_MS[unit as string] as number);
   }
   totalMs = Math.round(totalMs);
-  if (totalMs < 1) throw new TypeError(`Invalid duration "${text}": it is at least 1ms`);
+  if (totalMs < 1) throw new TypeError(`Invalid duration "${text}": expected at least 1ms`);
   return totalMs;
 }
 

@@ -3,11 +3,11 @@ import type { EtcdEndpointView } from "./protocol/mod.ts";
 /** What a person does about an alarm of etcd. */
 const ADVICE: Readonly<Record<string, string>> = {
   NOSPACE:
-    "etcd is full, and takes no writes but deletions: delete keys, compact and defragment it, then " +
+    "etcd is full, and accepts only deletions: delete keys, compact and defragment it, then " +
     "etcdctl alarm disarm",
   CORRUPT:
-    "etcd found that its members differ, and takes no writes: restore the member that is wrong, then " +
-    "etcdctl alarm disarm",
+    "etcd detected corruption, and rejects writes: restore the corrupt member, then etcdctl " +
+    "alarm disarm",
 };
 
 /** Whether no endpoint answers that was asked. */
@@ -33,13 +33,15 @@ export function endpointNotes(
     ];
   }
   return [
-    ...isLeaderless ? ["There is no master: one follows when the lease of the last has ended"] : [],
+    ...isLeaderless
+      ? ["There is no master: one will be elected when the previous master's lease expires"]
+      : [],
     ...failing.length === 0 ? [] : [
       `etcd does not answer at ${failing.join(", ")}; it does at the other endpoints`,
     ],
     ...Array.from(
       alarms,
-      (alarm) => ADVICE[alarm] ?? `etcd says that something is wrong: ${alarm}`,
+      (alarm) => ADVICE[alarm] ?? `etcd raised an alarm: ${alarm}`,
     ),
   ];
 }

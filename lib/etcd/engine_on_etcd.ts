@@ -87,14 +87,14 @@ function startError(error: unknown, client: EtcdClient, prefix: string): unknown
     const code = REFUSALS[refusal.code] as ErrorCode;
     const advice = code === "FORBIDDEN"
       ? `grant that user readwrite on the prefix "${prefix}"`
-      : "look at --state-user and its password, or at --state-ca, --state-cert and --state-key";
+      : "check --state-user and its password, or --state-ca, --state-cert and --state-key";
     return new ClusterError(code, `etcd refuses this node: ${refusal.message}; ${advice}`);
   }
   if (!(error instanceof ClusterError)) return error;
   if (error.code !== "NO_QUORUM" && error.code !== "TIMEOUT") return error;
   return new ClusterError(
     "NO_CLUSTER",
-    `No etcd answers at ${tried}: look whether it runs there, and whether it has a leader`,
+    `No etcd answers at ${tried}: check that it is running and has a leader`,
     { details: { tried: client.endpoints() } },
   );
 }

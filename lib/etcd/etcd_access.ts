@@ -74,17 +74,16 @@ function checkChoice(
   const hasFiles = ca !== undefined || cert !== undefined || key !== undefined;
   if (address === undefined && (hasFiles || user !== undefined)) {
     throw new TypeError(
-      "--state-ca, --state-cert, --state-key and --state-user are about an etcd: name it with " +
-        "--state etcds://HOST:PORT",
+      "--state-ca, --state-cert, --state-key and --state-user need --state etcds://HOST:PORT",
     );
   }
   if (address?.isSecured === false && hasFiles) {
     throw new TypeError(
-      "--state-ca, --state-cert and --state-key are for TLS: say --state etcds://…, not etcd://…",
+      "--state-ca, --state-cert and --state-key are for TLS: use --state etcds://…, not etcd://…",
     );
   }
   if ((cert === undefined) !== (key === undefined)) {
-    throw new TypeError("--state-cert and --state-key belong together: say both");
+    throw new TypeError("--state-cert and --state-key must be used together");
   }
   if (user !== undefined && (password === undefined || password === "")) {
     throw new TypeError(

@@ -135,7 +135,7 @@ export class EtcdLeadership implements Leadership {
     membership.onChange.subscribe(({ member, previous }) => {
       const { view } = this.#leaderKey;
       const isMet = previous === undefined && member.id === view.leader;
-      if (isMet) this.#heard(view, "etcd says so");
+      if (isMet) this.#heard(view, "reported by etcd");
     });
   }
 
@@ -177,7 +177,7 @@ export class EtcdLeadership implements Leadership {
   }
 
   async claim(cluster: ClusterId): Promise<StateOwner> {
-    const where = `What begins with "${this.#prefix}" in etcd`;
+    const where = `The prefix "${this.#prefix}" in etcd`;
     const owner = await this.#state.start();
     await this.#checkTables(where);
     if (owner === undefined || owner === cluster) {
@@ -198,9 +198,8 @@ export class EtcdLeadership implements Leadership {
     if (strange === undefined) return;
     throw new ClusterError(
       "OTHER_CLUSTER",
-      `${where} has the table "${strange}", as the state of a secured cluster has, and this node ` +
-        "would not heed it: join that cluster with --token, or give this one a --state with a " +
-        "prefix of its own",
+      `${where} has the table "${strange}" of a secured cluster, which this node would not ` +
+        "enforce: join that cluster with --token, or use a different --state prefix",
     );
   }
 
@@ -219,7 +218,7 @@ export class EtcdLeadership implements Leadership {
     const { leader, term } = this.#view;
     const isOver = told.leader === undefined && from === leader && told.term === term;
     if (isOver || told.term > Math.max(term, this.#leaderKey.view.term)) {
-      this.#adopt(told, "the master said so");
+      this.#adopt(told, "announced by the master");
     }
   }
 

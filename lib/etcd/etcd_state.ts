@@ -69,7 +69,10 @@ export class EtcdState implements SharedState {
         from: "anyone",
         needs: () => OPERATE_NEEDS,
         serve: () => {
-          throw new ClusterError("NOT_SUPPORTED", "The state is etcd's: use etcdctl snapshot");
+          throw new ClusterError(
+            "NOT_SUPPORTED",
+            "The state is stored in etcd: use etcdctl snapshot",
+          );
         },
       },
       ...locks.services,
@@ -93,7 +96,10 @@ export class EtcdState implements SharedState {
       );
     const leadership = this.#leadership;
     const noCopy = () =>
-      new ClusterError("NOT_SUPPORTED", `The table "${kind.name}" is keys: read these`);
+      new ClusterError(
+        "NOT_SUPPORTED",
+        `The table "${kind.name}" is stored as keys: read those instead`,
+      );
     return {
       get copy(): Table {
         if (copy === undefined) throw noCopy();
@@ -106,7 +112,7 @@ export class EtcdState implements SharedState {
       apply,
       propose: async (command) => {
         if (leadership.isLeading) return await apply(command);
-        throw new ClusterError("NOT_MASTER", "Another member leads", {
+        throw new ClusterError("NOT_MASTER", "Another member is the master", {
           details: { leader: leadership.leader ?? null },
         });
       },

@@ -29,11 +29,11 @@ export interface StateAddress {
 export function readStateAddress(text: string): StateAddress | undefined {
   if (text === "embedded") return undefined;
   const [, scheme, hosts = "", path = ""] = /^([a-z]+):\/\/([^/]*)(\/.*)?$/s.exec(text) ?? [];
-  if (scheme !== "etcd" && scheme !== "etcds") throw invalid(text, `it is embedded, or ${FORM}`);
+  if (scheme !== "etcd" && scheme !== "etcds") throw invalid(text, `expected embedded, or ${FORM}`);
   if (hosts.includes("@")) {
     // It is not quoted: a password may be in it.
     throw new TypeError(
-      "Invalid state: a user is named by --state-user, and its password is in a file " +
+      "Invalid state: pass the user with --state-user, and the password in a file " +
         "(--state-password-file) or in MUSTER_STATE_PASSWORD",
     );
   }
@@ -58,7 +58,7 @@ function prefixOf(text: string, path: string): string {
   if (name.length > PREFIX_CHARACTERS || /[\p{Cc}\s?#]/u.test(name)) {
     throw invalid(
       text,
-      `a prefix has 1 to ${PREFIX_CHARACTERS} characters without spaces, ? and #`,
+      `a prefix must have 1 to ${PREFIX_CHARACTERS} characters without spaces, ? and #`,
     );
   }
   return `/${name}/`;

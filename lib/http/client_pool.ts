@@ -108,7 +108,7 @@ export class ClientPool {
   #makeRoom(): void {
     const idle = [...this.#clients].find(([, pooled]) => !this.#isBusy(pooled));
     if (idle === undefined) {
-      throw new ClusterError("OVERLOADED", `${HTTP_TOKENS} tokens are in use already`);
+      throw new ClusterError("OVERLOADED", `${HTTP_TOKENS} tokens are already in use`);
     }
     this.#close(idle[0]);
   }

@@ -112,7 +112,7 @@ export class Gateway {
     // A node that is asked too much lives, and says so.
     if (FOR_ANYBODY.test(pathname)) return await this.#app.fetch(request);
     if (this.#underWay >= HTTP_REQUESTS) {
-      const message = `${HTTP_REQUESTS} requests are being answered already`;
+      const message = `${HTTP_REQUESTS} requests are already in flight`;
       return errorAnswer(new ClusterError("OVERLOADED", message));
     }
     this.#underWay++;
@@ -239,7 +239,7 @@ function timeoutIn(text: string): number {
   try {
     const timeoutMs = parseDuration(text);
     if (timeoutMs <= CALL_TIMEOUT_MAX_MS) return timeoutMs;
-    throw new TypeError(`Invalid duration "${text}": it is at most 1h`);
+    throw new TypeError(`Invalid duration "${text}": expected at most 1h`);
   } catch (error) {
     throw new ClusterError("BAD_REQUEST", `?timeout: ${messageOf(error)}`, { cause: error });
   }

@@ -100,8 +100,8 @@ export class HttpPart implements Part {
     if (!isSecured && !options.insecure && !isLoopback(address.host)) {
       throw new ClusterError(
         "NOT_PERMITTED",
-        `Refusing to speak HTTP on ${address.host}: this cluster is plain, so anybody who reaches ` +
-          "the port could read and write; say --insecure to open it on purpose",
+        `Refusing to serve HTTP on ${address.host}: this cluster is not secured, so anybody who ` +
+          "reaches the port could read and write; use --insecure to allow that",
       );
     }
     const listener = this.#world.listen(
@@ -189,9 +189,9 @@ export function readHttpPlan(
   if (odd !== undefined) throw new TypeError(`${sources.names} "${odd}" is not HOST[:PORT]`);
   if (!isLoopback(address.host) && names.length === 0) {
     throw new TypeError(
-      `${sources.text} listens on this machine alone, and not on ${address.host}: tokens would be ` +
-        "read on their way. From elsewhere use ssh -L PORT:127.0.0.1:PORT, or a proxy with TLS, " +
-        `and name that with ${sources.names}`,
+      `${sources.text} listens on loopback only, not on ${address.host}: tokens would travel ` +
+        "unencrypted. For remote access use ssh -L PORT:127.0.0.1:PORT, or a TLS proxy named " +
+        `with ${sources.names}`,
     );
   }
   return { address, names };

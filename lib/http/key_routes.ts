@@ -53,7 +53,7 @@ export function addKeyRoutes(app: Hono<WithCaller>, clock: Clock): void {
 
   app.delete(KEYS, taking("prefix"), async ({ req, var: { caller } }) => {
     const { prefix = "" } = req.query();
-    if (prefix === "") throw new ClusterError("BAD_REQUEST", "Which keys? Say ?prefix=PREFIX");
+    if (prefix === "") throw new ClusterError("BAD_REQUEST", "Missing ?prefix=PREFIX");
     if (expectedBy(req.raw.headers) !== undefined) {
       throw new ClusterError(
         "BAD_REQUEST",
@@ -87,7 +87,10 @@ export function addKeyRoutes(app: Hono<WithCaller>, clock: Clock): void {
     const expect = expectedBy(req.raw.headers);
     const value = await jsonOf(req.raw, clock);
     if (value === undefined) {
-      throw new ClusterError("BAD_REQUEST", "Which value? Send any JSON as the body, also null");
+      throw new ClusterError(
+        "BAD_REQUEST",
+        "Missing value: send any JSON as the body, including null",
+      );
     }
     if (expect !== undefined) return await swapped(caller, key, expect, value);
     const { revision, result } = await askState<PutResult>(caller, {
@@ -104,7 +107,7 @@ export function addKeyRoutes(app: Hono<WithCaller>, clock: Clock): void {
     const expect = expectedBy(req.raw.headers);
     if (expect === undefined) return await deleted(caller, { key });
     if (!("revision" in expect)) {
-      throw new ClusterError("BAD_REQUEST", "What is deleted is there: say If-Match");
+      throw new ClusterError("BAD_REQUEST", "A conditional DELETE needs If-Match");
     }
     const { revision, result } = await askState<TransactionResult>(caller, {
       op: "apply",
@@ -148,7 +151,7 @@ async function swapped(
 function keyOf(url: string): string {
   const key = restOf(url, `${KEYS}/`);
   if (key !== "") return key;
-  throw new ClusterError("BAD_REQUEST", "Which key? It stands behind /api/v1/kv/");
+  throw new ClusterError("BAD_REQUEST", "Missing key after /api/v1/kv/");
 }
 
 /** `?revision=` and `?stale`, as fields of a request. */
@@ -170,7 +173,7 @@ function expectedBy(headers: Headers): { revision: number } | { absent: true } |
   if (match === null && noneMatch === "*") return { absent: true };
   const revision = revisionIn(match);
   if (revision !== undefined && noneMatch === null) return { revision };
-  throw new ClusterError("BAD_REQUEST", "Say If-Match: REVISION, or If-None-Match: *");
+  throw new ClusterError("BAD_REQUEST", "Use If-Match: REVISION, or If-None-Match: *");
 }
 
 /** The revision of an `ETag`; a proxy that compresses answers has made a weak one of it. */
@@ -205,5 +208,8 @@ async function changeOf(
 function numberOf(name: string, text: string): number {
   const number = /^\d{1,16}$/.test(text) ? Number(text) : NaN;
   if (isInteger(number, 0)) return number;
-  throw new ClusterError("BAD_REQUEST", `Invalid ${name} "${text.slice(0, 40)}": it is a number`);
+  throw new ClusterError(
+    "BAD_REQUEST",
+    `Invalid ${name} "${text.slice(0, 40)}": expected a number`,
+  );
 }

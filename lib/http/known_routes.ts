@@ -27,7 +27,7 @@ export function unroutedAnswer({ routes }: Hono<WithCaller>, request: Request): 
   if (methods.has("GET")) methods.add("HEAD");
   const allow = [...methods].toSorted().join(", ");
   if (method === "OPTIONS") return answer(null, "text/plain", 204, { Allow: allow });
-  const message = `${path.slice(0, QUOTED)} takes ${allow}, and no ${method}`;
+  const message = `${path.slice(0, QUOTED)} takes ${allow}, not ${method}`;
   return refused(405, message, { Allow: allow });
 }
 

@@ -42,7 +42,7 @@ export class LiveFeeds {
    */
   async open(caller: Caller, lastId: string | undefined): Promise<ReadableStream<Uint8Array>> {
     if (this.#streams >= HTTP_STREAMS) {
-      throw new ClusterError("OVERLOADED", `${HTTP_STREAMS} streams of events are open already`);
+      throw new ClusterError("OVERLOADED", `${HTTP_STREAMS} event streams are already open`);
     }
     this.#streams++;
     try {

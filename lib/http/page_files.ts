@@ -37,7 +37,7 @@ export function pageAnswer(members: MembersDocument | undefined): Response {
       </tr>
     `
   );
-  const { level = "unknown", sentence = "This page needs a token, and scripts to send it" } =
+  const { level = "unknown", sentence = "This page needs a token, and JavaScript to send it" } =
     members?.health ?? {};
   const values: Readonly<Record<string, string>> = {
     sentence: String(html`${sentence}`),

@@ -54,7 +54,7 @@ export function fieldsFault(
     const twice = names.find((name, at) => names.indexOf(name) !== at);
     return twice === undefined
       ? undefined
-      : new ClusterError("BAD_REQUEST", `The field "${twice}" of the query stands there twice`);
+      : new ClusterError("BAD_REQUEST", `The query parameter "${twice}" appears twice`);
   }
   const nearest = nearestOf(unknown.slice(0, COMPARED), known);
   const hint = nearest === undefined ? "" : `; did you mean "${nearest}"?`;

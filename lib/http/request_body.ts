@@ -57,11 +57,11 @@ async function bytesOf(
     void reader.cancel().catch(() => {});
   }
   if (!isLate) return await new Blob(chunks).bytes();
-  throw new ClusterError("TIMEOUT", `The body was not there within ${HTTP_BODY_MS / 1_000} s`);
+  throw new ClusterError("TIMEOUT", `The body did not arrive within ${HTTP_BODY_MS / 1_000} s`);
 }
 
 function tooLarge(): ClusterError {
-  return new ClusterError("TOO_LARGE", `A body has at most ${HTTP_BODY_BYTES} bytes`);
+  return new ClusterError("TOO_LARGE", `The body must be at most ${HTTP_BODY_BYTES} bytes`);
 }
 
 /**
@@ -77,7 +77,7 @@ export function restOf(url: string, prefix: string): string {
   try {
     return decodeURIComponent(path);
   } catch (error) {
-    const message = `"${path.slice(0, 100)}" is not UTF-8 in percent-encoding`;
+    const message = `"${path.slice(0, 100)}" is not percent-encoded UTF-8`;
     throw new ClusterError("BAD_REQUEST", message, { cause: error });
   }
 }

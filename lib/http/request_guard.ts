@@ -41,8 +41,8 @@ export class RequestGuard {
     if (other === undefined) return undefined;
     return new ClusterError(
       "FORBIDDEN",
-      `This is not ${quoted(other)} but ${[...this.#hosts].join(", ")}: ` +
-        "start the node with --http-name HOST[:PORT] for a proxy, or another port of ssh",
+      `This host is not ${quoted(other)} but ${[...this.#hosts].join(", ")}: start the node ` +
+        "with --http-name HOST[:PORT] to allow a proxy or a different ssh port",
     );
   }
 
@@ -50,11 +50,14 @@ export class RequestGuard {
   siteFault({ method, headers, url }: Request): ClusterError | undefined {
     const origin = headers.get("origin");
     if (origin !== null && hostOf(origin) !== hostOf(url)) {
-      return new ClusterError("FORBIDDEN", `Pages of ${quoted(origin)} may not use this node`);
+      return new ClusterError(
+        "FORBIDDEN",
+        `Cross-origin requests from ${quoted(origin)} are not allowed`,
+      );
     }
     const site = headers.get("sec-fetch-site");
     if (site !== null && !OWN_SITES.has(site)) {
-      return new ClusterError("FORBIDDEN", "Pages of other sites may not use this node");
+      return new ClusterError("FORBIDDEN", "Cross-site requests are not allowed");
     }
     if (method !== "POST") return undefined;
     const type = headers.get("content-type")?.split(";")[0]?.trim().toLowerCase();

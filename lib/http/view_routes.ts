@@ -33,7 +33,7 @@ export function addViewRoutes(app: Hono<WithCaller>, { log, feeds, now }: ViewSo
   app.get("/api/v1/members", taking("state", "all"), async ({ req, var: { caller } }) => {
     const { state, all } = req.query();
     if (state !== undefined && !LISTED_STATES.some((known) => known === state)) {
-      throw new ClusterError("BAD_REQUEST", `?state= is one of ${LISTED_STATES.join(", ")}`);
+      throw new ClusterError("BAD_REQUEST", `?state= must be one of ${LISTED_STATES.join(", ")}`);
     }
     const filter = { state, isAll: booleanField("all", all), tags: {} };
     return jsonAnswer(await membersDocument(caller, filter, now()));

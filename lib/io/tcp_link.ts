@@ -150,7 +150,7 @@ export class TcpLink implements Link {
     this.#encoder.add(message);
     const queueBytes = this.isStranger ? STRANGER_QUEUE_BYTES : this.#limits.queueBytes;
     if (this.#queuedBytes > queueBytes) {
-      const message = `The other side does not read: ${queueBytes} bytes wait for it`;
+      const message = `The other side is not reading: ${queueBytes} bytes are queued for it`;
       this.abort({ kind: "local", message });
       return false;
     }

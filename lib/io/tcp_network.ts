@@ -196,7 +196,7 @@ export class TcpNetwork implements Network {
     if (this.#links.size <= this.#limits.connections) return accept(link);
     link.attach({ message: () => {}, closed: () => {} });
     const reason =
-      `This node has ${this.#limits.connections} connections already; try another member`;
+      `This node already has ${this.#limits.connections} connections; try another member`;
     link.send(errorMessage(new ClusterError("OVERLOADED", reason)));
     link.close();
   }
@@ -208,7 +208,9 @@ export class TcpNetwork implements Network {
       if (this.#strangers.size <= this.#limits.strangers) return;
       this.#strangers.delete(oldest);
       // Some have shown a token since.
-      if (oldest.isStranger) oldest.abort({ kind: "local", message: "others want to be let in" });
+      if (oldest.isStranger) {
+        oldest.abort({ kind: "local", message: "making room for new connections" });
+      }
     }
   }
 
@@ -267,7 +269,7 @@ function dialFailure(error: unknown): LinkFailure {
     return { kind: "reset", message: "the connection was reset" };
   }
   if (isOutOfFiles(error)) {
-    return { kind: "unreachable", message: "this process has no file left for a connection" };
+    return { kind: "unreachable", message: "this process has too many open files" };
   }
   // On Deno only a failed name lookup has an error without the system's code.
   const isNameUnknown = code === undefined || syscall === "getaddrinfo";

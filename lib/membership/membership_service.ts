@@ -320,7 +320,7 @@ export class MembershipService {
         return this.#notify(effect.event);
       case "rejected": {
         const from = this.member(effect.from)?.name ?? effect.from;
-        return this.#warn("BAD_MESSAGE", `Rejected what ${from} told: ${effect.reason}`);
+        return this.#warn("BAD_MESSAGE", `Rejected what ${from} sent: ${effect.reason}`);
       }
       case "twin":
         return this.onTwin.emit(effect.address);
@@ -351,7 +351,7 @@ export class MembershipService {
       const received = peers.receivedFrom(node);
       // It is less where the other side has opened a new link meanwhile, which is to stay.
       if (received > 0 && received !== before) return this.step({ type: "heard", node });
-      peers.disconnect(node, "it carries nothing, though others reach the member");
+      peers.disconnect(node, "no traffic arrives, although others reach the member");
     });
   }
 

@@ -45,8 +45,8 @@ export function undialableMemberText(name: string, address: string, reason: stri
 
 /** The warning about members that this node does not reach, though others do. */
 export function outOfReachText(members: readonly Pick<Member, "name" | "address">[]): string {
-  return `This node does not reach ${placesOf(members)}, though others do: no calls from here. ` +
-    "The network between the two, or a firewall, lets nothing through, or its --advertise is wrong";
+  return `This node cannot reach ${placesOf(members)}, though others can: no calls from here. ` +
+    "Check the network and firewalls between the two, and its --advertise";
 }
 
 /** What the person at those members should do, by the addresses that they give for themselves. */
@@ -55,8 +55,8 @@ function adviceFor(addresses: readonly string[]): string {
   return addresses.every((address) => isLoopback(parseAddress(address).host))
     ? "Only its own machine reaches that address: start it with --host 0.0.0.0 (and --insecure if the " +
       "cluster is not secured), or with another --advertise HOST:PORT"
-    : "Start it with --advertise HOST:PORT, an address at which the others reach it, or open the way to " +
-      "this one";
+    : "Start it with --advertise HOST:PORT, an address that the others can reach, or make this " +
+      "one reachable";
 }
 
 function placesOf(members: readonly Pick<Member, "name" | "address">[]): string {

@@ -105,30 +105,31 @@ export function completeOptions(options: NodeOptions, earlier?: string): Complet
   };
   const { port, host, name, tags, profile, advertise, expect } = complete;
   if (!Number.isInteger(port) || port < 0 || port > 65_535) {
-    throw new TypeError(`Invalid port ${port}: it is a number from 0 to 65535`);
+    throw new TypeError(`Invalid port ${port}: expected a number from 0 to 65535`);
   }
   if (name !== undefined) checkNodeName(name);
   checkTags(tags);
   checkDrainTimeout(complete.drainTimeoutMs);
   if (expect !== undefined && !isInteger(expect, 1, EXPECTED_NODES)) {
-    throw new TypeError(`Cannot expect ${expect} nodes: it is 1 to ${EXPECTED_NODES}`);
+    throw new TypeError(`Cannot expect ${expect} nodes: the number must be 1 to ${EXPECTED_NODES}`);
   }
   if (expect !== undefined && complete.makeMasterOnError) {
     throw new TypeError(
-      "--expect and --makeMasterOnError: a cluster is founded in one of the two ways",
+      "--expect and --makeMasterOnError cannot be combined",
     );
   }
   if (!complete.voter) {
     if (complete.makeMasterOnError || expect !== undefined || complete.forceNewCluster) {
       throw new TypeError(
-        "An observer (--observer) never votes, and so founds no cluster: it joins one that is there",
+        "An observer (--observer) never votes, so it cannot create a cluster: join an existing " +
+          "one",
       );
     }
     complete.tags = { ...tags, [OBSERVER_TAG]: "true" };
   }
   if (!Object.hasOwn(PROFILES, profile)) {
     throw new TypeError(
-      `Invalid profile "${profile}": it is one of ${Object.keys(PROFILES).join(", ")}`,
+      `Invalid profile "${profile}": expected one of ${Object.keys(PROFILES).join(", ")}`,
     );
   }
   if (advertise !== undefined && (isWildcard(advertise.host) || advertise.port === 0)) {
@@ -137,9 +138,9 @@ export function completeOptions(options: NodeOptions, earlier?: string): Complet
   if (!isLoopback(host) && !complete.insecure && complete.certified === undefined) {
     throw new ClusterError(
       "NOT_PERMITTED",
-      `Refusing to listen on ${host}: beyond loopback anybody who reaches the port could join and ` +
-        "call; say --secure to found a secured cluster, --token to join one, or --insecure to open " +
-        "it on purpose",
+      `Refusing to listen on ${host}: beyond loopback anybody who reaches the port could join ` +
+        "and call; use --secure to create a secured cluster, --token to join one, or --insecure " +
+        "to allow open access",
       { details: { missing: "insecure" } },
     );
   }

@@ -83,7 +83,7 @@ export async function startNode(
 }
 
 function givenUp({ reason }: AbortSignal): ClusterError {
-  const message = `Told to end while joining: ${reason}`;
+  const message = `Stopped while joining: ${reason}`;
   return new ClusterError("SHUTTING_DOWN", message, { retryable: false });
 }
 

@@ -78,11 +78,11 @@ export function isSecuredNode(
   };
   if (isSecured(store)) {
     return !insecure ||
-      refuse("This folder is of a secured cluster, which stays one: leave --insecure away");
+      refuse("This directory belongs to a secured cluster: omit --insecure");
   }
   if (wantsSecurity || insecure || !wasSecured(store)) return wantsSecurity;
   return refuse(
-    "This folder is from a backup of a secured cluster: say --secure --makeMasterOnError for " +
-      "another one, or --insecure to open it",
+    "This directory is from a backup of a secured cluster: use --secure --makeMasterOnError to " +
+      "secure the new cluster, or --insecure to open it",
   );
 }

@@ -47,14 +47,14 @@ function happen(rehearsal: Rehearsal, fault: Fault): void {
       if (type === "kill") rehearsal.kill(member);
       else rehearsal.silence(member);
       if (forMs !== undefined) {
-        then(forMs, member, "starts anew", () => joinSomewhere(rehearsal, member));
+        then(forMs, member, "restarts", () => joinSomewhere(rehearsal, member));
       }
       return;
     }
     case "pause":
       mark(fault.member, "is stopped");
       rehearsal.pause(fault.member);
-      return then(fault.forMs, fault.member, "goes on", () => rehearsal.resume(fault.member));
+      return then(fault.forMs, fault.member, "resumes", () => rehearsal.resume(fault.member));
     case "slow": {
       const process = rehearsal.process(fault.member);
       mark(fault.member, `is slow, by up to ${fault.byMs} ms`);
@@ -73,12 +73,12 @@ function happen(rehearsal: Rehearsal, fault: Fault): void {
     case "partition":
       mark(
         undefined,
-        `the network falls into ${fault.parts.map((part) => part.join(",")).join(" / ")}`,
+        `the network splits into ${fault.parts.map((part) => part.join(",")).join(" / ")}`,
       );
       rehearsal.cuts.partition(fault.parts);
-      return then(fault.forMs, undefined, "the network is whole", () => rehearsal.cuts.unite());
+      return then(fault.forMs, undefined, "the network heals", () => rehearsal.cuts.unite());
     case "cut":
-      mark(undefined, `nothing of ${fault.from} reaches ${fault.to}`);
+      mark(undefined, `nothing from ${fault.from} reaches ${fault.to}`);
       rehearsal.cuts.cut(fault.from, fault.to);
       return then(
         fault.forMs,

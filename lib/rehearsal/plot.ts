@@ -178,7 +178,7 @@ function drawBand(
     const steps = byObserver.get(observer) ?? [];
     for (const step of [...steps, { at: endMs, state }]) {
       if (step.at > from) {
-        const said = `member ${observer} holds ${band.subject} for ${state} from ${seconds(from)}`;
+        const said = `member ${observer} sees ${band.subject} as ${state} from ${seconds(from)}`;
         parts.push(
           `<rect x="${x(from)}" y="${round(y)}" width="${round(x(step.at) - x(from))}" ` +
             `height="${round(Math.max(0.4, band.line - (band.line > 3 ? 0.5 : 0)))}" ` +
@@ -200,7 +200,7 @@ function legend(nodes: number): string[] {
       `<text x="${left + 18}" y="42">${state}</text>`;
   });
   const after = LEFT + states.length * 90;
-  const caption = "a line is what one of the others believes of the member of its band" +
+  const caption = "each line in a band is another member's view of that member" +
     (nodes > ROWS_MAX ? `; of ${nodes} members ${ROWS_MAX} are shown` : "");
   return [...items, `<text x="${after}" y="42" fill="${FAINT}">${caption}</text>`];
 }

@@ -108,12 +108,13 @@ export class Bulkhead {
 
   #full(): ClusterError {
     const { concurrency, capacity } = this.#queue;
-    const reason = `${concurrency} calls of "${this.#service}" run here, and ${capacity} wait`;
+    const reason =
+      `${concurrency} calls to "${this.#service}" are running here, and ${capacity} are queued`;
     return new ClusterError("OVERLOADED", reason);
   }
 
   #late(): ClusterError {
-    const reason = `"${this.#service}" had no time for the call before it was too late`;
+    const reason = `"${this.#service}" could not start the call before its deadline`;
     return new ClusterError("TIMEOUT", reason);
   }
 }
@@ -131,10 +132,10 @@ export function bulkheadOf(
 ): Bulkhead | undefined {
   if (concurrency === undefined && queue === undefined) return undefined;
   if (!isInteger(concurrency, 1, CALLS_PER_LINK)) {
-    throw new RangeError(`Invalid concurrency ${concurrency}: it is 1 to ${CALLS_PER_LINK}`);
+    throw new RangeError(`Invalid concurrency ${concurrency}: expected 1 to ${CALLS_PER_LINK}`);
   }
   if (queue !== undefined && !isInteger(queue, 0, CALLS_PER_LINK)) {
-    throw new RangeError(`Invalid queue ${queue}: it is 0 to ${CALLS_PER_LINK}`);
+    throw new RangeError(`Invalid queue ${queue}: expected 0 to ${CALLS_PER_LINK}`);
   }
   return new Bulkhead(clock, service, handler, concurrency, queue ?? QUEUED_CALLS);
 }

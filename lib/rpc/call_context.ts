@@ -147,19 +147,21 @@ export function checkCall(
   service: string,
   { node, timeoutMs, signal, key, trace }: CallOptions,
 ): void {
-  if (typeof service !== "string") throw new TypeError("Invalid service: it is a name");
+  if (typeof service !== "string") throw new TypeError("Invalid service: expected a name");
   if (node !== undefined && typeof node !== "string") {
-    throw new TypeError("Invalid node: it is the name, address or id of a member");
+    throw new TypeError("Invalid node: expected the name, address or id of a member");
   }
   checkSignal(signal);
   if (timeoutMs !== undefined && !isInteger(timeoutMs, 1, CALL_TIMEOUT_MAX_MS)) {
-    throw new RangeError(`Invalid timeoutMs ${timeoutMs}: it is 1 to ${CALL_TIMEOUT_MAX_MS}`);
+    throw new RangeError(`Invalid timeoutMs ${timeoutMs}: expected 1 to ${CALL_TIMEOUT_MAX_MS}`);
   }
   if (key !== undefined && !isNonEmptyString(key, CALL_KEY_CHARACTERS)) {
-    throw new RangeError(`Invalid key: it is text of 1 to ${CALL_KEY_CHARACTERS} characters`);
+    throw new RangeError(
+      `Invalid key: expected a string of 1 to ${CALL_KEY_CHARACTERS} characters`,
+    );
   }
   if (trace !== undefined && !isNonEmptyString(trace, TRACE_CHARACTERS)) {
-    throw new RangeError(`Invalid trace: it is text of 1 to ${TRACE_CHARACTERS} characters`);
+    throw new RangeError(`Invalid trace: expected a string of 1 to ${TRACE_CHARACTERS} characters`);
   }
 }
 

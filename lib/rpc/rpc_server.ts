@@ -126,12 +126,16 @@ export class RpcServer implements MessageHandler {
    */
   receive(connection: Connection, message: Message, characters: number): void {
     const { id, service, timeoutMs = CALL_TIMEOUT_MS, trace } = message;
-    if (!isInteger(id)) return refuse(connection, {}, 'A call needs a whole number "id"');
+    if (!isInteger(id)) return refuse(connection, {}, 'A call needs an integer "id"');
     if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS)) {
       return refuse(connection, { id }, 'A call needs the name of a "service"');
     }
     if (!isInteger(timeoutMs, 1, CALL_TIMEOUT_MAX_MS)) {
-      return refuse(connection, { id }, `"timeoutMs" is 1 to ${CALL_TIMEOUT_MAX_MS} milliseconds`);
+      return refuse(
+        connection,
+        { id },
+        `"timeoutMs" must be 1 to ${CALL_TIMEOUT_MAX_MS} milliseconds`,
+      );
     }
     const calls = connection.slot(IncomingCalls);
     const call = new IncomingCall(id, service, characters, timeoutMs);
@@ -287,7 +291,7 @@ export class RpcServer implements MessageHandler {
     const calls = connection.slot(IncomingCalls);
     this.#sweep.forget(calls);
     for (const context of calls.waitedFor.values()) {
-      const reason = `The caller's link is over: ${failure.message}`;
+      const reason = `The caller's connection closed: ${failure.message}`;
       context.abandon(new ClusterError("UNREACHABLE", reason));
       this.#underWay.over(context);
     }
@@ -326,14 +330,15 @@ function objectionTo(
   characters: number,
 ): ClusterError | undefined {
   if (calls.waitedFor.has(id)) {
-    return new ClusterError("BAD_REQUEST", `Call ${id} is being served already`);
+    return new ClusterError("BAD_REQUEST", `Call ${id} is already being served`);
   }
   const most = calls.connection.peer.role === "client" ? CALLS_PER_CLIENT : CALLS_PER_LINK;
   if (calls.running >= most) {
-    return new ClusterError("OVERLOADED", `${most} calls of one link are being served`);
+    return new ClusterError("OVERLOADED", `${most} calls are in flight on one connection`);
   }
   if (calls.characters + characters > CALL_CHARACTERS_PER_LINK) {
-    const reason = `Calls of ${CALL_CHARACTERS_PER_LINK} characters of one link are being served`;
+    const reason =
+      `Calls totaling ${CALL_CHARACTERS_PER_LINK} characters are in flight on one connection`;
     return new ClusterError("OVERLOADED", reason);
   }
   return undefined;
@@ -342,7 +347,10 @@ function objectionTo(
 /** What is wrong with a text that a call may have, if anything is. */
 function objectionToText(name: string, text: unknown, most: number): ClusterError | undefined {
   if (text === undefined || isNonEmptyString(text, most)) return undefined;
-  return new ClusterError("BAD_REQUEST", `A call's "${name}" is text of 1 to ${most} characters`);
+  return new ClusterError(
+    "BAD_REQUEST",
+    `A call's "${name}" must be a string of 1 to ${most} characters`,
+  );
 }
 
 /**

@@ -190,11 +190,11 @@ export class ServiceRegistry {
   ): () => void {
     if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS) || /[\p{Cc}\s]/u.test(service)) {
       const rule = `1 to ${SERVICE_NAME_CHARACTERS} characters without spaces`;
-      throw new TypeError(`Invalid service name "${service}": it is ${rule}`);
+      throw new TypeError(`Invalid service name "${service}": expected ${rule}`);
     }
     checkCallback("handler", handler);
     if (isSystemService(service) || this.#offered.has(service)) {
-      throw new TypeError(`This node has a service "${service}" already`);
+      throw new TypeError(`This node already has a service "${service}"`);
     }
     if (this.#offered.size >= SERVICES_PER_NODE) {
       throw new TypeError(`A node offers at most ${SERVICES_PER_NODE} services`);
@@ -276,9 +276,9 @@ export class ServiceRegistry {
     throw new ClusterError(
       "UNKNOWN_SERVICE",
       system === undefined
-        ? `${this.#node.self.name}, of version ${VERSION}, has no service "${service}"; a later ` +
-          "version may have it"
-        : `"${service}" is for members among themselves`,
+        ? `${this.#node.self.name}, running version ${VERSION}, has no service "${service}"; a ` +
+          "later version may have it"
+        : `"${service}" can be called only by members`,
     );
   }
 

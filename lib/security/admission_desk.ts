@@ -178,7 +178,7 @@ export class AdmissionDesk {
     }
     const publicKey = await this.#cryptography.publicKeyOfRequest(request);
     if (publicKey === undefined) {
-      throw new ClusterError("BAD_REQUEST", "That is not a request for a certificate of our kind");
+      throw new ClusterError("BAD_REQUEST", "Invalid certificate request");
     }
     const kind: MemberKind = kindOf(token) === "voter" ? "voter" : "node";
     const subject = { cluster, id: node, kind };
@@ -209,25 +209,25 @@ export class AdmissionDesk {
     if (issued === undefined || !isSigned || !isProved) {
       // For strangers that is nothing: anybody can name a member.
       if (from === node && this.#twins.take(this.#clock.now())) {
-        this.#warn(`Two machines have had the certificate of ${node}: one is a copy of the other`);
+        this.#warn(`Two machines have used the certificate of ${node}: one is a copy of the other`);
       }
       throw new ClusterError(
         "IDENTITY_TAKEN",
-        "That member's certificate was renewed with another key: a copy of its folder is in use. " +
-          "Remove the member, and let the right machine join anew with a token",
+        "That member's certificate was renewed with another key: a copy of its directory is in " +
+          "use. Remove the member, and let the right machine join again with a token",
       );
     }
     if (issued.notAfter + RENEWAL_GRACE_MS <= this.#wallTime()) {
       throw new ClusterError(
         "CERTIFICATE_EXPIRED",
-        `Its certificate ran out at ${isoTime(issued.notAfter)}: join again with a token`,
+        `Its certificate expired at ${isoTime(issued.notAfter)}: join again with a token`,
       );
     }
     if (publicKey === undefined) {
-      throw new ClusterError("BAD_REQUEST", "That is not a request for a certificate of our kind");
+      throw new ClusterError("BAD_REQUEST", "Invalid certificate request");
     }
     if (this.#renewing.has(node)) {
-      throw new ClusterError("OVERLOADED", "That member's last request waits for its turn");
+      throw new ClusterError("OVERLOADED", "That member's previous request is still pending");
     }
     // One that asks all the time takes nobody else's turn.
     this.#renewing.add(node);
@@ -287,7 +287,7 @@ export class AdmissionDesk {
     const known = this.#table.copy.tokens.get(token);
     if (known !== undefined) return known;
     if (this.#unknown.take(this.#clock.now())) return (await this.#table.read()).tokens.get(token);
-    throw new ClusterError("OVERLOADED", "Too many show unknown tokens now; try again soon");
+    throw new ClusterError("OVERLOADED", "Too many attempts with unknown tokens; try again soon");
   }
 
   #wallTime(): Millis {
@@ -298,7 +298,7 @@ export class AdmissionDesk {
   async #turn(turns: Turns): Promise<void> {
     const waitMs = turns.take(this.#clock.now());
     if (waitMs === undefined) {
-      throw new ClusterError("OVERLOADED", "Too many ask for certificates now; try again soon");
+      throw new ClusterError("OVERLOADED", "Too many certificate requests; try again soon");
     }
     if (waitMs > 0) await sleep(this.#clock, waitMs);
   }
@@ -308,8 +308,8 @@ export class AdmissionDesk {
     if (record !== undefined && authority !== undefined) return { record, authority };
     throw new ClusterError(
       "AUTHORITY_LOCKED",
-      "The master has not been given the authority's key by another voter yet; try again soon, or " +
-        "replace the authority when no voter is left that had it (muster ca --rotate)",
+      "The master has not received the CA key from another voter yet; try again soon, or rotate " +
+        "the CA if no remaining voter has the key (muster ca --rotate)",
     );
   }
 }
@@ -343,5 +343,5 @@ export function parseRenewal(
 }
 
 function malformed(fields: string): ClusterError {
-  return new ClusterError("BAD_REQUEST", `A certificate is asked for with the texts ${fields}`);
+  return new ClusterError("BAD_REQUEST", `A certificate request needs the strings ${fields}`);
 }

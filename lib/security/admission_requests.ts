@@ -47,7 +47,7 @@ export class AdmissionRequests {
     const number = numberOf(message);
     const asking = this.#asking;
     if (asking.has(connection) || asking.size >= ADMISSIONS_AT_ONCE) {
-      const reason = "Too many ask for certificates here; try again in a moment";
+      const reason = "Too many certificate requests on this node; try again in a moment";
       connection.send(errorMessage(new ClusterError("OVERLOADED", reason), number));
       return;
     }
@@ -67,7 +67,7 @@ export class AdmissionRequests {
     } finally {
       asking.delete(connection);
       // The next question takes another handshake, of which strangers have so many.
-      connection.close("it has its answer");
+      connection.close("request complete");
     }
   }
 }
@@ -80,6 +80,6 @@ function renewalOf({ link: { standing } }: Connection, message: Message): Renewa
   const wish = parseRenewal(message);
   const shown = standing !== undefined && "identity" in standing ? standing.identity.id : undefined;
   if (shown === wish.node) return wish;
-  const reason = "A certificate is renewed for the member that shows its last one";
+  const reason = "To renew a certificate, a member must present its current one";
   throw new ClusterError("UNAUTHENTICATED", reason);
 }

@@ -70,8 +70,8 @@ export async function askAdmission(
   if (!cryptography.isSame(expected, String(answer["proof"]))) {
     throw new ClusterError(
       "WRONG_AUTHORITY",
-      "The member that was asked changed what the master answered: join through another, and " +
-        "remove that one",
+      "The contacted member altered the master's response: join through another, and remove " +
+        "that one",
     );
   }
   return { ...admitted, id: node, privateKey: pair.privateKey };
@@ -192,7 +192,7 @@ function ask(
     const end = (settle: () => void) => {
       timer.cancel();
       link.attach({ message: () => {}, closed: () => {} });
-      link.close("it has its answer");
+      link.close("request complete");
       settle();
     };
     const fail = (error: ClusterError) => end(() => reject(error));
@@ -206,7 +206,8 @@ function ask(
         if (message.type === "error") fail(ClusterError.from(message));
         else end(() => resolve(message));
       },
-      closed: ({ message }) => fail(new ClusterError("UNREACHABLE", `The link broke: ${message}`)),
+      closed: ({ message }) =>
+        fail(new ClusterError("UNREACHABLE", `The connection broke: ${message}`)),
     });
     link.send(question);
   });

@@ -89,7 +89,7 @@ export class AuthorityRotation {
     const { cryptography, keys } = this.#identity;
     const table = await this.#table.read();
     if (table.rotation !== undefined) {
-      throw new ClusterError("BAD_REQUEST", "The authority is being replaced already: muster ca");
+      throw new ClusterError("BAD_REQUEST", "The CA is already being rotated: see muster ca");
     }
     const now = this.#now();
     const number = table.authorities.length + table.revision;
@@ -105,7 +105,7 @@ export class AuthorityRotation {
     const lacking = new Set(this.#members.voters()).difference(new Set(taken.flat()));
     // Whatever majority is left, one of it has to be able to sign; this node, the leader, is.
     if (2 * (lacking.size - 1) > this.#members.voters().length) {
-      throw new ClusterError("NO_QUORUM", "No majority of the voters has taken the new key");
+      throw new ClusterError("NO_QUORUM", "No majority of the voters has accepted the new key");
     }
     this.#identity.changed();
     const at = this.#now();
@@ -117,7 +117,7 @@ export class AuthorityRotation {
     const admin = newAdminToken(
       cryptography,
       record.pin,
-      "the only one since a key was stolen",
+      "created by ca --rotate --stolen",
       at,
     );
     await this.#table.propose({ ...announced, admin: admin.record });

@@ -187,7 +187,7 @@ export class ClientSessions {
 
   #fault({ record: { expiresAt } }: KnownToken): ClusterError | undefined {
     if (expiresAt === null || this.#clock.wallTime() < expiresAt) return undefined;
-    return new ClusterError("TOKEN_EXPIRED", "The token's time is over: ask for a new one");
+    return new ClusterError("TOKEN_EXPIRED", "The token has expired: ask for a new one");
   }
 }
 

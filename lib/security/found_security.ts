@@ -65,12 +65,12 @@ export async function foundSecurity(
   const subject = { cluster, id, kind: "voter" } as const;
   const issued = await issueCertificate(cryptography, authority, subject, publicKey, now, lifeMs);
   const { certificate, notAfter } = issued;
-  const admin = newAdminToken(cryptography, record.pin, "made when the cluster was founded", now);
+  const admin = newAdminToken(cryptography, record.pin, "created with the cluster", now);
   const voter = newToken(cryptography, record.pin, {
     kind: "voter",
     uses: 1,
     lifeMs: JOIN_TOKEN_LIFE_MS,
-    note: "made when the cluster was founded",
+    note: "created with the cluster",
   }, now);
   const key = cryptography.keyDigest(publicKey);
   return {

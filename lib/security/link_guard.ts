@@ -111,7 +111,7 @@ export class LinkGuard implements LinkSecurity {
     }
     return new ClusterError(
       "FORBIDDEN",
-      "an admin token is shown to members that may vote alone, and this one may not: name another",
+      "an admin token is sent only to members that may vote, and this one may not: use another",
       { details: { nonVoter: true } },
     );
   }

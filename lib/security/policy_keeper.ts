@@ -233,6 +233,6 @@ export async function removeMember(
 /** What people are told of a machine's clock that is so far ahead of the master's. */
 export function skewText(aheadMs: Millis): string {
   const seconds = Math.round(Math.abs(aheadMs) / 1_000);
-  return `This machine's clock is ${seconds} s ${aheadMs > 0 ? "ahead of" : "behind"} ` +
-    "the master's: certificates and tokens begin and end by it, so set it";
+  return `This machine's clock is ${seconds} s ${aheadMs > 0 ? "ahead of" : "behind"} the ` +
+    "master's: correct it, because certificate and token validity depend on it";
 }

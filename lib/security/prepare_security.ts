@@ -134,7 +134,10 @@ async function foundingIdentity(
 ): Promise<SecuredIdentity> {
   const restored = restoredIdentity(ports.store);
   if (!founds) {
-    throw new ClusterError("BAD_REQUEST", "A secured node founds a cluster, or has a token");
+    throw new ClusterError(
+      "BAD_REQUEST",
+      "A secured node must create a cluster or have a join token",
+    );
   }
   const keys = new AuthorityKeys(cryptography);
   const subject = {
@@ -163,8 +166,9 @@ function restoredIdentity(
   }
   throw new ClusterError(
     "NOT_SECURED",
-    "The data folder is of a plain cluster, which cannot be secured while it lives: muster backup, " +
-      "muster restore into another folder, and start that with --secure --makeMasterOnError",
+    "The data directory belongs to an unsecured cluster, which cannot be secured in place: run " +
+      "muster backup, muster restore into another directory, and start that with --secure " +
+      "--makeMasterOnError",
   );
 }
 

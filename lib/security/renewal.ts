@@ -69,7 +69,7 @@ export class Renewal {
         const hasTwin = error instanceof ClusterError && error.code === "IDENTITY_TAKEN";
         if (hasTwin || endsAt - wallTime < lifeMs / 10) {
           const when = new Date(endsAt).toISOString();
-          this.#warn(`This node's certificate ends at ${when}, and cannot be renewed: ${error}`);
+          this.#warn(`This node's certificate expires at ${when}, and cannot be renewed: ${error}`);
         }
         // When another authority signs, many ask at once, and the old certificate is soon worth
         // nothing.

@@ -89,9 +89,9 @@ export async function presentCertificate(
     // With that certificate in its folder nobody of its own cluster would know it any more.
     throw new ClusterError(
       "OTHER_CLUSTER",
-      `That token is for cluster ${admitted.cluster}, and this node's data folder is of cluster ` +
-        `${certificate.cluster}: join the former with an empty --data folder and a new token, as ` +
-        "this one has been used; come back to the latter without it",
+      `That token is for cluster ${admitted.cluster}, but this node's data directory belongs to ` +
+        `cluster ${certificate.cluster}: to join the former, use an empty --data directory and ` +
+        "a new token, as this one has been used; to rejoin the latter, omit the token",
     );
   };
   if (token !== undefined && !isLedTo(cryptography, certificate, token.pin)) {
@@ -112,7 +112,7 @@ export async function presentCertificate(
   if (token === undefined) {
     throw new ClusterError(
       "CERTIFICATE_EXPIRED",
-      `This node's certificate ran out at ${isoTime(own.notAfter)}, too long ago to be renewed: ` +
+      `This node's certificate expired at ${isoTime(own.notAfter)}, too long ago to be renewed: ` +
         "start it once with a new --token",
     );
   }
@@ -162,7 +162,7 @@ export function selfIssued(
   const isSound = own?.isSignedByNext === true &&
     own.names === `URI:${memberUri(cluster, kind, id)}`;
   if (authority === undefined || own === undefined || !isSound) {
-    throw new ClusterError("FORBIDDEN", "No authority that counts has signed that certificate");
+    throw new ClusterError("FORBIDDEN", "That certificate is not signed by a trusted CA");
   }
   return { node: id, kind, key: own.key, notAfter: own.notAfter, at, authority };
 }

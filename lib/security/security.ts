@@ -376,7 +376,7 @@ export class Security implements Part {
     const { op } = body;
     // Anybody who knew the authority's key can make a voter's certificate for any id.
     if (!this.#mayVote(from)) {
-      throw new ClusterError("FORBIDDEN", "No machine was let in as that member with a vote");
+      throw new ClusterError("FORBIDDEN", "That member did not join with a voter token");
     }
     const isStolen = this.#table.copy.rotation?.admin !== undefined;
     switch (op) {
@@ -426,7 +426,7 @@ export class Security implements Part {
     if (from === undefined || from === this.#context.id) {
       return await this.#calls.leader(body) as Json;
     }
-    throw new ClusterError("FORBIDDEN", "That takes an admin token");
+    throw new ClusterError("FORBIDDEN", "That requires an admin token");
   }
 }
 

@@ -123,33 +123,33 @@ export const COMMAND_FAULTS: Readonly<
 > = {
   "security-found": ({ authority, founder, tokens, lifeMs, roles }) =>
     checkAuthority(authority) ?? checkIssue(founder) ??
-      (isInteger(lifeMs, 1) ? undefined : '"lifeMs" is milliseconds') ??
-      (Array.isArray(tokens) ? tokens.map(checkToken).find(isText) : "tokens are a list") ??
-      (Array.isArray(roles) ? roles.map(roleFault).find(isText) : "roles are a list"),
+      (isInteger(lifeMs, 1) ? undefined : '"lifeMs" must be milliseconds') ??
+      (Array.isArray(tokens) ? tokens.map(checkToken).find(isText) : "tokens must be an array") ??
+      (Array.isArray(roles) ? roles.map(roleFault).find(isText) : "roles must be an array"),
   "security-token": ({ token }) => checkToken(token),
-  "security-revoke": ({ id }) => typeof id === "string" ? undefined : "a token has an id",
+  "security-revoke": ({ id }) => typeof id === "string" ? undefined : "a token needs an id",
   "security-role": ({ name, rules }) => {
-    if (!isRoleName(name)) return "a role has a name of letters, digits and dashes";
+    if (!isRoleName(name)) return "a role name must consist of letters, digits and dashes";
     return rules === null ? undefined : ruleFault(rules);
   },
   "security-announce": ({ authority, overMs, at, admin }) =>
     checkAuthority(authority) ?? (admin === undefined ? undefined : checkToken(admin)) ??
-      (isInteger(overMs) && isInteger(at) ? undefined : '"overMs" and "at" are milliseconds'),
+      (isInteger(overMs) && isInteger(at) ? undefined : '"overMs" and "at" must be milliseconds'),
   "security-advance": ({ from, at }) =>
     (from === "announced" || from === "switched") && isInteger(at) ? undefined : "no such step",
   "security-remove": ({ node, at }) =>
-    isId(node) && isInteger(at) ? undefined : "who is removed has an id, and a time",
+    isId(node) && isInteger(at) ? undefined : "a removal needs an id and a time",
   "security-issue": ({ issue }) => checkIssue(issue),
 };
 
 function checkIssue(value: unknown): string | undefined {
-  if (!isJsonObject(value)) return "whom a certificate is for is an object";
+  if (!isJsonObject(value)) return "a certificate's subject must be an object";
   const { node, kind, key, notAfter, at, token } = value;
-  if (!isId(node)) return '"node" is the id of a member';
+  if (!isId(node)) return '"node" must be the id of a member';
   if (kind !== "voter" && kind !== "node") return '"kind" is "voter" or "node"';
   if (typeof key !== "string" || !/^[0-9a-f]{64}$/.test(key)) return '"key" is 64 digits';
-  if (!isInteger(notAfter) || !isInteger(at)) return '"notAfter" and "at" are times';
-  return token === undefined || typeof token === "string" ? undefined : '"token" is an id';
+  if (!isInteger(notAfter) || !isInteger(at)) return '"notAfter" and "at" must be times';
+  return token === undefined || typeof token === "string" ? undefined : '"token" must be an id';
 }
 
 function isText(value: string | undefined): value is string {

@@ -133,7 +133,7 @@ export class SecurityTable implements ReplicatedTable {
 
   #found({ authority, founder, tokens, lifeMs, roles }: SecurityFound): object | CommandError {
     if (this.authorities.length > 0) {
-      return new CommandError("BAD_REQUEST", "The cluster has its authority already");
+      return new CommandError("BAD_REQUEST", "The cluster already has a CA");
     }
     this.lifeMs = lifeMs;
     this.authorities.push(authority);
@@ -150,10 +150,10 @@ export class SecurityTable implements ReplicatedTable {
       if (expiresAt !== null && expiresAt + keptMs <= token.createdAt) this.tokens.delete(id);
     }
     if (this.tokens.size >= TOKENS) {
-      return new CommandError("TOO_MANY", `There are ${TOKENS} tokens already: revoke some`);
+      return new CommandError("TOO_MANY", `There are already ${TOKENS} tokens: revoke some`);
     }
     if (this.tokens.has(token.id)) {
-      return new CommandError("ID_TAKEN", `There is a token ${token.id} already`);
+      return new CommandError("ID_TAKEN", `There is already a token ${token.id}`);
     }
     this.tokens.set(token.id, token);
     return { type: "security", changed: true };
@@ -161,7 +161,7 @@ export class SecurityTable implements ReplicatedTable {
 
   #announce({ authority, overMs, at, admin }: SecurityAnnounce): object | CommandError {
     if (this.rotation !== undefined) {
-      return new CommandError("BAD_REQUEST", "The authority is being replaced already");
+      return new CommandError("BAD_REQUEST", "The CA is already being rotated");
     }
     this.authorities.push(authority);
     const { revision } = this;
@@ -218,11 +218,14 @@ export class SecurityTable implements ReplicatedTable {
     }
     if (rules === null) return { type: "security", changed: this.roles.delete(name) };
     if (!this.roles.has(name) && this.roles.size >= ROLES) {
-      return new CommandError("TOO_MANY", `There are ${ROLES} roles already`);
+      return new CommandError("TOO_MANY", `There are already ${ROLES} roles`);
     }
     const roles = new Map(this.roles).set(name, rules);
     if (JSON.stringify([...roles]).length > ROLES_BYTES) {
-      return new CommandError("NO_SPACE", `All roles together have at most ${ROLES_BYTES} bytes`);
+      return new CommandError(
+        "NO_SPACE",
+        `All roles together must be at most ${ROLES_BYTES} bytes`,
+      );
     }
     this.roles.set(name, rules);
     return { type: "security", changed: true };
@@ -291,12 +294,12 @@ function checkUse(token: TokenRecord | undefined, issue: IssueRecord): CommandEr
     return new CommandError("TOKEN_INVALID", "That token is unknown, or was revoked");
   }
   if (token.expiresAt !== null && token.expiresAt <= issue.at) {
-    return new CommandError("TOKEN_EXPIRED", "That token's time is over: ask for a new one");
+    return new CommandError("TOKEN_EXPIRED", "That token has expired: ask for a new one");
   }
   if (token.usesLeft !== 0) return undefined;
   return new CommandError(
     "TOKEN_USED_UP",
-    "That token has let in as many machines as it may; for another one: muster token create " +
+    "That token has no uses left; for another one: muster token create " +
       (issue.kind === "voter" ? "--voter" : "--join"),
   );
 }

@@ -125,16 +125,18 @@ export class TokenDesk {
     }
     const { kind, uses = null, lifeMs = null, roles = [], note = "" } = body;
     if (!KINDS.includes(kind as TokenKind)) {
-      throw new ClusterError("BAD_REQUEST", `"kind" is one of ${KINDS.join(", ")}`);
+      throw new ClusterError("BAD_REQUEST", `"kind" must be one of ${KINDS.join(", ")}`);
     }
     if (uses !== null && !isInteger(uses, 1)) {
-      throw new ClusterError("BAD_REQUEST", '"uses" is a whole number from 1, or null for any');
+      throw new ClusterError("BAD_REQUEST", '"uses" must be an integer from 1, or null for any');
     }
     if (lifeMs !== null && !isInteger(lifeMs, 1)) {
-      throw new ClusterError("BAD_REQUEST", '"lifeMs" is milliseconds, or null for ever');
+      throw new ClusterError("BAD_REQUEST", '"lifeMs" must be milliseconds, or null for no expiry');
     }
     const { signing } = table;
-    if (signing === undefined) throw new ClusterError("NOT_READY", "The cluster is being founded");
+    if (signing === undefined) {
+      throw new ClusterError("NOT_READY", "The cluster is still being created");
+    }
     const unknown = Array.isArray(roles)
       ? roles.find((role) =>
         !Object.hasOwn(BUILT_IN_ROLES, String(role)) && !table.roles.has(String(role))
@@ -160,7 +162,7 @@ export class TokenDesk {
     }
     const admins = [...tokens.keys()].filter((each) => kindOf(each) === "admin");
     if (admins.length === 1 && admins[0] === id) {
-      throw new ClusterError("BAD_REQUEST", "That is the last admin token: make another first");
+      throw new ClusterError("BAD_REQUEST", "That is the last admin token: create another first");
     }
     await this.#table.propose({ type: "security-revoke", id });
     return { revoked: id };

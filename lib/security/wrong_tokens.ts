@@ -69,7 +69,7 @@ export class WrongTokens {
     if (this.#untold === 0) return;
     const tokens = this.#untold === 1 ? "A wrong token was" : `${this.#untold} wrong tokens were`;
     const from = `${this.#untold === 1 ? "" : ", the last"} from ${this.#lastHost}`;
-    this.#warn(`${tokens} shown${from}: a program has an old one, or somebody guesses`);
+    this.#warn(`${tokens} presented${from}: a client has an old one, or somebody is guessing`);
     this.#untold = 0;
     this.#timer = this.#clock.setTimer(WRONG_TOKENS_MS, () => this.#tell());
   }

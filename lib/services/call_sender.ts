@@ -33,7 +33,7 @@ export class CallSender {
   /** Sends a client's call on: what clients ask of one member leaves room for this node itself. */
   passOn(node: NodeId, request: OutgoingRequest): Promise<Json> {
     if (node !== this.#node.id && this.#peers.loadOf(node) >= CALLS_PASSED_ON) {
-      const reason = `${CALLS_PASSED_ON} calls wait for that member already`;
+      const reason = `${CALLS_PASSED_ON} calls are already queued for that member`;
       const { clock } = this.#node.ports;
       return unsent(request, new ClusterError("OVERLOADED", reason), clock.now());
     }

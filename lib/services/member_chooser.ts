@@ -110,7 +110,7 @@ export class MemberChooser {
     return this.#registry.isExpected(service) || this.#lately.has(service, MISSED_MS)
       ? new ClusterError(
         "UNAVAILABLE",
-        `No member serves "${service}" at present: its program starts, or has ended`,
+        `No member serves "${service}" at present: its program is starting or has exited`,
       )
       : new ClusterError("UNKNOWN_SERVICE", `No member offers a service "${service}"`);
   }
@@ -166,7 +166,8 @@ function circuitOpen(
     : `all ${offering.length} members of`;
   return new ClusterError(
     "CIRCUIT_OPEN",
-    `Calls failed too often at ${where} "${name}": one of them is tried again in ${retryAfterMs} ms`,
+    `Calls failed too often at ${where} "${name}": the circuit breaker allows a retry in ` +
+      `${retryAfterMs} ms`,
     { details: { retryAfterMs } },
   );
 }

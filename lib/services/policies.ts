@@ -179,7 +179,7 @@ function commandOf(body: Json): PolicyCommand {
     throw new ClusterError("BAD_REQUEST", `"${POLICY_SERVICE}" takes {"op":"set"} or {"op":"del"}`);
   }
   if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS) || isSystemService(service)) {
-    const reason = "A policy is of a service that programs offer, by its name";
+    const reason = "A policy needs the name of a non-system service";
     throw new ClusterError("BAD_REQUEST", reason);
   }
   return op === "set"

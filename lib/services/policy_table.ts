@@ -77,7 +77,7 @@ class PolicyTable implements ReplicatedTable {
       return executor.commit({ type: "policy", changed: isThere });
     }
     if (!isThere && [...this.#keys.scan(POLICY_PREFIX)].length >= POLICIES) {
-      return new CommandError("TOO_MANY", `There are ${POLICIES} policies already: delete some`);
+      return new CommandError("TOO_MANY", `There are already ${POLICIES} policies: delete some`);
     }
     batch.put(key, command.policy, undefined);
     return executor.checkSpace() ?? executor.commit({ type: "policy", changed: true });
@@ -94,14 +94,17 @@ class PolicyTable implements ReplicatedTable {
 function checkName(service: unknown): CommandError | undefined {
   return isNonEmptyString(service, SERVICE_NAME_CHARACTERS) && service.isWellFormed()
     ? undefined
-    : new CommandError("BAD_REQUEST", "A policy is of a service, by its name");
+    : new CommandError("BAD_REQUEST", "A policy needs a service name");
 }
 
 function checkValue(policy: unknown): CommandError | undefined {
   if (!isJsonObject(policy) || nestingFault(policy, LEVELS) !== undefined) {
-    return new CommandError("BAD_REQUEST", `A policy is an object of at most ${LEVELS} levels`);
+    return new CommandError(
+      "BAD_REQUEST",
+      `A policy must be an object of at most ${LEVELS} levels`,
+    );
   }
   return utf8Bytes(JSON.stringify(policy)) <= POLICY_BYTES
     ? undefined
-    : new CommandError("TOO_LARGE", `A policy is at most ${POLICY_BYTES} bytes`);
+    : new CommandError("TOO_LARGE", `A policy must be at most ${POLICY_BYTES} bytes`);
 }

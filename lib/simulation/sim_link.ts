@@ -108,7 +108,7 @@ export class SimLink implements Link {
     }
     this.#waiting += text.length;
     if (this.#waiting > LINK_QUEUE_BYTES) {
-      this.#abort({ kind: "local", message: "The other side does not read" });
+      this.#abort({ kind: "local", message: "The other side is not reading" });
       return false;
     }
     this.#emit({ type: "message", text, message });

@@ -105,7 +105,7 @@ class Dialling {
       if (!world.cuts.refuses(this.#process.number, target.number)) {
         return world.signal(this.#process.number, target.number, () => this.#arrive());
       }
-      const message = "connection refused: a firewall says so";
+      const message = "connection refused by a firewall";
       world.after(0, () => this.fail({ kind: "refused", message }));
     });
     world.after(retryMs, () => {

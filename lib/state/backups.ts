@@ -85,7 +85,7 @@ export class Backups {
     const { op, node } = body;
     if (isNonEmptyString(node, 64) && node !== this.#id) return await this.#pass(node, body);
     if (op === "chunk") return this.#next(body["backup"], body["part"]);
-    if (op !== "begin") throw bad(`knows no op ${JSON.stringify(op)}`);
+    if (op !== "begin") throw bad(`has no op ${JSON.stringify(op)}`);
     const { raft } = this.#consensus;
     if (!raft.hasState) {
       const [replica] = this.#consensus.replicas();
@@ -147,7 +147,7 @@ export class Backups {
 
   #next(id: unknown, part: unknown): Json {
     const backup = this.#open.get(id as number);
-    if (backup === undefined) throw bad("has no such backup: it was idle for long");
+    if (backup === undefined) throw bad("has no such backup: it was idle for too long");
     backup.timer.cancel();
     backup.timer = this.#forgetLater(id as number);
     backup.readAt = this.#ports.clock.now();
@@ -168,7 +168,7 @@ export class Backups {
       .filter(([, { isDone, readAt }]) => isDone || readAt <= idleSince)
       .toSorted(([, a], [, b]) => Number(b.isDone) - Number(a.isDone) || a.readAt - b.readAt)[0];
     if (over === undefined) {
-      throw new ClusterError("TOO_MANY", `${BACKUPS} backups are being read of this node already`);
+      throw new ClusterError("TOO_MANY", `${BACKUPS} backups of this node are already in progress`);
     }
     this.#forget(over[0]);
   }

@@ -132,7 +132,7 @@ export class LeaderCalls {
       return await this.#rpc.call(leader, { ...request, signal: AbortSignal.any(signals) });
     } catch (error) {
       if (!replaced.signal.aborted) throw error;
-      throw new ClusterError("NOT_MASTER", "Another member leads by now", { cause: error });
+      throw new ClusterError("NOT_MASTER", "Another member is now the master", { cause: error });
     } finally {
       stopWatchingPath?.();
       stop();

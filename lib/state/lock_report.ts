@@ -63,7 +63,7 @@ export class LockReport {
   async #answer({ op, prefix, after }: LocksRequest): Promise<Json> {
     const { raft, leader } = this.#consensus;
     if (!raft.isLeader) {
-      throw new ClusterError("NOT_MASTER", "Another member leads", {
+      throw new ClusterError("NOT_MASTER", "Another member is the master", {
         details: { leader: leader ?? null },
       });
     }
@@ -121,7 +121,7 @@ export interface LocksRequest {
 export function readRequest(body: Json): LocksRequest {
   const { op = "locks", prefix = "", after } = (body ?? {}) as JsonObject;
   if (op !== "locks" && op !== "leases") throw bad('takes {"op":"locks"} or {"op":"leases"}');
-  if (typeof prefix !== "string" || !prefix.isWellFormed()) throw bad("takes a text as prefix");
+  if (typeof prefix !== "string" || !prefix.isWellFormed()) throw bad("takes a string as prefix");
   const isPlace = op === "leases" ? isInteger(after, 1) : isHolderKey(after);
   if (after !== undefined && !isPlace) throw bad('takes the "next" of an answer as "after"');
   return { op, prefix, after: after as string | number | undefined };

@@ -54,7 +54,7 @@ export function servedBy(engine: StateEngine): SystemService["serve"] {
   const watching = async (principal: string, answer: () => Promise<unknown>) => {
     const count = watches.get(principal) ?? 0;
     if (count >= WATCHES_PER_TOKEN) {
-      const reason = `Programs with this token wait for ${count} watches here already`;
+      const reason = `Clients with this token already have ${count} watches on this node`;
       throw new ClusterError("OVERLOADED", reason);
     }
     watches.set(principal, count + 1);

@@ -24,7 +24,7 @@ export function noQuorum(
   const names = [...missing.silent, ...missing.left, ...missing.away ?? []];
   if (names.length === 0 && cause instanceof ClusterError && cause.code === "UNREACHABLE") {
     // Nobody else misses it.
-    const reason = `This node does not get to the master: ${cause.message}`;
+    const reason = `This node cannot reach the master: ${cause.message}`;
     return new ClusterError("NO_QUORUM", reason, { cause, details: { missing: [] } });
   }
   const what = kept === undefined ? "" : `; ${kept}`;
@@ -75,8 +75,8 @@ function roundTripOf(pace: PaceAdvice | undefined): { roundTripMs?: number } {
 export function olderLeader(name: string, request: string): ClusterError {
   return new ClusterError(
     "NOT_READY",
-    `The master, ${name}, does not know "${request}": it is of an older version; ` +
-      "start it with that of the others, or remove it",
+    `The master, ${name}, does not support "${request}": it runs an older version; upgrade it, ` +
+      "or remove it",
     { details: { missing: [name] } },
   );
 }
@@ -96,8 +96,8 @@ export function namingOlder(
   const names = missing.map((node: NodeId) => nameOf(node));
   return new ClusterError(
     "NOT_READY",
-    `Every voter and learner has to know the table "${table}", and ${names.join(", ")} ` +
-      "has not said so: it is of an older version, or has not answered; start it with this " +
+    `Every voter and learner must support the table "${table}", and ${names.join(", ")} has not ` +
+      "confirmed that: it runs an older version, or has not answered; start it with this " +
       "version, or remove it",
     { cause: error, details: { table, missing: names } },
   );

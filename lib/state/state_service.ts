@@ -92,7 +92,7 @@ export class StateService {
   #refuseNewer({ type }: Command): never {
     const { raft, leader } = this.#consensus;
     if (!raft.isLeader || leader === undefined) {
-      throw new ClusterError("NOT_MASTER", "Another member leads", {
+      throw new ClusterError("NOT_MASTER", "Another member is the master", {
         details: { leader: leader ?? null },
       });
     }
@@ -155,7 +155,7 @@ export class StateService {
         "BAD_REQUEST",
         known === undefined
           ? `Unknown command "${String(type).slice(0, 64)}"`
-          : `Nobody but the master proposes "${type}"`,
+          : `Only the master can propose "${type}"`,
       );
     }
     const { rule, further } = known;

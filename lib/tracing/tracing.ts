@@ -48,7 +48,8 @@ export class Tracing implements Part {
         node.events.emit({
           event: "warning",
           code: "UNREACHABLE",
-          message: `The collector at ${url} takes no traces: ${reason}; calls go on without them`,
+          message:
+            `The collector at ${url} is not accepting traces: ${reason}; calls are unaffected`,
         }),
       onPartial: (reason) =>
         node.events.emit({
@@ -107,7 +108,7 @@ export interface TracePlan {
 
 /** One call in a hundred shows what is slow, and costs nothing. */
 const USUAL_RATIO = 0.01;
-const EXAMPLE = "as http://127.0.0.1:4318";
+const EXAMPLE = "like http://127.0.0.1:4318";
 
 /**
  * Reads `http://HOST:PORT[,RATIO]`.
@@ -120,17 +121,17 @@ export function readTracePlan(text: string, source = "trace"): TracePlan {
   const url = URL.parse(address);
   if (url === null || !/^https?:$/.test(url.protocol)) {
     throw new TypeError(
-      `Invalid ${source} "${address}": it is the address of a collector that takes OTLP over HTTP, ` +
-        `${EXAMPLE}, and perhaps a comma and the part of the calls that is traced`,
+      `Invalid ${source} "${address}": expected the address of an OTLP/HTTP collector, ` +
+        `${EXAMPLE}, optionally followed by a comma and a sampling ratio`,
     );
   }
   if (url.username !== "" || url.password !== "" || url.search !== "" || url.hash !== "") {
-    throw new TypeError(`Invalid ${source}: it has a scheme, a host and a port, ${EXAMPLE}`);
+    throw new TypeError(`Invalid ${source}: expected a scheme, a host and a port, ${EXAMPLE}`);
   }
   const ratio = ratioText === undefined ? USUAL_RATIO : Number(ratioText);
   if (ratioText?.trim() === "" || !(ratio >= 0 && ratio <= 1)) {
     throw new TypeError(
-      `Invalid ratio "${ratioText}" in ${source}: it is a number from 0 to 1, and 1 traces every call`,
+      `Invalid ratio "${ratioText}" in ${source}: expected a number from 0 to 1, and 1 traces every call`,
     );
   }
   // The variable of OpenTelemetry has the address without that path, and so has the flag.

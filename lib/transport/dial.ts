@@ -99,7 +99,7 @@ class Handshake implements DialAttempt {
       return { kind: "timeout", message: `no answer within ${ms} ms` };
     }
     const message =
-      `it took the connection and said nothing for ${ms} ms: it hangs, or is not Muster`;
+      `it accepted the connection but sent nothing for ${ms} ms: it is hung, or is not Muster`;
     return { kind: "timeout", message, isMute: true };
   }
 
@@ -189,7 +189,7 @@ function withoutWelcome(failure: LinkFailure): LinkFailure {
     return { ...failure, message: `what listens there is not Muster: ${failure.message}` };
   }
   if (kind !== "closed" && kind !== "reset") return failure;
-  const message = `${failure.message}, without an answer: it ended, or is not Muster`;
+  const message = `${failure.message}, without an answer: it exited, or is not Muster`;
   return { ...failure, message };
 }
 
@@ -199,7 +199,7 @@ const FINAL: ReadonlySet<string> = new Set(["REMOVED", "OTHER_CLUSTER"]);
 /** A refusal as far as it is believed: one lying member would else put out all that dial it. */
 function believed(link: Link, refusal: ClusterError): ClusterError {
   if (!FINAL.has(refusal.code) || isOfVoter(link)) return refusal;
-  const message = `a member that cannot know turns this node away: ${refusal.message}`;
+  const message = `a member that cannot verify this node rejected it: ${refusal.message}`;
   return new ClusterError("UNREACHABLE", message);
 }
 

@@ -23,17 +23,15 @@ export function checkStanding({ standing }: Link, { role, node }: Hello): void {
   if (standing.standing === "stranger") {
     throw new ClusterError(
       "UNAUTHENTICATED",
-      "A member of a secured cluster shows its certificate: join with --token",
+      "A member of a secured cluster must present a certificate: join with --token",
     );
   }
   if (standing.standing === "may-renew") {
     // A member renews before it dials: so one of the two clocks is wrong, and others may let it in.
     throw new ClusterError(
       "CERTIFICATE_EXPIRED",
-      `Its certificate ran out at ${
-        isoTime(standing.identity.notAfter)
-      }, as this machine's clock ` +
-        "has it: set the clock that is wrong",
+      `Its certificate expired at ${isoTime(standing.identity.notAfter)}, according to this ` +
+        "machine's clock: check both clocks",
       { retryable: true },
     );
   }
@@ -57,7 +55,7 @@ export function isOfVoter({ standing }: Pick<Link, "standing">): boolean {
  */
 export function checkIsNamed(certified: NodeId, said: NodeId | undefined): void {
   if (certified === said) return;
-  const reason = `Its certificate is of ${certified}, and it says that it is ${said}`;
+  const reason = `Its certificate belongs to ${certified}, but it claims to be ${said}`;
   throw new ClusterError("IDENTITY_MISMATCH", reason);
 }
 
@@ -87,16 +85,19 @@ export function accessFault(
   if (standing.standing !== "member" || peer.role === "client") {
     return new ClusterError(
       "UNAUTHENTICATED",
-      "This cluster is secured: show a token (--token, or muster login)",
+      "This cluster is secured: provide a token (--token, or muster login)",
     );
   }
   if (standing.identity.kind === "voter") return undefined;
-  if (from === "voter") return new ClusterError("FORBIDDEN", "Only members that may vote say that");
+  if (from === "voter") {
+    return new ClusterError("FORBIDDEN", "Only members that may vote can send that message");
+  }
   // The owner of a machine without a vote is not an operator, and no operator shows it a token.
   const operated = needs.find(({ action }) => action === "operate" || action === "admin");
   return operated === undefined ? undefined : new ClusterError(
     "FORBIDDEN",
-    "A member without a vote operates nothing: connect to one that may vote, with an admin token",
+    "A non-voting member cannot run operator commands: connect to one that may vote, with an " +
+      "admin token",
   );
 }
 
@@ -110,7 +111,7 @@ export function accessFault(
 export function checkSaysNeeds(what: string, from: Sender, needs: unknown): void {
   if (needs !== undefined || (from !== "client" && from !== "anyone")) return;
   throw new TypeError(
-    `${what} is for programs, and does not say what it takes of them in a secured cluster ("needs")`,
+    `${what} is open to clients, but does not declare its required permission ("needs")`,
   );
 }
 

@@ -33,8 +33,8 @@ export class RateLimitedWarnings {
 }
 
 const OUT_OF_FILES =
-  "This process has no file left for another connection: those that wait are accepted when others " +
-  "have closed. Close some, or start it with a higher limit (ulimit -n)";
+  "This process has too many open files: new connections wait until others close. Close some, " +
+  "or start it with a higher limit (ulimit -n)";
 
 /**
  * Warns that the process has no file left for another connection. The listener finds that out many

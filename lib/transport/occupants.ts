@@ -144,7 +144,7 @@ export class OccupantWatch {
     this.#watched.clear();
     for (const { link, dialling } of all) {
       if (link === undefined) dialling?.cancel();
-      else link.close("this node ends");
+      else link.close("this node is shutting down");
     }
   }
 }

@@ -94,7 +94,10 @@ export class Router implements ConnectionHandler {
     const table = connection.peer.role === "member" ? this.#ofMembers : this.#ofClients;
     const handler = table.get(message.type);
     const fault = handler === undefined
-      ? new ClusterError("UNKNOWN_TYPE", `This version knows no "${message.type}" message`)
+      ? new ClusterError(
+        "UNKNOWN_TYPE",
+        `This version does not support the "${message.type}" message`,
+      )
       : accessFault(connection, handler.from, handler.needs ?? NO_NEEDS);
     if (fault !== undefined) connection.send(errorMessage(fault, numberOf(message)));
     else if (message instanceof RefusedRequest) {

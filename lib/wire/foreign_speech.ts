@@ -66,7 +66,7 @@ export function mayBecomeHttp(bytes: Uint8Array): boolean {
 export function foreignSpeech(bytes: Uint8Array, statusPage?: string): ForeignSpeech {
   const text = asciiOf(bytes).slice(0, KNOWN_BY_BYTES);
   if (HTTP_METHODS.test(text) || HTTP_REQUEST.test(asciiOf(bytes))) {
-    const complaint = "This is HTTP, and this port speaks frames of JSON";
+    const complaint = "This is HTTP, and this port speaks JSON frames";
     const answer = httpRefusal(/^[\r\n]*HEAD/.test(asciiOf(bytes)), statusPage);
     return { name: "HTTP", complaint, answer };
   }
@@ -86,8 +86,7 @@ export function foreignSpeech(bytes: Uint8Array, statusPage?: string): ForeignSp
   // Tab, line ends and what can be printed: somebody types.
   const isTyped = /^[\t-\r -~]*$/.test(text);
   const complaint = isTyped
-    ? "This is text, and this port speaks frames of JSON; to type, begin with " +
-      '{"type":"members"}'
+    ? 'This is text, and this port speaks JSON frames; to type, begin with {"type":"members"}'
     : "";
   return { name, complaint };
 }
@@ -111,7 +110,7 @@ function httpRefusal(isHead: boolean, statusPage: string | undefined): Uint8Arra
   const page = statusPage === undefined
     ? "For a page about this node, start it with --http 8080\n"
     : `The page about this node is ${statusPage}, on its own machine\n`;
-  const body = "This port speaks Muster's own protocol, frames of JSON, and not HTTP.\n" + page +
+  const body = "This port speaks Muster's own protocol, JSON frames, and not HTTP.\n" + page +
     "To ask this node: muster members --clusterip HOST:PORT\n" +
     'Without a program: nc HOST PORT, and type {"type":"members"}\n';
   const head = [

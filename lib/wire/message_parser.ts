@@ -71,7 +71,7 @@ function* parseInSteps(
   const screened = isScreened ? yield* screenFrame(frame, levels > MESSAGE_DEPTH) : undefined;
   const text = screened?.text ?? frame;
   if (isScreened && isNestedDeeper(text, levels)) {
-    const reason = `JSON nested deeper than ${MESSAGE_DEPTH} levels is not JSON that is taken here`;
+    const reason = `JSON nested deeper than ${MESSAGE_DEPTH} levels is not accepted`;
     throw new WireError("BAD_MESSAGE", reason);
   }
   // A piece has a bracket of our own around it.
@@ -127,12 +127,12 @@ function checkKeys(value: unknown, levels: number): void {
 function checkMessages(value: unknown, text: string, mayBatch: boolean): Message | Message[] {
   if (!Array.isArray(value)) return checkMessage(value, text);
   if (!mayBatch) {
-    throw new WireError("BAD_MESSAGE", "An array of messages before both sides said batch");
+    throw new WireError("BAD_MESSAGE", "An array of messages before both sides agreed to batch");
   }
   if (value.length === 0 || value.length > BATCH_MESSAGES) {
     throw new WireError(
       "BAD_MESSAGE",
-      `An array of ${value.length} messages; it holds 1 to ${BATCH_MESSAGES}`,
+      `An array of ${value.length} messages; expected 1 to ${BATCH_MESSAGES}`,
     );
   }
   for (let at = 0; at < value.length; at++) value[at] = checkMessage(value[at], text);
@@ -141,7 +141,7 @@ function checkMessages(value: unknown, text: string, mayBatch: boolean): Message
 
 function checkMessage(value: unknown, text: string): Message {
   if (!isJsonObject(value)) {
-    throw new WireError("BAD_MESSAGE", `A message is a JSON object, not ${excerpt(text)}`);
+    throw new WireError("BAD_MESSAGE", `A message must be a JSON object, not ${excerpt(text)}`);
   }
   if (isNonEmptyString(value["type"], TYPE_CHARACTERS)) return value as Message;
   if (value["type"] === undefined && isJsonObject(value["source"]) && isJsonObject(value["dest"])) {

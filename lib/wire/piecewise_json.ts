@@ -115,7 +115,7 @@ export class PiecewiseJson {
 
   #end(): [unknown] {
     const [root] = this.#open as [Open];
-    if (this.#depth !== 0) throw new SyntaxError("The text ends too early");
+    if (this.#depth !== 0) throw new SyntaxError("Unexpected end of JSON");
     this.#take(root, this.#text.length, false);
     const values = root.value as unknown[];
     if (values.length !== 1) throw new SyntaxError(`${values.length} values instead of one`);
@@ -123,11 +123,13 @@ export class PiecewiseJson {
   }
 
   #close(): void {
-    if (this.#depth === 0) throw new SyntaxError("Something closes that is not open");
+    if (this.#depth === 0) throw new SyntaxError("Unexpected closing bracket");
     if (this.#open.length > this.#depth) {
       const inner = this.#open.pop() as Open;
       const isList = this.#text.charCodeAt(this.#at) === CLOSING_BRACKET;
-      if (isList !== Array.isArray(inner.value)) throw new SyntaxError("It closes as another kind");
+      if (isList !== Array.isArray(inner.value)) {
+        throw new SyntaxError("Mismatched closing bracket");
+      }
       this.#take(inner, this.#at, true);
       const outer = this.#open.at(-1) as Open;
       outer.from = this.#at + 1;

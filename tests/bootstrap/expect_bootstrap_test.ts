@@ -133,12 +133,12 @@ Deno.test("a list that cannot be the expected nodes is refused, and says what it
   const all = freeAddresses(2) as [Address, Address];
   const refused = await failureOf(start(all[0], all, { expect: 3 }));
   assertEquals(refused.code, "BAD_REQUEST");
-  assert(refused.message.includes("--clusterip names 1 beside this one"), refused.message);
+  assert(refused.message.includes("--clusterip lists 1 besides this one"), refused.message);
   assertThrows(() => completeOptions({ expect: 0 }), TypeError, "Cannot expect 0");
   assertThrows(
     () => completeOptions({ expect: 3, makeMasterOnError: true }),
     TypeError,
-    "two ways",
+    "cannot be combined",
   );
 });
 

@@ -42,8 +42,8 @@ async function forcedBeside(end: object): Promise<string> {
 
 Deno.test("a node is not forced beside one that has later writes, which is named", async () => {
   const later = await forcedBeside({ lastIndex: LAST_INDEX + 1, lastTerm: LAST_TERM });
-  assertStringIncludes(later, "node2 (10.0.0.2:8001) has later writes than this node");
-  assertStringIncludes(await forcedBeside({ lastIndex: 1, lastTerm: LAST_TERM + 1 }), "later");
+  assertStringIncludes(later, "node2 (10.0.0.2:8001) has newer writes than this node");
+  assertStringIncludes(await forcedBeside({ lastIndex: 1, lastTerm: LAST_TERM + 1 }), "newer");
   const others = [{ lastIndex: LAST_INDEX, lastTerm: LAST_TERM }, { lastIndex: 99, lastTerm: 2 }];
   for (const end of [...others, {}]) assertEquals(await forcedBeside(end), "forced");
 });

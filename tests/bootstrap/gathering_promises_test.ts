@@ -80,7 +80,7 @@ Deno.test("the progress says for whom a node waits that promised, once that one 
   node.houses[0] = GONE;
   await node.look();
   const gone = "2 of 3 nodes are here: self, node1";
-  assertEquals(node.said.slice(1), [`${gone}; waiting for 10.0.0.0:8001, which was to found`]);
+  assertEquals(node.said.slice(1), [`${gone}; waiting for 10.0.0.0:8001 to create the cluster`]);
   assertEquals(node.promises(idOf(1)), false, "it may have founded");
   // Another process at its address: the first has ended.
   const next = { id: idOf(7), name: "next", address: "10.0.0.0:8001" };

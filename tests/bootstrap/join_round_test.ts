@@ -204,7 +204,8 @@ Deno.test("a member that welcomes and does not answer the join in its time is bu
 Deno.test("a node that accepted only in the last moment of a round is not reported as busy", async () => {
   const street = new Street([{ afterMs: 0, thinksMs: 1_000 }]);
   const [answers] = await street.comesTo(joinRound(street.ports, planOf(street), { withinMs: 50 }));
-  const reason = "it took the connection and said nothing for 50 ms: it hangs, or is not Muster";
+  const reason =
+    "it accepted the connection but sent nothing for 50 ms: it is hung, or is not Muster";
   assertEquals(answers as unknown[], [{ outcome: "no-answer", reason, isCertain: false }]);
 });
 
@@ -245,10 +246,13 @@ Deno.test("a join through somebody who is mute is told of in seconds, and ends a
   assertEquals([isJoined, Math.round(at / 1_000)], [false, 60]);
   const early = told.filter(([when]) => when < 10_000);
   assertEquals(early.map(([, address]) => address), Array(3).fill("10.0.0.0:8001"));
-  assertEquals(early[1]?.[2], "it may be a busy member, and is asked again for up to 58 s");
+  assertEquals(early[1]?.[2], "it may be a busy member; retrying for up to 58 s");
   // The last look was short: what is told is the whole time.
   const [, , last = ""] = told.at(-1) ?? [];
-  assertMatch(last, /^it took the connection and said nothing for (?:59|60)\d{3} ms: it hangs/);
+  assertMatch(
+    last,
+    /^it accepted the connection but sent nothing for (?:59|60)\d{3} ms: it is hung/,
+  );
 });
 
 Deno.test("no cluster is founded beside somebody who may be a busy member", async () => {
@@ -299,9 +303,9 @@ Deno.test("where a program may not ask there may be a cluster: it says so, and f
 
 Deno.test("a node that gets into no cluster says what it tried, and where it was before", () => {
   const table: [tried: [string, string][], former: string[], words: RegExp][] = [
-    [[], [], /^No member is named to join through; name a member/],
-    [[["a:1", "refused"]], [], /^No cluster answered at a:1 \(refused\); name a member/],
-    [[], ["b:1", "c:1"], /through; the cluster that this node left in order is at b:1, c:1; name/],
+    [[], [], /^No member address was given to join through; specify a running member/],
+    [[["a:1", "refused"]], [], /^No cluster answered at a:1 \(refused\); specify a running member/],
+    [[], ["b:1", "c:1"], /through; the cluster that this node left is at b:1, c:1; specify/],
   ];
   for (const [tried, former, words] of table) {
     assertMatch(noCluster([], new Map(tried), former).message, words);

@@ -38,7 +38,10 @@ Deno.test("a backup is restored into a folder of nobody alone", () => {
   const log = { term: 1, votedFor: null, entries: [] };
   for (const held of [{ identity: { id: idOf(1) } }, { log }]) {
     const error = assertThrows(() => restore(new SeenStore(held)), ClusterError);
-    assertEquals([error.code, error.message.includes("of a node already")], ["BAD_REQUEST", true]);
+    assertEquals([error.code, error.message.includes("already belongs to a node")], [
+      "BAD_REQUEST",
+      true,
+    ]);
   }
   const store = new SeenStore();
   const { id, cluster } = restore(store);

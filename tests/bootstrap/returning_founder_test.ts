@@ -107,7 +107,7 @@ Deno.test("a member that left in order and names others is free: it founds, or h
   const error = await failureOf(all.again({ makeMasterOnError: false, clusterip }));
   assertEquals(error.code, "NO_CLUSTER");
   assert(
-    all.others.some(({ address }) => error.message.includes(`left in order is at ${address}`)),
+    all.others.some(({ address }) => error.message.includes(`left is at ${address}`)),
   );
   const node = await all.again({ clusterip: [...clusterip, `localhost:${all.port}`] });
   assert(node.cluster !== all.others[0]?.cluster);
@@ -212,7 +212,7 @@ Deno.test("two clusters that meet at an address say so on both sides, once, with
   assertStringIncludes(told, String(all.others[0]?.cluster));
   assertStringIncludes(told, `muster --myport ${port} --clusterip ${caller?.address}`);
   const noted = all.others.find((other) => notesOf(other).includes("another cluster")) as Node;
-  assertStringIncludes(notesOf(noted), `a node of another cluster, ${node.cluster}, listens`);
+  assertStringIncludes(notesOf(noted), `a node of another cluster, ${node.cluster}, is listening`);
   assertStringIncludes(notesOf(noted), `--myport ${port} --clusterip ${noted.address}`);
   const why = JSON.stringify(await noted.historyOf(all.founder.id));
   assertStringIncludes(why, "a node of another cluster listens at its address");

@@ -63,7 +63,10 @@ Deno.test("the later of two processes of one node stops, and says where the othe
     await Promise.all([watch.look("10.0.0.9:7"), watch.look("10.0.0.9:7")]);
     assertEquals(found.map(({ code }) => code), stops ? ["RUNS_ELSEWHERE"] : [], `${life}`);
     if (stops) {
-      assertStringIncludes(found[0]?.message ?? "", "This node runs at 10.0.0.9:7 already");
+      assertStringIncludes(
+        found[0]?.message ?? "",
+        "This node is already running at 10.0.0.9:7",
+      );
     }
   }
 });
@@ -88,7 +91,7 @@ Deno.test("a frozen process whose place another one has taken stops, once that o
     clock.advance(clock.now() + afterMs);
     await watch.look("10.0.0.9:7");
     assertEquals(found.map(({ code }) => code), stops ? ["RUNS_ELSEWHERE"] : []);
-    if (stops) assertStringIncludes(found[0]?.message ?? "", "Do not start this folder again");
+    if (stops) assertStringIncludes(found[0]?.message ?? "", "Do not use this directory again");
   }
 });
 

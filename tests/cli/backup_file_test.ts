@@ -37,16 +37,16 @@ Deno.test("whatever is wrong with a backup is said, and nothing of it is taken",
   const change = (at: number, fields: Line) => (lines: Line[]) =>
     lines.map((line, each) => each === at ? { ...line, ...fields } : line);
   const table: [harm: (lines: Line[]) => Line[], said: string][] = [
-    [(lines) => lines.slice(1), "it does not begin as one"],
+    [(lines) => lines.slice(1), "it has no backup header"],
     [change(0, { format: 3 }), "its format is 3"],
     [(lines) => [...lines, ...lines], "it continues after its end"],
-    [(lines) => lines.slice(0, -1), "it was cut short"],
-    [(lines) => lines.toSpliced(3, 1), "it was cut short"],
-    [swap, "part 0 is not as written"],
-    [change(2, { chunk: { keys: ["x"] } }), "part 1 is not as written"],
-    [change(3, { checksum: 1 }), "part 2 is not as written"],
-    [change(3, { part: 9 }), "part 2 is not as written"],
-    [change(4, { checksum: 1 }), "it is not as written"],
+    [(lines) => lines.slice(0, -1), "it is truncated"],
+    [(lines) => lines.toSpliced(3, 1), "it is truncated"],
+    [swap, "part 0 is corrupt"],
+    [change(2, { chunk: { keys: ["x"] } }), "part 1 is corrupt"],
+    [change(3, { checksum: 1 }), "part 2 is corrupt"],
+    [change(3, { part: 9 }), "part 2 is corrupt"],
+    [change(4, { checksum: 1 }), "it is corrupt"],
     [(lines) => lines.toSpliced(2, 1, [] as never), "line 3 is not a JSON object"],
   ];
   for (const [harm, said] of table) {

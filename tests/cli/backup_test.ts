@@ -59,7 +59,7 @@ Deno.test("a backup through any member, restored into a folder, is the state of 
     assertEquals(restored.code, 0, restored.err);
     const again = await run(["restore", file, "--data", data, "--json"]);
     assertEquals(again.code, 1);
-    assertStringIncludes(again.err, "of a node already");
+    assertStringIncludes(again.err, "already belongs to a node");
     const store = await openDataFolder(data);
     const node = await startNode({ ...systemPorts(), store }, {
       port: 0,
@@ -103,11 +103,11 @@ Deno.test("a backup that was cut short or changed is refused, and no folder is m
     const whole = Deno.readTextFileSync(file);
     const lines = whole.trim().split("\n");
     const broken: [text: string, says: string][] = [
-      [lines.slice(0, -1).join("\n"), "cut short"],
-      [whole.replace('"value"', '"other"'), "not as written"],
+      [lines.slice(0, -1).join("\n"), "truncated"],
+      [whole.replace('"value"', '"other"'), "corrupt"],
       [lines.toSpliced(1, 1).join("\n"), "part 0"],
       [whole.slice(0, -20), "not a JSON object"],
-      ["", "does not begin as one"],
+      ["", "has no backup header"],
       [whole.replace('"format":1', '"format":9'), "format is 9"],
     ];
     for (const [text, says] of broken) {
@@ -119,7 +119,7 @@ Deno.test("a backup that was cut short or changed is refused, and no folder is m
     const gone = await run(["restore", `${file}.old`, "--data", `${folder}/data`]);
     assertEquals(
       [gone.code, gone.err],
-      [1, `muster: Cannot use the file ${file}.old: there is no such file or folder`],
+      [1, `muster: Cannot use the file ${file}.old: there is no such file or directory`],
     );
     assertEquals([...Deno.readDirSync(folder)].map(({ name }) => name), ["state.backup"]);
   });

@@ -127,5 +127,5 @@ Deno.test("a variable is not asked for where that would need a permission, and o
     assertEquals([environment("HOME"), mayReadVariable?.("HOME"), asked], [undefined, false, []]);
   }
   assertEquals(environment("HOME"), undefined);
-  assertThrows(() => environment("MUSTER_NAME"), UsageError, "MUSTER_NAME is not text in UTF-8");
+  assertThrows(() => environment("MUSTER_NAME"), UsageError, "MUSTER_NAME is not valid UTF-8");
 });

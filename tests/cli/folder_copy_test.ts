@@ -33,6 +33,9 @@ for (const standsMs of [0, 500, 2_000, 10_000]) {
     original.process.resume();
     const { code, err } = await machines.until(Promise.race([later.done, original.done]));
     assertEquals(code, 4);
-    assertMatch(err, /This node (runs|was silent for a while, and runs) at 10\.0\.0\./);
+    assertMatch(
+      err,
+      /This node (is already running|was unresponsive and has been replaced) at 10\.0\.0\./,
+    );
   });
 }

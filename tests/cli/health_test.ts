@@ -75,6 +75,6 @@ Deno.test("status --cluster has a row of each member, also of those that do not 
   assert(ada.uptimeMs > 0 && ada.numbers.uptimeMs > 0);
   assertEquals([grace.name, grace.state, grace.version], ["grace", "dead", null]);
   assertEquals([alan.name, alan.term, alan.uptimeMs], ["alan", null, null]);
-  assertMatch(alan.error, /^it took the connection and said nothing for \d+ ms/);
+  assertMatch(alan.error, /^it accepted the connection but sent nothing for \d+ ms/);
   assertEquals(alan.error.includes("--clusterip"), false);
 });

@@ -164,8 +164,8 @@ Deno.test({
       ["--allow-run", none, 127, "there is no such program"],
       [`--allow-run=${none}`, none, 127, "there is no such program"],
       ["--allow-run", "/no/such/program", 127, "there is no such program"],
-      ["--allow-run", MAIN, 126, "it is not a program that may be executed"],
-      [`--allow-run=${MAIN}`, MAIN, 126, "it is not a program that may be executed"],
+      ["--allow-run", MAIN, 126, "it is not executable"],
+      [`--allow-run=${MAIN}`, MAIN, 126, "it is not executable"],
       ["--allow-run=sh", "cat", 1, "give the permission --allow-run=cat"],
     ];
     await Promise.all(table.map(async ([permission, program, code, says]) => {
@@ -201,7 +201,7 @@ Deno.test({
     child.signal("SIGHUP");
     const { code, err } = await child.ended();
     assertEquals([code, isAlive(Number(pid))], [129, false]);
-    assertMatch(err, /^muster: signals reach sh alone, .*--allow-run=sh,kill\n$/);
+    assertMatch(err, /^muster: signals reach only sh, .*--allow-run=sh,kill\n$/);
   },
 });
 

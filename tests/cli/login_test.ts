@@ -14,7 +14,7 @@ Deno.test("a person who has logged in names neither token nor members, and other
   const machines = new SimulatedMachines();
   const secure = ["--makeMasterOnError", "--secure", "--data", "/node"];
   const node = await machines.node(1, ["--clusterip", "10.0.0.1", ...secure]);
-  await machines.until(node.line(/everything/));
+  await machines.until(node.line(/full access/));
   await machines.node(5, ["--clusterip", "10.0.0.5", "--makeMasterOnError", "--insecure"]);
   const muster = (...args: string[]) => machines.run(args, HOME);
   const login = ["login", "--clusterip", "10.0.0.1", "--token"];
@@ -33,7 +33,8 @@ Deno.test("a person who has logged in names neither token nor members, and other
     [
       [...login, "@/node/join.token"],
       2,
-      "muster: That token lets machines in: to use the cluster ask for a client's token",
+      "muster: That is a join token: clients need an access token (muster token create --role " +
+      "ROLE)",
     ],
     [
       [...login, "@/node/admin.token", "--name", "shop"],
@@ -81,8 +82,8 @@ Deno.test("a plain cluster has no tokens to list, and says so", async () => {
   const { code, err } = await machines.run(["token", "list", ...at]);
   assertEquals([code, err], [
     4,
-    "muster: This cluster is plain: it has neither tokens nor an authority. " +
-    "muster --secure --makeMasterOnError founds a secured one",
+    "muster: This cluster is not secured: it has no tokens or CA. Create a secured cluster with " +
+    "muster --secure --makeMasterOnError",
   ]);
 });
 

@@ -87,7 +87,7 @@ Deno.test("a port in use is exit code 1, a name that is taken 4", async () => {
   const port = node.address.split(":")[1] as string;
   const inUse = await run(["--myport", port, "--clusterip", node.address]);
   assertEquals(inUse.code, 1);
-  assertStringIncludes(inUse.err, `port ${port}: another program listens there`);
+  assertStringIncludes(inUse.err, `port ${port}: the port is already in use`);
   const taken = await run(["--myport", "0", "--clusterip", node.address, "--name", "ada"]);
   assertEquals(taken.code, 4);
   assertStringIncludes(taken.err, "ada");

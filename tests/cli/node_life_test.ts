@@ -20,7 +20,7 @@ Deno.test("a node tells how it came in, what happens, and how it ended", async (
     node.signal("SIGTERM");
     await machines.until(node.done);
   }
-  const alone = "without it nothing can be written; with a third member any one may go";
+  const alone = "without it nothing can be written; add a third member to tolerate any one failure";
   const voters = `Two members have one voter, node1: ${alone}`;
   const { code, out, err } = await first.done;
   assertEquals([code, err, timeless(out)], [0, "", [
@@ -30,9 +30,9 @@ Deno.test("a node tells how it came in, what happens, and how it ended", async (
     "node2 (10.0.0.2:8001) joined: it joined through us",
     voters,
     "node3 (10.0.0.3:8001) joined: it joined through us",
-    "node3 left: it left in order",
+    "node3 left: it left gracefully",
     voters,
-    "node2 left: it left in order",
+    "node2 left: it left gracefully",
     "stopped: got SIGTERM",
   ]]);
   assertEquals(timeless((await second.done).out).slice(0, 3), [
@@ -78,7 +78,7 @@ Deno.test("a node that a call keeps busy leaves at one signal, and ends at once 
       else await machines.pass(Number(each));
     }
     assertEquals(await endOf(machines, node), [...end, ""], signals);
-    const isTold = (await node.done).out.includes("Got SIGHUP, and goes on: it was not started on");
+    const isTold = (await node.done).out.includes("Ignored SIGHUP: the node was not started on");
     assertEquals(isTold, !isOnTerminal, signals);
     assertEquals((await machines.until(call.done)).out, "7");
   }
@@ -130,18 +130,22 @@ Deno.test("a node that is no longer a member says why, and its exit code does to
 
 Deno.test("what a node cannot be started with is said before anything is opened", async () => {
   const machines = new SimulatedMachines();
-  const etcd = "--state-ca, --state-cert, --state-key and --state-user are about an etcd";
+  const etcd = "--state-ca, --state-cert, --state-key and --state-user ";
   const table: [flags: string, code: number, says: string][] = [
     [
       "--force-new-cluster",
       2,
       "--force-new-cluster needs --data DIR: the directory to recover from",
     ],
-    ["--state-user ada", 2, `${etcd}: name it with --state etcds://HOST:PORT`],
+    ["--state-user ada", 2, `${etcd}need --state etcds://HOST:PORT`],
     ["--http-name shop", 2, "--http-name needs --http PORT"],
-    ["--expect 0 --clusterip 10.0.0.1", 2, "Cannot expect 0 nodes: it is 1 to 64"],
-    ["--observer --makeMasterOnError", 2, "An observer (--observer) never votes, and so founds no"],
-    ["--services /none", 1, "Cannot read /none: there is no such file or folder"],
+    ["--expect 0 --clusterip 10.0.0.1", 2, "Cannot expect 0 nodes: the number must be 1 to 64"],
+    [
+      "--observer --makeMasterOnError",
+      2,
+      "An observer (--observer) never votes, so it cannot create a",
+    ],
+    ["--services /none", 1, "Cannot read /none: there is no such file or directory"],
     ["--host 10.0.0.200", 1, "Refusing to listen on 10.0.0.200: beyond loopback anybody"],
   ];
   for (const [flags, code, says] of table) {
@@ -177,29 +181,30 @@ Deno.test("the folder of a secured cluster opens a secured node, and one of a ba
   const machines = new SimulatedMachines();
   const secure = ["--makeMasterOnError", "--secure"];
   const founder = await machines.node(1, [...AT, ...secure, "--data", "/first"]);
-  await machines.until(founder.line(/everything/));
+  await machines.until(founder.line(/full access/));
   const admin = ["--token", "@/first/admin.token"];
   assertEquals((await machines.run(["backup", "/backup", ...AT, ...admin])).code, 0);
   assertStringIncludes(
     (await machines.run(["restore", "/backup", "--data", "/second"])).out,
-    "start with --data /second --secure --makeMasterOnError, as the cluster before was secured",
+    "start with --data /second --secure --makeMasterOnError, because the original cluster was " +
+      "secured",
   );
   founder.signal();
   await machines.until(founder.done);
   const refused: [flags: string[], says: string][] = [
     [
       ["--data", "/first", "--insecure"],
-      "This folder is of a secured cluster, which stays one: leave --insecure away",
+      "This directory belongs to a secured cluster: omit --insecure",
     ],
     [
       ["--data", "/second"],
-      "This folder is from a backup of a secured cluster: say --secure --makeMasterOnError for " +
-      "another one, or --insecure to open it",
+      "This directory is from a backup of a secured cluster: use --secure --makeMasterOnError " +
+      "to secure the new cluster, or --insecure to open it",
     ],
     [
       [...AT, ...secure],
-      "--secure prints the cluster's first tokens on a terminal, or keeps them in --data DIR: " +
-      "here is neither",
+      "--secure needs a terminal to print the cluster's first tokens, or --data DIR to store " +
+      "them",
     ],
   ];
   for (const [flags, says] of refused) {
@@ -228,24 +233,25 @@ Deno.test("a founder gets its first tokens where only it sees them", async () =>
   const at = lines.findIndex((line) => line.startsWith("secured by"));
   const [said = "", admin = "", next, voter = ""] = lines.slice(at);
   const [, , pin = ""] = admin.split("-");
-  assertEquals(said, `secured by authority ${pin.slice(0, 12)}. Keep this, it may do everything:`);
+  assertEquals(
+    said,
+    `secured by CA ${pin.slice(0, 12)}. Keep this admin token safe; it grants full access:`,
+  );
   assertEquals(
     next,
-    "the next machine joins within the hour with " +
-      "muster --clusterip 10.0.0.1:8001 --token @FILE, and in FILE:",
+    "the next machine can join within an hour with muster --clusterip 10.0.0.1:8001 --token " +
+      "@FILE, where FILE contains:",
   );
   assertMatch(`${admin} ${voter}`, /^muster-1-[0-9a-f]{64}-a\S+ muster-1-[0-9a-f]{64}-v\S+$/);
 
   const kept = await machines.node(1, [...secure, "--data", "/node"]);
-  const note = await machines.until(kept.line(/everything/));
+  const note = await machines.until(kept.line(/full access/));
   const files = ["/node/admin.token", "/node/join.token"].map((path) => machines.files.get(path));
   const [, , other = ""] = files[0]?.split("-") ?? [];
   assertStringIncludes(
     note,
-    `secured by authority ${
-      other.slice(0, 12)
-    }: who has /node/admin.token may do everything; the ` +
-      "next machine joins within the hour with muster --clusterip 10.0.0.1:8001 --token @join.token",
+    `secured by CA ${other.slice(0, 12)}: /node/admin.token grants full access; the next ` +
+      "machine can join within an hour with muster --clusterip 10.0.0.1:8001 --token @join.token",
   );
   assertMatch(files.join(""), /^muster-1-\S+-a\S+\nmuster-1-\S+-v\S+\n$/);
   const second = await machines.node(2, [...AT, "--token", "@/node/join.token"]);
@@ -261,7 +267,7 @@ Deno.test("a founder gets its first tokens where only it sees them", async () =>
   await machines.until(kept.done);
   const again = await machines.node(1, ["--data", "/node", "--new-admin-token", "/new"]);
   await machines.until(
-    again.line(/^wrote an admin's token into \/new: revoke those that are lost/),
+    again.line(/^wrote an admin token to \/new: revoke the lost ones/),
   );
   assertEquals([...machines.secrets], ["/node/admin.token", "/node/join.token", "/new"]);
   const listed = await machines.run(["token", "list", ...AT, "--token", "@/new"]);

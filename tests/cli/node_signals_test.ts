@@ -10,7 +10,7 @@ Deno.test("SIGHUP ends a node whose terminal was closed, and no other", async ()
   const service = startProgram(ALONE);
   await service.line(/^ready /);
   service.signal("SIGHUP");
-  await service.line(/SIGHUP, and goes on/);
+  await service.line(/Ignored SIGHUP/);
   service.signal("SIGTERM");
   const { code, out } = await service.done;
   assertEquals(code, 0);

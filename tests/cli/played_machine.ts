@@ -14,7 +14,7 @@ export function filesIn(
     readFile: (path) => {
       const text = files.get(path);
       if (text !== undefined) return Promise.resolve(text);
-      const message = `Cannot read ${path}: there is no such file or folder`;
+      const message = `Cannot read ${path}: there is no such file or directory`;
       return Promise.reject(new ClusterError("NOT_PERMITTED", message));
     },
     replaceFile: (path, isSecret) => {

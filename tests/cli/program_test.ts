@@ -92,7 +92,7 @@ Deno.test({
       'exec "$@"';
     const given = ["sh", "-c", script, "sh", deno, "run", "--allow-net", "--allow-env", main];
     const named = await new Child([...given, "--myport", "0"]).ended();
-    assertEquals([named.code, named.err], [2, "muster: MUSTER_NAME is not text in UTF-8\n"]);
+    assertEquals([named.code, named.err], [2, "muster: MUSTER_NAME is not valid UTF-8\n"]);
     // Whose folders have such names can use the program all the same.
     assertEquals((await new Child([...given, "context"]).ended()).err, "");
   },

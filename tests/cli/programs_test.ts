@@ -88,7 +88,7 @@ Deno.test("a person who calls a worker that ends is told where to look, and that
   await ada.serve("odd", ODD);
   const { code, err } = await run(["call", "odd", '"crash"', "--clusterip", ada.address]);
   assertEquals([code, err.split("\n")], [1, [
-    "muster: The worker is gone: it ended with exit code 7 (muster logs odd)",
+    "muster: The worker is gone: it exited with code 7 (muster logs odd)",
     "The operation may still have taken effect",
   ]]);
 });

@@ -52,7 +52,7 @@ Deno.test("a changed file starts, replaces, scales and ends programs, and no cal
   await using ada = await serving({ kept, odd: { command: COMMAND }, old: { command: COMMAND } });
   const { node, at } = ada;
   for (const name of ["kept", "odd", "old"]) await node.line(new RegExp(`${name}#1 is ready`));
-  assertEquals((await ada.reload()).out, "ada runs what its file says already");
+  assertEquals((await ada.reload()).out, "ada already matches its configuration");
   const pidOf = async (service: string) => (await run(["call", service, '"pid"', ...at])).out;
   const before = await pidOf("kept");
 
@@ -126,8 +126,9 @@ Deno.test("a file with a mistake and a program that is no good change nothing, a
   const failed = await ada.reload();
   assertEquals([failed.code, failed.err], [
     1,
-    'muster: Nothing has changed, for the new "odd" is no good: it ended with exit code 3\n' +
-    "  first\n  last",
+    'muster: Nothing has changed, because the new "odd" failed: it exited with code 3\n' +
+    "  first\n" +
+    "  last",
   ]);
   assertEquals((await run(["call", "odd", "1", ...ada.at])).out, "1");
   const { out } = await run(["ps", ...ada.at]);
@@ -145,7 +146,7 @@ Deno.test("the log tells what operators had done, and a failed reload what the w
   await Deno.writeTextFile(script, "echo out of cake >&2; exit 5\n");
   const failed = await run(["reload", "odd", ...ada.at]);
   assertEquals([failed.code, failed.out.split("\n")], [1, [
-    "ada: odd is not reloaded: it ended with exit code 5",
+    "ada: odd is not reloaded: it exited with code 5",
     "  out of cake",
   ]]);
   assertEquals((await run(["stop", "odd", ...ada.at])).code, 0);
@@ -158,6 +159,6 @@ Deno.test("--config is about a node that was started with a file", async () => {
   const at = ["--clusterip", ada.address];
   assertStringIncludes((await run(["reload", "--config", ...at])).err, "started without a file");
   const both = await run(["reload", "greet", "--config", ...at]);
-  assertEquals([both.code, both.err.includes("about all programs")], [2, true]);
+  assertEquals([both.code, both.err.includes("to all programs")], [2, true]);
   assertEquals((await run(["reload", ...at])).code, 2);
 });

@@ -31,7 +31,7 @@ Deno.test("no node and no command prints what is secret in a secured cluster", a
     ];
     const founder = startProgram([...NODE, "--clusterip", "127.0.0.1:1", ...founding]);
     const address = (await founder.line(/^ready /)).split(" ")[2] as string;
-    await founder.line(/admin\.token may do everything/);
+    await founder.line(/admin\.token grants full access/);
     const through = ["--clusterip", address];
     const token = (name: string) => ["--token", `@${folder}/ada/${name}.token`];
     const second = startProgram([...NODE, ...through, ...token("join"), "--name", "grace"]);

@@ -8,7 +8,7 @@ Deno.test("an admin sees and changes roles, tokens and the authority by commands
     const own = ["--myport", "0", "--profile", "local", "--name", "ada", "--data", `${folder}/ada`];
     const node = startProgram([...found, ...own]);
     const address = (await node.line(/^ready /)).split(" ")[2] as string;
-    await node.line(/admin\.token may do everything/);
+    await node.line(/admin\.token grants full access/);
     const admin = ["--clusterip", address, "--token", `@${folder}/ada/admin.token`];
     const ask = (...args: string[]) => run([...args, ...admin]);
 
@@ -28,7 +28,7 @@ Deno.test("an admin sees and changes roles, tokens and the authority by commands
     const table: [args: string[], words: string][] = [
       [[], "one of --voter, --join and --role"],
       [["--voter", "--join"], "one of --voter, --join and --role"],
-      [["--role", "shop", "--uses", "2"], "--uses is of tokens that let machines in"],
+      [["--role", "shop", "--uses", "2"], "--uses applies only to join tokens"],
       [["--join", "--expires", "2h"], "at most 1h"],
     ];
     for (const [args, words] of table) {

@@ -15,7 +15,7 @@ async function started(args: readonly string[]) {
 Deno.test("a secured cluster is founded, joined, used and left with what the program prints", async () => {
   await inFolder(async (folder) => {
     const founder = await started([...FOUND, "--name", "ada", "--data", `${folder}/ada`]);
-    await founder.line(/admin\.token may do everything/);
+    await founder.line(/admin\.token grants full access/);
     const { address } = founder;
     const admin = ["--clusterip", address, "--token", `@${folder}/ada/admin.token`];
     const through = ["--clusterip", address];
@@ -62,7 +62,7 @@ Deno.test("no line of a secured node's log has a secret, whatever token is shown
     const json = ["--log", "json", "--http", "0"];
     const founder = startProgram([...FOUND, ...json, "--name", "ada", "--data", `${folder}/ada`]);
     const { address } = JSON.parse(await founder.line(/"event":"ready"/));
-    await founder.line(/admin\.token may do everything/);
+    await founder.line(/admin\.token grants full access/);
     const read = (name: string) => Deno.readTextFileSync(`${folder}/ada/${name}`).trim();
     const [admin, join] = [read("admin.token"), read("join.token")];
     const through = (token: string) => ({
@@ -106,11 +106,11 @@ Deno.test("a person who lost the admin's token gets another one from a voter's f
   await inFolder(async (folder) => {
     const data = ["--data", `${folder}/ada`];
     const founder = await started([...FOUND, ...data]);
-    await founder.line(/admin\.token may do everything/);
+    await founder.line(/admin\.token grants full access/);
     founder.signal();
     await founder.done;
     const back = startProgram([...NODE, ...data, "--new-admin-token", `${folder}/new.token`]);
-    await back.line(/^wrote an admin's token/);
+    await back.line(/^wrote an admin token/);
     const address = (await back.line(/^ready /)).split(" ")[2] as string;
     const listed = await run([
       ...["token", "list", "--clusterip", address],
@@ -127,15 +127,15 @@ Deno.test("a node that is started with another cluster's token keeps its own cer
   await inFolder(async (folder) => {
     const own = ["--data", `${folder}/ada`];
     const founder = await started([...FOUND, ...own]);
-    await founder.line(/admin\.token may do everything/);
+    await founder.line(/admin\.token grants full access/);
     founder.signal();
     await founder.done;
     const other = await started([...FOUND, "--data", `${folder}/other`]);
-    await other.line(/admin\.token may do everything/);
+    await other.line(/admin\.token grants full access/);
     const token = ["--token", `@${folder}/other/join.token`];
     const astray = await run([...NODE.slice(0, 4), "--clusterip", other.address, ...token, ...own]);
     assertEquals(astray.code, 4, astray.err);
-    assertStringIncludes(astray.err, "data folder is of cluster");
+    assertStringIncludes(astray.err, "data directory belongs to cluster");
     const back = await started([...NODE, ...own]);
     const admin = ["--clusterip", back.address, "--token", `@${folder}/ada/admin.token`];
     const members = await run(["members", ...admin]);
@@ -150,7 +150,7 @@ Deno.test("a node that is started with another cluster's token keeps its own cer
 Deno.test("a backup of a secured cluster has no secrets, and is not opened without a word", async () => {
   await inFolder(async (folder) => {
     const founder = await started([...FOUND, "--data", `${folder}/ada`]);
-    await founder.line(/admin\.token may do everything/);
+    await founder.line(/admin\.token grants full access/);
     const admin = ["--clusterip", founder.address, "--token", `@${folder}/ada/admin.token`];
     assertEquals((await run(["kv", "put", "colour", "blue", ...admin])).code, 0);
     assertEquals((await run(["backup", `${folder}/state`, ...admin])).code, 0);
@@ -161,7 +161,7 @@ Deno.test("a backup of a secured cluster has no secrets, and is not opened witho
 
     const opened = await run([...NODE, "--insecure", "--data", `${folder}/ada`]);
     assertEquals(opened.code, 2);
-    assertStringIncludes(opened.err, "leave --insecure away");
+    assertStringIncludes(opened.err, "omit --insecure");
 
     const data = ["--data", `${folder}/new`];
     const restored = await run(["restore", `${folder}/state`, ...data]);
@@ -170,7 +170,7 @@ Deno.test("a backup of a secured cluster has no secrets, and is not opened witho
     assertEquals(open.code, 2);
     assertStringIncludes(open.err, "--insecure");
     const successor = await started([...FOUND, ...data]);
-    await successor.line(/admin\.token may do everything/);
+    await successor.line(/admin\.token grants full access/);
     const token = `@${folder}/new/admin.token`;
     const get = ["kv", "get", "colour", "--clusterip", successor.address, "--token", token];
     assertEquals((await run(get)).out, "blue");
@@ -198,14 +198,14 @@ Deno.test("a plain cluster's folder is not secured in its place, and says how it
 Deno.test("a person who asks a plain cluster for its tokens is told that it has none", async () => {
   const node = await found();
   const { err } = await run(["token", "list", "--clusterip", node.address]);
-  assertStringIncludes(err, "This cluster is plain");
+  assertStringIncludes(err, "This cluster is not secured");
   await node.leave();
 });
 
 Deno.test("a member of a secured cluster is removed through itself, and its end is no error", async () => {
   await inFolder(async (folder) => {
     const ada = await started([...FOUND, "--name", "ada", "--data", `${folder}/ada`]);
-    await ada.line(/admin\.token may do everything/);
+    await ada.line(/admin\.token grants full access/);
     const through = ["--clusterip", ada.address];
     const join = ["--myport", "0", "--profile", "local", "--token", `@${folder}/ada/join.token`];
     const bob = await started([...join, ...through, "--name", "bob", "--data", `${folder}/bob`]);

@@ -10,7 +10,7 @@ Deno.test("serve waits for a cluster, joins it without a vote, serves, and leave
   const address = deadAddress();
   const at = ["--clusterip", address, "--profile", "local", "--name", "worker"];
   const serving = startProgram(["serve", "odd", ...at, "--", ...COMMAND]);
-  await serving.line(/join .*nothing listens there; it is waited for/);
+  await serving.line(/join .*nothing listens there; still waiting/);
   await using ada = await found({ name: "ada", port: Number(address.split(":")[1]) });
   await serving.line(/^ready worker /);
   await serving.line(/odd#1 is ready/);
@@ -61,7 +61,7 @@ Deno.test("what cannot be run is said before anything is joined", async () => {
   };
   const table: [run: Promise<{ code: number; err: string }>, code: number, words: string][] = [
     [run(["serve", "x", "--", "no-such-program-there-is"]), 1, "there is no such program"],
-    [run(["serve", "x", "--", "python3 x.py"]), 1, "stands apart from its name"],
+    [run(["serve", "x", "--", "python3 x.py"]), 1, "pass its arguments separately from its name"],
     [run(["serve", "echo", "--", "sh"]), 2, 'NAME has "echo": every node has that service'],
     [run(["serve", "x"]), 2, "Too few arguments"],
     [run(["serve", "--", "python3", "greet.py"]), 2, 'The NAME before "--" is missing'],

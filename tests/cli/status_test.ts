@@ -31,7 +31,7 @@ Deno.test("status shows a person what agreement comes to in rows of its own, whe
   assertMatch(rows.get("consensus") ?? "", /^role=leader term=1 commitIndex=\d+ \S+ \S+$/);
   assertMatch(rows.get("state") ?? "", /^revision=\d+ /);
   assertMatch(rows.get("uptime") ?? "", /^\d+s$/);
-  assertMatch(rows.get("health") ?? "", /^(0: it keeps up|[1-9]: it is late, .+)$/);
+  assertMatch(rows.get("health") ?? "", /^(0: responsive|[1-9]: lagging, .+)$/);
   assertEquals([rows.has("lag"), rows.has("uptimeMs")], [true, false]);
   // Without a copy there is nothing to lag behind.
   const without = rowsOf((await run(["status", "--clusterip", other.address])).out);

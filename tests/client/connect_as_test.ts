@@ -10,9 +10,9 @@ Deno.test("a client that uses a node shows a token for programs, or none, and no
     tokenText(tokenOf(kind, "a".repeat(64), "b".repeat(10), "c".repeat(40)));
   const table: [token: string | undefined, comes: string][] = [
     [undefined, "No member answers"],
-    ["of my own making", "That is not a token for programs"],
-    [text("voter"), "That is not a token for programs"],
-    [text("join"), "That is not a token for programs"],
+    ["of my own making", "That is not an access token"],
+    [text("voter"), "That is not an access token"],
+    [text("join"), "That is not an access token"],
     [text("admin"), "it is secured"],
     [text("client"), "it is secured"],
   ];

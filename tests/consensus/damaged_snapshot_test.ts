@@ -15,7 +15,7 @@ class DamagedStore extends MemoryStore {
 
 function damaged(): Iterable<Json> {
   const next = () => {
-    throw new ClusterError("STORE_FAILED", "its snapshot is not as written");
+    throw new ClusterError("STORE_FAILED", "its snapshot is corrupt");
   };
   return { [Symbol.iterator]: () => ({ next }) };
 }
@@ -33,5 +33,5 @@ Deno.test("a master whose snapshot is damaged stops and says so, instead of tryi
   const message: Message = { ...answer, hintIndex: 0, hintTerm: 0 };
   raft.step({ type: "message", from: "n2", message });
   await settled();
-  assertEquals(failures.map(({ message }) => message), ["its snapshot is not as written"]);
+  assertEquals(failures.map(({ message }) => message), ["its snapshot is corrupt"]);
 });

@@ -30,7 +30,7 @@ Deno.test("a contradiction ends the node, names the other and says what to do", 
     const [error] = seen.failed;
     assertEquals([error?.code, error?.retryable], ["DIVERGED", false]);
     assertEquals(error?.details, { index: 7, how });
-    for (const word of ["7", "ada", "folder", "empty folder"]) {
+    for (const word of ["7", "ada", "directory", "empty directory"]) {
       assertStringIncludes(error?.message ?? "", word);
     }
   }

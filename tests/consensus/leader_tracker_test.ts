@@ -10,7 +10,7 @@ Deno.test("why the master changed is said in the words of those who read it", ()
     [{ granted: 1, voters: 1, cause: "no leader was heard" }, "it is the only voter"],
     [
       { granted: 2, voters: 3, cause: "the link to the leader broke" },
-      "elected by 2 of 3 voters: the link to the master broke",
+      "elected by 2 of 3 voters: the connection to the master broke",
     ],
     ["the voters changed", "the voters changed"],
     ["no majority of the voters answers", "no majority of the voters answers"],

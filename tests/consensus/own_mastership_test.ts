@@ -67,7 +67,7 @@ Deno.test("a master that stepped down is not talked into being it again by who h
   tell(SELF, 2);
   assertEquals([governance.leader, changes], [undefined, []]);
   tell(OTHER, 2);
-  assertEquals([governance.leader, changes], [OTHER, ["the master said so"]]);
+  assertEquals([governance.leader, changes], [OTHER, ["announced by the master"]]);
   governance.stop();
 });
 
@@ -136,7 +136,7 @@ Deno.test("a node that hears a master by consensus hears what it says of copies,
     connection.message(leadershipMessage(view));
     assertEquals(governance.counts, view.counts);
   }
-  assertEquals(changes, ["the master said so", "the master said so"]);
+  assertEquals(changes, ["announced by the master", "announced by the master"]);
   governance.stop();
 });
 

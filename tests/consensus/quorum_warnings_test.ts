@@ -39,8 +39,8 @@ const CASES: readonly (readonly [what: string, view: VotersView, beginnings: str
       hasCopy: true,
     },
     [
-      "ada is an observer, and by its folder the only voter all the same: it gives its vote up when " +
-      "a member that may vote has joined it",
+      "ada is an observer, but its data directory makes it the only voter: it will give up its " +
+      "vote when a member that may vote joins",
     ],
   ],
   [
@@ -167,7 +167,7 @@ Deno.test("a voter that runs again without its folder is missed all the same, an
   const again = { id: "c", name: "grace", state: "alive", ...at } as Member;
   const seen = { self: "a", voters: ["a", "b"], names, member: () => undefined, unheard: ["b"] };
   const advice = (members: Member[]) => missingAdvice(missingVoters({ ...seen, members }));
-  assertEquals(advice([again]).includes("grace with the data folder that voted"), true);
+  assertEquals(advice([again]).includes("grace with its original data directory"), true);
   for (const other of [{ state: "dead" }, { id: "b" }, { address: "ada:8001" }] as const) {
     assertEquals(advice([{ ...again, ...other }]).includes("folder"), false);
   }
@@ -229,15 +229,15 @@ Deno.test("with two members status says who has what, in one sentence each", () 
   const counted = (copies: number) =>
     quorumWarnings({ ...two, leader: "a", counts: { copies, disks: copies } });
   assertEquals(counted(2).map((note) => note.split("; ")[1]), [
-    "grace has all that it acknowledges, too",
+    "grace also stores every acknowledged write",
   ]);
   assertEquals(counted(1).map((note) => note.split("; ")[1]), [
-    "there is one copy, for grace is not in step",
+    "there is one copy, because grace is not in sync",
   ]);
   const members = [ADA, { ...GRACE, state: "dead" }] as const;
   const alone = { ...two, members, leader: "a" };
   assertEquals(quorumWarnings({ ...alone, counts: { copies: 1, disks: 1 } }), [
-    "There is one copy of what is written now, for grace is not here: start it again",
+    "New writes have only one copy, because grace is down: start it again",
   ]);
   assertEquals(quorumWarnings({ ...alone, learners: [], counts: { copies: 1, disks: 1 } }), []);
 });
@@ -254,18 +254,19 @@ Deno.test("the second of two says what its folder has, and no more than it can k
   };
   assertEquals(
     kept(true),
-    "ada was the only voter; this folder has everything that ada acknowledged as long as this node " +
-      "heard it, up to entry 7; what it may have acknowledged alone since is in its folder alone: if that " +
-      "one is lost for good, this node goes on from here with --force-new-cluster",
+    "ada was the only voter; this directory has everything that ada acknowledged while " +
+      "connected to this node, up to entry 7; any later writes are only in that node's " +
+      "directory: if that voter is lost for good, restart this node with --force-new-cluster",
   );
   assertEquals(
     kept(false),
-    "ada was the only voter; this folder has everything up to entry 7, and nothing that ada acknowledged " +
-      "later: if that one is lost for good, this node goes on from here with --force-new-cluster",
+    "ada was the only voter; this directory has everything up to entry 7, and nothing that ada " +
+      "acknowledged later: if that voter is lost for good, restart this node with " +
+      "--force-new-cluster",
   );
   assertEquals(
     kept(false, ["alan"])?.split(", ").at(-1),
-    "the one of this node and alan that has the latest entry goes on with --force-new-cluster",
+    "restart whichever of this node and alan has the latest entry with --force-new-cluster",
   );
 });
 
@@ -322,8 +323,8 @@ Deno.test("the first that left in order, started again alone, is told whom it wa
   const missing = missingVoters({ ...seen, voters: [], member: () => undefined });
   const view = { members, leader: undefined, voters: [], hasCopy: false, missing };
   assertEquals(quorumWarnings(view), [
-    "There is no master: no member that is here knows who votes; start those that are away: " +
-    "last (last:1); until then nothing can be written, but members and calls work",
+    "There is no master: no reachable member knows the voters; start the missing members: last " +
+    "(last:1); until then nothing can be written, but members and calls work",
   ]);
   assertEquals(
     missingVoters({ ...seen, voters: ["self"], member: () => undefined }).away,

@@ -36,6 +36,6 @@ Deno.test("one that may not says why, until something is applied", () => {
     readiness.check();
     return `${code}: ${message}`.split("majority: ")[1];
   };
-  assertEquals(why(), "its copy of the state has not come yet");
-  assertEquals(why(restored(0, 1))?.includes("which of the 1 entries of its log"), true);
+  assertEquals(why(), "it has not received a copy of the state yet");
+  assertEquals(why(restored(0, 1))?.includes("which of its 1 log entries"), true);
 });

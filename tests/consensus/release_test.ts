@@ -133,7 +133,7 @@ Deno.test("only the master lets voters go, and only those that are named", async
 
 Deno.test("a member that cannot be done without stays, and the error says whom that waits for", async () => {
   const cost = "Without its vote no majority of the voters is left";
-  const price = "or remove it at that price (--force)";
+  const price = "or remove it anyway (--force)";
   const table: [silent: string[], leader: string, missing: string[], words: string][] = [
     [[SILENT], SELF, ["node 3"], "no answer from node 3 in 8 s, so it stays; start that one again"],
     [
@@ -143,7 +143,7 @@ Deno.test("a member that cannot be done without stays, and the error says whom t
       "no answer from node 1, node 3 in 8 s, so it stays; start those again",
     ],
     // Another leads, and it does not say why.
-    [[], VOTER, [], "no master let it go in 8 s, so it stays; try again"],
+    [[], VOTER, [], "no master released it in 8 s, so it stays; try again"],
   ];
   for (const [silent, leader, missing, words] of table) {
     const mastery = new Mastery();
@@ -179,7 +179,7 @@ Deno.test("a node that is removed by force goes, and what that costs is said", a
     assertEquals((await mastery.comesTo(removing))[0], code);
     const cost =
       "Without its vote no majority of the voters is left: nothing can be written until " +
-      "node 3 is there again";
+      "node 3 is back";
     assertEquals(mastery.warned, isForced ? [cost] : []);
   }
 });

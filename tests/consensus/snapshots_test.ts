@@ -128,7 +128,7 @@ Deno.test("a snapshot that comes is given up when another is begun, and is not l
   reader.take(header);
   const taking = snapshots.take(3, machine);
   for (const go of [() => reader.take(header), () => reader.finish()]) {
-    assertThrows(go, ClusterError, "Another snapshot was begun");
+    assertThrows(go, ClusterError, "Another snapshot has started");
   }
   // The snapshot on disk may be of that index.
   const old = snapshots.receive(3, 3, machine);

@@ -30,9 +30,9 @@ for (const [text, host, port] of SOUND) {
 }
 
 const FAULTY: [text: string, why: string][] = [
-  ["", "write HOST:PORT"],
-  ["localhost", "write HOST:PORT"],
-  ["::1:8001", "an IPv6 address stands in brackets"],
+  ["", "expected HOST:PORT"],
+  ["localhost", "expected HOST:PORT"],
+  ["::1:8001", "an IPv6 address in brackets"],
   [":8001", '"" is not a host'],
   ["-a:8001", '"-a" is not a host'],
   ["a-:8001", '"a-" is not a host'],
@@ -40,11 +40,11 @@ const FAULTY: [text: string, why: string][] = [
   ["[127.0.0.1]:8001", '"127.0.0.1" is not a host'],
   ["[]:8001", '"" is not a host'],
   [`${"a".repeat(255)}:1`, "is not a host"],
-  ["a:0", "the port is a number from 1 to 65535"],
-  ["a:65536", "the port is a number from 1 to 65535"],
-  ["a:", "the port is a number from 1 to 65535"],
-  ["a:8e3", "the port is a number from 1 to 65535"],
-  ["a:+1", "the port is a number from 1 to 65535"],
+  ["a:0", "the port must be a number from 1 to 65535"],
+  ["a:65536", "the port must be a number from 1 to 65535"],
+  ["a:", "the port must be a number from 1 to 65535"],
+  ["a:8e3", "the port must be a number from 1 to 65535"],
+  ["a:+1", "the port must be a number from 1 to 65535"],
 ];
 
 for (const [text, why] of FAULTY) {

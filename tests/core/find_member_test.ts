@@ -131,7 +131,7 @@ Deno.test("an error lists up to eight members, with a name only once where that 
   const said = (count: number) => failure(() => findMember(many(count), "0189")).message;
   assertEquals(
     said(2),
-    '"0189" means 2 members, give the id of one: 01891, a:1, alive; 01890, a:1, alive',
+    '"0189" matches 2 members, give the id of one: 01891, a:1, alive; 01890, a:1, alive',
   );
   assertEquals([said(8).includes("more"), said(9).endsWith("; and 1 more")], [false, true]);
 });

@@ -82,9 +82,9 @@ Deno.test("the first number that would become another is named, with what it wou
     ["9007199254740993", "The number 9007199254740993 would become 9007199254740992"],
     ["0.1000000000000000055", "would become 0.1"],
     ['{"a":1,"b":[-9007199254740993]}', "The number -9007199254740993 would"],
-    ["1e400", "The number 1e400 is larger than any number that is kept"],
+    ["1e400", "The number 1e400 is out of range"],
     ["1e-400", "would become 0"],
-    ["[1e400,9007199254740993]", "1e400 is larger"],
+    ["[1e400,9007199254740993]", "1e400 is out of range"],
     ["1".repeat(61), `The number ${"1".repeat(60)}… would become 1.11`],
   ];
   for (const [json, told] of table) assertStringIncludes(inexactNumberIn(json) ?? "", told);
@@ -118,7 +118,7 @@ Deno.test("a key that stands twice in one object is named, however it is written
     [`{"${"k".repeat(80)}":1,"${"k".repeat(80)}":2}`, `"${"k".repeat(59)}…`],
   ];
   for (const [json, key] of table) {
-    assertStringIncludes(lossIn(json) ?? "", `The key ${key} stands twice in one object`);
+    assertStringIncludes(lossIn(json) ?? "", `The key ${key} appears twice in one object`);
   }
   assertStringIncludes(lossIn("9007199254740993") ?? "", "would become");
 });

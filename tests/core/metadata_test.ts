@@ -27,7 +27,7 @@ Deno.test("a person's tags have half of that room, and no name of the program's 
   const room = most - '{"k":""}'.length;
   checkTags({ k: "x".repeat(room) });
   assertThrows(() => checkTags({ k: "x".repeat(room + 1) }), TypeError, `over ${most} bytes`);
-  assertThrows(() => checkTags({ "muster.x": "" }), TypeError, "is the program's own");
+  assertThrows(() => checkTags({ "muster.x": "" }), TypeError, "is reserved");
 });
 
 Deno.test("a node's name has no spaces, is not too long, and does not mean who leads", () => {
@@ -39,7 +39,7 @@ Deno.test("a node's name has no spaces, is not too long, and does not mean who l
     ["a b", "characters without spaces"],
     ["a\u0007", "characters without spaces"],
     ["x".repeat(2_000), "characters without spaces"],
-    ["Master", "it means whichever node is the master"],
+    ["Master", "it is reserved for the current master"],
   ];
   for (const [name, says] of table) {
     if (says === undefined) checkNodeName(name);

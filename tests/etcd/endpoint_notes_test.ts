@@ -23,10 +23,12 @@ Deno.test("the notes name the endpoints of an etcd that fail, and what that mean
       "etcd does not answer at 10.0.0.2:2379; it does at the other endpoints",
     ]],
     [[ANSWERS, REFUSED], false, [`${where}; it does at the other endpoints`]],
-    [[ANSWERS], true, ["There is no master: one follows when the lease of the last has ended"]],
+    [[ANSWERS], true, [
+      "There is no master: one will be elected when the previous master's lease expires",
+    ]],
     [[FULL, { ...FULL, address: "10.0.0.4:2379" }], false, [
-      "etcd is full, and takes no writes but deletions: delete keys, compact and defragment it, " +
-      "then etcdctl alarm disarm",
+      "etcd is full, and accepts only deletions: delete keys, compact and defragment it, then " +
+      "etcdctl alarm disarm",
     ]],
     [[REFUSED], true, [
       `${where}: until it does nothing can be read or written, and there is no master; members, ` +

@@ -27,8 +27,7 @@ async function refused(error: EtcdError): Promise<[code: string, message: string
 }
 
 Deno.test("a node that etcd refuses is told at once what to look at", async () => {
-  const look =
-    "look at --state-user and its password, or at --state-ca, --state-cert and --state-key";
+  const look = "check --state-user and its password, or --state-ca, --state-cert and --state-key";
   const table: [of: number, says: string, code: string, advice: string][] = [
     [ETCD_CODES.UNAUTHENTICATED, "no certificate", "UNAUTHENTICATED", look],
     [ETCD_CODES.INVALID_ARGUMENT, "etcdserver: authentication failed", "UNAUTHENTICATED", look],
@@ -54,8 +53,8 @@ Deno.test("a node that finds no etcd says where it looked, after five seconds", 
   const { code, message, details } = await failureOf(engineOnEtcd(client, ports, "/m/"));
   assertEquals([code, message], [
     "NO_CLUSTER",
-    "No etcd answers at 10.0.0.5:2379 (connection refused): look whether it runs there, and " +
-    "whether it has a leader",
+    "No etcd answers at 10.0.0.5:2379 (connection refused): check that it is running and has a " +
+    "leader",
   ]);
   assertEquals((details?.["tried"] as { address: string }[]).length, 1);
   assertEquals([clock.now() > 4_500, clock.now() <= 5_000], [true, true]);

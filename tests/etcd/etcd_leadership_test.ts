@@ -63,9 +63,9 @@ Deno.test("each change of who leads is told once, with its reason", async () => 
   played.set({ id: "c", state: "alive" });
   played.set({ id: "b", state: "suspect" });
   assertEquals(told, [
-    "undefined -> b: etcd says so",
+    "undefined -> b: reported by etcd",
     "b -> undefined: its lease ended",
-    "undefined -> b: etcd says so",
+    "undefined -> b: reported by etcd",
   ]);
   assertEquals([played.told, played.leading], [[], []], "they know it from etcd");
 });
@@ -245,7 +245,7 @@ Deno.test("how etcd is, is asked once in two seconds, however often somebody loo
 Deno.test("a state is claimed once, and with a table that this node does not know never", async () => {
   using played = new PlayedLeadership();
   const { leadership, etcd, clock } = played;
-  const where = `What begins with "${PREFIX}" in etcd`;
+  const where = `The prefix "${PREFIX}" in etcd`;
   const put = (key: string) => etcd.client().call("put", { key: bytes(PREFIX + key) });
   await put("t/tally");
   for (let time = 0; time < 2; time++) {

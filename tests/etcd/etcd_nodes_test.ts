@@ -38,7 +38,10 @@ Deno.test("a cluster on etcd has a master and no voters, and all that members ca
   assertEquals([consensus, notes], [undefined, []]);
   assertEquals((shown as { kind: string }).kind, "etcd");
   const { code, message } = await failureOf(a.call("muster.backup", { op: "begin" }));
-  assertEquals([code, message], ["NOT_SUPPORTED", "The state is etcd's: use etcdctl snapshot"]);
+  assertEquals([code, message], [
+    "NOT_SUPPORTED",
+    "The state is stored in etcd: use etcdctl snapshot",
+  ]);
 
   assertEquals((await failureOf(b.transfer("c"))).code, "BAD_REQUEST");
   assertEquals(await c.transfer("b"), b.id);
@@ -140,7 +143,7 @@ Deno.test("a folder with a restored state is not started on an etcd, and says ho
     restored.start({}, [], { startEngine: () => Promise.resolve(engine) }),
   );
   assertEquals(code, "ENGINE_MISMATCH");
-  assertStringIncludes(message, "restored from a backup, and has the state in it: start the node");
+  assertStringIncludes(message, "restored from a backup and contains the state: start the node");
   const node = await restored.start({ makeMasterOnError: true });
   await eventually("it leads", () => node.master === node.id, [node]);
   await restored.end();

@@ -75,7 +75,7 @@ Deno.test("a table that lives in keys is changed by its commands, and read as ke
   await policies.apply({ type: "policies-set", service: "greet", policy: { retries: 1 } });
   assertEquals((await state.kv.get("$policy/greet"))?.value, { retries: 1 });
   const { message } = assertThrows(() => policies.copy, ClusterError);
-  assertEquals(message, 'The table "policies" is keys: read these');
+  assertEquals(message, 'The table "policies" is stored as keys: read those instead');
   assertEquals((await failureOf(policies.read())).code, "NOT_SUPPORTED");
   assertEquals(state.start(), undefined);
   assertThrows(() => state.table({ ...TALLY, name: "other" }), TypeError, 'no table "other"');

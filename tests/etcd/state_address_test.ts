@@ -52,14 +52,14 @@ Deno.test("files and a user belong to the state that they are for", async () => 
   assertEquals(secured?.access, { endpoints: ["a:2379"], tls });
   assertEquals(await readEtcdAccess({ url: "embedded" }, read), undefined);
   const table = [
-    [{ url: "embedded", key: "k" }, "about an etcd"],
+    [{ url: "embedded", key: "k" }, "need --state etcds://"],
     [{ url: "etcd://a", key: "k" }, "etcds://"],
     [{ url: "etcd://a", cert: "c", key: "k" }, "etcds://"],
-    [{ url: "etcds://a", key: "k" }, "belong together"],
+    [{ url: "etcds://a", key: "k" }, "must be used together"],
     [{ url: "etcd://a", user: "ada", password: "" }, "--state-password-file"],
-    [{ url: "embedded", user: "ada" }, "about an etcd"],
+    [{ url: "embedded", user: "ada" }, "need --state etcds://"],
     [{ url: "etcd://a", ca: "ca" }, "etcds://"],
-    [{ url: "etcds://a", cert: "c" }, "belong together"],
+    [{ url: "etcds://a", cert: "c" }, "must be used together"],
     [{ url: "etcd://a", user: "ada" }, "--state-password-file"],
   ] as const;
   for (const [choice, part] of table) {

@@ -116,7 +116,7 @@ const SERVERS: readonly [what: string, says: Uint8Array | undefined, isFirst: bo
   ["TLS", Uint8Array.of(0x15, 3, 1, 0, 2, 2, 10), false],
   ["HTTP/2", HTTP2_SETTINGS, true],
   ["another protocol", Uint8Array.of(0xff, 0xfd, 0x18, 0xff), true],
-  ["it ended, or is not Muster", undefined, true],
+  ["it exited, or is not Muster", undefined, true],
 ];
 
 for (const [what, says, isFirst] of SERVERS) {
@@ -159,7 +159,7 @@ Deno.test("a server that says nothing is given up in time, and the error says so
     ["kv", "get", "a", "--clusterip", server.address, "--timeout", "300ms"],
   );
   assertEquals(code, 3);
-  assertStringIncludes(err, "it hangs, or is not Muster");
+  assertStringIncludes(err, "it is hung, or is not Muster");
 });
 
 /** Accepts connections, and says always the same; nothing keeps them open. */

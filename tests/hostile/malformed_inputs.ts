@@ -25,7 +25,7 @@ export const BROKEN: readonly Attack[] = [
   attack("bytes that are not UTF-8", frame(bytesOf(0x7b, 0xff)), "BAD_MESSAGE", "not UTF-8"),
   attack("text that is not JSON", frame("hello?"), "BAD_MESSAGE", "not JSON: hello?"),
   attack("JSON that is no object", frame("[1"), "BAD_MESSAGE", "not JSON"),
-  attack("a number", frame("42"), "BAD_MESSAGE", "A message is a JSON object"),
+  attack("a number", frame("42"), "BAD_MESSAGE", "A message must be a JSON object"),
   attack("no type", frame('{"id":1}'), "BAD_MESSAGE", 'needs a "type"'),
   attack("a type that is no text", frame('{"type":{}}'), "BAD_MESSAGE", 'needs a "type"'),
   attack(

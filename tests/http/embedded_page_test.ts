@@ -21,10 +21,10 @@ Deno.test("a program's own node shows the page, and the cluster over HTTP", asyn
 
 Deno.test("an address of HTTP that makes no sense is refused before the node starts", async () => {
   const cases = [
-    [{ http: "0.0.0.0:8080" }, "http listens on this machine alone, and not on 0.0.0.0"],
+    [{ http: "0.0.0.0:8080" }, "http listens on loopback only, not on 0.0.0.0"],
     [{ http: 70_000 }, "http: "],
     [{ http: 0, httpName: ["a/b"] }, 'httpName "a/b" is not HOST[:PORT]'],
-    [{ httpName: ["muster.example"] }, "give http, too"],
+    [{ httpName: ["muster.example"] }, "needs the http option"],
   ] as const;
   for (const [options, message] of cases) {
     await assertRejects(() => join({ ...FOUND, ...options }), TypeError, message);

@@ -143,11 +143,11 @@ Deno.test("keys are read and written as by the commands", async (t) => {
     const put = (body: BodyInit) => fetch(`${kv}/n`, { method: "PUT", headers: JSON_TYPE, body });
     const bodies: [BodyInit, number, RegExp][] = [
       ["9007199254740993", 400, /9007199254740993 would become 9007199254740992/],
-      ['{"a":1,"a":2}', 400, /The key "a" stands twice/],
+      ['{"a":1,"a":2}', 400, /The key "a" appears twice/],
       ["{", 400, /Invalid body/],
       [Uint8Array.of(0x22, 0xff, 0x22), 400, /UTF-8/],
       [JSON.stringify("x".repeat(2 ** 21)), 413, /1048576 bytes/],
-      ["", 400, /Which value\?/],
+      ["", 400, /Missing value/],
     ];
     for (const [body, status, message] of bodies) {
       const response = await put(body);
@@ -259,16 +259,16 @@ Deno.test("a request that makes no sense is refused, and says what would", async
   await using cluster = await pair();
   const kv = "/api/v1/kv";
   const table: [method: string, path: string, headers: object, words: RegExp][] = [
-    ["PUT", `${kv}/`, {}, /^Which key\?/],
-    ["GET", `${kv}/a?revision=last`, {}, /^Invalid revision "last": it is a number/],
+    ["PUT", `${kv}/`, {}, /^Missing key/],
+    ["GET", `${kv}/a?revision=last`, {}, /^Invalid revision "last": expected a number/],
     ["GET", `${kv}?limit=-1`, {}, /^Invalid limit "-1"/],
     ["GET", `${kv}/a?revision=9999999999999999`, {}, /^Invalid revision/],
-    ["GET", `${kv}/%ff`, {}, /^"%ff" is not UTF-8/],
-    ["PUT", `${kv}/a`, { "If-Match": "*" }, /^Say If-Match: REVISION/],
-    ["PUT", `${kv}/a`, { "If-None-Match": "7" }, /^Say If-Match: REVISION/],
-    ["PUT", `${kv}/a`, { "If-Match": "1", "If-None-Match": "*" }, /^Say If-Match: REVISION/],
-    ["DELETE", `${kv}/a`, { "If-None-Match": "*" }, /^What is deleted is there: say If-Match/],
-    ["POST", "/api/v1/call/echo?timeout=61m", {}, /it is at most 1h/],
+    ["GET", `${kv}/%ff`, {}, /^"%ff" is not percent-encoded UTF-8/],
+    ["PUT", `${kv}/a`, { "If-Match": "*" }, /^Use If-Match: REVISION/],
+    ["PUT", `${kv}/a`, { "If-None-Match": "7" }, /^Use If-Match: REVISION/],
+    ["PUT", `${kv}/a`, { "If-Match": "1", "If-None-Match": "*" }, /^Use If-Match: REVISION/],
+    ["DELETE", `${kv}/a`, { "If-None-Match": "*" }, /^A conditional DELETE needs If-Match/],
+    ["POST", "/api/v1/call/echo?timeout=61m", {}, /expected at most 1h/],
   ];
   for (const [method, path, headers, words] of table) {
     const body = method === "PUT" || method === "POST" ? 1 : undefined;
@@ -296,7 +296,7 @@ Deno.test("a plain cluster is not opened over HTTP to other machines, unless tha
   };
   const refused = await assertRejects(() => start(false), ClusterError);
   assertEquals(refused.code, "NOT_PERMITTED");
-  assertMatch(refused.message, /^Refusing to speak HTTP on 0\.0\.0\.0: [^]*--insecure/);
+  assertMatch(refused.message, /^Refusing to serve HTTP on 0\.0\.0\.0: [^]*--insecure/);
   await (await start(true)).leave();
 });
 

@@ -250,7 +250,7 @@ async function logsIn(browser: Browser): Promise<void> {
     const own = ["--myport", "0", "--profile", "local", "--data", `${folder}/ada`, "--http", "0"];
     const node = startProgram([...found, ...own]);
     const url = (await node.line(/status page: /)).split(" ").at(-1) as string;
-    await node.line(/admin\.token may do everything/);
+    await node.line(/admin\.token grants full access/);
     const token = Deno.readTextFileSync(`${folder}/ada/admin.token`).trim();
     const page = await open(browser, url, []);
     await page.getByLabel(/This cluster is secured/).fill(`${token.slice(0, -4)}0000`);

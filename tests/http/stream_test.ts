@@ -78,7 +78,7 @@ Deno.test("in a secured cluster a request may do what its token may, for as long
     const node = startProgram([...found, ...own]);
     const url = (await node.line(/status page: /)).split(" ").at(-1)?.slice(0, -1) as string;
     const address = (await node.line(/^ready /)).split(" ")[2] as string;
-    await node.line(/admin\.token may do everything/);
+    await node.line(/admin\.token grants full access/);
     const admin = ["--clusterip", address, "--token", `@${folder}/ada/admin.token`];
     const token = (await run(["token", "create", "--role", "read-only", ...admin])).out;
     const id = token.split("-")[3] as string;

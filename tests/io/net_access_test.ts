@@ -14,7 +14,7 @@ Deno.test("an address that cannot be listened on says why, and what to do", () =
     [
       new PermissionDenied("os error 13"),
       "NOT_PERMITTED",
-      "more rights; choose another with --myp",
+      "privileges; choose another with --myp",
     ],
     [new Error("odd (os error 5)"), "NOT_PERMITTED", "port 80: odd"],
   ];
@@ -39,7 +39,7 @@ Deno.test("why nobody was reached is told in words, and whether the name is the 
       ...{ kind: "reset", message: "the connection was reset" },
     }],
     [coded("EMFILE"), {
-      ...{ kind: "unreachable", message: "this process has no file left for a connection" },
+      ...{ kind: "unreachable", message: "this process has too many open files" },
     }],
     [coded("EHOSTUNREACH"), { kind: "unreachable", message: "os error", isNameUnknown: false }],
     [new Error("failed to lookup address"), {

@@ -108,7 +108,7 @@ Deno.test("a stranger may say and be owed a little, until it has shown who it is
   owed.link.send(SMALL);
   assertEquals(
     owed.recorder.failures[0]?.message,
-    "The other side does not read: 65536 bytes wait for it",
+    "The other side is not reading: 65536 bytes are queued for it",
   );
 
   const known = open({}, stranger);

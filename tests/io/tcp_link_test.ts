@@ -161,7 +161,7 @@ Deno.test("a queue at its hard limit breaks the link, with the reason", async ()
   }
   assert(sent >= 95 && sent <= 100, `${sent} messages of 1 kB are the limit of 100 kB`);
   assertEquals(recorder.failures, [
-    { kind: "local", message: "The other side does not read: 100000 bytes wait for it" },
+    { kind: "local", message: "The other side is not reading: 100000 bytes are queued for it" },
   ]);
   bare.close();
 });
@@ -443,7 +443,7 @@ Deno.test("a connection over the limit is told so and closed, the others stay", 
   assertEquals(JSON.parse(text ?? ""), {
     type: "error",
     code: "OVERLOADED",
-    message: "This node has 2 connections already; try another member",
+    message: "This node already has 2 connections; try another member",
     retryable: true,
   });
   await bare[0].write(frame('{"type":"a"}'));

@@ -84,7 +84,7 @@ Deno.test("what a member tells that cannot be is a warning that names the member
   hear({ ...recordOf(3), incarnation: -1 });
   const [warning, ...others] = events as { event: string; code: string; message: string }[];
   assertEquals([warning?.event, warning?.code, others], ["warning", "BAD_MESSAGE", []]);
-  assertStringIncludes(warning?.message ?? "", "Rejected what n1 told: ");
+  assertStringIncludes(warning?.message ?? "", "Rejected what n1 sent: ");
   service.stop();
 });
 
@@ -196,7 +196,7 @@ Deno.test("a member that refuses our dials, though others reach it, is a warning
   refuse();
   const [warning, ...others] = events as { event: string; code: string; message: string }[];
   assertEquals([warning?.event, warning?.code, others], ["warning", "UNREACHABLE", []]);
-  assertStringIncludes(warning?.message ?? "", "does not reach n1 at 10.0.0.1:1");
+  assertStringIncludes(warning?.message ?? "", "cannot reach n1 at 10.0.0.1:1");
   service.stop();
 });
 

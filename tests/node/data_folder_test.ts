@@ -36,7 +36,7 @@ Deno.test("a folder that makes no sense is refused before anything is started", 
 Deno.test("a folder of a secured cluster, or of a backup of one, is not opened without a word", async () => {
   const table: [identity: object, insecure: boolean, says: string][] = [
     [{ restored: { isSecured: true } }, false, "from a backup of a secured cluster"],
-    [{ certified: {} }, true, "of a secured cluster, which stays one"],
+    [{ certified: {} }, true, "to a secured cluster"],
   ];
   for (const [identity, insecure, says] of table) {
     const data = await Deno.makeTempDir({ prefix: "muster-data-" });

@@ -15,6 +15,6 @@ Deno.test("a node that is given up while it joins ends, and says why", async () 
     if (isLate) giving.abort("enough");
     const { code, message, retryable } = await starting;
     assertEquals([code, retryable], ["SHUTTING_DOWN", false]);
-    assertEquals(message, "Told to end while joining: enough");
+    assertEquals(message, "Stopped while joining: enough");
   }
 });

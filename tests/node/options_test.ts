@@ -83,7 +83,7 @@ Deno.test("a node that has a certificate may listen anywhere, and votes if that 
     assertEquals([complete.voter, "muster.observer" in complete.tags], [voter, !voter]);
   }
   const both = () => completeOptions({ expect: 3, makeMasterOnError: true });
-  assertStringIncludes(assertThrows(both, TypeError).message, "one of the two ways");
+  assertStringIncludes(assertThrows(both, TypeError).message, "cannot be combined");
 });
 
 for (const host of ["127.0.0.1", "127.1.2.3", "localhost", "::1"]) {

@@ -14,8 +14,7 @@ async function faultOf(ask: () => unknown): Promise<string> {
 const wrong = (value: unknown): any => value;
 
 const CONTROLLER = { signal: wrong(new AbortController()) };
-const NO_SIGNAL =
-  "TypeError: Invalid signal: it is an AbortSignal, as the signal of an AbortController";
+const NO_SIGNAL = "TypeError: Invalid signal: expected an AbortSignal";
 const NO_JSON =
   'ClusterError: The body for "echo" is not JSON: Do not know how to serialize a BigInt';
 
@@ -25,7 +24,11 @@ Deno.test("a member and a client say alike what is wrong with a call, and nothin
   await using client = await connect({ clusterip: [a.address] });
   for (const [who, node] of Object.entries({ a, client })) {
     const mistakes: [string, () => unknown, string][] = [
-      ["no service", () => node.call(wrong(undefined)), "TypeError: Invalid service: it is a name"],
+      [
+        "no service",
+        () => node.call(wrong(undefined)),
+        "TypeError: Invalid service: expected a name",
+      ],
       ["a controller", () => node.call("echo", 1, CONTROLLER), NO_SIGNAL],
       ["a controller of a read", () => node.kv.get("k", CONTROLLER), NO_SIGNAL],
       ["a controller of a write", () => node.kv.put("k", 1, CONTROLLER), NO_SIGNAL],
@@ -61,7 +64,7 @@ Deno.test("what is to be called back is a function, or that is said at once", as
     ["leaves", () => node.leave("done", { leaves: wrong(5) })],
   ];
   for (const [name, ask] of mistakes) {
-    const fault = `TypeError: Invalid ${name}: it is a function, and not number`;
+    const fault = `TypeError: Invalid ${name}: expected a function, not number`;
     assertEquals(await faultOf(ask), fault);
   }
   // Nothing of it has begun.
@@ -72,7 +75,7 @@ Deno.test("a node that names no member to go through is told how", async () => {
   const unset = [wrong(undefined)];
   const one = wrong("127.0.0.1:8001");
   for (const start of [join, connect]) {
-    const shape = start === join ? "a list of texts" : "a string or an array";
+    const shape = start === join ? "an array of strings" : "a string or an array";
     const port = start === join ? { port: 0 } : {};
     assertEquals(
       [
@@ -80,8 +83,8 @@ Deno.test("a node that names no member to go through is told how", async () => {
         await faultOf(() => start({ ...port, clusterip: start === join ? one : wrong(8001) })),
       ],
       [
-        "TypeError: Invalid address undefined: write HOST:PORT",
-        `TypeError: Invalid clusterip: it is ${shape}, like ["127.0.0.1:8001"]`,
+        "TypeError: Invalid address undefined: expected HOST:PORT",
+        `TypeError: Invalid clusterip: expected ${shape}, like ["127.0.0.1:8001"]`,
       ],
     );
   }

@@ -107,7 +107,7 @@ Deno.test({
     const backup = await run("backup", "-", ...at);
     assertEquals([backup.code, backup.err], [
       4,
-      "muster: The state is etcd's: use etcdctl snapshot\n",
+      "muster: The state is stored in etcd: use etcdctl snapshot\n",
     ]);
     const alone = ["--myport", "0", "--clusterip", "127.0.0.1:1"];
     const other = await run(...alone, "--makeMasterOnError", ...state);

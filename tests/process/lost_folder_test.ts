@@ -9,12 +9,12 @@ const LOSSES: readonly [what: string, lose: (folder: string) => void, says: RegE
   [
     "its log is removed",
     (folder) => Deno.removeSync(`${folder}/muster.db-wal`),
-    /no longer says/,
+    /node identity is missing/,
   ],
   [
     "its log is emptied",
     (folder) => Deno.truncateSync(`${folder}/muster.db-wal`),
-    /no longer says/,
+    /node identity is missing/,
   ],
   ["its log is cut in half", (folder) => halve(`${folder}/muster.db-wal`), /its log|vote/],
   [
@@ -99,7 +99,7 @@ Deno.test("--force-new-cluster is refused while the others have a master, or wou
   const flags = ["--clusterip", "127.0.0.1:1", "--force-new-cluster"];
   const living = await first.begin(flags).ended();
   assertEquals(living.code, 1, living.err);
-  assertStringIncludes(living.err, "this one has a master, as ");
+  assertStringIncludes(living.err, "this one has a master, according to ");
   await second.stop("SIGKILL");
   const enough = await first.begin(flags).ended();
   assertEquals(enough.code, 1, enough.err);

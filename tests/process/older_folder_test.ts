@@ -80,8 +80,8 @@ Deno.test("a node whose folder was put back while its cluster went on stops, and
   third.begin(["--clusterip", first.address]);
   const { code, err } = await firstToEnd(third);
   assertEquals(code, 4, err);
-  assertStringIncludes(err, "its data folder is older than the cluster's");
-  assertStringIncludes(err, "with another, empty folder");
+  assertStringIncludes(err, "its data directory is older than the cluster's");
+  assertStringIncludes(err, "with an empty directory");
   await first.put("a", "3");
   Deno.removeSync(old, { recursive: true });
   await endAll(first, second, third);
@@ -108,7 +108,7 @@ Deno.test("of two nodes with contradicting logs one stops, also after a restart"
   // had lived through more elections than the others: then it is one of them.
   const { code, err } = await firstToEnd(second, first, third);
   assertEquals(code, 4, err);
-  assert(/has a data folder that is older or newer than the cluster's/.test(err), err);
+  assert(/has a data directory that is older or newer than the cluster's/.test(err), err);
   assertStringIncludes(err, "--force-new-cluster");
   Deno.removeSync(old, { recursive: true });
   await endAll(first, second, third);
@@ -135,7 +135,7 @@ Deno.test("a copy of a folder, started beside its original, finds it running and
       assertEquals(code, 4, err);
       assertStringIncludes(err, `runs at ${original.address} already`);
       assertStringIncludes(err, "copies of one another");
-      assertStringIncludes(err, "another, empty folder");
+      assertStringIncludes(err, "an empty directory");
     }
   }
   await original.put("a", "2");

@@ -154,7 +154,7 @@ test("what a secured founder prints lets the next machine in as it stands, and b
   const folder = (name: string) => ["--myport", name, "--data", `${machine.folder}/${name}`];
   const found = ["--secure", "--makeMasterOnError", "--host", FIRST];
   const founder = await machine.run(...found, ...folder("8001"));
-  const [, command = ""] = await founder.child.printed(/within the hour with muster (.*)/);
+  const [, command = ""] = await founder.child.printed(/within an hour with muster (.*)/);
   const token = `@${machine.folder}/8001/join.token`;
   const flags = command.replace("@join.token", token).split(" ");
   const joined = await machine.run(...flags, ...folder("8002"));

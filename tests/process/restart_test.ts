@@ -150,7 +150,7 @@ Deno.test({
     await client.close();
     const { code, err } = await child.ended();
     assertEquals(code, 1, err);
-    assertStringIncludes(err, "Cannot use the data folder");
+    assertStringIncludes(err, "Cannot use the data directory");
     assert(written > 0 && written < 1_000, `${written} writes were acknowledged`);
     await node.start();
     {

@@ -85,7 +85,7 @@ Deno.test({
       const found = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
 
       const founder = await lab.member(ADA, ...found, "--data", `${folder}/ada`);
-      await founder.printed(/admin\.token may do everything/);
+      await founder.printed(/admin\.token grants full access/);
       const [admin, first] = [read("ada/admin.token"), read("ada/join.token")];
       const asAdmin = ["--token", `@${folder}/ada/admin.token`];
       const newToken = (...more: string[]) =>
@@ -119,7 +119,7 @@ Deno.test({
       );
       const [, impostor = ""] = await between.printed(/^ready (\S+)/m);
       const other = await lab.member(STRANGER, ...found, "--data", `${folder}/other`);
-      await other.printed(/admin\.token may do everything/);
+      await other.printed(/admin\.token grants full access/);
       const wrong = unused.slice(0, -1) + (unused.endsWith("0") ? "1" : "0");
       const late = ["--preload", `${SUPPORT}late_clock.ts`];
 
@@ -131,7 +131,7 @@ Deno.test({
           ["a revoked one", revoked, "TOKEN_INVALID"],
           ["one of another cluster", read("other/join.token"), "WRONG_AUTHORITY"],
           ["a clock two days late", unused, "CERTIFICATE_NOT_YET_VALID", `${BOB}:8001`, late],
-          ["somebody in between", unused, "WRONG_AUTHORITY", impostor],
+          ["an intercepted connection", unused, "WRONG_AUTHORITY", impostor],
         ];
       for (const [who, token, code, at = `${BOB}:8001`, preload] of refused) {
         await t.step(`${who}: ${code}`, async () => {

@@ -31,7 +31,7 @@ Deno.test({
 
   await terminal.resize(40, 10);
   const small = await terminal.shows(/^2 of 3 members are alive: ada is dead;\n[^]*\n> ada +dead/);
-  assertMatch(small.at(-1) ?? "", /^q ends/);
+  assertMatch(small.at(-1) ?? "", /^q quits/);
   assertEquals([small.length, await terminal.is("alternate_on")], [10, "1"]);
   await terminal.resize(80, 24);
   await terminal.shows(/FAILED\/S [^]*\n> ada +dead/);

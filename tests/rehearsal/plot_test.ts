@@ -57,7 +57,7 @@ Deno.test("the plot of three members is as it was looked at", () => {
   const marks: Mark[] = [
     { at: 2_000, member: 3, text: "loses power" },
     { at: 2_050, member: 3, text: `says "<&'>", ${"and more ".repeat(8)}` },
-    { at: 2_500, member: undefined, text: "the network falls into 1 / 2,3" },
+    { at: 2_500, member: undefined, text: "the network splits into 1 / 2,3" },
     { at: 2_600, member: 9, text: "is of no row" },
     { at: 8_490, member: 1, text: "leaves" },
   ];
@@ -67,7 +67,7 @@ Deno.test("the plot of three members is as it was looked at", () => {
 Deno.test("a belief that was given up in the moment in which it came is not drawn", () => {
   const steps: Step[] = [[500, 1, 2, "suspect"], [500, 1, 2, "dead"], [0, 2, 1, "left"]];
   const svg = plot(timelineOf(steps, []), { nodes: 2, endMs: 1_000, title: "" });
-  const drawn = [...svg.matchAll(/member (\d) holds \d for (\w+)/g)].map(([, ...belief]) => belief);
+  const drawn = [...svg.matchAll(/member (\d) sees \d as (\w+)/g)].map(([, ...belief]) => belief);
   assertEquals(drawn, [["2", "left"], ["1", "alive"], ["1", "dead"]]);
 });
 
@@ -87,7 +87,7 @@ Deno.test("with two members the one line of each band fills it", () => {
  */
 function outlineOf(svg: string, member: number): string {
   const isLeftOut = (line: string) =>
-    /^<rect.*<title>/.test(line) && !line.includes(` holds ${member} for `);
+    /^<rect.*<title>/.test(line) && !line.includes(` sees ${member} as `);
   return svg.split("\n").filter((line) => !isLeftOut(line)).join("\n");
 }
 
@@ -110,15 +110,15 @@ Deno.test("sixty-four of seventy members have a row, first those with something 
   const marks: Mark[] = [
     { at: 900, member: 66, text: "is killed" },
     { at: 2_000, member: 70, text: "is stopped" },
-    { at: 3_000, member: undefined, text: "the network is whole" },
+    { at: 3_000, member: undefined, text: "the network heals" },
   ];
   const svg = plot(timelineOf(steps, marks), { nodes: 70, endMs: 20_000, title: "Seventy" });
   checkPlot("outline_of_70", outlineOf(svg, 70));
   const rows = [...svg.matchAll(/>member (\d+)<\/text>/g)].map(([, member]) => Number(member));
   assertEquals(rows, [...Array.from({ length: 62 }, (_, at) => at + 1), 66, 70]);
   // A line for each of the others in each row, and one more where a belief changes.
-  assertEquals([...svg.matchAll(/ holds \d+ for /g)].length, 64 * 69 + 69);
-  assert(svg.includes("member 1 holds 66 for suspect from 1 s"));
+  assertEquals([...svg.matchAll(/ sees \d+ as /g)].length, 64 * 69 + 69);
+  assert(svg.includes("member 1 sees 66 as suspect from 1 s"));
 });
 
 Deno.test("an axis has at most thirteen marks, at round times, however long the time is", () => {

@@ -106,7 +106,7 @@ Deno.test("a summary counts an end again for each life, and who is still alive t
   believe(100, 1, 0, "suspect");
   believe(130, 1, 0, "dead");
   believe(170, 2, 0, "dead");
-  rehearsal.timeline.mark({ at: 300, member: 3, text: "starts anew" });
+  rehearsal.timeline.mark({ at: 300, member: 3, text: "restarts" });
   believe(310, 1, 1, "alive");
   rehearsal.timeline.mark({ at: 350, member: 3, text: "loses power" });
   believe(400, 1, 1, "suspect");
@@ -239,7 +239,7 @@ Deno.test("a plot is one SVG document that needs nothing else, with a line for e
   }
   assertEquals(open, [], "every element is closed");
   assert(text.includes("member 3 is killed"));
-  assert(/holds 3 for dead/.test(text) && /holds 1 for left/.test(text));
+  assert(/sees 3 as dead/.test(text) && /sees 1 as left/.test(text));
 });
 
 Deno.test("a summary of a run that has not begun has no rates, and one of a moment has", () => {

@@ -84,9 +84,9 @@ Deno.test("a caller that is refused, or has waited in vain, is told by which ser
     await registry.serve(null, context, { isUnstarted: true });
   };
   const [, waiting, , refused] = [1, 2, 3, 4].map(() => serve().catch(({ message }) => message));
-  assertEquals(await refused, '1 calls of "narrow" run here, and 2 wait');
+  assertEquals(await refused, '1 calls to "narrow" are running here, and 2 are queued');
   clock.advance(900);
-  assertEquals(await waiting, '"narrow" had no time for the call before it was too late');
+  assertEquals(await waiting, '"narrow" could not start the call before its deadline');
 });
 
 Deno.test("a call that its caller gave up is never started, and makes room", async () => {

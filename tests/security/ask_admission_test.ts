@@ -156,11 +156,11 @@ Deno.test("a machine that finds no member is told which were asked, and a refuse
   asking.failure = { kind: "reset", message: "cut" };
   const [closed, laterMs] = await asking.admit();
   assertEquals([(closed as ClusterError).code, laterMs >= TIMEOUT_MS], ["NO_CLUSTER", true]);
-  const error = new ClusterError("SECURED", "show a token", { details: { a: 1 } });
+  const error = new ClusterError("SECURED", "provide a token", { details: { a: 1 } });
   asking.failure = { kind: "rejected", message: "no", error };
   const [refused] = await asking.admit() as [ClusterError, number];
   assertEquals([refused.code, refused.details], ["SECURED", { a: 1 }]);
-  assertEquals(refused.message, "Cannot join through 10.0.0.1:8001: show a token");
+  assertEquals(refused.message, "Cannot join through 10.0.0.1:8001: provide a token");
 });
 
 Deno.test("a machine that passes on a member's next certificate adds no authority of its own", async () => {

@@ -55,7 +55,11 @@ Deno.test("a part that does not say what programs need for it does not start", a
   for (const part of careless) {
     const options = { port: 0, join: [], makeMasterOnError: true };
     const start = () => startNode(systemPorts(), options, undefined, undefined, { more: [part] });
-    await assertRejects(start, TypeError, "careless is for programs, and does not say");
+    await assertRejects(
+      start,
+      TypeError,
+      "careless is open to clients, but does not declare its required permission",
+    );
   }
 });
 

@@ -37,7 +37,7 @@ Deno.test("a node founds a secured cluster when it is to, or is told what it nee
   const error = await (await machine()).start({}).catch((error) => error);
   assertEquals([error.code, error.message], [
     "BAD_REQUEST",
-    "A secured node founds a cluster, or has a token",
+    "A secured node must create a cluster or have a join token",
   ]);
   const { start, network } = await machine();
   const { identity, ports } = await start({ founds: true, certificateLifeMs: 5_000 });

@@ -42,9 +42,9 @@ function desk(...tokens: string[]) {
 Deno.test("a token that makes no sense is not made, and the error names the field", async () => {
   const { proposed, refusal } = desk();
   const table: [wish: JsonObject, message: string][] = [
-    [{ kind: "king" }, '"kind" is one of voter, join, admin, client'],
-    [{ kind: "join", uses: 0 }, '"uses" is a whole number from 1, or null for any'],
-    [{ kind: "join", lifeMs: 0.5 }, '"lifeMs" is milliseconds, or null for ever'],
+    [{ kind: "king" }, '"kind" must be one of voter, join, admin, client'],
+    [{ kind: "join", uses: 0 }, '"uses" must be an integer from 1, or null for any'],
+    [{ kind: "join", lifeMs: 0.5 }, '"lifeMs" must be milliseconds, or null for no expiry'],
     [{ kind: "client", roles: ["read-only", "shop"] }, 'There is no role "shop"'],
     [{ kind: "client", roles: "shop" }, 'There is no role "shop"'],
   ];
@@ -62,7 +62,7 @@ Deno.test("a token is revoked by its id, and the last one of an admin is not", a
   }
   assertEquals(
     (await refusal("token-revoke", { id: "a0000000001" }))[1],
-    "That is the last admin token: make another first",
+    "That is the last admin token: create another first",
   );
   assertEquals(await made.serve("token-revoke", { id: "c0000000001" }), { revoked: "c0000000001" });
   assertEquals(proposed, [{ type: "security-revoke", id: "c0000000001" }]);

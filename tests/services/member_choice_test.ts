@@ -87,7 +87,7 @@ Deno.test("a service whose program starts here, or runs elsewhere at other times
     assertEquals([code, retryable], ["UNAVAILABLE", true]);
     assertEquals(
       message,
-      'No member serves "s" at present: its program starts, or has ended',
+      'No member serves "s" at present: its program is starting or has exited',
     );
     assertEquals((await failureOf(node.services.call("t"))).code, "UNKNOWN_SERVICE");
   }
@@ -112,13 +112,15 @@ Deno.test("when calls fail at all members it is said of how many, and when the f
   await lose(node, "b");
   const failed = await failureOf(node.services.call("s"));
   assertEquals([failed.message, failed.details], [
-    'Calls failed too often at all 2 members of "s": one of them is tried again in 4000 ms',
+    'Calls failed too often at all 2 members of "s": the circuit breaker allows a retry in ' +
+    "4000 ms",
     { retryAfterMs: 4_000 },
   ]);
   node.offering = ["b"];
   assertEquals(
     (await failureOf(node.services.call("s"))).message,
-    'Calls failed too often at the member that offers "s": one of them is tried again in 5000 ms',
+    'Calls failed too often at the member that offers "s": the circuit breaker allows a retry ' +
+      "in 5000 ms",
   );
 });
 

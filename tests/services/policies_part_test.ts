@@ -93,7 +93,7 @@ Deno.test("a policy that a later version made malformed is ignored, with one war
   const warning = {
     event: "warning",
     code: "BAD_REQUEST",
-    message: 'The policy of "bad" is ignored: "retries" of a policy is 0 to 8',
+    message: 'The policy of "bad" is ignored: "retries" of a policy must be 0 to 8',
   };
   assertEquals(warnings, [warning] as never);
   keys.delete("$policy/bad");

@@ -74,7 +74,7 @@ Deno.test("a disk that holds only a node's identity shows that everything else i
       world.advance(1_000);
       process[how]();
       disk.lose("everything");
-      assertThrows(() => disk.mount(world.boot(1)), ClusterError, "which node it is of");
+      assertThrows(() => disk.mount(world.boot(1)), ClusterError, "node identity");
     }
   }
 });

@@ -124,7 +124,7 @@ Deno.test("a sender that outruns the other side is told to wait, and in the end 
   assertEquals(closed, [], "so much may wait");
   link.send({ type: "a" });
   world.advance(100);
-  assertEquals(closed, [{ kind: "local", message: "The other side does not read" }]);
+  assertEquals(closed, [{ kind: "local", message: "The other side is not reading" }]);
   far.resume();
   world.advance(100);
   assertEquals(ended, ["reset"]);

@@ -116,8 +116,8 @@ Deno.test("a master of a version without the service is named at once, and not a
   assertEquals([ended, played.asked, played.waiting], [["NOT_READY"], [["a", 5_000]], 0]);
   assertEquals(
     played.message,
-    'The master, node a, does not know "service": it is of an older version; start it with that of ' +
-      "the others, or remove it",
+    'The master, node a, does not support "service": it runs an older version; upgrade it, or ' +
+      "remove it",
   );
 });
 

@@ -101,8 +101,8 @@ Deno.test("what is not a question about locks is refused before the master is as
   state.stop();
   const refused: [body: Json, says: string][] = [
     [{ op: "keys" }, 'takes {"op":"locks"} or {"op":"leases"}'],
-    [{ prefix: 1 }, "takes a text as prefix"],
-    [{ prefix: "\ud800" }, "takes a text as prefix"],
+    [{ prefix: 1 }, "takes a string as prefix"],
+    [{ prefix: "\ud800" }, "takes a string as prefix"],
     [{ after: 5 }, 'takes the "next" of an answer as "after"'],
     [{ after: "job" }, 'takes the "next" of an answer as "after"'],
     [{ after: "$lock/\ud800/5" }, 'takes the "next" of an answer as "after"'],

@@ -85,7 +85,7 @@ Deno.test("where nobody noted what was agreed on no read answers before a master
   }
   const { message, retryable } = await failureOf(alone.kv.list("", { stale: true }));
   assertEquals(retryable, true);
-  assertStringIncludes(message, "entries of its log were agreed on");
+  assertStringIncludes(message, "entries are committed");
   assertStringIncludes(message, "start the other voters again");
   const asked = await run(["kv", "list", "--stale", "--clusterip", alone.address]);
   assertEquals([asked.code, asked.out], [1, ""]);

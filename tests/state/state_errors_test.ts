@@ -11,7 +11,7 @@ Deno.test("a caller that finds no master hears whom it misses, what to do, and w
   const missing = noQuorum({ silent: [ADA], left: [] }, undefined, "this folder has it");
   assertStringIncludes(
     missing.message,
-    "no answer from ada (a:1); start them again, or mend the network",
+    "no answer from ada (a:1); start them again, or fix the network",
   );
   assertEquals(missing.message.endsWith("; this folder has it"), true, missing.message);
   assertEquals(missing.details?.["missing"], ["ada"]);
@@ -24,14 +24,14 @@ Deno.test("a caller whose node alone does not get to the master hears why, not t
   assertEquals(code, "NO_QUORUM");
   assertEquals(
     message,
-    "This node does not get to the master: Cannot reach 172.17.0.2:8001: no route",
+    "This node cannot reach the master: Cannot reach 172.17.0.2:8001: no route",
   );
   assertStringIncludes(noQuorum({ silent: [ADA], left: [] }, cause).message, "no answer from ada");
 });
 
 Deno.test("where nobody knows who votes, those that are away are named: it may be any of them", () => {
   const { message, details } = noQuorum({ silent: [], left: [], away: [ADA] }, undefined);
-  assertStringIncludes(message, "knows who votes; start those that are away: ada (a:1)");
+  assertStringIncludes(message, "knows the voters; start the missing members: ada (a:1)");
   assertEquals(details?.["missing"], ["ada"]);
 });
 

@@ -48,7 +48,10 @@ function serviceAlone() {
 
 Deno.test("commands of one request that the log has no room for leave the others in doubt", async () => {
   const { service, proposed, refusals } = serviceAlone();
-  refusals.push(undefined, new ClusterError("OVERLOADED", "Too much is waiting for a majority"));
+  refusals.push(
+    undefined,
+    new ClusterError("OVERLOADED", "Too many writes are waiting for a majority"),
+  );
   const put = { type: "put", key: "a", value: 1, session: 1 } as const;
   const commands = [{ ...put, sequence: 1 }, { ...put, sequence: 2 }];
   const { code, details } = await failureOf(service.answer({ op: "apply-all", commands }));
@@ -180,9 +183,9 @@ Deno.test("a command of a later version is named, and so is one that is the mast
     (await failureOf(ask("muster.state", { op: "apply", command: { type } }, {}, "n2"))).message;
   const unknown = await refused("x".repeat(70));
   assertEquals(
-    unknown.startsWith(`The master, name of n1, does not know "${"x".repeat(64)}"`),
+    unknown.startsWith(`The master, name of n1, does not support "${"x".repeat(64)}"`),
     true,
   );
-  assertEquals(await refused("expire"), 'Nobody but the master proposes "expire"');
+  assertEquals(await refused("expire"), 'Only the master can propose "expire"');
   state.stop();
 });

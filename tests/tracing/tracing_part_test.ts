@@ -64,9 +64,9 @@ Deno.test("a node traces what it is asked for, and says what became of that", as
     ["muster_spans_sent_total", 1],
     ["muster_spans_dropped_total", 2],
   ]);
-  const why = `The collector at ${PLAN.url} takes no traces: it answers 400`;
+  const why = `The collector at ${PLAN.url} is not accepting traces: it answers 400`;
   assertEquals(events, [
-    { event: "warning", code: "UNREACHABLE", message: `${why}; calls go on without them` },
+    { event: "warning", code: "UNREACHABLE", message: `${why}; calls are unaffected` },
   ]);
   await tracing.stop();
   assertEquals(clock.due, []);

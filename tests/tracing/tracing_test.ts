@@ -222,9 +222,9 @@ Deno.test("a collector's address may have a ratio behind it", () => {
 
 Deno.test("what is not an address, or no ratio, is refused with what is meant", () => {
   const cases: [text: string, part: string][] = [
-    ["127.0.0.1:4318", "as http://127.0.0.1:4318"],
-    ["localhost:4318", "as http://127.0.0.1:4318"],
-    ["grpc://127.0.0.1:4317", "OTLP over HTTP"],
+    ["127.0.0.1:4318", "like http://127.0.0.1:4318"],
+    ["localhost:4318", "like http://127.0.0.1:4318"],
+    ["grpc://127.0.0.1:4317", "OTLP/HTTP"],
     ["http://ada:secret@127.0.0.1:4318", "a scheme, a host and a port"],
     ["http://127.0.0.1:4318,2", 'Invalid ratio "2"'],
     ["http://127.0.0.1:4318,", 'Invalid ratio ""'],

@@ -29,7 +29,10 @@ const FAILURES: [
       dial.connect();
       clock.advance(TIMEOUT_MS);
     },
-    ["timeout", "it took the connection and said nothing for 100 ms: it hangs, or is not Muster"],
+    [
+      "timeout",
+      "it accepted the connection but sent nothing for 100 ms: it is hung, or is not Muster",
+    ],
   ],
   [
     "the connection is refused",
@@ -39,12 +42,12 @@ const FAILURES: [
   [
     "it is closed without a word",
     endsWith({ kind: "closed", message: "The other side closed" }),
-    ["closed", "The other side closed, without an answer: it ended, or is not Muster"],
+    ["closed", "The other side closed, without an answer: it exited, or is not Muster"],
   ],
   [
     "it is reset without a word",
     endsWith({ kind: "reset", message: "It broke" }),
-    ["reset", "It broke, without an answer: it ended, or is not Muster"],
+    ["reset", "It broke, without an answer: it exited, or is not Muster"],
   ],
   [
     "the connection stalls",
@@ -155,8 +158,13 @@ Deno.test("a late welcome is waited for so long, and only where somebody took th
   const link = network.next().connect();
   network.clock.advance(TIMEOUT_MS);
   network.clock.advance(TIMEOUT_MS + LATE_WELCOME_MS);
-  const silence = `said nothing for ${TIMEOUT_MS + LATE_WELCOME_MS} ms: it hangs, or is not Muster`;
-  assertEquals(told, [["late", "timeout"], ["timeout", `it took the connection and ${silence}`]]);
+  const silence = `sent nothing for ${
+    TIMEOUT_MS + LATE_WELCOME_MS
+  } ms: it is hung, or is not Muster`;
+  assertEquals(told, [["late", "timeout"], [
+    "timeout",
+    `it accepted the connection but ${silence}`,
+  ]]);
   assertEquals([link.isClosed, network.clock.due], [true, []]);
   const nobody = new PlayedNetwork();
   const missed = patiently(nobody);
@@ -249,7 +257,8 @@ Deno.test("when the time for all addresses is over, each is told by how long it 
   assertEquals(ended, []);
   network.clock.advance(withinMs);
   assertEquals(ended, [
-    `it took the connection and said nothing for ${withinMs} ms: it hangs, or is not Muster`,
+    `it accepted the connection but sent nothing for ${withinMs} ms: it is hung, or is not ` +
+    "Muster",
     "no answer within 60 ms",
     `not tried within ${withinMs} ms`,
   ]);

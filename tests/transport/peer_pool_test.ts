@@ -234,7 +234,7 @@ const STRANGE: [what: string, end: LinkFailure, kind: string][] = [
   ],
   [
     "who takes connections and says nothing",
-    { kind: "timeout", message: "it took the connection and said nothing", isMute: true },
+    { kind: "timeout", message: "it accepted the connection but sent nothing", isMute: true },
     "timeout",
   ],
   ["who resets connections", { kind: "reset", message: "connection reset" }, "unreachable"],
@@ -394,6 +394,6 @@ Deno.test("a call waits no longer than ever for a member that is late to answer"
   const opened = members.pool.openData(idOf(1));
   const link = members.next().connect();
   members.clock.advance(DIAL_MS);
-  await assertRejects(() => opened, ClusterError, "said nothing");
+  await assertRejects(() => opened, ClusterError, "sent nothing");
   assertEquals(link.isClosed, true);
 });

@@ -14,9 +14,9 @@ const REJECTIONS: [what: string, text: string, reason: string][] = [
   ["JSON that is cut", '{"type":', "A frame that is not JSON"],
   ["two messages in one frame", '{"type":"a"}{"type":"b"}', "A frame that is not JSON"],
   ["a byte order mark", '\ufeff{"type":"a"}', "A frame that is not JSON"],
-  ["a number", "17", "A message is a JSON object, not 17"],
-  ["a string", '"type"', "A message is a JSON object"],
-  ["null", "null", "A message is a JSON object"],
+  ["a number", "17", "A message must be a JSON object, not 17"],
+  ["a string", '"type"', "A message must be a JSON object"],
+  ["null", "null", "A message must be a JSON object"],
   ["an object without a type", '{"a":1}', 'A message needs a "type"'],
   ["an empty type", '{"type":""}', 'A message needs a "type"'],
   ["a type that is no text", '{"type":["a"]}', 'A message needs a "type"'],
@@ -74,11 +74,11 @@ Deno.test("__proto__ is a text like any other where it is no key", () => {
 Deno.test("an array needs both sides to have said batch, and holds 1 to the limit", () => {
   const array = (count: number) => `[${Array(count).fill('{"type":"a"}').join(",")}]`;
   const table: [count: number, mayBatch: boolean, reason: string | undefined][] = [
-    [1, false, "An array of messages before both sides said batch"],
-    [0, true, "An array of 0 messages; it holds 1 to 32"],
+    [1, false, "An array of messages before both sides agreed to batch"],
+    [0, true, "An array of 0 messages; expected 1 to 32"],
     [1, true, undefined],
     [BATCH_MESSAGES, true, undefined],
-    [BATCH_MESSAGES + 1, true, "An array of 33 messages; it holds 1 to 32"],
+    [BATCH_MESSAGES + 1, true, "An array of 33 messages; expected 1 to 32"],
   ];
   for (const [count, mayBatch, reason] of table) {
     if (reason === undefined) {

@@ -7,7 +7,7 @@ import type { Access } from "./shown_token.ts";
 export const CONTEXT_FLAG: Flag = {
   name: "context",
   value: "CONTEXT",
-  summary: "a secured cluster that you logged in to",
+  summary: "use this saved login",
 };
 
 /** What lets a command use a secured cluster. */
@@ -15,7 +15,7 @@ const ACCESS_FLAGS: readonly Flag[] = [
   {
     name: "token",
     value: "@FILE",
-    summary: "of a secured cluster: the token, a file that holds it, or - for the input",
+    summary: "access token for a secured cluster: the token, @FILE, or - for stdin",
   },
   CONTEXT_FLAG,
 ];

@@ -22,7 +22,7 @@ export async function writeContexts(machine: Machine, clusters: SavedClusters): 
   if (path === undefined) {
     throw new ClusterError(
       "NOT_PERMITTED",
-      "Cannot keep that: where your configuration is stands in HOME; start with --allow-env=HOME",
+      "Cannot locate your configuration directory without HOME; start with --allow-env=HOME",
     );
   }
   await using file = await machine.replaceFile(path, true);

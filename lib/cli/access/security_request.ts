@@ -33,8 +33,8 @@ export async function askSecurity(
       if (!isPlain) throw error;
       throw new ClusterError(
         "NOT_SECURED",
-        "This cluster is plain: it has neither tokens nor an authority. " +
-          "muster --secure --makeMasterOnError founds a secured one",
+        "This cluster is not secured: it has no tokens or CA. Create a secured cluster with " +
+          "muster --secure --makeMasterOnError",
       );
     }
   });

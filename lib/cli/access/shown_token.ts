@@ -47,7 +47,7 @@ export async function withToken(context: CommandContext, text: string): Promise<
   const token = await readToken(text, context);
   if (token.kind === "voter" || token.kind === "join") {
     throw new UsageError(
-      "That token lets machines in: to use the cluster ask for a client's token",
+      "That is a join token: clients need an access token (muster token create --role ROLE)",
     );
   }
   const ports = await portsWithToken(await context.securedPorts(), context.ports(), token);

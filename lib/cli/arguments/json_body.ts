@@ -68,7 +68,7 @@ function faultIn(text: string): string {
   const before = Array.from(text.slice(lineStart, at));
   const after = Array.from(text.slice(at, lineEnd));
   const found = at >= text.length
-    ? "it ends too early"
+    ? "unexpected end of input"
     : `unexpected "${sanitize(after[0] ?? "\n")}"`;
   const place = `character ${before.length + 1}`;
   const where = line > 1 ? `line ${line}, ${place}` : place;

@@ -13,10 +13,10 @@ import { withClient } from "../access/with_client.ts";
 /** `muster backup FILE`: the whole shared state as of one moment. */
 export const backupCommand: Command = {
   name: "backup",
-  summary: "write the shared state, as of one moment, into a file",
+  summary: "save a consistent snapshot of the state to a file",
   usage: ["backup FILE"],
   flags: [
-    { name: "stale", summary: "of any member's copy, also without a majority: possibly old" },
+    { name: "stale", summary: "use any member's copy, which needs no quorum but may be outdated" },
     ...CLIENT_FLAGS,
   ],
   details: "Writes go on meanwhile, and are not in the backup. The file is JSON lines with " +
@@ -25,8 +25,8 @@ export const backupCommand: Command = {
     "written in place, once everything has been read.",
   examples: [
     ["muster backup state.backup", "needs --allow-read=. --allow-write=."],
-    ["muster backup - | gzip > state.gz", "- is the standard output"],
-    ["muster restore state.backup --data /var/lib/muster", "begin a new cluster with it"],
+    ["muster backup - | gzip > state.gz", "write to stdout"],
+    ["muster restore state.backup --data /var/lib/muster", "create a new cluster from it"],
   ],
   arguments: [1, 1],
   async run(args, context) {
@@ -100,7 +100,7 @@ function notWritten(error: unknown): never {
   const { code, message, retryable } = error;
   const { outcome, ...details } = error.details ?? {};
   const advice = code === "NO_QUORUM"
-    ? "; with --stale a backup has what the member that is asked has"
+    ? "; use --stale to back up the contacted member's copy"
     : outcome === undefined
     ? ""
     : "; no backup was written: try again";

@@ -48,24 +48,30 @@ interface Health extends JsonObject {
 /** `muster health`: an exit code for service managers, deployments and balancers. */
 export const healthCommand: Command = {
   name: "health",
-  summary: "whether a node is a member of a working cluster, as an exit code",
+  summary: "check a node's health and report it as an exit code",
   usage: ["health [--wait] [--may-fail N]"],
   flags: [
-    { name: "wait", summary: "until it is healthy and its programs serve, for --timeout at most" },
-    { name: "may-fail", value: "N", summary: "also that so many voters may fail at once (0)" },
+    {
+      name: "wait",
+      summary: "wait, up to --timeout, until it is healthy and its programs are ready",
+    },
+    {
+      name: "may-fail",
+      value: "N",
+      summary: "also require that the cluster tolerates N voter failures (0)",
+    },
     CLUSTER_FLAG,
     JSON_FLAG,
-    { ...TIMEOUT_FLAG, summary: "how long it may take, like 500ms or 2m (5s; with --wait 1m)" },
+    { ...TIMEOUT_FLAG, summary: "timeout, like 500ms or 2m (5s; 1m with --wait)" },
   ],
-  details: "A node is healthy when it is a member, knows a master, and a majority of the voters " +
-    "answers a read. Exit code 0: healthy; 1: not healthy; 3: no node answers. status says " +
-    "more, and exits with 0 whenever a node answers. A node that has come back is healthy " +
-    "before it votes again: --may-fail 1 waits for that, too, so that the next of three can " +
-    "be restarted.",
+  details: "A node is healthy if it is a member, knows the master, and can read from a quorum. " +
+    "Exit code 0: healthy; 1: unhealthy; 3: unreachable. Use muster status for details. A " +
+    "restarted node can be healthy before it votes again: use --may-fail 1 before you restart " +
+    "the next one.",
   examples: [
     ["muster health", "the node on port 8001"],
-    ["muster health --wait --timeout 30s && ./deploy.sh", "once the cluster works"],
-    ["muster health --wait --may-fail 1", "before the next node is stopped, in an upgrade"],
+    ["muster health --wait --timeout 30s && ./deploy.sh", "deploy once the cluster is up"],
+    ["muster health --wait --may-fail 1", "between the steps of a rolling upgrade"],
   ],
   arguments: [0, 0],
   async run(args, context) {

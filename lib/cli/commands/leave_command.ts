@@ -17,10 +17,13 @@ import type { CommandContext } from "../context.ts";
 /** `muster leave`: the asked node leaves its cluster. */
 export const leaveCommand: Command = {
   name: "leave",
-  summary: "make a node finish its calls, leave its cluster in order, and end",
+  summary: "make a node finish its calls, leave the cluster and exit",
   usage: ["leave [--restart] [--clusterip HOST:PORT]"],
   flags: [
-    { ...CLUSTER_FLAG, summary: "the node that leaves: the first address alone (127.0.0.1:8001)" },
+    {
+      ...CLUSTER_FLAG,
+      summary: "the node that leaves; only the first address is used (127.0.0.1:8001)",
+    },
     { name: "restart", summary: "it will be started again: a voter with --data keeps its vote" },
     JSON_FLAG,
     { ...TIMEOUT_FLAG, summary: "how long to wait, like 500ms, 5s or 1m30s (20s)" },

@@ -20,12 +20,12 @@ const CHANGES: Readonly<Record<string, string>> = {
 /** `muster reload NAME`, of a program that serves; `muster reload --config`, of all of a file. */
 export const reloadCommand: Command = {
   name: "reload",
-  summary: "replace the workers of a program with new ones, without losing a call",
+  summary: "replace a program's workers without dropping calls",
   usage: ["reload PROGRAM [--node NODE]", "reload --config [--clusterip HOST:PORT]"],
   flags: [
     {
       name: "config",
-      summary: "have the asked node read its services.json again, and do what has changed there",
+      summary: "make the node reread its services.json and apply the changes",
     },
     NODE_FLAG,
     ...CLIENT_FLAGS,
@@ -40,7 +40,7 @@ export const reloadCommand: Command = {
     "nothing.",
   examples: [
     ["muster reload greet", "after its files have changed"],
-    ["muster reload greet --node node2", "there alone, to see how it does"],
+    ["muster reload greet --node node2", "on one member, as a canary"],
     ["muster reload --config", "after services.json has changed"],
   ],
   arguments: [0, 1],
@@ -51,7 +51,7 @@ export const reloadCommand: Command = {
       const extra = program ?? args.text("node");
       if (extra === undefined) return await reloadConfig(args, context);
       throw new UsageError(
-        `Unexpected "${extra}": --config is about all programs of the node at --clusterip`,
+        `Unexpected "${extra}": --config applies to all programs of the node at --clusterip`,
       );
     }
     if (program === undefined) {
@@ -85,7 +85,7 @@ async function reloadConfig(args: ParsedArguments, context: CommandContext): Pro
   const lines = linesOf(changes);
   const name = sanitize(node.name);
   for (const line of lines) output.out(`${name}: ${line}`);
-  if (lines.length === 0) output.out(`${name} runs what its file says already`);
+  if (lines.length === 0) output.out(`${name} already matches its configuration`);
   return EXIT.done;
 }
 

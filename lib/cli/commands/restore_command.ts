@@ -12,21 +12,24 @@ const COMPRESSED = 0x1f;
 /** `muster restore FILE --data DIR`: a folder from which a new cluster begins. */
 export const restoreCommand: Command = {
   name: "restore",
-  summary: "make a data folder for a new cluster from a backup",
+  summary: "restore a backup into the data directory of a new cluster",
   usage: ["restore FILE --data DIR"],
-  flags: [{ name: "data", value: "DIR", summary: "the folder to make; empty or new" }, JSON_FLAG],
-  details: "It needs no cluster, but --allow-read=FILE,DIR --allow-write=DIR. A node that is " +
-    "started with the folder is the master of a new cluster with the state of the backup; " +
-    "the others join it with empty folders.\n" +
-    "Writes after the backup are lost, though somebody may have seen them. So revisions " +
-    "continue a billion higher and terms a million higher, and both above a number made of " +
-    "the time: lock tokens and MUSTER_TERM only grow, even when one backup is restored " +
-    "twice, and an old watch ends with COMPACTED.\n" +
-    "A backup of a secured cluster has its roles, but no tokens and certificates: the node " +
-    "makes new ones with --secure.",
+  flags: [{
+    name: "data",
+    value: "DIR",
+    summary: "the directory to restore into; must be empty or new",
+  }, JSON_FLAG],
+  details: "Works offline, and needs --allow-read=FILE,DIR --allow-write=DIR. A node started on " +
+    "the directory is the master of a new cluster; the others join it with empty directories.\n" +
+    "Writes after the backup are lost, although clients may have seen them. Revisions therefore " +
+    "jump by at least a billion and terms by a million, above a floor derived from the clock. " +
+    "Lock tokens and MUSTER_TERM keep increasing even if a backup is restored twice, and old " +
+    "watches end with COMPACTED.\n" +
+    "A backup of a secured cluster includes roles, but no tokens or certificates: start the " +
+    "node with --secure to create new ones.",
   examples: [
     ["muster restore state.backup --data /var/lib/muster", "offline; needs no cluster"],
-    ["gunzip -c state.gz | muster restore - --data new", "- is the standard input"],
+    ["gunzip -c state.gz | muster restore - --data new", "read from stdin"],
     ["muster --data /var/lib/muster", "then this node is the master"],
   ],
   arguments: [1, 1],
@@ -34,7 +37,9 @@ export const restoreCommand: Command = {
     const [path = ""] = args.positionals;
     const folder = args.text("data");
     if (folder === undefined) {
-      throw new UsageError("restore needs --data DIR: the folder to make", { missing: "data" });
+      throw new UsageError("restore needs --data DIR: the directory to create", {
+        missing: "data",
+      });
     }
     using progress = context.progress(`restore ${path}`);
     const { bytes, size = 0 } = await context.openInput(path);
@@ -58,7 +63,7 @@ export const restoreCommand: Command = {
     });
     const { backupRevision, revision, isSecured } = restored;
     const flags = isSecured
-      ? " --secure --makeMasterOnError, as the cluster before was secured"
+      ? " --secure --makeMasterOnError, because the original cluster was secured"
       : "";
     context.output.out(
       args.isOn("json")

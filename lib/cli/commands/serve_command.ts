@@ -21,30 +21,30 @@ const PROGRAM_FLAGS: readonly Flag[] = [
   {
     name: "workers",
     value: "N|MIN..MAX",
-    summary: "processes; of a range more run while calls wait (1)",
+    summary: "number of worker processes; a range scales with the queue (1)",
   },
-  { name: "concurrency", value: "N", summary: "calls at once in one process (1)" },
+  { name: "concurrency", value: "N", summary: "concurrent calls per worker (1)" },
   {
     name: "queue",
     value: "N",
-    summary: "calls that wait for a process; past it: OVERLOADED (256)",
+    summary: "maximum queued calls; more fail with OVERLOADED (256)",
   },
-  { name: "plain", summary: "CMD answers each line of JSON with one: a filter, as jq" },
-  { name: "daemon", summary: "CMD serves nothing: it is only kept running" },
+  { name: "plain", summary: "CMD is a filter like jq: one line of JSON in, one line out" },
+  { name: "daemon", summary: "only keep CMD running; it takes no calls" },
   {
     name: "max-memory",
     value: "SIZE",
-    summary: "as 300M, of a process with all that it started: past it it is replaced",
+    summary: "replace a worker that, with its children, exceeds this size, like 300M",
   },
   {
     name: "group",
     value: "NAME",
-    summary: "run it on one member of the cluster at a time, with all programs of that group",
+    summary: "singleton group: its programs run on one member at a time",
   },
   { name: "fenced", summary: "with --daemon --group: CMD checks MUSTER_GROUP_TOKEN itself" },
-  { name: "cwd", value: "DIR", summary: "where CMD runs (here)" },
-  { name: "env", value: "K=V", isRepeatable: true, summary: "what CMD finds in its environment" },
-  { name: "start-timeout", value: "DURATION", summary: "until a process is ready (10s)" },
+  { name: "cwd", value: "DIR", summary: "working directory of CMD (the current one)" },
+  { name: "env", value: "K=V", isRepeatable: true, summary: "environment variable for CMD" },
+  { name: "start-timeout", value: "DURATION", summary: "time for a worker to become ready (10s)" },
   { name: "stop-timeout", value: "DURATION", summary: "from SIGTERM to SIGKILL (5s)" },
 ];
 /** The fields of a program that flags stand for, and these. */
@@ -72,7 +72,7 @@ const NOT_OURS: ReadonlySet<string> = new Set([
 /** `muster serve NAME -- CMD…`: a program that serves, on a member that never votes. */
 export const serveCommand: Command = {
   name: "serve",
-  summary: "run a program so that it serves calls of the cluster",
+  summary: "run a program as a service",
   usage: ["serve NAME [FLAGS] -- CMD [ARGUMENTS]", "serve --config FILE [FLAGS]"],
   flags: [
     { name: "config", value: "FILE", summary: "several programs, from a file (services.json)" },
@@ -102,9 +102,9 @@ export const serveCommand: Command = {
     "From the source tree this needs --allow-run=CMD; with --allow-run=CMD,kill signals " +
     "also reach what CMD started.",
   examples: [
-    ["muster serve greet -- python3 greet.py", "a service of that name"],
-    ["muster serve upper --plain -- jq -c --unbuffered ascii_upcase", "a filter is one too"],
-    ["muster serve thumbs --workers 2..8 --max-memory 300M -- ./thumbs", "more while calls wait"],
+    ["muster serve greet -- python3 greet.py", "offer the service greet"],
+    ["muster serve upper --plain -- jq -c --unbuffered ascii_upcase", "use a filter as a service"],
+    ["muster serve thumbs --workers 2..8 --max-memory 300M -- ./thumbs", "scale with the load"],
     ["muster serve --config services.json", "several programs"],
   ],
   arguments: [0, Infinity],
@@ -142,18 +142,20 @@ async function plansOf(args: ParsedArguments, context: CommandContext): Promise<
     return [planOf(name, command, args)];
   }
   if (name !== undefined) {
-    throw new UsageError(`Unexpected argument "${name}": with --config the file names programs`);
+    throw new UsageError(
+      `Unexpected argument "${name}": with --config, the file lists the programs`,
+    );
   }
   const extra = PROGRAM_FLAGS.find((flag) => args.text(flag.name) ?? args.isOn(flag.name));
   if (extra !== undefined) {
-    throw new UsageError(`--${extra.name} and --config: the file says how programs are run`);
+    throw new UsageError(`--${extra.name} and --config cannot be combined: set it in the file`);
   }
   return await readServicesFile(config, context);
 }
 
 function planOf(name: string, command: readonly string[], args: ParsedArguments): ProgramPlan {
   if (args.isOn("plain") && args.isOn("daemon")) {
-    throw new UsageError("--plain and --daemon: a program answers lines, or it serves nothing");
+    throw new UsageError("--plain and --daemon cannot be combined");
   }
   const given: Record<keyof ProgramOptions, unknown> = {
     command,

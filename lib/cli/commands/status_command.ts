@@ -30,23 +30,22 @@ import { withClient } from "../access/with_client.ts";
 /** `muster status`: how the asked node is. */
 export const statusCommand: Command = {
   name: "status",
-  summary: "how a node is doing: its cluster, health and counters",
+  summary: "show a node's status and counters",
   usage: ["status [--cluster]"],
   flags: [
-    { name: "cluster", summary: "one row a member, each asked itself" },
+    { name: "cluster", summary: "query every member and print one row each" },
     ...CLIENT_FLAGS,
   ],
   details:
-    "The view is the asked node's own. health is 0 when it answers in time, and grows with " +
-    "its delays. On the master, lag says how many entries of the log each replica has yet " +
-    "to get. notes say what a person should know: that there is no majority, or that one " +
-    "crash would end it. The exit code is 0 whenever the node answers: muster health has " +
-    "one that tells how it is. --cluster asks every member that is not dead at its own " +
-    "address, and exits with 1 when one of them does not answer within --timeout.",
+    "Shows the contacted node's own view. health is 0 when the node responds on time, and grows " +
+    "with its delays. On the master, lag is the number of log entries that each replica is " +
+    "behind. notes warn of problems such as a lost or fragile quorum. The exit code is 0 " +
+    "whenever the node answers; use muster health for health checks. --cluster queries every " +
+    "member that is not dead, and exits with 1 if any does not answer within --timeout.",
   examples: [
     ["muster status", "the node on port 8001"],
-    ["muster status --cluster", "versions, terms, lags and uptimes of all"],
-    ["muster status --clusterip 127.0.0.1:8002 --json", "another one, for a program"],
+    ["muster status --cluster", "version, term, lag and uptime of each member"],
+    ["muster status --clusterip 127.0.0.1:8002 --json", "another node, as JSON"],
   ],
   arguments: [0, 0],
   async run(args, context) {
@@ -121,13 +120,13 @@ function forPeople(status: JsonObject): JsonObject {
       if (state !== undefined) shown["state"] = state;
     } else if (key === "engine" && isJsonObject(value)) {
       const { kind, prefix, endpoints } = value;
-      shown["state"] = `in ${kind}, below ${prefix}`;
+      shown["state"] = `in ${kind}, under ${prefix}`;
       shown["endpoints"] = Array.isArray(endpoints) ? endpoints.map(endpointOf).join(", ") : null;
     } else if (key === "uptimeMs" && typeof value === "number") shown["uptime"] = formatAge(value);
     else if (key === "health" && typeof value === "number") {
       shown[key] = value === 0
-        ? "0: it keeps up"
-        : `${value}: it is late, and gives others more time`;
+        ? "0: responsive"
+        : `${value}: lagging, so probe timeouts are extended`;
     } else shown[key] = value;
   }
   return shown;

@@ -9,18 +9,16 @@ import { isInteger, isJsonObject, type JsonObject } from "../../core/mod.ts";
 /** `muster token …`: who may come into a secured cluster, and use it. */
 export const tokenCommand: Command = {
   name: "token",
-  summary: "secured clusters: tokens for machines that join, and for programs and people",
+  summary: "create, list or revoke join tokens and access tokens",
   usage: ["token create|list|revoke [ARGUMENTS] [FLAGS]"],
   flags: [],
-  details:
-    "A machine needs a join token once, and one token may serve several machines; a program " +
-    "or a person shows a token at each use. The cluster stores only what it needs to " +
-    "recognize a token: revoke a lost one, and make another. These commands take an admin " +
-    "token, and a member that may vote.",
+  details: "A machine needs a join token only once. A client sends an access token on every " +
+    "connection. Tokens cannot be recovered: revoke a lost one and create another. These " +
+    "commands need an admin token and a member that may vote.",
   examples: [
-    ["muster token create --voter", "for the next machine, once, within the hour"],
+    ["muster token create --voter", "a single-use join token, valid for an hour"],
     ["muster token create --role client --note 'the shop'", "for a program"],
-    ["muster token revoke c0a1b2c3d4e", "programs that use it are out within a second"],
+    ["muster token revoke c0a1b2c3d4e", "disconnects its clients within a second"],
   ],
   arguments: [0, 0],
   subcommands: {
@@ -37,30 +35,37 @@ const JOIN_LIFE_MS = 3_600_000;
 /** `muster token create`: a new token, which is printed this once. */
 const tokenCreateCommand: Command = {
   name: "token create",
-  summary: "make a token, for a machine (--voter, --join), or for a program or person (--role)",
+  summary: "create a join token (--voter, --join) or an access token (--role)",
   usage: ["token create --voter|--join|--role ROLE[,…] [FLAGS]"],
   flags: [
-    { name: "voter", summary: "for a machine of the trusted core, which may vote and lead" },
-    { name: "join", summary: "for a machine that never votes: it serves, calls and locks" },
+    { name: "voter", summary: "join token for a fully trusted machine, which may vote and lead" },
+    { name: "join", summary: "join token for a machine that never votes" },
     {
       name: "role",
       value: "ROLE[,…]",
       isRepeatable: true,
-      summary: "for a program or person: admin, operator, client, read-only, or one of yours",
+      summary: "access token with these roles: admin, operator, client, read-only, or your own",
     },
-    { name: "uses", value: "N", summary: "machines that it lets in (1); 0: any number" },
+    {
+      name: "uses",
+      value: "N",
+      summary: "number of machines that can join with it (1); 0 for unlimited",
+    },
     {
       name: "expires",
       value: "DURATION",
-      summary: "how long it lasts (1h to join, else for good)",
+      summary: "lifetime (1h for join tokens, otherwise unlimited)",
     },
-    { name: "note", value: "TEXT", summary: "what it is for, as muster token list shows it" },
+    { name: "note", value: "TEXT", summary: "description to show in muster token list" },
     ...CLIENT_FLAGS,
   ],
   details: "The token is all that is printed: send it into a file that only its user may read. " +
     "A token with the role admin or operator is sent only to members that may vote.",
   examples: [
-    ["muster token create --voter > join.token", "then, there: muster --token @join.token …"],
+    [
+      "muster token create --voter > join.token",
+      "on the new machine: muster --token @join.token …",
+    ],
     ["muster token create --role client --expires 30m", "for half an hour"],
   ],
   arguments: [0, 0],
@@ -76,7 +81,7 @@ function wishOf(args: ParsedArguments) {
   const roles = args.texts("role");
   const wishes = [args.isOn("voter"), args.isOn("join"), roles.length > 0].filter((each) => each);
   if (wishes.length !== 1) {
-    throw new UsageError("Say what the token is for: one of --voter, --join and --role ROLE");
+    throw new UsageError("Specify exactly one of --voter, --join and --role ROLE");
   }
   const lifeMs = durationOf(args, "expires");
   const uses = integerOf(args, "uses");
@@ -84,7 +89,7 @@ function wishOf(args: ParsedArguments) {
     const kind = args.isOn("voter") ? "voter" : "join";
     return { kind, uses: uses === 0 ? null : uses ?? 1, lifeMs: lifeMs ?? JOIN_LIFE_MS };
   }
-  if (uses !== undefined) throw new UsageError("--uses is of tokens that let machines in");
+  if (uses !== undefined) throw new UsageError("--uses applies only to join tokens");
   // Only an admin's token is good for operating, and it is shown to voters alone.
   const isAdmin = roles.includes("admin") || roles.includes("operator");
   return { kind: isAdmin ? "admin" : "client", roles, uses: null, lifeMs: lifeMs ?? null };
@@ -93,10 +98,10 @@ function wishOf(args: ParsedArguments) {
 /** `muster token list`: the tokens that count. */
 const tokenListCommand: Command = {
   name: "token list",
-  summary: "the tokens that count: what each is for, and until when",
+  summary: "list valid tokens with their purpose and expiry",
   usage: ["token list"],
   flags: CLIENT_FLAGS,
-  examples: [["muster token list", "never the tokens themselves"]],
+  examples: [["muster token list", "secrets are never shown"]],
   arguments: [0, 0],
   async run(args, context) {
     const answer = await askSecurity(args, context, { op: "token-list" });
@@ -129,11 +134,11 @@ function rowOf({ id, kind, roles, usesLeft, expiresAt, note }: JsonObject): stri
 /** `muster token revoke ID`: a token is no longer valid. */
 const tokenRevokeCommand: Command = {
   name: "token revoke",
-  summary: "make a token worth nothing: programs that use it are out within a second",
+  summary: "revoke a token and disconnect its clients",
   usage: ["token revoke ID"],
   flags: CLIENT_FLAGS,
   details:
-    "Machines that came in with it stay: muster remove NODE. The last admin token cannot be revoked.",
+    "Machines that joined with the token remain members; use muster remove NODE. The last admin token cannot be revoked.",
   examples: [["muster token revoke c0a1b2c3d4e", "the ID is in muster token list"]],
   arguments: [1, 1],
   async run(args, context) {

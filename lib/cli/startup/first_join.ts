@@ -106,7 +106,7 @@ async function waitForMember(
       if (typeof own === "string") return own;
       // A node that may not dial learns more by trying to join.
       if (own.kind === "unpermitted") return undefined;
-      const message = `${own.message}; it is waited for`;
+      const message = `${own.message}; still waiting`;
       tell({ event: "join-attempt", address: formatAddress(address), ok: false, message });
     }
     await sleep(ports.clock, REDIAL_MS, signal);

@@ -81,8 +81,7 @@ function tokenPlace({ output }: CommandContext, folder: string | undefined): Tok
   if (folder !== undefined) return { folder };
   if (output.isTerminal) return "terminal";
   throw new UsageError(
-    "--secure prints the cluster's first tokens on a terminal, or keeps them in --data DIR: here is " +
-      "neither",
+    "--secure needs a terminal to print the cluster's first tokens, or --data DIR to store them",
     { missing: "data" },
   );
 }
@@ -102,9 +101,11 @@ async function giveFirstTokens(
 ): Promise<void> {
   const { who, join } = nextMachine(founder);
   if (output.isTerminal) {
-    output.out(`secured by authority ${admin.pin.slice(0, 12)}. Keep this, it may do everything:`);
+    output.out(
+      `secured by CA ${admin.pin.slice(0, 12)}. Keep this admin token safe; it grants full access:`,
+    );
     output.out(tokenText(admin));
-    output.out(`${who} joins within the hour with ${join} @FILE, and in FILE:`);
+    output.out(`${who} can join within an hour with ${join} @FILE, where FILE contains:`);
     output.out(tokenText(voter));
   }
   if (place === "terminal") return;
@@ -115,8 +116,8 @@ async function giveFirstTokens(
     await file.finish();
   }
   note(
-    `secured by authority ${admin.pin.slice(0, 12)}: who has ${place.folder}/admin.token may do ` +
-      `everything; ${who} joins within the hour with ${join} @join.token`,
+    `secured by CA ${admin.pin.slice(0, 12)}: ${place.folder}/admin.token grants full access; ` +
+      `${who} can join within an hour with ${join} @join.token`,
   );
 }
 
@@ -130,8 +131,7 @@ function nextMachine(
   return isWildcard(parseAddress(listening).host)
     ? { who: "the next machine", join: join(`ADDRESS-OF-THIS-MACHINE:${port}`) }
     : {
-      who:
-        "this node listens on its own machine alone (--host opens it to others): another one there",
+      who: "this node listens on loopback only (change that with --host): another local node",
       join: join(address),
     };
 }
@@ -153,5 +153,5 @@ async function giveAdminToken(
   const made = await node.call(SECURITY_SERVICE, wish, { node: node.id });
   await file.write(`${isJsonObject(made) ? made["token"] : ""}\n`);
   await file.finish();
-  note(`wrote an admin's token into ${path}: revoke those that are lost`);
+  note(`wrote an admin token to ${path}: revoke the lost ones`);
 }

@@ -25,7 +25,7 @@ export async function stateOf(
   const file = args.text("state-password-file");
   const user = args.text("state-user");
   if (file !== undefined && user === undefined) {
-    throw new UsageError("--state-password-file is of a user: name it with --state-user");
+    throw new UsageError("--state-password-file needs --state-user");
   }
   const password = user === undefined
     ? undefined
@@ -45,7 +45,7 @@ export async function stateOf(
   });
   if (found === undefined) return undefined;
   if (args.isOn("force-new-cluster")) {
-    throw new ClusterError("NOT_SUPPORTED", "The state is etcd's: use etcdctl snapshot");
+    throw new ClusterError("NOT_SUPPORTED", "The state is stored in etcd: use etcdctl snapshot");
   }
   const connect = await context.connectEtcd();
   return async (listener, signal) =>

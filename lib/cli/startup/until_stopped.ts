@@ -214,7 +214,7 @@ function listenForNode(context: CommandContext, handler: NodeSignalHandler): () 
   let last: { signal: string; at: Millis } | undefined;
   return context.onEndSignal((signal) => {
     if (signal === "SIGHUP") {
-      const message = "Got SIGHUP, and goes on: it was not started on a terminal";
+      const message = "Ignored SIGHUP: the node was not started on a terminal";
       if (!isOnTerminal) return handler.goOn(message);
       // The shell and the system both send it when a terminal is closed.
       if (signals > 0) return;
@@ -242,7 +242,7 @@ export function leaveReplacedCluster(node: Node): () => boolean {
     const living = node.members.filter(({ state }) => state === "alive" || state === "suspect");
     if (node.master !== undefined || living.some(({ role }) => role !== "observer")) return;
     isReplaced = true;
-    void node.leave("another cluster has taken the place of its own", { isForced: true });
+    void node.leave("a different cluster has replaced its own", { isForced: true });
   });
   return () => isReplaced;
 }

@@ -71,7 +71,7 @@ export function changeConfig(config: Config, change: Change): Config | string {
   const { vacant } = config;
   switch (type) {
     case "add-learner":
-      if (isVoter || isLearner) return `${node} takes part already`;
+      if (isVoter || isLearner) return `${node} is already in the configuration`;
       if (voters.length + learners.length >= CONFIG_NODES) {
         return `A configuration has at most ${CONFIG_NODES} nodes`;
       }
@@ -84,7 +84,7 @@ export function changeConfig(config: Config, change: Change): Config | string {
       if (voters.length === 0) return "The last voter has to stay";
       return of(voters, [...learners, node], config.memory);
     case "remove":
-      if (!isVoter && !isLearner) return `${node} takes no part`;
+      if (!isVoter && !isLearner) return `${node} is not in the configuration`;
       if (voters.length === 0) return "The last voter has to stay";
       return of(
         voters,
@@ -93,7 +93,7 @@ export function changeConfig(config: Config, change: Change): Config | string {
         change.vacates === true || (vacant === true && isLearner) ? true : undefined,
       );
     case "mark":
-      if (!isVoter && !isLearner) return `${node} takes no part`;
+      if (!isVoter && !isLearner) return `${node} is not in the configuration`;
       return of(config.voters, config.learners, marked(config, node, memory), vacant);
   }
 }

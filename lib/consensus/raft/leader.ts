@@ -128,9 +128,9 @@ export class Leader {
       if (this.#transfer !== undefined) {
         this.refuse(request, "NOT_MASTER", "Leadership is being handed over");
       } else if (this.#uncommittedBytes >= this.#replica.uncommittedBytes) {
-        this.refuse(request, "OVERLOADED", "Too much is waiting for a majority");
+        this.refuse(request, "OVERLOADED", "Too many writes are waiting for a majority");
       } else if (older.length > 0) {
-        const reason = `Not every node of the configuration has said that it knows "${table}"`;
+        const reason = `Not every voter and learner has reported support for "${table}"`;
         this.refuse(request, "NOT_READY", reason, older);
       } else {
         this.#replica.expect(this.#append("command", data, table), request);
@@ -145,7 +145,7 @@ export class Leader {
       return this.refuse(request, "NOT_MASTER", "Leadership is being handed over");
     }
     if (!this.canChange) {
-      return this.refuse(request, "OVERLOADED", "Another configuration change is under way");
+      return this.refuse(request, "OVERLOADED", "Another configuration change is in progress");
     }
     const progress = this.#progress.get(change.node);
     const isBehind = progress?.state !== "replicate" ||
@@ -158,7 +158,7 @@ export class Leader {
     if (typeof config === "string") return this.refuse(request, "BAD_REQUEST", config);
     if (config.voters.length === 1 && config.voters[0] !== replica.id) {
       // Should that never be agreed on, the last voter would need this one's vote: it has more log.
-      const reason = "Of two voters the one that leads hands over before it goes";
+      const reason = "With two voters, the leader must transfer leadership before it leaves";
       return this.refuse(request, "BAD_REQUEST", reason);
     }
     const index = this.#append("config", config as unknown as Json);
@@ -176,7 +176,7 @@ export class Leader {
   transfer(request: RequestId, to?: NodeId): void {
     const replica = this.#replica;
     if (this.#transfer !== undefined) {
-      return this.refuse(request, "OVERLOADED", "Leadership is being handed over already");
+      return this.refuse(request, "OVERLOADED", "Leadership is already being handed over");
     }
     const target = to ?? mostAdvancedVoter(replica, this.#progress);
     if (target === undefined || !replica.otherVoters().includes(target)) {

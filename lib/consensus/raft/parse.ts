@@ -15,7 +15,7 @@ const ID_CHARACTERS = 64;
 /** Reads a consensus message of the wire; never throws. */
 export function parseConsensusMessage(given: unknown): Parsed<ConsensusMessage> {
   if (!isJsonObject(given)) return refuse("not an object");
-  if (!isInteger(given["term"])) return refuse("term is not a whole number");
+  if (!isInteger(given["term"])) return refuse("term is not an integer");
   switch (given["type"]) {
     case "vote-request":
       return fields(given, {
@@ -72,7 +72,7 @@ function parseAppended(given: JsonObject): Parsed<ConsensusMessage> {
   const { tables } = given;
   const isList = tables === undefined || (Array.isArray(tables) && tables.length <= TABLES &&
     tables.every((name) => isNonEmptyString(name, TABLE_CHARACTERS)));
-  if (!isList) return refuse("appended: tables is not a list of names");
+  if (!isList) return refuse("appended: tables is not an array of names");
   return fields(given, {
     ok: "flag",
     index: "whole",
@@ -96,12 +96,12 @@ function parseAppend(given: JsonObject): Parsed<ConsensusMessage> {
     return refuse("append: life is not an id");
   }
   if (given["held"] !== undefined && !isInteger(given["held"])) {
-    return refuse("append: held is not a whole");
+    return refuse("append: held is not an integer");
   }
   const { electionTimeoutMs = 0 } = given;
-  if (!isInteger(electionTimeoutMs)) return refuse("append: electionTimeoutMs is not a whole");
+  if (!isInteger(electionTimeoutMs)) return refuse("append: electionTimeoutMs is not an integer");
   const entries: unknown = given["entries"];
-  if (!Array.isArray(entries)) return refuse("append: entries is not a list");
+  if (!Array.isArray(entries)) return refuse("append: entries is not an array");
   if (entries.length > APPEND_ENTRIES) return refuse(`append: over ${APPEND_ENTRIES} entries`);
   let index = given["previousIndex"] as number;
   let term = given["previousTerm"] as number;
@@ -154,7 +154,7 @@ function configFault(given: unknown): string | undefined {
   const all: unknown[] = [...voters, ...learners];
   if (all.length > CONFIG_NODES) return `config has over ${CONFIG_NODES} nodes`;
   if (!all.every((id) => isNonEmptyString(id, ID_CHARACTERS))) {
-    return "config holds what is not an id";
+    return "config contains an invalid id";
   }
   if (new Set(all).size !== all.length) return "config names a node twice";
   if (vacant !== undefined && vacant !== true) return "config has a vacant that is not true";
@@ -162,7 +162,9 @@ function configFault(given: unknown): string | undefined {
   if (!Array.isArray(memory) || new Set(memory).size !== memory.length) {
     return "config lists no memory, or a node of it twice";
   }
-  return memory.every((id) => all.includes(id)) ? undefined : "config has memory of a stranger";
+  return memory.every((id) => all.includes(id))
+    ? undefined
+    : "config lists an unknown node in memory";
 }
 
 function refuse(reason: string): { ok: false; reason: string } {

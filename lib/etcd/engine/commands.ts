@@ -96,7 +96,7 @@ export class KeyCommands {
     return this.#failed(
       new CommandError(
         "OVERLOADED",
-        "Others change the compared keys all the time: nothing was done",
+        "Too much contention on the compared keys: nothing was changed",
       ),
     );
   }
@@ -140,7 +140,7 @@ export class KeyCommands {
       if (!isCompacted(error)) throw error;
       throw new ClusterError(
         "COMPACTED",
-        `The command was done at revision ${revision}, and what it gave is forgotten`,
+        `The command was applied at revision ${revision}, but its result is no longer available`,
         { cause: error, details: { outcome: "done", revision } },
       );
     }

@@ -122,7 +122,7 @@ export class Election implements Machine<ElectionInput, ElectionEffect> {
         return this.#look(now, input, effects);
       case "blind":
         this.#seen = undefined;
-        return "etcd has not answered for long";
+        return "etcd has been unresponsive for too long";
       case "elected":
         this.#isCandidate = false;
         // The keys may have gone on since.
@@ -133,7 +133,7 @@ export class Election implements Machine<ElectionInput, ElectionEffect> {
         this.#isCandidate = false;
         // The keys will say who was faster; if nobody was, it tries again.
         this.#pausesUntil = Math.max(this.#pausesUntil, now + CAMPAIGN_PAUSE_MS);
-        return "another was faster";
+        return "another member won the election";
       case "lost":
         return this.#endTerm(effects, "it could not keep its lease alive");
       case "tick":
@@ -151,7 +151,7 @@ export class Election implements Machine<ElectionInput, ElectionEffect> {
     if (this.#led !== undefined && this.#isRefuted(this.#led)) {
       return this.#endTerm(effects, "its key in etcd is gone");
     }
-    if (seen.master !== undefined) return "etcd says so";
+    if (seen.master !== undefined) return "reported by etcd";
     const next = before?.next;
     if (before?.master === undefined || next === undefined) return "its lease ended";
     if (next !== null && next !== this.#self) this.#pausesUntil = now + TRANSFER_PAUSE_MS;

@@ -258,7 +258,7 @@ export class EtcdEngine implements StateEngine {
     const known = PROTOCOL_1_TABLES.find(type);
     if (known?.rule.proposedBy !== "clients") {
       return this.#unread(
-        bad(known === undefined ? `Unknown command "${type}"` : `Nobody may ask for "${type}"`),
+        bad(known === undefined ? `Unknown command "${type}"` : `Clients cannot request "${type}"`),
       );
     }
     const parsed = PROTOCOL_1_TABLES.parse(command, undefined);
@@ -326,7 +326,7 @@ export class EtcdEngine implements StateEngine {
       case "compact":
         return await this.#compact(command.revision, caller);
       default:
-        return this.#unread(bad(`Nobody may ask for "${command.type}"`));
+        return this.#unread(bad(`Clients cannot request "${command.type}"`));
     }
   }
 
@@ -365,7 +365,7 @@ export class EtcdEngine implements StateEngine {
     if (this.#names.prefix !== "") {
       throw new ClusterError(
         "NOT_SUPPORTED",
-        "Others may use this etcd, too, and need its history: compact it with etcdctl compaction",
+        "Other applications may need this etcd's history: compact it with etcdctl compaction",
       );
     }
     const doubt = new Doubt();

@@ -66,7 +66,7 @@ export function refusalOf(error: unknown, prefix: string): CommandError {
   if (code === ETCD_CODES.OUT_OF_RANGE && has(TEXTS.future)) {
     return new CommandError(
       "FUTURE_REVISION",
-      `That revision is still to come: ${said} ${message}`,
+      `That revision is in the future: ${said} ${message}`,
     );
   }
   if (has(TEXTS.noSpace)) {
@@ -87,7 +87,7 @@ export function refusalOf(error: unknown, prefix: string): CommandError {
     );
   }
   if (error.answerBytes !== undefined) {
-    return new CommandError("TOO_LARGE", `Ask for less at once: ${message}`);
+    return new CommandError("TOO_LARGE", `Request less data at once: ${message}`);
   }
   if (code === ETCD_CODES.RESOURCE_EXHAUSTED) {
     throw new ClusterError("OVERLOADED", `${said} "${message}"`, {
@@ -113,7 +113,7 @@ export function noAnswer(endpoints: readonly EtcdEndpointView[], cause: unknown)
   );
   return new ClusterError(
     "NO_QUORUM",
-    `No etcd with a majority answers at ${named.join(", ")}: look whether it runs`,
+    `No etcd with a majority answers at ${named.join(", ")}: check that it is running`,
     { cause, details: { missing } },
   );
 }

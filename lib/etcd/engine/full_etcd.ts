@@ -59,7 +59,7 @@ async function deleteCounted(
       ? deleted
       : responses.reduce((sum, each) => sum + rangeOf(each).count, 0);
   }
-  return new CommandError("OVERLOADED", "Others change the same keys all the time");
+  return new CommandError("OVERLOADED", "Too much contention on these keys");
 }
 
 /** It has no condition: when its answer is lost, it is not made again, and the caller is told. */

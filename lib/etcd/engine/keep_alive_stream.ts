@@ -39,7 +39,7 @@ export class KeepAliveStream {
     return await this.#requests.repeat(async (timeoutMs) => {
       const ttl = await caller.wait(this.#send(lease, timeoutMs));
       if (ttl !== undefined) return ttl;
-      throw new EtcdError(ETCD_CODES.DEADLINE_EXCEEDED, "the caller's time is over");
+      throw new EtcdError(ETCD_CODES.DEADLINE_EXCEEDED, "the caller's deadline passed");
     }, caller);
   }
 

@@ -69,7 +69,7 @@ export class KeyTable {
           return { ok: false, revision, error: forgotten().error };
       }
     }
-    const error = new CommandError("OVERLOADED", "Others change the same all the time");
+    const error = new CommandError("OVERLOADED", "Too much contention on this table");
     return { ok: false, revision: 0, error: error.error };
   }
 

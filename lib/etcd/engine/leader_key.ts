@@ -127,7 +127,7 @@ export class LeaderKey {
   async transfer(to: NodeId | undefined): Promise<NodeId> {
     const { self } = this.#options;
     if (!this.isLeading) {
-      throw new ClusterError("NOT_MASTER", "Another member leads", {
+      throw new ClusterError("NOT_MASTER", "Another member is the master", {
         details: { leader: this.#view.leader ?? null },
       });
     }
@@ -141,7 +141,7 @@ export class LeaderKey {
       const caller = new CallerDeadline(this.#engine.clock, { timeoutMs: TRANSFER_MS });
       const leader = await caller.wait(promise);
       if (leader !== undefined) return leader;
-      throw new ClusterError("TIMEOUT", `Nobody else leads after ${TRANSFER_MS} ms`);
+      throw new ClusterError("TIMEOUT", `No other member took over within ${TRANSFER_MS} ms`);
     } finally {
       stop();
     }

@@ -100,7 +100,7 @@ export class EtcdLocks {
       return await this.#standing(command, queue, caller);
     }
     return this.#failed(
-      new CommandError("OVERLOADED", `The lock "${name}" is claimed and released all the time`),
+      new CommandError("OVERLOADED", `The lock "${name}" is under too much contention`),
     );
   }
 
@@ -210,13 +210,13 @@ function isHeld({ value }: PutEvent): boolean {
 }
 
 function tooMany(name: string): CommandError {
-  return new CommandError("TOO_MANY", `Lock "${name}" has ${LOCK_CLAIMS - 1} waiters already`);
+  return new CommandError("TOO_MANY", `Lock "${name}" already has ${LOCK_CLAIMS - 1} waiters`);
 }
 
 /** The error for a command that was done long ago, or overtaken by a later one in its slot. */
 export function forgotten(): CommandError {
   return new CommandError(
     "STALE_SEQUENCE",
-    "The command came late, behind others of its session: it was not done now",
+    "The command arrived after later commands of its session: this attempt was not applied",
   );
 }

@@ -37,8 +37,8 @@ export class OwnedPrefix {
     const { prefix } = this.#names;
     throw new ClusterError(
       "OTHER_CLUSTER",
-      `What begins with "${prefix}" in etcd is the cluster ${owner}'s, and this one is ` +
-        `${cluster}: give this one a prefix of its own (--state etcd://HOST:PORT/PREFIX/)`,
+      `The prefix "${prefix}" in etcd belongs to cluster ${owner}, but this is ${cluster}: use ` +
+        "a different prefix (--state etcd://HOST:PORT/PREFIX/)",
       { details: { cluster: owner ?? null } },
     );
   }

@@ -157,8 +157,8 @@ export function operationsOf({ compare, success, failure }: EtcdTxnRequest): num
 export function tooMany(): CommandError {
   return new CommandError(
     "TOO_LARGE",
-    `etcd takes ${ETCD_OPERATIONS} operations at once, and two of them are needed to do a ` +
-      `transaction exactly once: give it ${STAMPED_OPERATIONS} at the most`,
+    `etcd allows ${ETCD_OPERATIONS} operations per transaction, and two are reserved for ` +
+      `deduplication: use at most ${STAMPED_OPERATIONS}`,
     { limit: STAMPED_OPERATIONS },
   );
 }

@@ -156,7 +156,7 @@ export class StampedRequests {
 
 /** The error of a command that was done, though nobody can say what it gave. */
 export function doneAndTooLarge(cause: unknown): ClusterError {
-  const text = "The command was done, and what it read is too large for an answer";
+  const text = "The command was applied, but its result is too large to return";
   return new ClusterError("TOO_LARGE", text, { cause, details: { outcome: "done" } });
 }
 

@@ -137,7 +137,7 @@ export class TableCopy {
       this.#take({ state, revision: header.revision, done });
       return outcome;
     }
-    const { error } = new CommandError("OVERLOADED", "Others change the same all the time");
+    const { error } = new CommandError("OVERLOADED", "Too much contention on this table");
     return { ok: false, revision: this.#kept.revision, error };
   }
 
@@ -164,7 +164,7 @@ export class TableCopy {
     if (!isJsonObject(value) || !Array.isArray(value["chunks"])) {
       throw new ClusterError(
         "BAD_MESSAGE",
-        `What etcd has for the table "${this.#kind.name}" is damaged: restore ${names.prefix}`,
+        `The data in etcd for the table "${this.#kind.name}" is corrupt: restore ${names.prefix}`,
       );
     }
     const { done, chunks } = value;

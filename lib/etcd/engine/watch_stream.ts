@@ -84,7 +84,7 @@ export class WatchStream {
     const watchers = [...this.#watchers.values()];
     this.#watchers.clear();
     this.#close();
-    for (const watcher of watchers) watcher.silent(new Error("the node follows nothing any more"));
+    for (const watcher of watchers) watcher.silent(new Error("the node has stopped watching"));
   }
 
   #open(): void {

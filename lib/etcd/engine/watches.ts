@@ -282,5 +282,5 @@ export function compacted(revision: number, lowest: number): CommandError {
 }
 
 function tooManyWatches(): CommandError {
-  return new CommandError("TOO_MANY", `There are ${ETCD_WATCHES} watches of etcd already`);
+  return new CommandError("TOO_MANY", `There are already ${ETCD_WATCHES} watches of etcd`);
 }

@@ -59,7 +59,7 @@ export class AnswerReader {
 }
 
 function sizeOf(bytes: Uint8Array, maxBytes: number): number {
-  if (bytes[0] !== 0) throw notEtcd("a message is compressed, which was not asked for");
+  if (bytes[0] !== 0) throw notEtcd("unexpected compressed message");
   const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
   if (size <= maxBytes) return size;
   const text = `the answer has ${size} bytes, more than ${maxBytes}`;
@@ -68,7 +68,7 @@ function sizeOf(bytes: Uint8Array, maxBytes: number): number {
 
 /** The error of an answer that etcd would not give. */
 export function notEtcd(what: string, cause?: unknown): EtcdError {
-  return new EtcdError(ETCD_CODES.INTERNAL, `this is not an answer of etcd: ${what}`, { cause });
+  return new EtcdError(ETCD_CODES.INTERNAL, `invalid response from etcd: ${what}`, { cause });
 }
 
 /**

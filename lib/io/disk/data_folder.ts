@@ -37,7 +37,7 @@ export async function openDataFolder(folder: string, wait: FolderWait = {}): Pro
   } catch (error) {
     throw new ClusterError(
       "STORE_FAILED",
-      `Cannot make the data folder ${folder}: ${diskMessageOf(error)}`,
+      `Cannot create the data directory ${folder}: ${diskMessageOf(error)}`,
       { cause: error },
     );
   }
@@ -48,9 +48,9 @@ export async function openDataFolder(folder: string, wait: FolderWait = {}): Pro
     if (!(error instanceof FolderInUse)) return false;
     if (!isTold) {
       wait.waits?.(
-        `Another process uses the data folder ${folder}: waiting ${
+        `Another process is using the data directory ${folder}: waiting ${
           IN_USE_MS / 1_000
-        } s for its end`,
+        } s for it to exit`,
       );
     }
     isTold = true;
@@ -82,7 +82,7 @@ export function checkFolderPermission(folder: string): void {
   if (missing.length === 0) return;
   throw new ClusterError(
     "NOT_PERMITTED",
-    `Cannot use the data folder ${folder}: start with ${missing.join(" ")}`,
+    `Cannot use the data directory ${folder}: start with ${missing.join(" ")}`,
     { details: { missing } },
   );
 }
@@ -160,14 +160,14 @@ function checkUnused(folder: string): void {
   if (isNodes) {
     throw new ClusterError(
       "BAD_REQUEST",
-      `The data folder ${folder} is of a node already: restore into an empty one, or remove it first`,
+      `The data directory ${folder} already belongs to a node: restore into an empty one, or remove it first`,
     );
   }
   const used = names.find((name) => !name.startsWith(UNFINISHED));
   if (used !== undefined) {
     throw new ClusterError(
       "BAD_REQUEST",
-      `The folder ${folder} is not empty: there is ${used} in it; name an empty or a new one`,
+      `The directory ${folder} is not empty: it contains ${used}; use an empty or a new one`,
     );
   }
   for (const name of names) Deno.removeSync(`${folder}/${name}`, { recursive: true });
@@ -195,7 +195,7 @@ function namesIn(folder: string): string[] | undefined {
 function folderError(folder: string, error: unknown): ClusterError {
   return new ClusterError(
     "STORE_FAILED",
-    `Cannot make the data folder ${folder}: ${diskMessageOf(error)}`,
+    `Cannot create the data directory ${folder}: ${diskMessageOf(error)}`,
     { cause: error },
   );
 }

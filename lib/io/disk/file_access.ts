@@ -13,7 +13,7 @@ export async function readFile(path: string): Promise<string> {
     // A byte order mark is a character of the text, too.
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch (error) {
-    throw new ClusterError("BAD_REQUEST", `${path} is not text in UTF-8`, { cause: error });
+    throw new ClusterError("BAD_REQUEST", `${path} is not valid UTF-8`, { cause: error });
   }
 }
 
@@ -46,7 +46,7 @@ export function mayUse(name: "read" | "write", path: string): boolean {
  */
 export function checkFilePermission(name: "read" | "write", path: string): void {
   if (path === "") {
-    throw new ClusterError("BAD_REQUEST", "A file is to be named, and its path is empty");
+    throw new ClusterError("BAD_REQUEST", "The file path is empty");
   }
   if (mayUse(name, path)) return;
   throw new ClusterError(
@@ -63,7 +63,7 @@ export async function useFile<T>(path: string, use: () => Promise<T>): Promise<T
     return await use();
   } catch (error) {
     const why = error instanceof Deno.errors.NotFound
-      ? "there is no such file or folder"
+      ? "there is no such file or directory"
       : diskMessageOf(error);
     throw new ClusterError("NOT_PERMITTED", `Cannot use the file ${path}: ${why}`, {
       cause: error,

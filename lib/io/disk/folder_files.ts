@@ -9,7 +9,7 @@ export const UNFINISHED = ".unfinished-";
 
 /** A data folder that cannot be used, with why. */
 export function folderFailure(folder: string, what: string, cause?: unknown): ClusterError {
-  return new ClusterError("STORE_FAILED", `Cannot use the data folder ${folder}: ${what}`, {
+  return new ClusterError("STORE_FAILED", `Cannot use the data directory ${folder}: ${what}`, {
     ...(cause === undefined ? {} : { cause }),
     details: { folder },
   });
@@ -20,7 +20,7 @@ export class FolderInUse extends ClusterError {}
 
 /** A data folder that another process uses. */
 export function inUse(folder: string, cause?: unknown): FolderInUse {
-  const why = "another process uses it; two nodes never share a folder";
+  const why = "another process is using it; two nodes cannot share a directory";
   const { message } = folderFailure(folder, why);
   return new FolderInUse("STORE_FAILED", message, { cause, details: { folder } });
 }
@@ -29,9 +29,9 @@ export function inUse(folder: string, cause?: unknown): FolderInUse {
 export function folderDamage(folder: string, what: string, cause?: unknown): ClusterError {
   return folderFailure(
     folder,
-    `${what}, and what a node once stored it must not do without. Nothing in the folder was changed: put ` +
-      "back what is missing and start again; or start with another, empty folder, so that the node joins " +
-      "as a new member; or restore a backup (muster restore)",
+    `${what}, and a node cannot run safely after losing data. Nothing in the directory was ` +
+      "changed: put back what is missing and start again; or start with an empty directory to " +
+      "join as a new member; or restore a backup (muster restore)",
     cause,
   );
 }

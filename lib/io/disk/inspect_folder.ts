@@ -52,8 +52,8 @@ export function inspectFolder(folder: string): Inspected {
   if (record === "damaged") {
     throw folderFailure(
       folder,
-      `its record ${RECORD_FILE} is not as written, so that nobody can tell whether the rest is whole. ` +
-        `Nothing in the folder was changed: put the record back, or remove it if you know that ` +
+      `its record ${RECORD_FILE} is corrupt, so the other files cannot be verified. Nothing in ` +
+        "the directory was changed: put the record back, or remove it if you know that " +
         `${DATABASE_FILE} and ${DATABASE_FILE}-wal are the latest`,
     );
   }
@@ -85,8 +85,8 @@ function checkFinished(folder: string): void {
   if (left === undefined) return;
   throw folderFailure(
     folder,
-    `a restore into it was ended half way: restore again (muster restore), or remove ${left.name} from it ` +
-      "for a new node",
+    `a restore into it was interrupted: restore again (muster restore), or remove ${left.name} ` +
+      "from it for a new node",
   );
 }
 
@@ -102,12 +102,12 @@ function findLossWithoutRecord(
   logBytes: number,
 ): string | undefined {
   if (!isMade) {
-    return `its ${DATABASE_FILE} holds nothing, and neither ${RECORD_FILE} nor ${DATABASE_FILE}-wal says more`;
+    return `its ${DATABASE_FILE} is empty, and neither ${RECORD_FILE} nor ${DATABASE_FILE}-wal has any data`;
   }
   const isLogGone = isInUse && logBytes < LOG_BYTES;
   return isLogGone
-    ? `its ${DATABASE_FILE} was in use when its node ended, and neither ${RECORD_FILE} nor ` +
-      `${DATABASE_FILE}-wal is there`
+    ? `its ${DATABASE_FILE} was in use when its node exited, and both ${RECORD_FILE} and ` +
+      `${DATABASE_FILE}-wal are missing`
     : undefined;
 }
 
@@ -147,7 +147,7 @@ function checkPages(folder: string, database: DatabaseSync): void {
   const row = database.prepare("PRAGMA quick_check(1)").get();
   const verdict = Object.values(row ?? {})[0];
   if (verdict !== "ok") {
-    throw folderDamage(folder, `its ${DATABASE_FILE} is not as written (${verdict})`);
+    throw folderDamage(folder, `its ${DATABASE_FILE} is corrupt (${verdict})`);
   }
 }
 
@@ -162,7 +162,7 @@ function readTables(folder: string, database: DatabaseSync): Inside {
     const row = meta.get(name) as { value: string; checksum: number } | undefined;
     if (row === undefined) return undefined;
     if (checksumOf(`meta ${name}`, row.value) !== row.checksum) {
-      throw folderDamage(folder, `its ${name} is not as written`);
+      throw folderDamage(folder, `its ${name} is corrupt`);
     }
     return JSON.parse(row.value);
   };
@@ -189,7 +189,7 @@ export function asFailure(folder: string, error: unknown): Error {
     return inUse(folder, error);
   }
   return /malformed|not a database|no such (table|column)/.test(message)
-    ? folderDamage(folder, `its ${DATABASE_FILE} is not as written (${message})`, error)
+    ? folderDamage(folder, `its ${DATABASE_FILE} is corrupt (${message})`, error)
     : folderFailure(folder, diskReason(folder, error), error);
 }
 

@@ -49,7 +49,7 @@ export async function replaceFile(
   const target = await useFile(path, () => followed(path));
   const old = await useFile(path, () => statOf(target));
   if (old?.isDirectory === true) {
-    throw new ClusterError("NOT_PERMITTED", `Cannot write ${path}: it is a folder`);
+    throw new ClusterError("NOT_PERMITTED", `Cannot write ${path}: it is a directory`);
   }
   const beside = besideOf(target);
   if (!mayUse("read", beside) || !mayUse("write", beside)) {

@@ -160,7 +160,7 @@ export class SqliteStore implements Store {
     if (vote === undefined && snapshot === undefined && entries.length === 0) return undefined;
     const { term, votedFor } = isJsonObject(vote) ? vote : { term: 0, votedFor: null };
     if (!isInteger(term) || (vote === undefined && entries.length > 0)) {
-      throw this.#damage("the term and vote are not there");
+      throw this.#damage("the term and vote are missing");
     }
     const { commit } = this.#record.held;
     return {
@@ -353,7 +353,7 @@ export class SqliteStore implements Store {
 
   #readRow({ first, last, entries, checksum }: LogRow): Json[] {
     const isWhole = checksumOf(`log ${first} ${last}`, entries) === checksum;
-    if (!isWhole) throw this.#damage(`its log entries ${first} to ${last} are not as written`);
+    if (!isWhole) throw this.#damage(`its log entries ${first} to ${last} are corrupt`);
     return JSON.parse(entries);
   }
 
@@ -372,7 +372,7 @@ export class SqliteStore implements Store {
           part,
         ) as { chunk: string; checksum: number } | undefined;
         if (row?.checksum !== checksumOf(`chunk ${index} ${part}`, row?.chunk ?? "")) {
-          throw this.#damage(`its snapshot of index ${index} is not as written`);
+          throw this.#damage(`its snapshot of index ${index} is corrupt`);
         }
         yield JSON.parse(row.chunk);
       }
@@ -387,7 +387,7 @@ export class SqliteStore implements Store {
       | undefined;
     if (row === undefined) return undefined;
     if (checksumOf(`meta ${name}`, row.value) !== row.checksum) {
-      throw this.#damage(`its ${name} is not as written`);
+      throw this.#damage(`its ${name} is corrupt`);
     }
     return JSON.parse(row.value);
   }

@@ -67,7 +67,7 @@ export function findWalDamage(wal: Uint8Array): string | undefined {
   const sum = new WalChecksum(view, isLittle);
   sum.add(0, 24);
   const isHeaderWhole = (isLittle || magic === MAGIC + 1) && sum.matches(24);
-  if (!isHeaderWhole) return "the header of its write-ahead log is not as written";
+  if (!isHeaderWhole) return "the header of its write-ahead log is corrupt";
   const frameBytes = FRAME_HEADER_BYTES + view.getUint32(8);
   let isWhole = true;
   /** Whether a commit stands behind the first frame that is not whole. */
@@ -82,7 +82,7 @@ export function findWalDamage(wal: Uint8Array): string | undefined {
       isWhole = sum.matches(at + 16);
     } else isWhole = false;
     if (isWhole || !isOurs) continue;
-    if (hasCommitted) return "a durable part of its write-ahead log is not as written";
+    if (hasCommitted) return "a durable part of its write-ahead log is corrupt";
     hasCommitted = view.getUint32(at + 4) !== 0;
   }
   return undefined;

@@ -32,15 +32,15 @@ export class CallTurns {
       this.#running++;
       return undefined;
     }
-    const busy = `${ETCD_CALLS} requests are under way`;
+    const busy = `${ETCD_CALLS} requests are in flight`;
     if (this.#waitingBytes + bytes > ETCD_WAITING_BYTES) {
-      const text = `${busy}, and ${this.#waitingBytes} bytes of others wait`;
+      const text = `${busy}, and ${this.#waitingBytes} more bytes are queued`;
       throw new EtcdError(ETCD_CODES.RESOURCE_EXHAUSTED, text);
     }
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const abort = () => waiting.end(givenUp());
     const timer = setTimeout(() => {
-      const text = `${busy}, and none ended in ${timeoutMs} ms`;
+      const text = `${busy}, and none finished in ${timeoutMs} ms`;
       waiting.end(new EtcdError(ETCD_CODES.DEADLINE_EXCEEDED, text));
     }, timeoutMs);
     const waiting: Waiting = {

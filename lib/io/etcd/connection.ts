@@ -126,7 +126,7 @@ export class Connection {
     if (signal === undefined) return await this.#ready;
     const { promise, reject } = Promise.withResolvers<never>();
     const stopListening = onAbort(signal, () => {
-      reject(new EtcdError(ETCD_CODES.CANCELLED, "the request was given up"));
+      reject(new EtcdError(ETCD_CODES.CANCELLED, "the request was cancelled"));
     });
     try {
       await Promise.race([this.#ready, promise]);
@@ -212,7 +212,7 @@ export class Connection {
   }
 
   #giveUp(afterMs: number): void {
-    this.lose(new EtcdError(ETCD_CODES.UNAVAILABLE, `no sign of life in ${afterMs} ms`), true);
+    this.lose(new EtcdError(ETCD_CODES.UNAVAILABLE, `unresponsive for ${afterMs} ms`), true);
   }
 
   #later(delay: number, work: () => void): Timeout {
@@ -256,7 +256,7 @@ const FAILURES: Readonly<Record<string, string>> = {
   EPIPE: BROKEN,
   ETIMEDOUT: "no answer in time",
   ERR_HTTP2_SESSION_ERROR: BROKEN,
-  ERR_HTTP2_ERROR: "what listens there does not speak HTTP/2, as etcd does",
+  ERR_HTTP2_ERROR: "the server does not speak HTTP/2, so it is not etcd",
 };
 
 /**
@@ -274,7 +274,7 @@ export function connectionError(
   if (known === BROKEN && !isGreeted) {
     // Either side hangs up on who speaks in the other way.
     const other = isSecured ? "plain, without TLS (etcd://)" : "TLS (etcds://)";
-    const text = `it hung up without a greeting: perhaps it speaks ${other}`;
+    const text = `it disconnected before the handshake: perhaps it speaks ${other}`;
     return new EtcdError(ETCD_CODES.UNAVAILABLE, text, { cause: error });
   }
   const code = known === undefined && isSecured && !NETWORK_CODE.test(String(error?.code))

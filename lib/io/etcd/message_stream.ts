@@ -97,7 +97,9 @@ export class MessageStream<Request extends object, Response> implements EtcdStre
       this.#connection?.expectAnswer();
     }
     if (this.#waitingBytes <= ETCD_WAITING_BYTES) return;
-    this.fail(new EtcdError(ETCD_CODES.RESOURCE_EXHAUSTED, "more is said than etcd takes"));
+    this.fail(
+      new EtcdError(ETCD_CODES.RESOURCE_EXHAUSTED, "etcd is not reading requests fast enough"),
+    );
   }
 
   close(): void {

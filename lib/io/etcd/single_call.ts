@@ -53,7 +53,7 @@ export function askOnce(
     clearTimeout(timer);
     stopListening();
     if (failure === undefined && answer !== undefined) return resolve(answer);
-    const { code, message, answerBytes, cause } = failure ?? notEtcd("it says nothing");
+    const { code, message, answerBytes, cause } = failure ?? notEtcd("it is empty");
     const isRefused = isEtcdRefusal(code) || isWrongMember(message);
     // What was too large was done before it was answered.
     const sent = call.mayChange && (answerBytes !== undefined || !isRefused);
@@ -70,7 +70,7 @@ export function askOnce(
   }, timeoutMs);
   const stopListening = onAbort(signal, abort);
   const reader = new AnswerReader((message) => {
-    if (answer !== undefined) throw notEtcd("it comes twice");
+    if (answer !== undefined) throw notEtcd("it was sent twice");
     answer = decodeAnswer(method, message);
   });
 
@@ -107,7 +107,7 @@ export function askOnce(
   stream.on("close", () => {
     const isWhole = stream.rstCode === constants.NGHTTP2_NO_ERROR && connection.error === undefined;
     if (!isWhole) failure ??= connection.error ?? broken();
-    else if (reader.isCutOff) failure ??= notEtcd("it is cut off");
+    else if (reader.isCutOff) failure ??= notEtcd("it is truncated");
     else if (!hasStatus) failure ??= notEtcd("it ends without a status");
     end();
   });
@@ -127,7 +127,7 @@ export function decodeAnswer(method: Method, message: Uint8Array): object {
 
 /** The error of a request whose caller does not want it any more. */
 export function givenUp(): EtcdError {
-  return new EtcdError(ETCD_CODES.CANCELLED, "the request was given up");
+  return new EtcdError(ETCD_CODES.CANCELLED, "the request was cancelled");
 }
 
 /** The error of a stream that ended by itself. */

@@ -33,7 +33,7 @@ export function checkMayRun(
   if (!isPermitted) throw notPermitted(program);
   if (!leadsGroup || Deno.build.os === "windows") return undefined;
   return groupSignals() === undefined
-    ? `signals reach ${program} alone, not what it starts: that needs --allow-run=${program},kill`
+    ? `signals reach only ${program}, not its children: that needs --allow-run=${program},kill`
     : undefined;
 }
 
@@ -68,14 +68,14 @@ export function cannotRun(program: string, error: unknown, cwd?: string): Cannot
   const hint = /^\w+=/.test(program)
     ? `; to set a variable, write env ${program} CMD`
     : program.includes(" ")
-    ? "; what it is given stands apart from its name"
+    ? "; pass its arguments separately from its name"
     : mayBeScript
     ? "; if it exists, check its #! line for a missing interpreter or CRLF"
     : "";
   const why = isMissing
-    ? `there is no such program${cwd === undefined ? "" : `, or no folder ${cwd}`}${hint}`
+    ? `there is no such program${cwd === undefined ? "" : `, or no directory ${cwd}`}${hint}`
     : error instanceof Deno.errors.PermissionDenied
-    ? "it is not a program that may be executed"
+    ? "it is not executable"
     : messageOf(error);
   return new CannotRun(program, why, isMissing ? 127 : 126, error);
 }

@@ -26,7 +26,7 @@ export function readPublicKey(spki: Uint8Array | string): KeyObject {
     : Buffer.from(spki);
   const isOurs = key.length === BEGINNING.length + POINT_BYTES &&
     key.subarray(0, BEGINNING.length).equals(BEGINNING);
-  if (!isOurs) throw new TypeError("A public key is on the curve P-256");
+  if (!isOurs) throw new TypeError("A public key must be on the curve P-256");
   return createPublicKey({ key, type: "spki", format: "der" });
 }
 

@@ -23,8 +23,8 @@ export async function checkRuntime(version: string = Deno.version.deno): Promise
   if (major < oldestMajor || (major === oldestMajor && minor < oldestMinor)) {
     throw new ClusterError(
       "NOT_PERMITTED",
-      `Secured clusters need Deno ${oldestMajor}.${oldestMinor}; this is ${version}, whose TLS lets ` +
-        "strangers in",
+      `Secured clusters need Deno ${oldestMajor}.${oldestMinor}; this is ${version}, whose TLS ` +
+        "accepts untrusted clients",
     );
   }
   const member = await throwaway();
@@ -32,7 +32,7 @@ export async function checkRuntime(version: string = Deno.version.deno): Promise
   // The stranger trusts the member's authority, and the member does not trust the stranger's.
   const { isFooled, isRight } = await shakeHands(member, { ...stranger, trust: member.trust });
   if (!isFooled && isRight) return;
-  const reason = isFooled ? "takes strangers for members" : "refuses members";
+  const reason = isFooled ? "accepts untrusted certificates" : "refuses members";
   throw new ClusterError("NOT_PERMITTED", `TLS of this runtime (Deno ${version}) ${reason}`);
 }
 

@@ -202,7 +202,7 @@ function handshakeFailure(error: Error | undefined): LinkFailure {
   if (!isPlain) return { kind: "reset", message: `no secured connection: ${text}` };
   const refusal = new ClusterError(
     "NOT_SECURED",
-    "it speaks plain: leave --token away to join it, or found it anew with --secure",
+    "it is not secured: omit --token to join it, or recreate it with --secure",
   );
   return { kind: "rejected", message: refusal.message, error: refusal };
 }

@@ -16,7 +16,7 @@ export function admissionOf(
   const { id, name, address } = record;
   if (roster.get(id)?.record.forced) {
     const message =
-      `Cannot join as ${name}: this node was removed from the cluster; start it anew, and without its old data folder`;
+      `Cannot join as ${name}: this node was removed from the cluster; restart it without its old data directory`;
     return { ok: false, code: "REMOVED", message };
   }
   const neighbour = roster.holderOfAddress(address);

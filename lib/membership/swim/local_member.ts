@@ -51,7 +51,7 @@ export class LocalMember {
     this.#replaced.clear();
     this.#update(
       { ...own, replaces, incarnation: own.incarnation + 1 },
-      "has the name of one that went",
+      "has the name of a former member",
     );
   }
 
@@ -60,9 +60,9 @@ export class LocalMember {
     const own = this.#context.roster.self.record;
     const wasGiven = winner.replaces?.includes(own.id) === true;
     const reason = wasGiven
-      ? `the name ${own.name} was given to the node at ${winner.address} while this one was held for dead`
+      ? `the name ${own.name} was given to the node at ${winner.address} while this one was considered dead`
       : `the member at ${winner.address} has the name ${own.name} too`;
-    const advice = "choose another with --name, or end that one first";
+    const advice = "choose another with --name, or stop that node first";
     this.forceOut("NAME_TAKEN", `${reason}; ${advice}`, winner);
   }
 
@@ -123,14 +123,14 @@ export class LocalMember {
     }
     if (claim.state !== "alive") {
       const teller = this.#context.nameOf(from);
-      const cause = `refuted ${teller}, who held it for ${claim.state}`;
+      const cause = `refuted ${teller}, who considered it ${claim.state}`;
       this.#refute(claim.incarnation, cause, claim.by, claim.state !== "suspect");
       // We were suspected since we were slow to answer (Lifeguard §IV-A).
       if (claim.state !== "left") this.#context.health.add(1);
       // We were cut off, it seems: of those whom we missed meanwhile the others know more.
       if (claim.state === "dead") this.#dissemination.dropDeaths();
     } else if (claim.incarnation > own.incarnation || !isTrue) {
-      this.#refute(claim.incarnation, "outdid an earlier life's word", []);
+      this.#refute(claim.incarnation, "superseded an earlier incarnation", []);
     }
   }
 
@@ -149,7 +149,7 @@ export class LocalMember {
     };
     if (isUndialable === true) record.undialable = true;
     else if (isUndialable === false) delete record.undialable;
-    this.#update(record, "described itself anew");
+    this.#update(record, "updated its metadata");
   }
 
   /**
@@ -179,7 +179,7 @@ export class LocalMember {
   announceStall(stalledMs: Millis): void {
     const own = this.#context.roster.self.record;
     const ms = Math.min(STALL_MAX_MS, Math.round(stalledMs));
-    this.#update({ ...own, incarnation: own.incarnation + 1 }, "was stopped for a while", [], ms);
+    this.#update({ ...own, incarnation: own.incarnation + 1 }, "was paused for a while", [], ms);
   }
 
   /** Sends our record to the others again. */
@@ -256,8 +256,10 @@ export function ownRecord(self: SelfDescription): MemberRecord {
   if (!isNonEmptyString(name, NAME_CHARACTERS)) {
     throw new TypeError(`Invalid name "${name}": 1 to ${NAME_CHARACTERS} characters are expected`);
   }
-  if (isReservedName(name)) throw new TypeError(`Invalid name "${name}": it means who leads`);
-  if (!isAddress(address)) throw new TypeError(`Invalid address "${address}": write HOST:PORT`);
+  if (isReservedName(name)) {
+    throw new TypeError(`Invalid name "${name}": it is reserved for the current master`);
+  }
+  if (!isAddress(address)) throw new TypeError(`Invalid address "${address}": expected HOST:PORT`);
   if (!isMetadataInBounds(tags, services)) {
     throw new TypeError(`Tags and services take more than ${METADATA_BYTES} bytes`);
   }

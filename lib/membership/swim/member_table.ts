@@ -276,7 +276,7 @@ export class MemberTable {
       type: "forgotten",
       member: roster.view(entry),
       previous: entry.record.state,
-      cause: "its time, or the room for it, is over",
+      cause: "its record expired or was evicted",
       by: [],
     };
     this.#context.emit({ type: "notify", event });
@@ -360,8 +360,8 @@ function eventType(before: MemberState | undefined, record: MemberRecord): Membe
 
 function causeOf(record: MemberRecord, sender: string): string {
   if (record.cause !== undefined) return record.cause;
-  if (record.state === "alive") return `${sender} said so`;
-  if (record.state === "left") return "it left in order";
+  if (record.state === "alive") return `reported by ${sender}`;
+  if (record.state === "left") return "it left gracefully";
   const evidence = (record.refused?.length ?? 0) > 0 ? "refused" : "silent";
   return `${evidenceText(evidence)}, ${sender} said`;
 }

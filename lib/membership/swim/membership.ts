@@ -249,7 +249,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
         const entry = roster.get(input.node);
         if (entry === undefined || !isLive(entry.record.state) || !this.#context.isMember) return;
         if (input.node === roster.selfId) return;
-        roster.note(entry, now, `its link broke (${input.kind})`, [roster.selfId]);
+        roster.note(entry, now, `its connection broke (${input.kind})`, [roster.selfId]);
         return this.#prober.probeAtOnce(input.node);
       }
       case "heard": {

@@ -117,7 +117,7 @@ function parseSync(
     }
     case "sync-pull": {
       const shares = parseShares(given);
-      if (shares === undefined) return "sync-pull without shares that there are";
+      if (shares === undefined) return "sync-pull without valid shares";
       return { type, ...shares, mutual: given["mutual"] === true, gossip };
     }
     case "sync-records": {
@@ -155,7 +155,7 @@ export function parseRecord(given: unknown): Parsed<MemberRecord> {
   if (!isNonEmptyString(name, NAME_CHARACTERS)) {
     return refuse(`${id} without a name of reasonable length`);
   }
-  if (isReservedName(name)) return refuse(`${id} with the name ${name}, which means who leads`);
+  if (isReservedName(name)) return refuse(`${id} with the name ${name}, which is reserved`);
   if (!isAddress(address)) return refuse(`${id} without an address`);
   if (!isInteger(incarnation)) return refuse(`${id} without an incarnation`);
   if (!STATES.has(state)) return refuse(`${id} without a state`);

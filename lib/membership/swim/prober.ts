@@ -239,7 +239,7 @@ export class Prober {
     const entry = this.#context.roster.get(probe.target);
     // The refusal of a member that nobody can dial says nothing.
     if (!message.refused || entry === undefined || entry.record.undialable) return;
-    const cause = `${this.#context.nameOf(from)} found that nothing of it listens at its address`;
+    const cause = `${this.#context.nameOf(from)} found that it no longer listens at its address`;
     this.#table.suspect(entry, from, "refused", cause);
   }
 

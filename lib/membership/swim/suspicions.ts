@@ -72,7 +72,7 @@ export class Suspicions {
     if (entry.record.undialable) return;
     const refused = entry.suspicion?.refused ?? [];
     if (refused.length < 2) return;
-    const cause = `nothing answers at its address, ${refused.length} members found`;
+    const cause = `nothing answers at its address, confirmed by ${refused.length} members`;
     this.#condemn(entry, cause, refused, "gossip");
   }
 
@@ -90,7 +90,9 @@ export class Suspicions {
       suspicion.extend(roster.patienceMs(entry, now));
       if (suspicion.deadline > now) return this.#setTimer(entry, suspicion);
       const { accusers, timeoutMs } = suspicion;
-      const others = roster.liveCount > 2 ? "all were told" : "nobody else is there to ask";
+      const others = roster.liveCount > 2
+        ? "all members were notified"
+        : "nobody else is there to ask";
       const cause = accusers.length > 1
         ? `${accusers.length} members had no answer, and it did not refute`
         : `it did not refute within ${(timeoutMs / 1_000).toFixed(1)} s, and ${others}`;

@@ -52,11 +52,11 @@ export function judge(
   if (own === undefined) {
     return dialled === undefined
       ? { standing: "stranger" }
-      : new ClusterError("WRONG_AUTHORITY", "what answers there shows no certificate");
+      : new ClusterError("WRONG_AUTHORITY", "the peer presented no certificate");
   }
   if (chain.length > CERTIFICATES_SHOWN || bytes > CERTIFICATE_BYTES) {
     const most = `${CERTIFICATES_SHOWN} certificates and ${CERTIFICATE_BYTES} bytes`;
-    return new ClusterError("BAD_MESSAGE", `It shows more than ${most}`);
+    return new ClusterError("BAD_MESSAGE", `It presented more than ${most}`);
   }
   const authority = authorityOf(chain, beliefs.pins, wallTime);
   if (authority === undefined) return wrongAuthority(beliefs.pins, dialled !== undefined);
@@ -65,14 +65,14 @@ export function judge(
   if (identity instanceof ClusterError) return identity;
   const { id, cluster } = identity;
   if (beliefs.cluster !== undefined && cluster !== beliefs.cluster) {
-    return new ClusterError("OTHER_CLUSTER", `Its certificate is of cluster ${cluster}`, {
+    return new ClusterError("OTHER_CLUSTER", `Its certificate belongs to cluster ${cluster}`, {
       details: { cluster },
     });
   }
   if (dialled?.expected !== undefined && dialled.expected !== id) {
     return new ClusterError(
       "IDENTITY_MISMATCH",
-      `member ${dialled.expected} was to be there, and ${id} answers`,
+      `expected member ${dialled.expected}, but ${id} answered`,
     );
   }
   if (beliefs.isRemoved(id)) {
@@ -100,7 +100,7 @@ function judgeDates(
     const advice = mayRenew ? "it renews it by dialling another member" : "join again with a token";
     return new ClusterError(
       "CERTIFICATE_EXPIRED",
-      `Its certificate ran out at ${isoTime(own.notAfter)}, and ${clock}: ${advice}`,
+      `Its certificate expired at ${isoTime(own.notAfter)}, and ${clock}: ${advice}`,
     );
   }
   // Where TLS had the same authorities to judge by, both have to agree.
@@ -169,13 +169,11 @@ function clockText(wallTime: Millis): string {
 function wrongAuthority(pins: ReadonlySet<string>, isDialled: boolean): ClusterError {
   const [pin = ""] = pins;
   const advice = isDialled
-    ? "a wrong address, somebody in between, or a token from before the authority was replaced"
-    : "it is of another cluster, or was away while the authority was replaced; then start it once " +
-      "with a new --token";
+    ? "a wrong address, an intercepted connection, or a token from before a CA rotation"
+    : "it belongs to another cluster, or was offline during a CA rotation; in that case start " +
+      "it once with a new --token";
   return new ClusterError(
     "WRONG_AUTHORITY",
-    `its certificate is not of the authority that is trusted here (${
-      pin.slice(0, 12)
-    }…): ${advice}`,
+    `its certificate is not signed by the trusted CA (${pin.slice(0, 12)}…): ${advice}`,
   );
 }

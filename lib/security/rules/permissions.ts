@@ -32,18 +32,18 @@ export function isRoleName(name: unknown): name is string {
 /** What is wrong with the rules of a role; `undefined` when they are sound. */
 export function ruleFault(rules: unknown): string | undefined {
   if (!Array.isArray(rules) || rules.length > ROLE_RULES) {
-    return `a role has a list of at most ${ROLE_RULES} rules`;
+    return `a role must have an array of at most ${ROLE_RULES} rules`;
   }
   for (const rule of rules) {
     if (!isNonEmptyString(rule, RULE_CHARACTERS)) {
-      return `a rule is a text of at most ${RULE_CHARACTERS} characters`;
+      return `a rule must be a string of at most ${RULE_CHARACTERS} characters`;
     }
     const [action = "", pattern] = partsOf(rule);
     if (!ACTIONS.has(action)) {
-      return `"${rule}" begins with none of ${[...ACTIONS].join(", ")}`;
+      return `"${rule}" must start with one of ${[...ACTIONS].join(", ")}`;
     }
     if (pattern?.slice(0, -1).includes("*") === true) {
-      return `"${rule}" has a star that is not at its end`;
+      return `"${rule}" can have * only at the end`;
     }
   }
   return undefined;
@@ -55,7 +55,7 @@ export type RoleRecord = readonly [name: string, rules: readonly string[]];
 /** What is wrong with a role; `undefined` when it is sound, and not built in. */
 export function roleFault(role: unknown): string | undefined {
   const [name, rules] = Array.isArray(role) ? role : [];
-  if (!isRoleName(name)) return "a role has a name of letters, digits and dashes";
+  if (!isRoleName(name)) return "a role name must consist of letters, digits and dashes";
   return Object.hasOwn(BUILT_IN_ROLES, name) ? `the role "${name}" is built in` : ruleFault(rules);
 }
 

@@ -107,38 +107,38 @@ export function chainOf(
 
 /** What is wrong with an authority's record. */
 export function checkAuthority(value: unknown): string | undefined {
-  if (!isJsonObject(value)) return "an authority is an object";
+  if (!isJsonObject(value)) return "a CA must be an object";
   const { pin, certificate, sealedKey, seal } = value;
   if (!isDigest(pin)) return '"pin" is 64 digits';
   const isSound = [certificate, sealedKey, seal].every((text) =>
     isNonEmptyString(text, AUTHORITY_CHARACTERS)
   );
-  if (!isSound) return "an authority has a certificate, a sealed key and its seal";
+  if (!isSound) return "a CA needs a certificate, a sealed key and its seal";
   const { bridge } = value;
   const isBridge = bridge === undefined || (Array.isArray(bridge) && bridge.length > 1 &&
     bridge.length <= AUTHORITIES_LED_TO + 1 && bridge.every((each) =>
       isNonEmptyString(each, AUTHORITY_CHARACTERS)
     ));
-  return isBridge ? undefined : "what leads to an authority is two certificates, or a few";
+  return isBridge ? undefined : "a CA chain must be a short array of at least two certificates";
 }
 
 /** What is wrong with a token's record. */
 export function checkToken(value: unknown): string | undefined {
-  if (!isJsonObject(value)) return "a token is an object";
+  if (!isJsonObject(value)) return "a token must be an object";
   const { id, hash, usesLeft, expiresAt, roles, note, createdAt } = value;
   if (typeof id !== "string" || kindOf(id) === undefined || id.length !== 11) {
-    return "a token's id is a letter and 10 digits";
+    return "a token's id must be a letter and 10 digits";
   }
   if (!isDigest(hash)) return '"hash" is 64 digits';
-  if (usesLeft !== null && !isInteger(usesLeft)) return '"usesLeft" is a whole number, or null';
-  if (expiresAt !== null && !isInteger(expiresAt)) return '"expiresAt" is a time, or null';
-  if (!isInteger(createdAt)) return '"createdAt" is a time';
+  if (usesLeft !== null && !isInteger(usesLeft)) return '"usesLeft" must be an integer, or null';
+  if (expiresAt !== null && !isInteger(expiresAt)) return '"expiresAt" must be a time, or null';
+  if (!isInteger(createdAt)) return '"createdAt" must be a time';
   if (typeof note !== "string" || note.length > NOTE_CHARACTERS) {
-    return `"note" is a text of at most ${NOTE_CHARACTERS} characters`;
+    return `"note" must be a string of at most ${NOTE_CHARACTERS} characters`;
   }
   const areRoles = Array.isArray(roles) && roles.length <= ROLES_PER_TOKEN &&
     roles.every((role) => isNonEmptyString(role, ROLE_NAME_CHARACTERS));
-  return areRoles ? undefined : `"roles" is a list of at most ${ROLES_PER_TOKEN} names`;
+  return areRoles ? undefined : `"roles" must be an array of at most ${ROLES_PER_TOKEN} names`;
 }
 
 function isDigest(value: unknown): value is string {

@@ -45,7 +45,7 @@ const FIELDS: Readonly<Record<string, readonly [string, (value: unknown) => bool
  * one that there is.
  */
 export function checkPolicy(value: unknown): ServicePolicy {
-  if (!isJsonObject(value)) throw wrong('A policy is an object, like {"timeoutMs": 2000}');
+  if (!isJsonObject(value)) throw wrong('A policy must be an object, like {"timeoutMs": 2000}');
   for (const name of Object.keys(value)) {
     if (Object.hasOwn(FIELDS, name)) continue;
     const meant = nearestOf(name, Object.keys(FIELDS));
@@ -69,7 +69,7 @@ export function readPolicy(value: unknown): ServicePolicy {
   for (const [name, [rule, isRight]] of Object.entries(FIELDS)) {
     const given = value[name];
     if (given === undefined) continue;
-    if (!isRight(given)) throw wrong(`"${name}" of a policy is ${rule}`);
+    if (!isRight(given)) throw wrong(`"${name}" of a policy must be ${rule}`);
     policy[name] = given;
   }
   return policy;

@@ -46,8 +46,8 @@ export class Doubt {
     if (code !== "SESSION_EXPIRED" && code !== "STALE_SEQUENCE") return true;
     if (!this.isUnknown) return false;
     const why = code === "SESSION_EXPIRED"
-      ? "The session of the command ended before an answer came"
-      : "No answer came before the result of the command was forgotten";
+      ? "The command's session ended before a reply arrived"
+      : "No reply arrived before the command's result was discarded";
     throw new ClusterError("UNREACHABLE", why, OUTCOME_UNKNOWN);
   }
 

@@ -298,7 +298,7 @@ export function parseStateRequest(body: Json, service: string): StateRequest {
     default:
       throw new ClusterError(
         "BAD_REQUEST",
-        `"${service}" knows no op ${JSON.stringify(body["op"])}`,
+        `"${service}" has no op ${JSON.stringify(body["op"])}`,
       );
   }
   return body as unknown as StateRequest;

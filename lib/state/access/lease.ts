@@ -120,15 +120,17 @@ export class HeldLease implements Lease {
     marginMs: Millis = LEASE_STEP_MS,
   ): Promise<HeldLease> {
     if (!Number.isInteger(ttlMs) || ttlMs < LEASE_MIN_MS || ttlMs > LEASE_MAX_MS) {
-      throw new RangeError(`Invalid ttlMs ${ttlMs}: it is ${LEASE_MIN_MS} to ${LEASE_MAX_MS}`);
+      throw new RangeError(`Invalid ttlMs ${ttlMs}: expected ${LEASE_MIN_MS} to ${LEASE_MAX_MS}`);
     }
     if (!isInteger(marginMs, LEASE_STEP_MS, ttlMs / 2)) {
-      throw new RangeError(`Invalid marginMs ${marginMs}: it is ${LEASE_STEP_MS} to half the TTL`);
+      throw new RangeError(
+        `Invalid marginMs ${marginMs}: expected ${LEASE_STEP_MS} to half the TTL`,
+      );
     }
     const askedAt = engine.clock.now();
     const granted = await askFor(engine, ttlMs, withinMs, signal);
     if (engine.clock.now() >= reliableUntil(askedAt, ttlMs, marginMs)) {
-      throw new ClusterError("TIMEOUT", `No lease of ${ttlMs} ms was granted within its own time`);
+      throw new ClusterError("TIMEOUT", `No lease of ${ttlMs} ms was granted within its TTL`);
     }
     return new HeldLease(engine, granted, askedAt, onOver, marginMs);
   }

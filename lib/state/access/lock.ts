@@ -174,7 +174,7 @@ async function claim(wanted: Claim, lease: HeldLease, wait: boolean): Promise<He
     const standing = resultOf(outcome);
     if (standing.token !== undefined) return new HeldLock(name, standing.token, lease);
     if (standing.state === "none") {
-      throw new ClusterError("LOCKED", `Another holds the lock "${name}"`, {
+      throw new ClusterError("LOCKED", `Another holder has the lock "${name}"`, {
         details: { holder: standing.holder },
       });
     }
@@ -198,7 +198,7 @@ async function turnOf(
   while (true) {
     const leftMs = wanted.giveUpAt - wanted.engine.clock.now();
     if (leftMs < 1) {
-      throw new ClusterError("TIMEOUT", `Another holds the lock "${wanted.name}" for longer`);
+      throw new ClusterError("TIMEOUT", `Another holder still has the lock "${wanted.name}"`);
     }
     const waitMs = Math.floor(Math.min(WATCH_POLL_MS, leftMs));
     const question: WatchRequest = { op: "watch", key, fromRevision: from, waitMs };

@@ -33,8 +33,10 @@ export function bad(message: string): CommandError {
 
 /** Checks a key that is read, or a prefix when it may be empty. */
 export function checkKey(key: unknown, isPrefix = false): CommandError | undefined {
-  if (typeof key !== "string" || !key.isWellFormed()) return bad("A key is well-formed text");
-  if (key === "" && !isPrefix) return bad("A key is not empty");
+  if (typeof key !== "string" || !key.isWellFormed()) {
+    return bad("A key must be a well-formed string");
+  }
+  if (key === "" && !isPrefix) return bad("A key must not be empty");
   // No text has more bytes than three times its units.
   if (key.length * 3 <= KEY_BYTES || utf8Bytes(key) <= KEY_BYTES) return undefined;
   return new CommandError(
@@ -56,7 +58,7 @@ export function checkWritten(key: unknown): CommandError | undefined {
 /** Checks a value; its bytes as JSON. */
 export function measureValue(value: unknown): number | CommandError {
   const bytes = jsonBytes(value);
-  if (bytes === undefined) return bad("A value is JSON of bounded depth");
+  if (bytes === undefined) return bad("A value must be JSON of bounded depth");
   if (bytes <= VALUE_BYTES) return bytes;
   return new CommandError("TOO_LARGE", `A value of ${bytes} bytes is over ${VALUE_BYTES}`, {
     limit: VALUE_BYTES,
@@ -77,7 +79,7 @@ export function checkPut(data: JsonObject): CommandError | undefined {
 export function checkDelete(data: JsonObject): CommandError | undefined {
   const { key, prefix } = data;
   if ((key === undefined) === (prefix === undefined)) {
-    return bad("A delete names a key or a prefix");
+    return bad("A delete needs a key or a prefix");
   }
   if (key !== undefined) return checkWritten(key);
   const failure = checkKey(prefix, true);

@@ -40,7 +40,7 @@ export class LockTable {
     if (place >= 0) return this.#standing(name, queue, place, batch);
     if (queue.length > 0 && !wait) return this.#standing(name, queue, -1, batch, lease);
     if (queue.length > LOCK_WAITERS) {
-      return new CommandError("TOO_MANY", `Lock "${name}" has ${LOCK_WAITERS} waiters already`);
+      return new CommandError("TOO_MANY", `Lock "${name}" already has ${LOCK_WAITERS} waiters`);
     }
     const key = lockKey(name, lease);
     batch.put(key, { state: queue.length === 0 ? "held" : "waiting" }, lease);

@@ -62,14 +62,16 @@ class ReplicatedLocks implements ReplicatedTable {
 
 function checkLock({ name, lease, wait }: JsonObject): CommandError | undefined {
   if (typeof name !== "string" || !name.isWellFormed()) {
-    return bad("A lock's name is well-formed text");
+    return bad("A lock's name must be a well-formed string");
   }
-  if (name === "") return bad("A lock's name is not empty");
+  if (name === "") return bad("A lock's name must not be empty");
   if (utf8Bytes(name) > LOCK_NAME_BYTES) {
-    return new CommandError("TOO_LARGE", `A lock's name is at most ${LOCK_NAME_BYTES} bytes`, {
+    return new CommandError("TOO_LARGE", `A lock's name must be at most ${LOCK_NAME_BYTES} bytes`, {
       limit: LOCK_NAME_BYTES,
     });
   }
   if (!isInteger(lease, 1)) return bad("A lease is a whole number");
-  return wait === undefined || typeof wait === "boolean" ? undefined : bad('"wait" is a boolean');
+  return wait === undefined || typeof wait === "boolean"
+    ? undefined
+    : bad('"wait" must be a boolean');
 }

@@ -30,7 +30,7 @@ const COMMANDS: Readonly<Record<SessionCommand["type"], CommandRule>> = {
   "session-close": {
     proposedBy: "clients",
     isRepeatable: true,
-    parse: ({ session }) => isInteger(session, 1) ? undefined : bad("A session is a whole number"),
+    parse: ({ session }) => isInteger(session, 1) ? undefined : bad("A session must be an integer"),
   },
 };
 
@@ -62,7 +62,7 @@ class ReplicatedSessions implements ReplicatedTable {
     }
     const { ttlMs, drawnId: id = executor.index } = command;
     if (sessions.size >= SESSIONS) {
-      return new CommandError("TOO_MANY", `There are ${SESSIONS} sessions already`);
+      return new CommandError("TOO_MANY", `There are already ${SESSIONS} sessions`);
     }
     if (sessions.get(id) !== undefined) return idTaken("session", id);
     const { counter } = sessions.add(id, ttlMs, executor.index, 0, executor.principal);

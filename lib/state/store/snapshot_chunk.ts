@@ -103,7 +103,7 @@ export function malformed(reason: string): ClusterError {
 export function numbersOf(item: unknown, count: number): number[] {
   const isSound = Array.isArray(item) && item.length >= count &&
     item.slice(0, count).every((number) => isInteger(number));
-  if (!isSound) throw malformed("an item is not a list of numbers");
+  if (!isSound) throw malformed("an item is not an array of numbers");
   return item;
 }
 
@@ -111,5 +111,5 @@ export function numbersOf(item: unknown, count: number): number[] {
 export function ownerAt(item: unknown, index: number): string | undefined {
   const owner = (item as unknown[])[index];
   if (owner === undefined || isNonEmptyString(owner, OWNER_CHARACTERS)) return owner;
-  throw malformed("an owner is not a text");
+  throw malformed("an owner is not a string");
 }

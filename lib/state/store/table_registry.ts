@@ -77,7 +77,7 @@ export class TableRegistry {
     if (further !== undefined && known === undefined) {
       throw newerCluster(`an entry "${String(type).slice(0, 64)}" of its table "${further}"`);
     }
-    if (!isJsonObject(data)) return bad("A command is an object");
+    if (!isJsonObject(data)) return bad("A command must be an object");
     const error = checkNumber(data, known?.rule);
     if (error !== undefined) return error;
     if (known === undefined) return bad(`Unknown command "${String(type).slice(0, 64)}"`);
@@ -98,7 +98,7 @@ export class TableRegistry {
     if (sections.length === 0 && further !== undefined) {
       // A snapshot would not show that the table was used, and a node without it would go on.
       throw new TypeError(
-        `The table "${name}" has no section in snapshots: give it one, if an empty one`,
+        `The table "${name}" has no section in snapshots: give it one, even if empty`,
       );
     }
     for (const section of sections) {
@@ -109,7 +109,7 @@ export class TableRegistry {
     }
     for (const [type, rule] of Object.entries(commands)) {
       if (further !== undefined && !type.startsWith(`${name}-`)) {
-        throw new TypeError(`The command "${type}" does not begin as its table, "${name}-"`);
+        throw new TypeError(`The command "${type}" must start with its table's prefix, "${name}-"`);
       }
       if (this.#commands.has(type)) throw new TypeError(`Two tables have a command "${type}"`);
       this.#commands.set(type, { rule, further, index: place });
@@ -180,8 +180,8 @@ function checkNumber(data: JsonObject, rule: CommandRule | undefined): CommandEr
   }
   if (session === undefined && sequence === undefined) return undefined;
   if (!isInteger(session, 1) || !isInteger(sequence, 1)) {
-    return bad("A session and a sequence are whole numbers from 1, and come together");
+    return bad("A session and a sequence must both be given, as integers from 1");
   }
   if (acknowledged === undefined || isInteger(acknowledged, 1, sequence)) return undefined;
-  return bad("What is acknowledged is not above the sequence");
+  return bad("The acknowledged number must not exceed the sequence");
 }

@@ -27,7 +27,7 @@ const OPERATORS: ReadonlySet<unknown> = new Set(["=", "!=", "<", ">"]);
 export function parseTransaction(data: JsonObject): CommandError | undefined {
   for (const name of ["if", "then", "else"]) {
     const items = data[name] ?? [];
-    if (!Array.isArray(items)) return bad(`"${name}" of a transaction is a list`);
+    if (!Array.isArray(items)) return bad(`"${name}" of a transaction must be an array`);
     if (items.length > TRANSACTION_OPERATIONS) {
       return new CommandError(
         "TOO_LARGE",
@@ -48,7 +48,9 @@ function firstFailure(
   check: (item: JsonObject) => CommandError | undefined,
 ): CommandError | undefined {
   for (const item of items) {
-    const failure = isJsonObject(item) ? check(item) : bad("An operation or compare is an object");
+    const failure = isJsonObject(item)
+      ? check(item)
+      : bad("An operation or compare must be an object");
     if (failure !== undefined) return failure;
   }
   return undefined;
@@ -58,13 +60,13 @@ function checkCompare(compare: JsonObject): CommandError | undefined {
   const { key, target, operator, operand } = compare;
   const failure = checkKey(key);
   if (failure !== undefined) return failure;
-  if (!OPERATORS.has(operator)) return bad("A compare's operator is =, !=, < or >");
+  if (!OPERATORS.has(operator)) return bad("A compare's operator must be =, !=, < or >");
   if (target === "value") {
     const bytes = measureValue(operand);
     return bytes instanceof CommandError ? bytes : undefined;
   }
   if (!NUMBER_TARGETS.has(target)) return bad("A compare's target is unknown");
-  return isInteger(operand) ? undefined : bad(`A compare with ${target} has a whole number`);
+  return isInteger(operand) ? undefined : bad(`A compare with ${target} needs an integer`);
 }
 
 function checkBranch(operations: readonly unknown[]): CommandError | undefined {
@@ -84,10 +86,12 @@ function checkOperation(operation: JsonObject): CommandError | undefined {
     case "list": {
       const { limit } = operation;
       return checkKey(operation["prefix"], true) ??
-        (limit === undefined || isInteger(limit, 1) ? undefined : bad("A limit is from 1"));
+        (limit === undefined || isInteger(limit, 1)
+          ? undefined
+          : bad("A limit must be at least 1"));
     }
     default:
-      return bad("An operation is put, delete, get or list");
+      return bad("An operation must be put, delete, get or list");
   }
 }
 

@@ -57,7 +57,7 @@ export class FieldReader {
     const value = this.value(field);
     if (value === undefined) return absent;
     if (isInteger(value, low, high)) return value;
-    throw this.wrong(field, `it is a whole number from ${low} to ${high}, ${unit}`);
+    throw this.wrong(field, `expected an integer from ${low} to ${high}, ${unit}`);
   }
 
   /** A text that is not empty. */
@@ -71,7 +71,7 @@ export class FieldReader {
   truth(field: string): boolean {
     const value = this.value(field) ?? false;
     if (typeof value === "boolean") return value;
-    throw this.wrong(field, "it is true or false");
+    throw this.wrong(field, "expected true or false");
   }
 
   /** A list of texts that are not empty. */
@@ -81,7 +81,7 @@ export class FieldReader {
     const isList = Array.isArray(value) &&
       value.every((each) => typeof each === "string" && each !== "");
     if (isList) return value as string[];
-    throw this.wrong(field, `it is a list of ${what}`);
+    throw this.wrong(field, `expected an array of ${what}`);
   }
 }
 

@@ -37,28 +37,28 @@ const UNITS: Readonly<Record<string, number>> = { "": 1, K: 2 ** 10, M: 2 ** 20,
 export function readProgram(
   name: string,
   given: unknown,
-  placeOf: PlaceOf = (field) => field || "What was given",
+  placeOf: PlaceOf = (field) => field || "The configuration",
 ): ProgramPlan {
   checkName(name);
   const fields = new FieldReader(placeOf, given, FIELDS);
   const command = fields.value("command");
   if (!isCommand(command)) {
-    throw fields.wrong("command", "it is the program and what it is given, as a list of texts");
+    throw fields.wrong("command", "expected the program and its arguments, as an array of strings");
   }
   const supervision = readSupervision(fields);
   const group = fields.text("group", "the name of a group");
   if (group !== undefined && supervision.protocol === "none" && !fields.truth("fenced")) {
     throw fields.wrong(
       "group",
-      "a program that does not read its input may outlive its node, and run twice: it has to refuse " +
-        `to work under an old MUSTER_GROUP_TOKEN; say ${placeOf("fenced")} if it does`,
+      "a program that does not read its input may outlive its node, and run twice: it must " +
+        `refuse to work under an old MUSTER_GROUP_TOKEN; set ${placeOf("fenced")} if it does`,
     );
   }
   return {
     name,
     command,
     services: readServices(name, fields, supervision.protocol),
-    cwd: fields.text("cwd", "a folder"),
+    cwd: fields.text("cwd", "a directory"),
     env: readEnvironment(fields),
     after: fields.texts("after", "names of programs") ?? [],
     group,
@@ -74,8 +74,8 @@ function isCommand(value: unknown): value is string[] {
 
 function checkName(name: string): void {
   if (isNonEmptyString(name, SERVICE_NAME_CHARACTERS) && !/[\p{Cc}\s]/u.test(name)) return;
-  const rule = `it has 1 to ${SERVICE_NAME_CHARACTERS} characters without spaces`;
-  throw new TypeError(`"${name}" is not a name for a program: ${rule}`);
+  const rule = `expected 1 to ${SERVICE_NAME_CHARACTERS} characters without spaces`;
+  throw new TypeError(`"${name}" is not a valid program name: ${rule}`);
 }
 
 function readSupervision(fields: FieldReader): SupervisionOptions {
@@ -90,7 +90,7 @@ function readSupervision(fields: FieldReader): SupervisionOptions {
   return {
     protocol,
     workers: readWorkers(fields),
-    concurrency: fields.integer("concurrency", 1, most, "the calls at once in one worker", 1),
+    concurrency: fields.integer("concurrency", 1, most, "the concurrent calls per worker", 1),
     queue: fields.integer("queue", 0, CALLS_QUEUED, "the calls that may wait for a worker", 256),
     startTimeoutMs: time("startTimeoutMs", 10_000),
     drainTimeoutMs: time("drainTimeoutMs", 30_000),
@@ -111,7 +111,7 @@ function readWorkers(fields: FieldReader): readonly [fewest: number, most: numbe
 
 /** What {@linkcode workerRange} understands. */
 export const WORKERS_RULE =
-  `it is a number of processes from 1 to ${WORKERS_PER_PROGRAM}, or two of them as "1..4"`;
+  `expected a number of processes from 1 to ${WORKERS_PER_PROGRAM}, or a range like "1..4"`;
 
 /** The processes that `4`, `"4"` or `"1..4"` stands for: at least, and at most. */
 export function workerRange(given: unknown): readonly [number, number] | undefined {
@@ -130,7 +130,7 @@ function readSize(fields: FieldReader, field: string): number | undefined {
   const [, number = "", unit = ""] = /^(\d+(?:\.\d+)?)([KMG]?)B?$/i.exec(String(given)) ?? [];
   const bytes = Math.round(Number(number) * (UNITS[unit.toUpperCase()] as number));
   if (number !== "" && isInteger(bytes, WORKER_LEAST_BYTES)) return bytes;
-  throw fields.wrong(field, 'it is a size from 1M, as "300M" or "1.5G", or a number of bytes');
+  throw fields.wrong(field, 'expected a size from 1M, like "300M" or "1.5G", or a number of bytes');
 }
 
 function readServices(
@@ -141,11 +141,11 @@ function readServices(
   const given = fields.texts("services", "names of services");
   if (protocol === "none") {
     if (given === undefined || given.length === 0) return [];
-    throw fields.wrong("services", 'a program of the protocol "none" serves no calls');
+    throw fields.wrong("services", 'a program with the protocol "none" serves no calls');
   }
   const services = given ?? [name];
   if (services.length === 0 || services.length > SERVICES_PER_NODE) {
-    throw fields.wrong("services", `it names 1 to ${SERVICES_PER_NODE} services`);
+    throw fields.wrong("services", `expected 1 to ${SERVICES_PER_NODE} services`);
   }
   const twice = services.find((service, at) => services.indexOf(service) !== at);
   if (twice !== undefined) throw fields.wrong("services", `it names "${twice}" twice`);
@@ -164,5 +164,5 @@ function readEnvironment(fields: FieldReader): Readonly<Record<string, string>> 
       /^[^=\0]+$/.test(variable) && typeof value === "string" && !value.includes("\0")
     );
   if (isEnvironment) return env as Record<string, string>;
-  throw fields.wrong("env", "it is an object of texts, one for each variable");
+  throw fields.wrong("env", "expected an object of strings, one for each variable");
 }

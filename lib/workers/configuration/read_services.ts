@@ -13,7 +13,7 @@ export function readServices(given: unknown): ProgramPlan[] {
   const top = new FieldReader((field) => field || "The file", given, ["programs", "groups"]);
   const groups = readGroups(top.value("groups") ?? {});
   const entries = Object.entries(objectAt("programs", top.value("programs") ?? {}));
-  if (entries.length === 0) throw top.wrong("programs", "it has a field for each program");
+  if (entries.length === 0) throw top.wrong("programs", "expected a field for each program");
   if (entries.length > PROGRAMS) {
     throw new TypeError(`programs has ${entries.length} of them: a node runs at most ${PROGRAMS}`);
   }
@@ -24,7 +24,7 @@ export function readServices(given: unknown): ProgramPlan[] {
   );
   for (const { name, group } of programs.values()) {
     if (group === undefined || groups.has(group)) continue;
-    const rule = `"groups" has none of that name: {"${group}": {"singleton": true}}`;
+    const rule = `declare it in "groups": {"${group}": {"singleton": true}}`;
     throw new TypeError(`programs.${name}.group is "${group}": ${rule}`);
   }
   checkServices([...programs.values()]);
@@ -42,7 +42,10 @@ function readGroups(given: unknown): ReadonlySet<string> {
   for (const [name, options] of groups) {
     const fields = new FieldReader(within(`groups.${name}`), options, ["singleton"]);
     if (fields.truth("singleton")) continue;
-    throw fields.wrong("singleton", 'there are no other groups; "after" orders programs');
+    throw fields.wrong(
+      "singleton",
+      'only singleton groups are supported; use "after" to order programs',
+    );
   }
   return new Set(groups.map(([name]) => name));
 }
@@ -55,7 +58,7 @@ function checkServices(programs: readonly ProgramPlan[]): void {
       const place = `programs.${name}.services`;
       const other = offered.get(service);
       if (other !== undefined) {
-        throw new TypeError(`${place} has "${service}": the program ${other} offers it already`);
+        throw new TypeError(`${place} already has "${service}": the program ${other} offers it`);
       }
       offered.set(service, name);
     }
@@ -71,7 +74,7 @@ function inOrder(programs: ReadonlyMap<string, ProgramPlan>): ProgramPlan[] {
     const path = [...behind, program.name];
     if (behind.includes(program.name)) {
       const circle = path.slice(behind.indexOf(program.name)).join(" after ");
-      throw new TypeError(`${place} goes in a circle: ${circle}`);
+      throw new TypeError(`${place} has a cycle: ${circle}`);
     }
     for (const name of program.after) {
       const earlier = programs.get(name);

@@ -80,11 +80,11 @@ export class ClientOffers {
       if (concurrency === undefined || concurrency === offered.offerer.concurrency) {
         return offered.offerer;
       }
-      throw bad('"concurrency" is that of the first offer: it is of all services together');
+      throw bad('"concurrency" must match the first offer: it applies to all services together');
     }
     const most = concurrency ?? 1;
     if (!isInteger(most, 1, CALLS_PER_WORKER)) {
-      throw bad(`"concurrency" is 1 to ${CALLS_PER_WORKER} calls at once`);
+      throw bad(`"concurrency" must be 1 to ${CALLS_PER_WORKER} calls at once`);
     }
     offered.offerer = { connection, concurrency: most, running: 0, settled: new Set() };
     connection.onClosed.push(() => {
@@ -159,7 +159,7 @@ function servicesOf({ services }: Message): string[] {
     services.length <= SERVICES_PER_NODE &&
     services.every((service) => isNonEmptyString(service, SERVICE_NAME_CHARACTERS));
   if (isList) return services;
-  throw bad(`"services" is a list of 1 to ${SERVICES_PER_NODE} names`);
+  throw bad(`"services" must be an array of 1 to ${SERVICES_PER_NODE} names`);
 }
 
 function bad(reason: string): ClusterError {

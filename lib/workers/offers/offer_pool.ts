@@ -101,7 +101,7 @@ export class OfferPool implements Swept {
     const free = this.#free();
     if (free !== undefined) return this.#send(free, body, context, fate);
     if (this.#waiting.size >= OFFERED_CALLS_WAITING) {
-      const reason = `${OFFERED_CALLS_WAITING} calls of "${this.service}" wait here already`;
+      const reason = `${OFFERED_CALLS_WAITING} calls to "${this.service}" are already queued here`;
       throw new ClusterError("OVERLOADED", reason);
     }
     return new Promise((resolve, reject) => {
@@ -183,7 +183,9 @@ export class OfferPool implements Swept {
       if (call.deadline > now) earliest = Math.min(earliest, call.deadline);
       else {
         this.#waiting.delete(call);
-        call.refuse(new ClusterError("TIMEOUT", `Nobody had time for "${this.service}"`));
+        call.refuse(
+          new ClusterError("TIMEOUT", `No worker was free in time for "${this.service}"`),
+        );
       }
     }
     return earliest;

@@ -26,7 +26,7 @@ export async function checkProgram(
   if (!(usage instanceof ClusterError)) return limits;
   throw new ClusterError(
     "NOT_PERMITTED",
-    `The memory of ${name} cannot be bounded here: ${usage.message}`,
+    `The memory of ${name} cannot be limited here: ${usage.message}`,
     { details: { program: name } },
   );
 }

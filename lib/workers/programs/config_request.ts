@@ -28,7 +28,7 @@ export async function reloadConfig(
   try {
     const { remote, local } = connection.link;
     if (!isLoopback(remote.host) && remote.host !== local.host) {
-      const reason = "A node reads its file of programs at the word of its own machine alone";
+      const reason = "A node reloads its configuration only on a request from its own machine";
       throw new ClusterError("NOT_PERMITTED", `${reason}: run muster reload --config there`);
     }
     connection.send({

@@ -144,15 +144,15 @@ export class MessageSpeech implements Speech {
     const isKnown = services === undefined || Array.isArray(services) &&
         services.every((service) => offered.includes(service as string));
     if (!isKnown) {
-      const reason = `it is ready for ${JSON.stringify(services)}: its program offers ${
+      const reason = `it announced ${JSON.stringify(services)}, but its program offers ${
         offered.join(", ")
       }`;
       return this.#listener.faulty(reason);
     }
     if (concurrency !== undefined && !isInteger(concurrency, 1, Math.min(most, CALLS_PER_WORKER))) {
-      const reason = `it wants ${
+      const reason = `it requested a concurrency of ${
         JSON.stringify(concurrency)
-      } calls at once: it may have 1 to ${most}`;
+      }: expected 1 to ${most}`;
       return this.#listener.faulty(reason);
     }
     this.#isReady = true;

@@ -4,7 +4,7 @@ import { type Listener, type Speech, valueFaultIn, type WorkerCall } from "./spe
 
 /** Characters of a line that an error shows. */
 const SHOWN_CHARACTERS = 200;
-const BUFFERS = "does it buffer what it writes? jq --unbuffered, sed -u, grep --line-buffered, " +
+const BUFFERS = "is its output buffered? Try jq --unbuffered, sed -u, grep --line-buffered, " +
   "python3 -u, mawk -W interactive, stdbuf -oL";
 /** How jq reports that it goes on without output for an input line, with that line's number. */
 const JQ_ERROR = /^jq: error \(at <stdin>:(\d+)\)/;

@@ -186,7 +186,7 @@ async function tryPrograms(
   }
   await sleep(clock, programs.length > 0 ? TRIAL_MS : 0);
   const weak = programs.find((program) => !isWell(program.view()));
-  if (weak !== undefined) throw errorOf(weak.plan.name, "it did not last");
+  if (weak !== undefined) throw errorOf(weak.plan.name, "it did not stay up");
 }
 
 function isWell({ state, workers }: ProgramView): boolean {
@@ -197,7 +197,7 @@ function isWell({ state, workers }: ProgramView): boolean {
 }
 
 function noGood(name: string, reason: string, details: JsonObject = {}): ClusterError {
-  const message = `Nothing has changed, for the new "${name}" is no good: ${reason}`;
+  const message = `Nothing has changed, because the new "${name}" failed: ${reason}`;
   return new ClusterError("RELOAD_FAILED", message, { details });
 }
 

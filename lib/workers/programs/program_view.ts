@@ -47,13 +47,15 @@ export function messageOfNews(news: ProgramNews): string {
     case "ready":
       return "is ready";
     case "crashed":
-      return `ended: ${news.reason}; it is started again in ${seconds(news.againInMs)}`;
+      return `ended: ${news.reason}; restarting in ${seconds(news.againInMs)}`;
     case "crash-looping":
-      return `ended ${news.crashes} times in a row; it is tried on, ever more seldom`;
+      return `ended ${news.crashes} times in a row; retrying with increasing backoff`;
     case "hung":
-      return `hangs: ${news.reason}; it is ended`;
+      return `is hung: ${news.reason}; stopping it`;
     case "too-large":
-      return `has ${Math.round(news.residentBytes / MIB)} MiB of memory, too much: it is replaced`;
+      return `uses ${
+        Math.round(news.residentBytes / MIB)
+      } MiB of memory, over its limit: replacing it`;
   }
 }
 

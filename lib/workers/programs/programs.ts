@@ -92,9 +92,9 @@ export class Programs implements OperatedPrograms {
   async run(plan: ProgramPlan): Promise<ServedProgram> {
     const { name, after } = plan;
     const { processes } = this.#world;
-    if (this.#programs.has(name)) throw new TypeError(`This node runs a program "${name}" already`);
+    if (this.#programs.has(name)) throw new TypeError(`This node already runs a program "${name}"`);
     if (this.#programs.size >= PROGRAMS) {
-      throw new TypeError(`This node runs ${PROGRAMS} programs already, which is the limit`);
+      throw new TypeError(`This node already runs ${PROGRAMS} programs, which is the limit`);
     }
     const missing = after.find((each) => !this.#programs.has(each));
     if (missing !== undefined) {
@@ -171,7 +171,7 @@ export class Programs implements OperatedPrograms {
     const found = [...this.#programs.values()].filter(({ plan }) => plan.group === name);
     if (found.length > 0) return found;
     const where = this.#world.node.self.name;
-    throw new ClusterError("BAD_REQUEST", `${where} runs no program of a group "${name}"`);
+    throw new ClusterError("BAD_REQUEST", `${where} runs no program in the group "${name}"`);
   }
 
   /** How all of them are, with what they take of the machine where that can be told. */

@@ -278,7 +278,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     this.#hasWarned = true;
     this.log(
       slot,
-      "its standard output is for messages, each a line of JSON: print to standard error",
+      "its standard output is reserved for JSON messages: print to standard error",
       "warning",
     );
   }

@@ -82,7 +82,7 @@ export async function answerServing(
       return { program: program.view() } as unknown as Json;
     }
     default:
-      throw bad(`"op" is ps, logs, start, stop, restart, reload or scale`);
+      throw bad('"op" must be ps, logs, start, stop, restart, reload or scale');
   }
 }
 
@@ -91,7 +91,7 @@ async function orderGroup(
   order: ProgramOrder,
   { group }: JsonObject,
 ): Promise<Json> {
-  if (!isNonEmptyString(group, SERVICE_NAME_CHARACTERS)) throw bad('"group" is the name of one');
+  if (!isNonEmptyString(group, SERVICE_NAME_CHARACTERS)) throw bad('"group" must be a group name');
   const found = programs.findGroup(group);
   // What others come after starts before them, and ends behind them.
   for (const program of order === "stop" ? found.toReversed() : found) await program.order(order);
@@ -106,10 +106,10 @@ async function readLogs(
   const { worker, after, lines = LINES, waitMs = 0 } = asked;
   const program = asked["program"] === undefined ? undefined : nameOf(asked);
   if (program !== undefined) programs.find(program);
-  if (worker !== undefined && !isInteger(worker, 1)) throw bad('"worker" is the number of one');
-  if (after !== undefined && !isInteger(after)) throw bad('"after" is the number of a line');
-  if (!isInteger(lines, 0, LOG_ANSWER_LINES)) throw bad(`"lines" is 0 to ${LOG_ANSWER_LINES}`);
-  if (!isInteger(waitMs, 0, LOG_WAIT_MS)) throw bad(`"waitMs" is 0 to ${LOG_WAIT_MS}`);
+  if (worker !== undefined && !isInteger(worker, 1)) throw bad('"worker" must be a worker number');
+  if (after !== undefined && !isInteger(after)) throw bad('"after" must be the number of a line');
+  if (!isInteger(lines, 0, LOG_ANSWER_LINES)) throw bad(`"lines" must be 0 to ${LOG_ANSWER_LINES}`);
+  if (!isInteger(waitMs, 0, LOG_WAIT_MS)) throw bad(`"waitMs" must be 0 to ${LOG_WAIT_MS}`);
   const wanted = { program, worker, after, lines };
   const read = logs.read(wanted);
   if (read.lines.length > 0 || waitMs === 0) return { ...read };

@@ -123,7 +123,7 @@ export class WorkerCalls {
     this.#make(service as string, (body ?? null) as Json, options).then(
       (reply) => this.#finish(id, own, { type: "reply", id, body: reply }),
       (error) =>
-        this.#finish(id, own, errorMessage(failureOf(`The call of "${service}"`, error), { id })),
+        this.#finish(id, own, errorMessage(failureOf(`The call to "${service}"`, error), { id })),
     );
   }
 
@@ -143,28 +143,28 @@ export class WorkerCalls {
   ): ClusterError | undefined {
     const { service, parent, timeoutMs = CALL_TIMEOUT_MS } = message;
     const bad = (reason: string) => new ClusterError("BAD_REQUEST", reason);
-    if (!isReady) return bad('A worker says "ready" before it calls');
-    if (this.#under.has(id)) return bad(`Call ${id} is under way already`);
+    if (!isReady) return bad('A worker must send "ready" before it calls');
+    if (this.#under.has(id)) return bad(`Call ${id} is already in flight`);
     if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS)) {
       return bad('A call needs the name of a "service"');
     }
     const { key = "-", trace = "-", idempotent = false } = message;
     if (!isNonEmptyString(key, CALL_KEY_CHARACTERS)) {
-      return bad(`"key" is text of 1 to ${CALL_KEY_CHARACTERS} characters`);
+      return bad(`"key" must be a string of 1 to ${CALL_KEY_CHARACTERS} characters`);
     }
     if (!isNonEmptyString(trace, TRACE_CHARACTERS)) {
-      return bad(`"trace" is text of 1 to ${TRACE_CHARACTERS} characters`);
+      return bad(`"trace" must be a string of 1 to ${TRACE_CHARACTERS} characters`);
     }
-    if (typeof idempotent !== "boolean") return bad('"idempotent" is true or false');
+    if (typeof idempotent !== "boolean") return bad('"idempotent" must be true or false');
     if (!isInteger(timeoutMs, 1, CALL_TIMEOUT_MAX_MS)) {
-      return bad(`"timeoutMs" is 1 to ${CALL_TIMEOUT_MAX_MS} milliseconds`);
+      return bad(`"timeoutMs" must be 1 to ${CALL_TIMEOUT_MAX_MS} milliseconds`);
     }
     if (served === undefined) {
       return bad(`"parent" ${JSON.stringify(parent)} is not a call that this worker serves`);
     }
     return this.#under.size < CALLS_OF_WORKER
       ? undefined
-      : new ClusterError("OVERLOADED", `${CALLS_OF_WORKER} calls of this worker are under way`);
+      : new ClusterError("OVERLOADED", `${CALLS_OF_WORKER} calls of this worker are in flight`);
   }
 
   #finish(id: number, own: OwnCall, answer: JsonObject): void {

@@ -46,7 +46,7 @@ export class Dispatcher {
     // Calls whose time is over wait for nothing.
     this.expire();
     if (this.queue.size < this.#context.options.queue) return this.queue.add(call, deadline);
-    this.refuse(call, "OVERLOADED", `${this.queue.size} calls wait for a worker already`);
+    this.refuse(call, "OVERLOADED", `${this.queue.size} calls are already waiting for a worker`);
   }
 
   /** Nobody waits for a call any more. */

@@ -179,7 +179,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     const { type } = input;
     if (type === "scale") return this.#scaleTo(input.workers);
     if (type === "stop" || type === "leave") return this.#stop(type === "leave");
-    if (this.#phase === "leaving") return this.#requests.answer(type, "the node leaves");
+    if (this.#phase === "leaving") return this.#requests.answer(type, "the node is leaving");
     return type === "reload" ? this.#reload() : this.#start(type);
   }
 
@@ -308,7 +308,8 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     const slot = this.#pool.slotOf(worker);
     const isReplaced = fate === "replaced" && slot !== undefined && !this.#pool.isReplacing &&
       this.#context.now >= this.#recycleAt;
-    const isKilled = fate === "killed" && worker.condemn("it had far too much memory", "KILL");
+    const isKilled = fate === "killed" &&
+      worker.condemn("it far exceeded its memory limit", "KILL");
     if (!isReplaced && !isKilled) return;
     const news = { news: "too-large", worker: worker.id, residentBytes } as const;
     this.#context.emit({ type: "tell", news });

@@ -18,7 +18,7 @@ export class Requests {
 
   /** Begins a request, and ends those that it contradicts. */
   begin(request: Request, contradicted: readonly Request[]): void {
-    for (const other of contradicted) this.end(other, `${request} was asked for meanwhile`);
+    for (const other of contradicted) this.end(other, `${request} was requested in the meantime`);
     this.#open.add(request);
   }
 

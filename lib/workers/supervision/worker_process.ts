@@ -204,10 +204,10 @@ export class WorkerProcess {
   #giveUp(): void {
     const { now, options } = this.#context;
     if (this.#state === "starting") {
-      const missing = `it did not say "ready" within ${options.startTimeoutMs} ms`;
+      const missing = `it did not send "ready" within ${options.startTimeoutMs} ms`;
       this.condemn(
-        `${missing}: it loads longer (--start-timeout), keeps what it writes in a buffer, or is a ` +
-          "filter that knows no messages (--plain)",
+        `${missing}: it may need more time (--start-timeout), buffer its output, or be a plain ` +
+          "filter (--plain)",
       );
       return;
     }
@@ -245,7 +245,7 @@ export class WorkerProcess {
 
 /** How a process ended, in words. */
 export function describeEnd({ code, signal }: ProgramEnd): string {
-  return signal === null ? `it ended with exit code ${code}` : `it was ended by ${signal}`;
+  return signal === null ? `it exited with code ${code}` : `it was killed by ${signal}`;
 }
 
 /** One step of ending a worker. */

@@ -85,7 +85,7 @@ Deno.test("a bad body is shown with a mark under its fault", () => {
     "    b: 2",
     "    ^",
   ]);
-  assertThrows(() => parseBody("[1,"), UsageError, "it ends too early");
+  assertThrows(() => parseBody("[1,"), UsageError, "unexpected end of input");
 });
 
 Deno.test("a long line is shown around its fault", () => {
@@ -110,14 +110,14 @@ Deno.test("a long line is shown around its fault", () => {
 Deno.test("a file is read as its editor wrote it, and its fault is told by its place", () => {
   assertEquals(parseFile("a.json", '\ufeff{"a":1}'), { a: 1 });
   const twice = () => parseFile("a.json", '{"programs":{"greet":{},"greet":{}}}');
-  assertThrows(twice, UsageError, 'a.json: The key "greet" stands twice in one object');
+  assertThrows(twice, UsageError, 'a.json: The key "greet" appears twice in one object');
   const table: [text: string, says: string][] = [
     ["{a:1}", 'unexpected "a" at character 2\n  {a:1}\n   ^'],
     ["\ufeff{a:1}", 'unexpected "a" at character 2\n  {a:1}\n   ^'],
     ['{"😀":😀}', 'unexpected "😀" at character 6\n  {"😀":😀}\n        ^'],
     ["[\n  1,\n]", 'unexpected "]" at line 3, character 1\n  ]\n  ^'],
     ['["a\nb"]', 'unexpected "\\x0a" at character 4\n  ["a\n     ^'],
-    ["[1,\n", "it ends too early at line 2, character 1\n  \n  ^"],
+    ["[1,\n", "unexpected end of input at line 2, character 1\n  \n  ^"],
   ];
   for (const [text, says] of table) {
     const { message } = assertThrows(() => parseFile("a\n.json", text), UsageError);

@@ -32,7 +32,7 @@ Deno.test("a backup says of what revision it is, and never in what it writes", a
   assertEquals([restored.backupRevision, restored.isSecured, time < "2027"], [4, false, true]);
   const nowhere = await machines.run(["restore", "/state"]);
   assertEquals([nowhere.code, nowhere.err], [
-    ...[2, "muster: restore needs --data DIR: the folder to make"],
+    ...[2, "muster: restore needs --data DIR: the directory to create"],
   ]);
 });
 

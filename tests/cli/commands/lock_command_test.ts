@@ -30,11 +30,11 @@ Deno.test("one holder has a lock, and the others wait for as long as they say", 
   assertEquals(locks[1]?.split(/ +/).slice(0, 5), [name, "held", lease, token, "10s"]);
 
   const others: [flags: string[], tookMs: number, code: number, err: string][] = [
-    [["--try"], 0, 1, 'muster: Another holds the lock "door"'],
-    [["--timeout", "900ms"], 900, 1, 'muster: Another holds the lock "door" for longer'],
+    [["--try"], 0, 1, 'muster: Another holder has the lock "door"'],
+    [["--timeout", "900ms"], 900, 1, 'muster: Another holder still has the lock "door"'],
     [
       ["--timeout", "1500ms"],
-      ...[1_500, 1, `${WAITING}\nmuster: Another holds the lock "door" for longer`] as const,
+      ...[1_500, 1, `${WAITING}\nmuster: Another holder still has the lock "door"`] as const,
     ],
   ];
   const running = others.map(([flags]) => lock(...flags));

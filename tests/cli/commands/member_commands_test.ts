@@ -114,7 +114,7 @@ Deno.test("reload --config tells each change of the asked node, and that there w
     "node0: d is ended",
   ]);
   const none = await runWith(["reload", "--config"], () => ({ added: [], removed: 5 }));
-  assertEquals(none.out, "node0 runs what its file says already");
+  assertEquals(none.out, "node0 already matches its configuration");
   const json = await runWith(["reload", "--config", "--json"], () => ({ added: ["a"] }));
   assertEquals(JSON.parse(json.out), { node: idOf(0), added: ["a"] });
   const extra = await runWith(["reload", "--config", "--node", "bob"], () => ({}));

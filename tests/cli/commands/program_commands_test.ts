@@ -68,12 +68,12 @@ Deno.test("what is ordered of programs has one form each, and what came of it on
 
 Deno.test("why a program does not come up is told with what it wrote, and as JSON with all members", async () => {
   const failure = {
-    ...refusal("HANDLER_FAILED", "it ended with exit code 1"),
+    ...refusal("HANDLER_FAILED", "it exited with code 1"),
     details: { log: ["No module named greet"] },
   };
   const { out } = await runWith(["start", "x", "--node", "ada"], operated(() => failure));
   assertEquals(out.split("\n"), [
-    "ada: x is not started: it ended with exit code 1",
+    "ada: x is not started: it exited with code 1",
     "  No module named greet",
   ]);
   const json = await runWith(["start", "x", "--json"], operated(() => failure));

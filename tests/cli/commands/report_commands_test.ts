@@ -64,7 +64,7 @@ Deno.test("status has a person's words for what a program reads as it is", async
     ["id", idOf(0)],
     ["name", "node0"],
     ["master", "ada"],
-    ["health", "0: it keeps up"],
+    ["health", "0: responsive"],
     ["uptime", "1m1s"],
     ["consensus", "role=leader term=3"],
     ["lag", "bob=2"],
@@ -80,8 +80,8 @@ Deno.test("status has a person's words for what a program reads as it is", async
   };
   const other = telling({ members: membersAnswer({}), status: { health: 2, engine } });
   assertEquals((await runWith(["status"], other)).out.split("\n").slice(1), [
-    "health     2: it is late, and gives others more time",
-    "state      in etcd, below /muster",
+    "health     2: lagging, so probe timeouts are extended",
+    "state      in etcd, under /muster",
     "endpoints  a:1 (answers, leads etcd), b:1 (silent: refused), c:1 (silent)",
   ]);
   const json = await runWith(["status", "--json"], answer);

@@ -7,7 +7,7 @@ Deno.test("an admin sees, makes and changes the roles of a cluster, and its auth
   const at = ["--clusterip", "10.0.0.1"];
   const secure = ["--makeMasterOnError", "--secure", "--data", "/node"];
   const node = await machines.node(1, [...at, ...secure]);
-  await machines.until(node.line(/everything/));
+  await machines.until(node.line(/full access/));
   const admin = [...at, "--token", "@/node/admin.token"];
   const table: [typed: string, code: number, says: string][] = [
     ["role shop see read:*", 0, "shop allows see, read:*"],
@@ -35,7 +35,7 @@ Deno.test("an admin sees, makes and changes the roles of a cluster, and its auth
   );
   const stolen = await machines.run(["ca", "--rotate", "--stolen", ...admin]);
   assertEquals([stolen.code, stolen.out + stolen.err], [
-    ...[1, "muster: The authority is being replaced already: muster ca"],
+    ...[1, "muster: The CA is already being rotated: see muster ca"],
   ]);
 });
 

@@ -32,12 +32,12 @@ Deno.test("the node beside a program waits for a cluster, and joins the one that
   const ready = /^ready worker 10\.0\.0\.2:\d+ member of 2, cluster 01900000-0000$/;
   const news = lines.map((line) => ready.test(line) ? "ready" : line.replace(/:.*/, ""));
   const life = ["join 10.0.0.1", "ready", "Two members have one voter, node1", "repeat#1 is ready"];
-  assertEquals(lines[0], "join 10.0.0.1:8001: no such host; it is waited for");
+  assertEquals(lines[0], "join 10.0.0.1:8001: no such host; still waiting");
   assertEquals(news.slice(1, 5), life);
   assertEquals(news.slice(-7), [
     ...["warning OTHER_CLUSTER", "stopped", ...life, "stopped"],
   ]);
-  assertEquals(lines.at(-6), "stopped: another cluster has taken the place of its own");
+  assertEquals(lines.at(-6), "stopped: a different cluster has replaced its own");
 });
 
 Deno.test("what flags say of a program is how it is run", async () => {
@@ -68,12 +68,12 @@ Deno.test("what flags say of a program is how it is run", async () => {
   const refused: [flags: string[], says: string][] = [
     [
       ["--plain", "--daemon"],
-      "--plain and --daemon: a program answers lines, or it serves nothing",
+      "--plain and --daemon cannot be combined",
     ],
     [["--concurrency", "0"], 'Invalid --concurrency "0": expected an integer from 1'],
     [
       ["--config", "/services.json"],
-      'Unexpected argument "repeat": with --config the file names programs',
+      'Unexpected argument "repeat": with --config, the file lists the programs',
     ],
   ];
   for (const [flags, says] of refused) {
@@ -83,7 +83,7 @@ Deno.test("what flags say of a program is how it is run", async () => {
   const extra = await machines.run(["serve", "--config", "/services.json", "--plain", ...OPEN]);
   assertEquals([extra.code, extra.err], [
     2,
-    "muster: --plain and --config: the file says how programs are run",
+    "muster: --plain and --config cannot be combined: set it in the file",
   ]);
 });
 

@@ -37,7 +37,7 @@ Deno.test("what cannot be run is told with the program that wants it, and once w
   );
   assertEquals(
     await reasonOf(plan("c", "sh", { maxMemory: "300M" })),
-    "The memory of c cannot be bounded here: there is no ps",
+    "The memory of c cannot be limited here: there is no ps",
   );
   assertEquals(said, []);
   const part = await runPrograms(context, [plan("a", "sh"), plan("b", "sh")]);

@@ -50,8 +50,8 @@ Deno.test("the password of a user is in a file, or in a variable", async () => {
 
 Deno.test("what is said of an etcd has to fit together", async () => {
   const table: [typed: string, says: string][] = [
-    ["--state-password-file /password", "--state-password-file is of a user: name it"],
-    ["--state-user ada", "are about an etcd: name it with --state"],
+    ["--state-password-file /password", "--state-password-file needs"],
+    ["--state-user ada", "need --state"],
     ["--state odd://a", "odd://a"],
     ["--state etcd://a:2379 --state-ca /ca", "are for TLS"],
   ];

@@ -49,7 +49,10 @@ Deno.test("a collector's address that makes no sense is an error of usage, by th
       ...command.slice(2),
     ]);
     assertEquals(code, 2);
-    assertStringIncludes(err, 'Invalid --trace "localhost:4318": it is the address of a collector');
+    assertStringIncludes(
+      err,
+      'Invalid --trace "localhost:4318": expected the address of an OTLP/HTTP collector',
+    );
   }
 });
 

@@ -57,7 +57,7 @@ Deno.test("SIGHUP does not end a node that was not started on a terminal, also u
     const node = new Child([...before, ...PROGRAM, ...ALONE]);
     await node.printed(/^ready /m);
     node.signal("SIGHUP");
-    await node.printed(/SIGHUP.*goes on/);
+    await node.printed(/Ignored SIGHUP/);
     node.signal("SIGTERM");
     const { code, out } = await node.ended();
     assertEquals(code, 0);
@@ -181,7 +181,7 @@ Deno.test("an observer leaves a cluster that another has replaced, once, and say
   assertEquals([isReplaced(), left], [false, []]);
   hear("OTHER_CLUSTER");
   hear("OTHER_CLUSTER");
-  const reason = "another cluster has taken the place of its own";
+  const reason = "a different cluster has replaced its own";
   assertEquals([isReplaced(), left], [true, [[reason, { isForced: true }]]]);
 });
 

@@ -196,7 +196,7 @@ Deno.test("what is read from the standard input has the same bytes as a text", a
 
 Deno.test("bytes that are not text are refused, and not kept as others", async () => {
   for (const bytes of [[0xff, 0xfe], [0x61, 0xc3], [0xed, 0xa0, 0x80], [0xc0, 0x80]]) {
-    await assertRejects(() => read(bytes), UsageError, "not text in UTF-8");
+    await assertRejects(() => read(bytes), UsageError, "not valid UTF-8");
   }
   await assertRejects(() => read([1, 2, 3], 2), UsageError, "over 2 bytes");
   assertEquals(await read([0x61, 0x62], 2), "ab");

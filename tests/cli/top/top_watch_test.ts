@@ -98,18 +98,18 @@ Deno.test("a member that is slow or gone is told of, and another is asked on", a
   await pass(TOP_LOOK_MS);
   const foot = () => terminal.lines.at(-1) ?? "";
   await pass(TOP_SILENCE_MS - 1);
-  assertMatch(foot(), /^q ends/);
+  assertMatch(foot(), /^q quits/);
   await pass(1);
   assertMatch(foot(), /^no answer for 3s/);
   client.answer = () => Promise.reject(new ClusterError("NO_CLUSTER", "nobody is there"));
   slow.resolve(VIEW);
   await pass(0);
-  assertMatch(foot(), /^q ends/);
+  assertMatch(foot(), /^q quits/);
   await pass(TOP_LOOK_MS);
   assertMatch(foot(), /^no answer for 0s/);
   client.answer = () => Promise.resolve(VIEW);
   await pass(TOP_LOOK_MS);
-  assertMatch(foot(), /^q ends/);
+  assertMatch(foot(), /^q quits/);
   ended.abort();
   await pass(0);
   await running;
@@ -128,7 +128,7 @@ Deno.test("what does not pass ends it, below what stood on the terminal before",
 Deno.test("what a member tells is shown, and when it tells no more another is asked", async () => {
   const { top, client, terminal, ended, pass } = watching();
   const member = { id: "id-eve", name: "eve", state: "dead", address: "a:1" };
-  const died = { event: "member", change: "dead", member, cause: "its link broke" };
+  const died = { event: "member", change: "dead", member, cause: "its connection broke" };
   client.told = [{ type: "event", ...died }];
   const running = top.onTerminal();
   await pass(0);

@@ -101,12 +101,12 @@ Deno.test("a step that the configuration has no room for is refused with the rea
   const two: Config = { voters: ["a", "b"], learners: ["c"] };
   const one: Config = { voters: ["a"], learners: ["c"] };
   const table: [from: Config, change: Change, reason: string][] = [
-    [two, { type: "add-learner", node: "a" }, "a takes part already"],
-    [two, { type: "add-learner", node: "c" }, "c takes part already"],
+    [two, { type: "add-learner", node: "a" }, "a is already in the configuration"],
+    [two, { type: "add-learner", node: "c" }, "c is already in the configuration"],
     [two, { type: "promote", node: "b" }, "b is not a learner"],
     [two, { type: "demote", node: "c" }, "c is not a voter"],
-    [two, { type: "remove", node: "d" }, "d takes no part"],
-    [two, { type: "mark", node: "d" }, "d takes no part"],
+    [two, { type: "remove", node: "d" }, "d is not in the configuration"],
+    [two, { type: "mark", node: "d" }, "d is not in the configuration"],
     [one, { type: "remove", node: "a" }, "The last voter has to stay"],
     [one, { type: "demote", node: "a" }, "The last voter has to stay"],
   ];

@@ -41,10 +41,10 @@ Deno.test("a message is taken or refused with its reason", () => {
     [{ ...APPEND, entries: [] }, undefined],
     [{ ...APPEND, entries: [{ ...entry, type: "config", data: config }] }, undefined],
     [null, "not an object"],
-    [{ ...APPEND, term: -1 }, "term is not a whole number"],
-    [{ ...APPEND, term: 1e300 }, "term is not a whole number"],
+    [{ ...APPEND, term: -1 }, "term is not an integer"],
+    [{ ...APPEND, term: 1e300 }, "term is not an integer"],
     [{ type: "probe", term: 1 }, "unknown type"],
-    [{ ...APPEND, entries: "x" }, "append: entries is not a list"],
+    [{ ...APPEND, entries: "x" }, "append: entries is not an array"],
     [{ ...APPEND, entries: Array(APPEND_ENTRIES + 1) }, `append: over ${APPEND_ENTRIES} entries`],
     [{ ...APPEND, previousTerm: 4 }, "append: previousTerm is past its term"],
     [{ ...APPEND, commit: 1.5 }, "append: commit is not a whole"],
@@ -62,13 +62,13 @@ Deno.test("a message is taken or refused with its reason", () => {
     [{ ...APPENDED, tables: Array(TABLES).fill("t") }, undefined],
     [
       { ...APPENDED, tables: Array(TABLES + 1).fill("t") },
-      "appended: tables is not a list of names",
+      "appended: tables is not an array of names",
     ],
-    [{ ...APPENDED, tables: ["t", ""] }, "appended: tables is not a list of names"],
+    [{ ...APPENDED, tables: ["t", ""] }, "appended: tables is not an array of names"],
     [{ ...APPEND, sentAt: "now" }, "append: sentAt is not a number"],
     [{ ...APPEND, electionTimeoutMs: 1_200 }, undefined],
-    [{ ...APPEND, electionTimeoutMs: -1 }, "append: electionTimeoutMs is not a whole"],
-    [{ ...APPEND, electionTimeoutMs: "1" }, "append: electionTimeoutMs is not a whole"],
+    [{ ...APPEND, electionTimeoutMs: -1 }, "append: electionTimeoutMs is not an integer"],
+    [{ ...APPEND, electionTimeoutMs: "1" }, "append: electionTimeoutMs is not an integer"],
     [
       { ...APPEND, entries: [{ ...entry, index: 6 }] },
       "append: entry 5: its index does not follow",
@@ -86,7 +86,7 @@ Deno.test("a message is taken or refused with its reason", () => {
     [{ type: "vote", term: 1, pre: 0, granted: true }, "vote: pre is not a flag"],
     [{ ...APPEND, life: "a", held: 3 }, undefined],
     [{ ...APPEND, life: "" }, "append: life is not an id"],
-    [{ ...APPEND, held: -1 }, "append: held is not a whole"],
+    [{ ...APPEND, held: -1 }, "append: held is not an integer"],
     [{ ...APPEND, entries: [5] }, "append: entry 5: not an object"],
     [{ ...APPEND, entries: [{ ...entry, data: undefined }] }, "append: entry 5: no data"],
     [{ ...APPEND, entries: [{ ...entry, table: "t" }] }, undefined],
@@ -100,7 +100,7 @@ Deno.test("a message is taken or refused with its reason", () => {
 
 Deno.test("each list of a configuration holds ids alone, and no more than fit", () => {
   const ids = (count: number) => Array.from({ length: count }, (_, at) => `n${at}`);
-  const noId = "append: entry 5: config holds what is not an id";
+  const noId = "append: entry 5: config contains an invalid id";
   const table: [config: unknown, reason: string | undefined][] = [
     [{ voters: ids(CONFIG_NODES), learners: [] }, undefined],
     [{ voters: ids(3), learners: ids(CONFIG_NODES).slice(3) }, undefined],
@@ -130,7 +130,7 @@ Deno.test("each list of a configuration holds ids alone, and no more than fit", 
     ],
     [
       { voters: ["a"], learners: [], memory: ["a", "b"] },
-      "append: entry 5: config has memory of a stranger",
+      "append: entry 5: config lists an unknown node in memory",
     ],
   ];
   for (const [data, reason] of table) {

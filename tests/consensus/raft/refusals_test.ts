@@ -40,21 +40,21 @@ Deno.test("leadership goes to another voter, one at a time, and nothing is chang
   }
   cluster.isolate(others[0]);
   assertEquals(transfer(others[0]), undefined);
-  assertEquals(transfer(others[0]), "OVERLOADED: Leadership is being handed over already");
+  assertEquals(transfer(others[0]), "OVERLOADED: Leadership is already being handed over");
   assertEquals(change("remove", others[0]), "NOT_MASTER: Leadership is being handed over");
 });
 
 Deno.test("a step of configuration that makes no sense is refused with the reason", () => {
   const { id, others: [other], change } = led("n1", "n2", "n3");
   const table: [type: Change["type"], node: string, reason: string | undefined][] = [
-    ["add-learner", other, `BAD_REQUEST: ${other} takes part already`],
+    ["add-learner", other, `BAD_REQUEST: ${other} is already in the configuration`],
     ["promote", other, `BAD_REQUEST: ${other} is not a learner`],
     ["promote", "stranger", "OVERLOADED: stranger has not caught up yet"],
     ["demote", "stranger", "BAD_REQUEST: stranger is not a voter"],
-    ["remove", "stranger", "BAD_REQUEST: stranger takes no part"],
-    ["mark", "stranger", "BAD_REQUEST: stranger takes no part"],
+    ["remove", "stranger", "BAD_REQUEST: stranger is not in the configuration"],
+    ["mark", "stranger", "BAD_REQUEST: stranger is not in the configuration"],
     ["remove", other, undefined],
-    ["add-learner", "stranger", "OVERLOADED: Another configuration change is under way"],
+    ["add-learner", "stranger", "OVERLOADED: Another configuration change is in progress"],
   ];
   for (const [type, node, reason] of table) {
     assertEquals(change(type, node), reason, `${type} ${node}`);
@@ -66,7 +66,7 @@ Deno.test("a step of configuration that makes no sense is refused with the reaso
   const two = led("n1", "n2");
   assertEquals(
     two.change("remove", two.id),
-    "BAD_REQUEST: Of two voters the one that leads hands over before it goes",
+    "BAD_REQUEST: With two voters, the leader must transfer leadership before it leaves",
   );
   assertEquals([two.change("remove", two.others[0]), id.length], [undefined, 2]);
 });

@@ -45,9 +45,9 @@ Deno.test("a node that may not lead, or no longer may, does not stand", () => {
 
 Deno.test("each later master is told, also when it is the same member", () => {
   const told = new Told();
-  assertEquals(told.see(5, ["b", 5]), ["b in 5: etcd says so"]);
+  assertEquals(told.see(5, ["b", 5]), ["b in 5: reported by etcd"]);
   assertEquals(told.see(6, ["b", 5]), []);
-  assertEquals(told.see(9, ["b", 9]), ["b in 9: etcd says so"]);
+  assertEquals(told.see(9, ["b", 9]), ["b in 9: reported by etcd"]);
   assertEquals(told.see(10), ["nobody in 9: its lease ended"]);
 });
 
@@ -108,7 +108,9 @@ Deno.test("a node that was not elected tries again, unless the keys name another
 Deno.test("without etcd nobody knows who leads, but a master whose lease still lives", () => {
   const told = new Told();
   told.see(5, ["b", 5]);
-  assertEquals(told.hear({ type: "blind" }), ["nobody in 5: etcd has not answered for long"]);
+  assertEquals(told.hear({ type: "blind" }), [
+    "nobody in 5: etcd has been unresponsive for too long",
+  ]);
   told.hear({ type: "stand" });
   told.see(6);
   told.hear({ type: "elected", term: 7 });

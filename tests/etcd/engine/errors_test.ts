@@ -53,12 +53,13 @@ Deno.test("an endpoint that does not answer is named with what was heard last", 
   const none = noAnswer([silent], undefined);
   assertEquals([none.code, none.message, none.details], [
     "NO_QUORUM",
-    `No etcd with a majority answers at ${endpoint} (connection refused): look whether it runs`,
+    `No etcd with a majority answers at ${endpoint} (connection refused): check that it is ` +
+    "running",
     { missing: [endpoint] },
   ]);
   const read = noAnswer([{ address: endpoint, state: "silent" }], undefined);
   assertEquals([read.message, read.details], [
-    `No etcd with a majority answers at ${endpoint}: look whether it runs`,
+    `No etcd with a majority answers at ${endpoint}: check that it is running`,
     { missing: [endpoint] },
   ]);
   const slow = noAnswer([{ address: endpoint, state: "answers" }], new Error("a reason"));

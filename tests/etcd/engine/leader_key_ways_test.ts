@@ -82,7 +82,7 @@ Deno.test("leadership that nobody takes comes back, and the one that handed it o
   assertEquals([await leaderKey.transfer("a"), leaderKey.isLeading], ["a", true]);
   const since = members.clock.now();
   const { code, message } = await failureOf(leaderKey.transfer(undefined));
-  assertEquals([code, message], ["TIMEOUT", "Nobody else leads after 5000 ms"]);
+  assertEquals([code, message], ["TIMEOUT", "No other member took over within 5000 ms"]);
   const tookMs = members.clock.now() - since;
   assert(tookMs >= 4_800 && tookMs <= 5_000, `${tookMs} ms`);
   assertEquals([leaderKey.isLeading, members.terms.length], [true, 2]);
@@ -159,6 +159,6 @@ Deno.test("a master is believed in while etcd is silent for less than its lease 
   assertEquals([reasons, leaderKey.view.leader], [[], "z"]);
   etcd.kill();
   await sleep(clock, 3 * TTL_MS);
-  assertEquals(reasons, ["etcd has not answered for long"]);
+  assertEquals(reasons, ["etcd has been unresponsive for too long"]);
   assertEquals(leaderKey.lastError?.includes("connection refused"), true);
 });

@@ -112,7 +112,7 @@ Deno.test("a lock has 1,024 waiters, and no more", async () => {
   });
   assertEquals(more.ok || [more.error.code, more.error.message], [
     "TOO_MANY",
-    'Lock "job" has 1024 waiters already',
+    'Lock "job" already has 1024 waiters',
   ]);
 });
 

@@ -42,7 +42,7 @@ Deno.test("what nobody may ask for is named", async () => {
   assertEquals(await say({ type: "none" }), ["BAD_REQUEST", 'Unknown command "none"']);
   assertEquals(await say({ type: "expire", leases: [] }), [
     "BAD_REQUEST",
-    'Nobody may ask for "expire"',
+    'Clients cannot request "expire"',
   ]);
   assertEquals(engines.etcd.requests, 0);
 });

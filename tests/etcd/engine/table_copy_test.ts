@@ -80,7 +80,7 @@ Deno.test("what is not a table is told as that, with what to do", async () => {
     const { code, message } = await failureOf(copy.start());
     assertEquals([code, message], [
       "BAD_MESSAGE",
-      'What etcd has for the table "tally" is damaged: restore /m/',
+      'The data in etcd for the table "tally" is corrupt: restore /m/',
     ]);
   }
 });

@@ -62,8 +62,8 @@ Deno.test("the status behind an answer is read as etcd means it, and as a person
       UNAUTHENTICATED,
       "etcdserver: user name is empty",
     ],
-    [{}, INTERNAL, "this is not an answer of etcd: it ends without a status"],
-    [{ "grpc-status": "odd" }, INTERNAL, "this is not an answer of etcd: it ends without a status"],
+    [{}, INTERNAL, "invalid response from etcd: it ends without a status"],
+    [{ "grpc-status": "odd" }, INTERNAL, "invalid response from etcd: it ends without a status"],
   ];
   for (const [headers, code, text] of table) {
     const error = statusOf(headers);

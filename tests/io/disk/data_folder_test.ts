@@ -36,7 +36,7 @@ Deno.test("a folder that may not be used is not touched, and the flags are named
         assertEquals([code, details], ["NOT_PERMITTED", { missing }]);
         assertEquals(
           message,
-          `Cannot use the data folder ${data}: start with ${missing.join(" ")}`,
+          `Cannot use the data directory ${data}: start with ${missing.join(" ")}`,
         );
       }
     }
@@ -84,10 +84,10 @@ Deno.test("a folder that lost its power while it was filled is whole with its da
 Deno.test("a folder in which there is something is refused, and stays as it was", async () => {
   await inFolder(async (folder) => {
     const used = {
-      database: ["muster.db", "of a node already"],
-      log: ["muster.db-wal", "of a node already"],
-      record: ["muster.record", "of a node already"],
-      other: ["notes.txt", "there is notes.txt in it"],
+      database: ["muster.db", "already belongs to a node"],
+      log: ["muster.db-wal", "already belongs to a node"],
+      record: ["muster.record", "already belongs to a node"],
+      other: ["notes.txt", "it contains notes.txt"],
     };
     for (const [data, [name, says]] of Object.entries(used)) {
       Deno.mkdirSync(`${folder}/${data}`);
@@ -100,7 +100,11 @@ Deno.test("a folder in which there is something is refused, and stays as it was"
       assertEquals([code, namesIn(`${folder}/${data}`)], ["BAD_REQUEST", [name]]);
     }
     Deno.writeTextFileSync(`${folder}/file`, "something");
-    await assertRejects(() => makeDataFolder(`${folder}/file`, fill), ClusterError, "Cannot make");
+    await assertRejects(
+      () => makeDataFolder(`${folder}/file`, fill),
+      ClusterError,
+      "Cannot create",
+    );
     assertEquals(Deno.readTextFileSync(`${folder}/file`), "something");
   });
 });
@@ -129,7 +133,7 @@ Deno.test("a folder in which something else has the database's name says that, a
     const { message } = await assertRejects(() => openDataFolder(folder), ClusterError);
     assertEquals(
       message,
-      `Cannot use the data folder ${folder}: muster.db: it is a folder, not a file`,
+      `Cannot use the data directory ${folder}: muster.db: it is a folder, not a file`,
     );
     assertEquals(namesIn(folder), ["muster.db"]);
   });
@@ -162,14 +166,17 @@ Deno.test("a folder that another process uses is waited for, which is said at on
       },
     });
     assertEquals(said, [
-      `Another process uses the data folder ${folder}: waiting 5 s for its end`,
+      `Another process is using the data directory ${folder}: waiting 5 s for it to exit`,
     ]);
     const end = new AbortController();
     const { message } = await assertRejects(
       () => openDataFolder(folder, { waits: () => end.abort(), signal: end.signal }),
       ClusterError,
     );
-    assertStringIncludes(message, "another process uses it; two nodes never share a folder");
+    assertStringIncludes(
+      message,
+      "another process is using it; two nodes cannot share a directory",
+    );
     second.close();
   });
 });

@@ -10,7 +10,7 @@ Deno.test("a file that is not text is not read as if it were another", async () 
     assertEquals(await readFile(path), '\ufeff"é"');
     Deno.writeFileSync(path, Uint8Array.of(0x22, 0xe9, 0x22));
     const { code, message } = await assertRejects(() => readFile(path), ClusterError);
-    assertEquals([code, message], ["BAD_REQUEST", `${path} is not text in UTF-8`]);
+    assertEquals([code, message], ["BAD_REQUEST", `${path} is not valid UTF-8`]);
   });
 });
 
@@ -20,7 +20,7 @@ Deno.test("what cannot be a file, or a folder, is refused with what it is", asyn
     Deno.writeTextFileSync(file, "");
     const data = `${folder}/data`;
     Deno.mkdirSync(`${data}/muster.record`, { recursive: true });
-    const nothing = "A file is to be named, and its path is empty";
+    const nothing = "The file path is empty";
     const table: [use: () => Promise<unknown>, code: string, message: string][] = [
       [() => readFile(""), "BAD_REQUEST", nothing],
       [() => replaceFileBy("", "text"), "BAD_REQUEST", nothing],
@@ -32,7 +32,11 @@ Deno.test("what cannot be a file, or a folder, is refused with what it is", asyn
       ],
       [() => openDataFolder(file), "STORE_FAILED", "there is something else already"],
       // What the system says to a file in it is told as well, whichever that is.
-      [() => openDataFolder(data), "STORE_FAILED", `Cannot use the data folder ${data}: it is a`],
+      [
+        () => openDataFolder(data),
+        "STORE_FAILED",
+        `Cannot use the data directory ${data}: it is a`,
+      ],
     ];
     for (const [use, expected, text] of table) {
       const { code, message } = await assertRejects(use, ClusterError, text);

@@ -20,12 +20,12 @@ Deno.test({
         [
           () => makeDataFolder(data, () => {}),
           "STORE_FAILED",
-          `Cannot make the data folder ${data}: ${WHY}`,
+          `Cannot create the data directory ${data}: ${WHY}`,
         ],
         [
           () => openDataFolder(data),
           "STORE_FAILED",
-          `Cannot use the data folder ${data}: ${WHY}`,
+          `Cannot use the data directory ${data}: ${WHY}`,
         ],
       ];
       for (const [write, expected, text] of table) {
@@ -52,7 +52,7 @@ Deno.test({
         return Promise.resolve();
       };
       const { message } = await assertRejects(async () => await fill(), ClusterError);
-      assertEquals(message, `Cannot use the data folder ${disk}/data: ${WHY}`);
+      assertEquals(message, `Cannot use the data directory ${disk}/data: ${WHY}`);
       store.close();
     }),
 });
@@ -79,7 +79,7 @@ Deno.test({
       }
       const names = namesIn(data);
       const { message } = await assertRejects(() => openDataFolder(data), ClusterError);
-      assertEquals(message, `Cannot use the data folder ${data}: ${WHY}`);
+      assertEquals(message, `Cannot use the data directory ${data}: ${WHY}`);
       assertEquals(namesIn(data), names);
     }),
 });

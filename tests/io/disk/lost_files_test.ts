@@ -88,7 +88,7 @@ function expectWholeOrRefused(files: Files, what: string): Promise<"whole" | "re
       if (!(error instanceof ClusterError)) throw error;
       assertEquals(error.code, "STORE_FAILED", what);
       assertStringIncludes(error.message, folder);
-      assertStringIncludes(error.message, "Nothing in the folder was changed", what);
+      assertStringIncludes(error.message, "Nothing in the directory was changed", what);
       assertStringIncludes(error.message, "put", what);
       assertEquals(filesOf(folder), files, `${what}: it is as it was found`);
       return "refused";
@@ -193,7 +193,7 @@ Deno.test("what a node lost is named: entries, the vote, and whose the folder is
   const cut = new Map([...killed, [LOG, log.slice(0, log.length / 2)]] as const);
   await inFolder(cut, (folder) => {
     const { message } = assertThrows(() => new SqliteStore(folder), ClusterError);
-    assertStringIncludes(message, "entries up to 20 were durable");
+    assertStringIncludes(message, "entries up to 20 had been persisted");
   });
   const other = await inFolder(new Map(), (folder) => {
     const store = new SqliteStore(folder);
@@ -204,7 +204,7 @@ Deno.test("what a node lost is named: entries, the vote, and whose the folder is
   const mixed = new Map([...other, [RECORD_FILE, killed.get(RECORD_FILE) as Uint8Array]] as const);
   await inFolder(mixed, (folder) => {
     const { message } = assertThrows(() => new SqliteStore(folder), ClusterError);
-    assertStringIncludes(message, "it was of node a, and what is in it is of b");
+    assertStringIncludes(message, "it belonged to node a, but its contents belong to b");
   });
 });
 

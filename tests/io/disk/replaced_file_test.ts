@@ -99,12 +99,12 @@ Deno.test({
 
 Deno.test("a folder, and a path through none, are refused in words, and nothing is made", async () => {
   await inFolder(async (folder) => {
-    await assertRejects(() => replaceFile(folder), ClusterError, "it is a folder");
+    await assertRejects(() => replaceFile(folder), ClusterError, "it is a directory");
     const { message } = await assertRejects(
       () => replaceFile(`${folder}/none/state`),
       ClusterError,
     );
-    assertStringIncludes(message, "there is no such file or folder");
+    assertStringIncludes(message, "there is no such file or directory");
     assertEquals(namesIn(folder), []);
   });
 });

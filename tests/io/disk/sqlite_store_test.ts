@@ -187,7 +187,7 @@ Deno.test("damage in the write-ahead log, behind which there is more, is refused
       Deno.writeFileSync(`${damaged}/${wal}`, changed);
       const refusal = refusalOf(() => new SqliteStore(damaged));
       assertStringIncludes(refusal.message, "write-ahead log");
-      assertStringIncludes(refusal.message, "empty folder");
+      assertStringIncludes(refusal.message, "empty directory");
       refused.push(at);
       Deno.removeSync(damaged, { recursive: true });
     }
@@ -244,7 +244,7 @@ const DAMAGES: readonly [what: string, sql: string, says: string][] = [
     "UPDATE log SET entries = replace(entries, 'command 6', 'command 7')",
     "5 to 6",
   ],
-  ["an entry's place", "UPDATE log SET last = 7 WHERE first = 5", "not as written"],
+  ["an entry's place", "UPDATE log SET last = 7 WHERE first = 5", "corrupt"],
   ["a missing row", "DELETE FROM log WHERE first = 3", "no entry 3"],
   ["the vote", `UPDATE meta SET value = '{"term":9,"votedFor":null}' WHERE name = 'vote'`, "vote"],
   ["a missing vote", "DELETE FROM meta WHERE name = 'vote'", "vote"],
@@ -267,7 +267,7 @@ for (const [what, sql, says] of DAMAGES) {
       const refusal = refusalOf(() => using(folder, (store) => store.load()));
       assertEquals(refusal.code, "STORE_FAILED");
       assertStringIncludes(refusal.message, says);
-      assertStringIncludes(refusal.message, "empty folder");
+      assertStringIncludes(refusal.message, "empty directory");
     }),
   );
 }
@@ -327,7 +327,7 @@ Deno.test(
     const first = new SqliteStore(folder);
     const refusal = refusalOf(() => new SqliteStore(folder));
     assertEquals(refusal.code, "STORE_FAILED");
-    assertStringIncludes(refusal.message, "another process uses it");
+    assertStringIncludes(refusal.message, "another process is using it");
     first.close();
     using(folder, (second) => assertEquals(second.identity(), undefined));
   }),

@@ -4,8 +4,8 @@ import { findWalDamage } from "../../../lib/io/disk/wal_file.ts";
 const PAGE_BYTES = 512;
 const FRAME_BYTES = 24 + PAGE_BYTES;
 const SALTS = [0x70000007, 0x90000009];
-const HEADER = "the header of its write-ahead log is not as written";
-const DURABLE = "a durable part of its write-ahead log is not as written";
+const HEADER = "the header of its write-ahead log is corrupt";
+const DURABLE = "a durable part of its write-ahead log is corrupt";
 
 /** A log of frames, of which those that end a transaction are named by `commits`. */
 function logOf(isLittle: boolean, commits: readonly boolean[]): Uint8Array {

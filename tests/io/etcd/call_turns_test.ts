@@ -45,7 +45,7 @@ Deno.test("so many bytes of requests wait for their turn, and one more is refuse
   const { code, message } = assertThrows(() => void turns.take(1, LONG_MS, undefined), EtcdError);
   assertEquals([code, message, listeners()], [
     ETCD_CODES.RESOURCE_EXHAUSTED,
-    `${ETCD_CALLS} requests are under way, and ${ETCD_WAITING_BYTES} bytes of others wait`,
+    `${ETCD_CALLS} requests are in flight, and ${ETCD_WAITING_BYTES} more bytes are queued`,
     1,
   ]);
   for (const turn of [first, second]) {

@@ -237,7 +237,7 @@ Deno.test("a peer that says more than a connection takes loses the stream, and h
   for (let count = 0; count < 2; count++) stream.send({ createRequest: { key } });
   assertEquals(ends, []);
   stream.send({ createRequest: { key: key.subarray(0, 100) } });
-  assertEquals(ends, ["more is said than etcd takes"]);
+  assertEquals(ends, ["etcd is not reading requests fast enough"]);
 });
 
 Deno.test("where one endpoint is down and another has a certificate of nobody we trust, that is the reason", async () => {

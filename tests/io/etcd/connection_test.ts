@@ -50,7 +50,7 @@ class Stage implements Disposable {
 }
 
 const { UNAVAILABLE, CANCELLED, UNAUTHENTICATED } = ETCD_CODES;
-const silentFor = (ms: number) => [UNAVAILABLE, `no sign of life in ${ms} ms`, true] as const;
+const silentFor = (ms: number) => [UNAVAILABLE, `unresponsive for ${ms} ms`, true] as const;
 
 Deno.test("an endpoint of etcd that does not greet in time is silent, and one that does is waited for no more", async () => {
   using mute = new Stage();
@@ -59,7 +59,7 @@ Deno.test("an endpoint of etcd that does not greet in time is silent, and one th
   assertEquals([mute.lost, mute.connection.isOver], [[], false]);
   mute.time.pass(1);
   assertEquals([mute.lost, mute.connection.isOver], [[[...silentFor(ETCD_CONNECT_MS)]], true]);
-  await assertRejects(() => mute.connection.whenReady(), EtcdError, "no sign of life");
+  await assertRejects(() => mute.connection.whenReady(), EtcdError, "unresponsive for");
 });
 
 Deno.test("after its greeting an endpoint may be silent for as long as nobody waits for an answer", async () => {
@@ -193,8 +193,9 @@ Deno.test("a request that is given up does not wait for the greeting, and leaves
   assertEquals([code, listeners.map((count) => count())], [CANCELLED, [0, 0]]);
 });
 
-const PLAIN = "it hung up without a greeting: perhaps it speaks plain, without TLS (etcd://)";
-const SECURED = "it hung up without a greeting: perhaps it speaks TLS (etcds://)";
+const PLAIN =
+  "it disconnected before the handshake: perhaps it speaks plain, without TLS (etcd://)";
+const SECURED = "it disconnected before the handshake: perhaps it speaks TLS (etcds://)";
 const BROKEN = "the connection broke";
 
 Deno.test("why there is no connection to an etcd is told in words, by what the system says and how far it came", () => {

@@ -35,7 +35,7 @@ Deno.test("an endpoint that does not answer is passed over, and said to be wrong
   await client.refusesPut(
     "a",
     ETCD_CODES.UNAVAILABLE,
-    /^no endpoint of etcd answers \(127\.0\.0\.1:1: nothing listens there; 127\.0\.0\.1:\d+: no sign of life in 1000 ms\)$/,
+    /^no endpoint of etcd answers \(127\.0\.0\.1:1: nothing listens there; 127\.0\.0\.1:\d+: unresponsive for 1000 ms\)$/,
   );
   assertEquals(client.endpoints().map(({ state }) => state), ["refused", "silent"]);
 });

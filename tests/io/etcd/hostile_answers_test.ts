@@ -23,13 +23,13 @@ Deno.test("whatever answers instead of etcd, the error has a name, and comes in 
   impostor.says(EMPTY);
   assertEquals((await client.call("put", { key: b("a") })).header.revision, 0);
   impostor.says([]);
-  await refused(INTERNAL, /^this is not an answer of etcd: it says nothing$/);
+  await refused(INTERNAL, /^invalid response from etcd: it is empty$/);
   impostor.says([...EMPTY, ...EMPTY]);
-  await refused(INTERNAL, /it comes twice$/);
+  await refused(INTERNAL, /it was sent twice$/);
   impostor.says([1, 0, 0, 0, 0]);
-  await refused(INTERNAL, /a message is compressed/);
+  await refused(INTERNAL, /unexpected compressed message/);
   impostor.says([0, 0, 0, 0, 9, 1]);
-  await refused(INTERNAL, /it is cut off$/);
+  await refused(INTERNAL, /it is truncated$/);
   impostor.says([0, 0, 0, 0, 2, 10, 5]);
   await refused(INTERNAL, /invalid protobuf/);
   impostor.says(EMPTY, {});
@@ -57,7 +57,7 @@ Deno.test("whatever answers instead of etcd, the error has a name, and comes in 
     stream.on("drain", more);
     more();
   });
-  await refused(INTERNAL, /this is not an answer of etcd/);
+  await refused(INTERNAL, /invalid response from etcd/);
   client.close();
 });
 
@@ -105,7 +105,7 @@ Deno.test("a peer that does not speak HTTP/2 is told by that", async () => {
   })().catch(() => {});
   const client = new HttpEtcdClient({ endpoints: [`127.0.0.1:${listener.addr.port}`] });
   const error = await assertRejects(() => client.call("status", {}), EtcdError);
-  assertMatch(error.message, /does not speak HTTP\/2, as etcd does/);
+  assertMatch(error.message, /does not speak HTTP\/2, so it is not etcd/);
   client.close();
   await served;
 });

@@ -50,11 +50,11 @@ Deno.test("answers are told as they come, in pieces or several at once", () => {
 Deno.test("a stream ends once, for the first reason that is told, and hears nothing more", () => {
   const over = ["failed", "cancel", "over"];
   const table: [event: string, value: unknown, why: string][] = [
-    ["response", { ":status": 503 }, "this is not an answer of etcd: HTTP 503"],
+    ["response", { ":status": 503 }, "invalid response from etcd: HTTP 503"],
     ["response", { ":status": 200, "grpc-status": "7", "grpc-message": "no%20way" }, "no way"],
     ["trailers", { "grpc-status": "0" }, "in order"],
     ["trailers", { "grpc-status": "14", "grpc-message": "no leader" }, "no leader"],
-    ["trailers", {}, "this is not an answer of etcd: it ends without a status"],
+    ["trailers", {}, "invalid response from etcd: it ends without a status"],
     ["close", undefined, "the connection broke"],
   ];
   for (const [event, value, why] of table) {

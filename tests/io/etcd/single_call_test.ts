@@ -48,7 +48,7 @@ Deno.test("an answer counts once its status is there, in whichever order they co
 
 Deno.test("what is not an answer is told by what says most of it", async () => {
   const { INTERNAL, UNAVAILABLE, PERMISSION_DENIED } = ETCD_CODES;
-  const not = (what: string) => `this is not an answer of etcd: ${what}`;
+  const not = (what: string) => `invalid response from etcd: ${what}`;
   const compressed = Uint8Array.of(1, 0, 0, 0, 0);
   const refusal = { "grpc-status": "7", "grpc-message": "no" };
   const table: [order: [event: string, value?: unknown][], code: number, message: string][] = [
@@ -59,9 +59,13 @@ Deno.test("what is not an answer is told by what says most of it", async () => {
     [[["data", compressed], ["response", { ":status": 404 }]], INTERNAL, not("HTTP 404")],
     [
       [["data", compressed], ["response", GREETING]],
-      ...[INTERNAL, not("a message is compressed, which was not asked for")] as const,
+      ...[INTERNAL, not("unexpected compressed message")] as const,
     ],
-    [[["response", GREETING], ["data", ANSWER], ["data", ANSWER]], INTERNAL, not("it comes twice")],
+    [
+      [["response", GREETING], ["data", ANSWER], ["data", ANSWER]],
+      INTERNAL,
+      not("it was sent twice"),
+    ],
     [
       [["response", GREETING], ["data", ANSWER], ["close"]],
       INTERNAL,
@@ -70,9 +74,9 @@ Deno.test("what is not an answer is told by what says most of it", async () => {
     [
       [["response", GREETING], ["data", ANSWER.subarray(1, 3)], ["close"]],
       INTERNAL,
-      not("it is cut off"),
+      not("it is truncated"),
     ],
-    [[["response", GREETING], ["trailers", DONE], ["close"]], INTERNAL, not("it says nothing")],
+    [[["response", GREETING], ["trailers", DONE], ["close"]], INTERNAL, not("it is empty")],
     [[["reset"], ["close"]], UNAVAILABLE, "the connection broke"],
   ];
   for (const [order, code, message] of table) {
@@ -103,11 +107,11 @@ Deno.test("a request that is given up, or not answered in time, is taken back", 
   giveUp.abort();
   const { code } = await assertRejects(() => unwanted.answer, EtcdError);
   assertEquals([code, unwanted.played.told(), time.due], [ETCD_CODES.CANCELLED, ["cancel"], []]);
-  assertThrows(() => asked({ signal: AbortSignal.abort() }), EtcdError, "given up");
+  assertThrows(() => asked({ signal: AbortSignal.abort() }), EtcdError, "cancelled");
 });
 
 Deno.test("a change may have been made unless etcd itself refused it", async () => {
-  const broken = new EtcdError(ETCD_CODES.UNAVAILABLE, "no sign of life");
+  const broken = new EtcdError(ETCD_CODES.UNAVAILABLE, "unresponsive");
   const table: [mayChange: boolean, status: string | undefined, sent: boolean][] = [
     [true, "7", false],
     [true, "14", true],

@@ -99,7 +99,7 @@ Deno.test({
   permissions: { run: ["sh"] },
   ignore,
   fn() {
-    const hint = "signals reach sh alone, not what it starts: that needs --allow-run=sh,kill";
+    const hint = "signals reach only sh, not its children: that needs --allow-run=sh,kill";
     assertEquals([checkMayRun("sh", true), checkMayRun("sh", false)], [hint, undefined]);
     assertEquals(new SystemProcesses().check("sh"), hint);
     assertEquals(groupSignals(), undefined);

@@ -58,16 +58,16 @@ Deno.test("why a program cannot be started is told in words, with the exit code 
     code: number,
   ][] = [
     ["a", new NotFound("os error 2"), undefined, "there is no such program", 127],
-    ["a", new NotFound("os error 2"), "/b", "there is no such program, or no folder /b", 127],
+    ["a", new NotFound("os error 2"), "/b", "there is no such program, or no directory /b", 127],
     [
       ...["a b", new NotFound("os error 2"), undefined] as const,
-      ...["there is no such program; what it is given stands apart from its name", 127] as const,
+      ...["there is no such program; pass its arguments separately from its name", 127] as const,
     ],
     [
       "a",
       new PermissionDenied("os error 13"),
       undefined,
-      "it is not a program that may be executed",
+      "it is not executable",
       126,
     ],
     ["a", new Error("odd"), "/b", "odd", 126],
@@ -85,7 +85,7 @@ Deno.test({
   name: "which processes signals reach follows from which programs may be run",
   ignore: Deno.build.os === "windows",
   fn() {
-    const alone = "signals reach sh alone, not what it starts: that needs --allow-run=sh,kill";
+    const alone = "signals reach only sh, not its children: that needs --allow-run=sh,kill";
     const table: [permitted: string[], says: string | undefined, reachesAll: boolean][] = [
       [["sh"], alone, false],
       [["sh", "kill"], undefined, true],

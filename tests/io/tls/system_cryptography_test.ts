@@ -236,7 +236,7 @@ CwACCD32Mk7jfeLz
 
 Deno.test("a key of another kind is not read: the runtime takes seconds for a long one", async () => {
   const { certificate } = await cryptography.newAuthority("Muster X 1", around(Date.now()));
-  const reason = "is on the curve P-256";
+  const reason = "must be on the curve P-256";
   for (const chain of [[OF_ANOTHER_KIND], [certificate, OF_ANOTHER_KIND]]) {
     assertThrows(() => cryptography.factsOf(chain), TypeError, reason);
   }

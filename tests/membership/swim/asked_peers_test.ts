@@ -115,8 +115,8 @@ Deno.test("a node does not begin with what the others would refuse", () => {
   const table: [self: object, says: string][] = [
     [{ id: "x" }, 'Invalid node id "x"'],
     [{ name: "" }, 'Invalid name "": 1 to'],
-    [{ name: "Master" }, 'Invalid name "Master": it means who leads'],
-    [{ address: "a" }, 'Invalid address "a": write HOST:PORT'],
+    [{ name: "Master" }, 'Invalid name "Master": it is reserved for the current master'],
+    [{ address: "a" }, 'Invalid address "a": expected HOST:PORT'],
     [{ tags: { big: "x".repeat(10_000) } }, "Tags and services take more than"],
   ];
   for (const [self, says] of table) assertThrows(begin(self), TypeError, says);

@@ -23,20 +23,22 @@ Deno.test("each change of a member is told as what it is, with its cause and who
       ...["suspect", "alive", "nothing answers at its address, n2 said"],
       [2],
     ]],
-    [[{ state: "dead", cause: "its link broke" }], ["dead", "alive", "its link broke", [2]]],
-    [[{ state: "left" }], ["left", "alive", "it left in order", [2]]],
-    [[{ state: "suspect" }, {}], ["alive", "suspect", "n2 said so", [2]]],
-    [[{ state: "dead" }, {}], ["alive", "dead", "n2 said so", [2]]],
-    [[{ state: "left" }, {}], ["joined", "left", "n2 said so", [2]]],
+    [[{ state: "dead", cause: "its connection broke" }], ["dead", "alive", "its connection broke", [
+      2,
+    ]]],
+    [[{ state: "left" }], ["left", "alive", "it left gracefully", [2]]],
+    [[{ state: "suspect" }, {}], ["alive", "suspect", "reported by n2", [2]]],
+    [[{ state: "dead" }, {}], ["alive", "dead", "reported by n2", [2]]],
+    [[{ state: "left" }, {}], ["joined", "left", "reported by n2", [2]]],
     [[{ state: "left", forced: true, cause: "an operator" }], [
       ...["removed", "alive", "an operator"],
       [2],
     ]],
-    [[{ name: "other" }], ["updated", "alive", "n2 said so", [2]]],
-    [[{ address: "10.0.0.9:3" }], ["updated", "alive", "n2 said so", [2]]],
-    [[{ undialable: true }], ["updated", "alive", "n2 said so", [2]]],
-    [[{ tags: { zone: "a" } }], ["updated", "alive", "n2 said so", [2]]],
-    [[{ services: ["greet"] }], ["updated", "alive", "n2 said so", [2]]],
+    [[{ name: "other" }], ["updated", "alive", "reported by n2", [2]]],
+    [[{ address: "10.0.0.9:3" }], ["updated", "alive", "reported by n2", [2]]],
+    [[{ undialable: true }], ["updated", "alive", "reported by n2", [2]]],
+    [[{ tags: { zone: "a" } }], ["updated", "alive", "reported by n2", [2]]],
+    [[{ services: ["greet"] }], ["updated", "alive", "reported by n2", [2]]],
   ];
   for (const [claims, event] of table) {
     assertEquals(
@@ -71,7 +73,7 @@ Deno.test("the newer of two members at one address is there, and the other one d
   const newer = eventsOf(played.hear(2, recordOf(7, { address })));
   assertEquals(newer.map(({ type, member, cause }) => [type, member.name, cause]), [
     ["dead", "n3", "n7 replaced it at its address"],
-    ["joined", "n7", "n2 said so"],
+    ["joined", "n7", "reported by n2"],
   ]);
   const late = played.hear(2, recordOf(5, { address }));
   assertEquals([played.state(5), played.state(7)], ["dead", "alive"]);
@@ -127,10 +129,10 @@ Deno.test("a member that loses its name is told to whom, and whether it was give
     const effects = played.hear(2, recordOf(3, { name: "n5", incarnation: 2, ...winner }));
     return effects.flatMap((effect) => effect.type === "forced-out" ? [effect.reason] : []);
   };
-  const advice = "choose another with --name, or end that one first";
+  const advice = "choose another with --name, or stop that node first";
   assertEquals(reason({}), [`the member at 10.0.0.1:3 has the name n5 too; ${advice}`]);
   assertEquals(reason({ replaces: [idOf(5)] }), [
-    "the name n5 was given to the node at 10.0.0.1:3 while this one was held for dead; " + advice,
+    "the name n5 was given to the node at 10.0.0.1:3 while this one was considered dead; " + advice,
   ]);
 });
 

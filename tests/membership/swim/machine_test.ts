@@ -144,7 +144,12 @@ Deno.test("one observer alone waits for the longest time before it says dead", (
 });
 
 Deno.test("the cause of a death that nobody confirmed names the time that it really took", () => {
-  for (const [peers, cause] of [[4, "12.0 s, and all were told"], [1, "2.0 s, and nobody else"]]) {
+  for (
+    const [peers, cause] of [[4, "12.0 s, and all members were notified"], [
+      1,
+      "2.0 s, and nobody else",
+    ]]
+  ) {
     const played = new PlayedMachine(Number(peers));
     const suspects = played.hear(2, recordOf(2, { state: "suspect", by: [idOf(1)] }));
     assertEquals(suspects.some(({ type }) => type === "rejected"), false);

@@ -37,8 +37,8 @@ Deno.test("what is heard of a member says why, as its teller knows it or as the 
     ],
     [{ state: "dead", by: [idOf(3)] }, "it does not answer, n2 said"],
     [{ state: "dead", cause: "it burned down" }, "it burned down"],
-    [{ state: "left", incarnation: 2 }, "it left in order"],
-    [{ incarnation: 2, services: ["echo"] }, "n2 said so"],
+    [{ state: "left", incarnation: 2 }, "it left gracefully"],
+    [{ incarnation: 2, services: ["echo"] }, "reported by n2"],
   ];
   for (const [told, cause] of table) {
     const [event] = eventsOf(new PlayedMachine(4, { seed: SEED }).hear(2, recordOf(4, told)));

@@ -165,7 +165,7 @@ Deno.test("a member whose authority is not trusted hears which is, and what may 
     assert(verdict instanceof ClusterError);
     return verdict.message;
   };
-  assert(reasonFor().includes("(0123456789ab…): it is of another cluster"), reasonFor());
+  assert(reasonFor().includes("(0123456789ab…): it belongs to another cluster"), reasonFor());
   assert(reasonFor({}).includes("(0123456789ab…): a wrong address"), reasonFor({}));
 });
 

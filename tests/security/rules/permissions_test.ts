@@ -52,8 +52,8 @@ Deno.test("a role has a name of its own and sound rules, or says what it lacks",
     [{ 0: "operator-2", 1: ["see"] }, "name"],
     [["two words", ["see"]], "name"],
     [["r".repeat(65), ["see"]], "name"],
-    [["operator-2"], "list"],
-    [["operator-2", ["look"]], "begins with none of"],
+    [["operator-2"], "array"],
+    [["operator-2", ["look"]], "must start with one of"],
     ...Object.entries(BUILT_IN_ROLES).map((role): [unknown, string] => [role, "is built in"]),
   ];
   for (const [role, fault] of table) {

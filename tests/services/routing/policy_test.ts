@@ -11,13 +11,13 @@ const FULL = {
 };
 
 const WRONG: readonly [value: unknown, message: string][] = [
-  [null, 'A policy is an object, like {"timeoutMs": 2000}'],
-  [[1], 'A policy is an object, like {"timeoutMs": 2000}'],
-  [{ timeoutMs: 0 }, '"timeoutMs" of a policy is 1 to 3600000 milliseconds'],
-  [{ balance: "most" }, '"balance" of a policy is one of least, random, round-robin'],
-  [{ retries: 9 }, '"retries" of a policy is 0 to 8'],
-  [{ idempotent: 1 }, '"idempotent" of a policy is true or false'],
-  [{ breaker: false }, '"breaker" of a policy is null, which switches it off'],
+  [null, 'A policy must be an object, like {"timeoutMs": 2000}'],
+  [[1], 'A policy must be an object, like {"timeoutMs": 2000}'],
+  [{ timeoutMs: 0 }, '"timeoutMs" of a policy must be 1 to 3600000 milliseconds'],
+  [{ balance: "most" }, '"balance" of a policy must be one of least, random, round-robin'],
+  [{ retries: 9 }, '"retries" of a policy must be 0 to 8'],
+  [{ idempotent: 1 }, '"idempotent" of a policy must be true or false'],
+  [{ breaker: false }, '"breaker" of a policy must be null, which switches it off'],
   [{ timeoutMS: 1 }, 'A policy has no field "timeoutMS": did you mean "timeoutMs"?'],
   [
     { localPercent: 70 },

@@ -77,7 +77,7 @@ Deno.test("more commands than one request takes go in several", async () => {
 
 Deno.test("what is refused as a whole is sent one by one, and so is the rest of a minute", async () => {
   const leader = new Leader();
-  leader.refusal = new ClusterError("BAD_REQUEST", 'knows no op "apply-all"');
+  leader.refusal = new ClusterError("BAD_REQUEST", 'has no op "apply-all"');
   assertEquals(await leader.put("a", "b"), ["97", "98"]);
   assertEquals(await leader.put("c", "d"), ["99", "100"]);
   assertEquals(leader.asked.splice(0), ["n [a,b] 50", "n a 50", "n b 50", "n c 50", "n d 50"]);

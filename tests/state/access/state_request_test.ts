@@ -14,8 +14,8 @@ Deno.test("a request of the state has an operation that there is, and a command 
     [null, '"muster.state" takes {"op": …}'],
     ["get", '"muster.state" takes {"op": …}'],
     [[{ op: "get" }], '"muster.state" takes {"op": …}'],
-    [{}, '"muster.state" knows no op undefined'],
-    [{ op: "put" }, '"muster.state" knows no op "put"'],
+    [{}, '"muster.state" has no op undefined'],
+    [{ op: "put" }, '"muster.state" has no op "put"'],
     [{ op: "apply" }, '"apply" takes a "command"'],
     [{ op: "apply", command: "put" }, '"apply" takes a "command"'],
     ...[

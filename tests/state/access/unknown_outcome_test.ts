@@ -35,7 +35,7 @@ Deno.test("that no master answered says whether a command may have been done", a
   const lost = await toldWhen(() => new ClusterError("UNREACHABLE", "The link broke"));
   assertEquals([lost.code, lost.details?.["outcome"]], ["NO_QUORUM", "unknown"]);
   // Whoever shows it says that in words.
-  assertEquals(lost.message, "This node does not get to the master: The link broke");
+  assertEquals(lost.message, "This node cannot reach the master: The link broke");
   // One try that was lost is enough, whatever the others were answered.
   let tries = 0;
   const once = await toldWhen(() =>

@@ -121,7 +121,7 @@ Deno.test("what is not an object is not a command, of no table, and every replic
     const error = outcome.ok ? undefined : outcome.error;
     assertEquals(
       [error?.code, error?.message],
-      ["BAD_REQUEST", "A command is an object"],
+      ["BAD_REQUEST", "A command must be an object"],
       JSON.stringify(data),
     );
   }

@@ -66,7 +66,7 @@ const WRONG: readonly [what: string, file: unknown, ...words: string[]][] = [
     '"workers"',
   ],
   ["no command", { programs: { greet: {} } }, "programs.greet.command"],
-  ["a command that is a text", { programs: { a: { command: "ls -l" } } }, '"ls -l"', "a list"],
+  ["a command that is a text", { programs: { a: { command: "ls -l" } } }, '"ls -l"', "an array"],
   [
     "no workers",
     { programs: { a: { ...greet, workers: 0 } } },
@@ -133,14 +133,14 @@ const WRONG: readonly [what: string, file: unknown, ...words: string[]][] = [
   ],
   ["programs in a list", { programs: [greet] }, "programs is [", "not an object"],
   ["a program that is none", { programs: { a: "greet.py" } }, 'programs.a is "greet.py"'],
-  ["a name of two words", { programs: { "a b": greet } }, '"a b" is not a name for a program'],
+  ["a name of two words", { programs: { "a b": greet } }, '"a b" is not a valid program name'],
   ["a name that is too long", { programs: { ["x".repeat(129)]: greet } }, "1 to 128 characters"],
   ["an unknown protocol", { programs: { a: { ...greet, protocol: "http" } } }, "messages, plain"],
   [
     "a folder that is none",
     { programs: { a: { ...greet, cwd: "" } } },
     "programs.a.cwd",
-    "a folder",
+    "a directory",
   ],
   [
     "what is neither true nor false",
@@ -167,7 +167,7 @@ const WRONG: readonly [what: string, file: unknown, ...words: string[]][] = [
   ],
   ["after nobody", { programs: { a: { ...greet, after: ["db"] } } }, "programs.a.after", '"db"'],
   [
-    "a circle",
+    "a cycle",
     { programs: { a: { ...greet, after: ["b"] }, b: { ...greet, after: ["a"] } } },
     "a after b after a",
   ],

@@ -291,7 +291,7 @@ Deno.test("a caller that waited in vain is told for which service", async () => 
   };
   const [runs, late, left] = [ask(9_000), ask(100), ask(9_000)];
   clock.advance(100);
-  assertEquals(await late, 'Nobody had time for "work"');
+  assertEquals(await late, 'No worker was free in time for "work"');
   one.link.end({ kind: "closed", message: "gone" });
   assertEquals(await left, 'Nobody offers "work" here any more');
   assertEquals(await runs, 'The program that served "work" closed its connection');

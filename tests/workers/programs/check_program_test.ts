@@ -29,7 +29,7 @@ Deno.test("a program whose memory is bounded needs somebody who can tell how muc
   assertEquals(await checkProgram(machine(true), bounded), "a note");
   assertEquals(checked, [["greet", undefined, { A: "1" }], ["greet", "/srv", {}]]);
   const refused = await assertRejects(() => checkProgram(machine(false), bounded), ClusterError);
-  assertEquals(refused.message, "The memory of greet cannot be bounded here: there is no ps");
+  assertEquals(refused.message, "The memory of greet cannot be limited here: there is no ps");
   const here = machine(true);
   assertEquals(await processesOf({ loadProcesses: (loaded) => loaded(here) } as Ports), here);
   const nowhere = await assertRejects(() => processesOf({} as never), ClusterError);

@@ -46,7 +46,7 @@ Deno.test("a caller that has a program restarted, reloaded or stopped is answere
 Deno.test("an order that fails says why, with the last words of the worker that did", async () => {
   const { machine, program } = await running("web", { command: ["bad", "web"], workers: 2 });
   const error = await machine.done(program.restart()) as ClusterError;
-  assertEquals([error.code, error.message], ["UNAVAILABLE", "it ended with exit code 3"]);
+  assertEquals([error.code, error.message], ["UNAVAILABLE", "it exited with code 3"]);
   assertEquals(error.details, { log: ["no such table"] });
   const good = await running("web");
   good.machine.isFull = true;
@@ -65,7 +65,7 @@ Deno.test("people read why a worker ended between the lines that it wrote", asyn
   const [first, second] = await linesOf(machine, "web");
   assertEquals(first, "no such table");
   assert(
-    /^info: ended: it ended with exit code 3; it is started again in 0.1 s$/.test(`${second}`),
+    /^info: ended: it exited with code 3; restarting in 0.1 s$/.test(`${second}`),
   );
   await machine.done(machine.programs.kill(100));
 });
@@ -75,7 +75,7 @@ Deno.test("what a worker prints beside its messages is kept, and it is told once
   void machine.call("web", 1);
   await machine.pass(50);
   const hint =
-    "warning: its standard output is for messages, each a line of JSON: print to standard error";
+    "warning: its standard output is reserved for JSON messages: print to standard error";
   const lines = (await linesOf(machine, "web")).filter((line) => line !== "info: is ready");
   assertEquals(lines, ["Hello", hint, "I am here", "x".repeat(9)]);
   assertEquals(program.status().workers[0]?.state, "ready");
@@ -115,7 +115,7 @@ Deno.test("a program runs as many workers as it is told, and says what is wrong 
   await machine.pass(100);
   assertEquals(program.status().workers.length, 2);
   const { message } = assertThrows(() => program.scale("3..2"), TypeError);
-  assertEquals(message.startsWith('workers is "3..2": it is a number of processes'), true);
+  assertEquals(message.startsWith('workers is "3..2": expected a number of processes'), true);
   await machine.done(machine.programs.kill(100));
 });
 

@@ -44,21 +44,21 @@ Deno.test("a program is shown with what its workers say of themselves, and what 
 const NEWS: readonly [news: ProgramNews, message: string][] = [
   [{ news: "ready", worker: 1 }, "is ready"],
   [
-    { news: "crashed", worker: 1, reason: "it ended with exit code 1", againInMs: 1_750 },
-    "ended: it ended with exit code 1; it is started again in 1.8 s",
+    { news: "crashed", worker: 1, reason: "it exited with code 1", againInMs: 1_750 },
+    "ended: it exited with code 1; restarting in 1.8 s",
   ],
   [
     { news: "crashed", worker: 1, reason: "x", againInMs: 30_000 },
-    "ended: x; it is started again in 30 s",
+    "ended: x; restarting in 30 s",
   ],
   [
     { news: "crash-looping", crashes: 5 },
-    "ended 5 times in a row; it is tried on, ever more seldom",
+    "ended 5 times in a row; retrying with increasing backoff",
   ],
-  [{ news: "hung", worker: 1, reason: "x" }, "hangs: x; it is ended"],
+  [{ news: "hung", worker: 1, reason: "x" }, "is hung: x; stopping it"],
   [
     { news: "too-large", worker: 1, residentBytes: 314_572_800 },
-    "has 300 MiB of memory, too much: it is replaced",
+    "uses 300 MiB of memory, over its limit: replacing it",
   ],
 ];
 

@@ -27,7 +27,7 @@ Deno.test("a program that cannot be run is refused, and takes nobody's name or p
   const machine = new ProgramMachine();
   await machine.run("db");
   const table: [name: string, options: object, why: string][] = [
-    ["db", {}, 'This node runs a program "db" already'],
+    ["db", {}, 'This node already runs a program "db"'],
     ["web", { after: ["db", "x"] }, '"web" comes after "x", which this node does not run'],
     ["web", { command: ["none"] }, "there is no such program"],
   ];
@@ -40,7 +40,7 @@ Deno.test("a program that cannot be run is refused, and takes nobody's name or p
     assertEquals(made instanceof Error, false, words(made));
   }
   const refusal = words(await machine.run("web"));
-  assertEquals(refusal, `This node runs ${PROGRAMS} programs already, which is the limit`);
+  assertEquals(refusal, `This node already runs ${PROGRAMS} programs, which is the limit`);
   await machine.done(machine.programs.kill(100));
 });
 
@@ -84,7 +84,7 @@ Deno.test("a caller that asks for a program that is not here is told which are",
     'here runs no program "xyz": it runs greeter, mail',
   );
   assertEquals(programs.findGroup("shop").map((each) => each.view().program), ["greeter"]);
-  assertEquals(why(() => programs.findGroup("x")), 'here runs no program of a group "x"');
+  assertEquals(why(() => programs.findGroup("x")), 'here runs no program in the group "x"');
   await machine.done(programs.kill(100));
 });
 
@@ -143,8 +143,8 @@ Deno.test("when one of the new programs is no good nothing has changed", async (
   for (const name of ["db", "web"]) await machine.run(name);
   for (
     const [command, why] of [
-      ["bad", "it ended with exit code 3"],
-      ["weak", "it did not last"],
+      ["bad", "it exited with code 3"],
+      ["weak", "it did not stay up"],
     ] as const
   ) {
     machine.take();
@@ -152,7 +152,7 @@ Deno.test("when one of the new programs is no good nothing has changed", async (
       machine.become({ db: { env: { V: "2" } }, web: { command: [command, "web"] } }),
     );
     assertEquals((error as ClusterError).code, "RELOAD_FAILED");
-    assertEquals(words(error), `Nothing has changed, for the new "web" is no good: ${why}`);
+    assertEquals(words(error), `Nothing has changed, because the new "web" failed: ${why}`);
     await machine.pass(1_000);
     const ends = machine.take().filter((line) => line === "-db").length;
     assertEquals([ends, machine.processes.count], [1, 2]);

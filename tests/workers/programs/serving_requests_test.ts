@@ -74,7 +74,7 @@ Deno.test("the programs of a group start in order, and stop the other way round"
   for (const op of ["start", "stop"]) assertEquals(await ask({ op, group: "shop" }), { programs });
   assertEquals(told, ["start web", "start mail", "stop mail", "stop web"]);
   const { message } = await failureOf(ask({ op: "stop", group: "" }));
-  assertEquals(message, '"group" is the name of one');
+  assertEquals(message, '"group" must be a group name');
 });
 
 Deno.test("lines are those of the program and worker that was asked for, or what comes of it", async () => {

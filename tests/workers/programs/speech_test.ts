@@ -109,10 +109,10 @@ Deno.test("a worker says what it serves and how many calls it takes, and no more
     about: { version: "1.4", description: "x".repeat(ABOUT_CHARACTERS) },
   }]]);
   assertEquals(ready({ services: ["bye", "other"] }), [
-    ["faulty", 'it is ready for ["bye","other"]: its program offers greet, bye', undefined],
+    ["faulty", 'it announced ["bye","other"], but its program offers greet, bye', undefined],
   ]);
   for (const concurrency of [0, 5, "2"]) {
-    const reason = `it wants ${JSON.stringify(concurrency)} calls at once: it may have 1 to 4`;
+    const reason = `it requested a concurrency of ${JSON.stringify(concurrency)}: expected 1 to 4`;
     assertEquals(ready({ concurrency }), [["faulty", reason, undefined]]);
   }
 });
@@ -181,7 +181,7 @@ Deno.test("a worker calls others once it is ready, and gives up what it called f
   say({ type: "call", id: 1, service: "other" });
   assertEquals([sent(), made], [[], ["other"]]);
   say({ type: "call", id: 1, service: "other" });
-  assertEquals(sent().map(({ message }) => message), ["Call 1 is under way already"]);
+  assertEquals(sent().map(({ message }) => message), ["Call 1 is already in flight"]);
   say({ type: "cancel", id: 1 });
   say({ type: "call", id: 1, service: "again" });
   assertEquals([sent(), made], [[], ["other", "again"]]);

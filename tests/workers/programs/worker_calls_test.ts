@@ -32,9 +32,9 @@ Deno.test("a worker says of a call what a client may", async () => {
   assertEquals(await ask({ parent: 1 }), { ...nothing, trace: "given", timeoutMs: 100 });
   for (
     const [field, value, rule] of [
-      ["key", "", '"key" is text of 1 to 256 characters'],
-      ["trace", "x".repeat(257), '"trace" is text of 1 to 256 characters'],
-      ["idempotent", "yes", '"idempotent" is true or false'],
+      ["key", "", '"key" must be a string of 1 to 256 characters'],
+      ["trace", "x".repeat(257), '"trace" must be a string of 1 to 256 characters'],
+      ["idempotent", "yes", '"idempotent" must be true or false'],
     ] as const
   ) assertEquals(await ask({ [field]: value }), ["BAD_REQUEST", rule]);
 });
@@ -106,8 +106,8 @@ Deno.test("what is wrong with a worker's call is told, and what is right is pass
   const traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
   const wrong: [more: object, why: string][] = [
     [{ service: "" }, 'A call needs the name of a "service"'],
-    [{ timeoutMs: 0 }, `"timeoutMs" is 1 to ${CALL_TIMEOUT_MAX_MS} milliseconds`],
-    [{ timeoutMs: "1" }, `"timeoutMs" is 1 to ${CALL_TIMEOUT_MAX_MS} milliseconds`],
+    [{ timeoutMs: 0 }, `"timeoutMs" must be 1 to ${CALL_TIMEOUT_MAX_MS} milliseconds`],
+    [{ timeoutMs: "1" }, `"timeoutMs" must be 1 to ${CALL_TIMEOUT_MAX_MS} milliseconds`],
     [{ parent: 2 }, '"parent" 2 is not a call that this worker serves'],
   ];
   for (const [more] of wrong) call({ id: 1, ...more });
