@@ -22,6 +22,8 @@ function denoBinary() {
   return (manifest && installed(`${name}/deno${extension}`, dirname(manifest))) ?? "deno";
 }
 
+const main = join(__dirname, "../../../dist/bundle/main.js");
+const isBuilt = installed(main) !== undefined;
 const binary = installed(`@muster/${platform}/muster${extension}`);
 const [program, ...args] = binary !== undefined ? [binary] : [
   denoBinary(),
@@ -29,7 +31,7 @@ const [program, ...args] = binary !== undefined ? [binary] : [
   ...["run", "--quiet", "--no-config", "--no-lock", "--no-npm", "--unstable-no-legacy-abort"],
   ...["--no-prompt", "--allow-net", "--allow-read", "--allow-write", "--allow-run", "--allow-env"],
   "--allow-sys=statfs",
-  join(__dirname, "../../../dist/bundle/main.js"),
+  main,
 ];
 
-module.exports = { args, isWindows, program };
+module.exports = { args, isBuilt, isWindows, program };

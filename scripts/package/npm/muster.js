@@ -2,7 +2,12 @@
 // Runs the command as a child process. Where it can, postinstall.js adds a shortcut past Node.js.
 "use strict";
 const { spawn } = require("node:child_process");
-const { args, isWindows, program } = require("./command.js");
+const { args, isBuilt, isWindows, program } = require("./command.js");
+
+if (!isBuilt) {
+  console.error("muster: the package is not built: allow its install scripts, or use a tarball");
+  process.exit(1);
+}
 
 // A node that hears the same signal from the terminal as well takes both for one.
 const signals = isWindows
