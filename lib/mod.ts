@@ -71,6 +71,9 @@ export type {
   ProfileName,
   ServiceHandler,
   Stopped,
+  Stream,
+  StreamLimits,
+  StreamOptions,
 } from "./node/mod.ts";
 export type { ClusterClient, ConnectOptions } from "./client/mod.ts";
 export type { Handler, Handlers, Offer, OfferOptions } from "./client/serving/mod.ts";

@@ -33,6 +33,7 @@ import {
 } from "../transport/mod.ts";
 import { CLIENT_SILENCE_MS } from "./limits.ts";
 import { SilenceWatch } from "./silence_watch.ts";
+import { HANDLER_MESSAGES, type Lane, Outbox } from "../streams/mod.ts";
 
 /**
  * What ends an attempt to connect as a whole, however many addresses there are, and who will do.
@@ -183,6 +184,11 @@ export class Client implements AsyncDisposable {
     return this.#connection.refusalOf(capability);
   }
 
+  /** Carries the chunks of a stream that this client serves. */
+  lane(): Lane {
+    return this.#connection.slot(Outbox).lane();
+  }
+
   /** Sends a message that gets no answer. */
   send(message: Message): void {
     this.#connection.send(message);
@@ -293,6 +299,9 @@ export class Client implements AsyncDisposable {
     if (!isInteger(id)) {
       if (message.type === "error") this.#failure ??= ClusterError.from(message);
       return;
+    }
+    if (message.type !== "reply" && HANDLER_MESSAGES.includes(message.type)) {
+      return this.#calls.receiveStream(this.#connection, message);
     }
     const take = this.#requests.get(id);
     if (take === undefined) return this.#calls.receive(this.#connection, message);

@@ -12,7 +12,7 @@ import {
   SharedTurns,
 } from "../core/mod.ts";
 import { type MembersView, type NodeEvent, readMembersView } from "../wire/mod.ts";
-import { type CallOptions, checkCall } from "../rpc/mod.ts";
+import { type CallOptions, checkCall, type StreamOptions } from "../rpc/mod.ts";
 import {
   type AnswerTo,
   type AskOptions,
@@ -31,6 +31,7 @@ import {
 import { FailoverClient } from "./failover_client.ts";
 import { ClientEngine } from "./client_engine.ts";
 import { type Handlers, type Offer, type OfferOptions, StandingOffer } from "./serving/mod.ts";
+import { openStream, type Stream } from "../streams/mod.ts";
 
 /** Milliseconds for which one member may be silent before another is asked. */
 const TRY_MS: Millis = 1_000;
@@ -80,6 +81,12 @@ export interface ClusterClient extends AsyncDisposable {
     body?: Body,
     options?: CallOptions,
   ): Promise<NoInfer<Reply>>;
+  /** Calls a service as a stream: iterate its chunks, `send` it input, and await its `result`. */
+  stream<Output = Json, Result = Json>(
+    service: string,
+    body?: unknown,
+    options?: StreamOptions,
+  ): Stream<Output, Result>;
   /**
    * Offers services from this program until they are withdrawn. When the member that forwards their
    * calls is gone, the offer moves to another.
@@ -163,6 +170,14 @@ class MemberlessClient implements ClusterClient {
     checkCall(service, options);
     const request = { service, body: body as Json, ...options };
     return await this.#turns.take(() => this.#client.call(request)) as Reply;
+  }
+
+  stream<Output = Json, Result = Json>(
+    service: string,
+    body?: unknown,
+    options: StreamOptions = {},
+  ): Stream<Output, Result> {
+    return openStream(options, (all) => this.call(service, body, all));
   }
 
   async offer(handlers: Handlers, options: OfferOptions = {}): Promise<Offer> {

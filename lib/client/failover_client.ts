@@ -202,9 +202,12 @@ export class FailoverClient implements AsyncDisposable {
   call(request: OutgoingRequest): Promise<Json> {
     const { timeoutMs = CALL_TIMEOUT_MS, signal } = request;
     const fate: CallFate = { isUnstarted: true };
+    // A stream has no deadline, but does not look for a member forever.
+    const openBy = request.pipe && this.#ports.clock.now() + CALL_TIMEOUT_MS;
     // A member that asked several others has tried what there is: it decides, and nobody behind it.
     const isOver = ({ code, details }: ClusterError) =>
-      !fate.isUnstarted || !PASSING.has(code) || details?.["tries"] !== undefined;
+      !fate.isUnstarted || !PASSING.has(code) || details?.["tries"] !== undefined ||
+      (openBy !== undefined && this.#ports.clock.now() > openBy);
     // On Node.js 20, a spread followed by more fields gives each request a hidden class of its own.
     const attempt = (client: Client, leftMs: Millis) =>
       client.call(Object.assign({}, request, { timeoutMs: leftMs, fate }));

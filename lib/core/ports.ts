@@ -130,8 +130,12 @@ export interface Link {
   readonly traffic?: Traffic;
   /** Whether the queue is below its high-water mark. */
   readonly isWritable: boolean;
-  /** Calls back once, when the queue has room again or the link is over. */
-  drained(callback: () => void): void;
+  /**
+   * Calls back once, when the queue has room again or the link is over.
+   *
+   * @param busyBytes if `traffic` shows this many queued, it also waits for the next write.
+   */
+  drained(callback: () => void, busyBytes?: number): void;
   /** Stops reading until `resume`: back-pressure towards the sender. */
   pause(): void;
   /** Goes on reading. */

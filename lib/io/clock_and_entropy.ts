@@ -55,6 +55,7 @@ export class SystemClock implements Clock {
   setTimer(delay: Millis, callback: () => void): Timer {
     // A timeout of 1.9 ms fires after one: never early is the promise.
     const wholeMs = Math.max(0, Math.ceil(delay));
+    if (wholeMs > LONGEST_TIMER_MS) return this.#setLongTimer(wholeMs, callback);
     if (this.#earlyTimers > 0) {
       this.#earlyTimers--;
       const signal = AbortSignal.timeout(wholeMs);
@@ -63,7 +64,17 @@ export class SystemClock implements Clock {
     const id = setTimeout(callback, wholeMs);
     return { cancel: () => clearTimeout(id) };
   }
+
+  #setLongTimer(delay: Millis, callback: () => void): Timer {
+    let timer = this.setTimer(LONGEST_TIMER_MS, () => {
+      timer = this.setTimer(delay - LONGEST_TIMER_MS, callback);
+    });
+    return { cancel: () => timer.cancel() };
+  }
 }
+
+/** Milliseconds beyond which `setTimeout` overflows and fires at once. */
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /** Draws that are taken of the machine at once: one at a time costs a hundred times as much. */
 const DRAWS = 1_024;

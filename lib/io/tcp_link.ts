@@ -166,9 +166,10 @@ export class TcpLink implements Link {
     this.#writeAll();
   }
 
-  drained(callback: () => void): void {
+  drained(callback: () => void, busyBytes = Infinity): void {
+    const hasRoom = this.isWritable && this.#queuedBytes < busyBytes;
     // One that closes may still be full: a caller that is called back at once would ask for ever.
-    if (this.#state === "closed" || this.isWritable) queueMicrotask(callback);
+    if (this.#state === "closed" || hasRoom) queueMicrotask(callback);
     else this.#drained.push(callback);
   }
 

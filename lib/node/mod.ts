@@ -38,7 +38,14 @@ export {
 export { Lifecycle, type LivingParts } from "./lifecycle.ts";
 
 // What its users name, and may not import from where it is at home.
-export type { CallContext, CallOptions, HandleOptions, ServiceHandler } from "../rpc/mod.ts";
+export type {
+  CallContext,
+  CallOptions,
+  HandleOptions,
+  ServiceHandler,
+  StreamOptions,
+} from "../rpc/mod.ts";
+export type { Stream, StreamLimits } from "../streams/mod.ts";
 export type { BackedUpState, RestoredNode } from "../bootstrap/mod.ts";
 export type { MemberState, ProfileName } from "../membership/swim/mod.ts";
 export type { FoundedSecurity, SecuredPorts } from "../security/mod.ts";

@@ -1,8 +1,9 @@
 import type { ClusterError, ClusterId, Json, JsonObject, Millis, NodeId } from "../core/mod.ts";
-import type { CallContext, CallOptions, HandleOptions } from "../rpc/mod.ts";
+import type { CallContext, CallOptions, HandleOptions, StreamOptions } from "../rpc/mod.ts";
 import type { KvClient, Lease, Lock, LockOptions } from "../state/mod.ts";
 import type { ProgramOptions, ServedProgram } from "../workers/mod.ts";
 import type { EventListener, MembersView, MemberView, NodeEvent } from "../wire/mod.ts";
+import type { Stream } from "../streams/mod.ts";
 
 /** Why a node is no longer a member. */
 export interface Stopped {
@@ -98,6 +99,12 @@ export interface Node extends AsyncDisposable {
     body?: Body,
     options?: CallOptions,
   ): Promise<NoInfer<Reply>>;
+  /** Calls a service as a stream: iterate its chunks, `send` it input, and await its `result`. */
+  stream<Output = Json, Result = Json>(
+    service: string,
+    body?: unknown,
+    options?: StreamOptions,
+  ): Stream<Output, Result>;
   /** The small consistent state that the members share. */
   readonly kv: KvClient;
   /**

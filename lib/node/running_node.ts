@@ -13,7 +13,13 @@ import {
 } from "../core/mod.ts";
 import { checkDrainTimeout, removeMember, statusOf } from "../admin/mod.ts";
 import { GIVE_UP_MS } from "../bootstrap/mod.ts";
-import type { CallContext, CallOptions, HandleOptions, ServiceHandler } from "../rpc/mod.ts";
+import type {
+  CallContext,
+  CallOptions,
+  HandleOptions,
+  ServiceHandler,
+  StreamOptions,
+} from "../rpc/mod.ts";
 import type { Engine, KvClient, Lease, Lock, LockOptions } from "../state/mod.ts";
 import { MemoryStore } from "../consensus/mod.ts";
 import type { ProgramOptions, ServedProgram } from "../workers/mod.ts";
@@ -22,6 +28,7 @@ import { Lifecycle } from "./lifecycle.ts";
 import type { NodeOptions } from "./options.ts";
 import type { LeaveOptions, Node, Stopped } from "./node.ts";
 import type { EventListener, MembersView, MemberView, NodeEvent } from "../wire/mod.ts";
+import { openStream, type Stream } from "../streams/mod.ts";
 
 /** What a node has beside the parts of every node. */
 export interface FurtherParts extends Omit<Composition, "target" | "engine"> {
@@ -160,6 +167,14 @@ export class RunningNode implements Node {
     options: CallOptions = {},
   ): Promise<Reply> {
     return this.parts.services.call(service, body as Json, options) as Promise<Reply>;
+  }
+
+  stream<Output = Json, Result = Json>(
+    service: string,
+    body?: unknown,
+    options: StreamOptions = {},
+  ): Stream<Output, Result> {
+    return openStream(options, (all) => this.call(service, body, all));
   }
 
   get kv(): KvClient {

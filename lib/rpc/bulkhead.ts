@@ -94,7 +94,7 @@ export class Bulkhead {
     fate.isUnstarted = false;
     let result: ReturnType<ServiceHandler> = undefined;
     try {
-      result = resultOfHandler(this.#handler(body, context));
+      result = resultOfHandler(this.#handler(body, context), context);
     } finally {
       if (result instanceof Promise) result.then(() => this.#leave(), () => this.#leave());
       else this.#leave();

@@ -15,6 +15,17 @@ import {
   TRACE_CHARACTERS,
 } from "../core/mod.ts";
 import type { ServiceCounts } from "./service_counts.ts";
+import {
+  type ChunkSource,
+  collectChunks,
+  isChunkSource,
+  type Pipe,
+  type Stream,
+  STREAM_TIMEOUT_MS,
+  streamChunks,
+  type StreamLimits,
+} from "../streams/mod.ts";
+import { Forward } from "./forward.ts";
 
 /** Serves the calls of one service: the caller gets its result, or the error that it throws. */
 export type ServiceHandler = (
@@ -28,10 +39,31 @@ export type ServiceHandler = (
  */
 export function resultOfHandler(
   result: ReturnType<ServiceHandler>,
+  context: CallContext & Pick<InternalCallOptions, "pipe">,
 ): ReturnType<ServiceHandler> {
   if (typeof result !== "object" || result === null || result instanceof Promise) return result;
   const { then } = result as { readonly then?: unknown };
-  return typeof then === "function" ? Promise.resolve(result) : result;
+  if (typeof then === "function") return Promise.resolve(result);
+  return isChunkSource(result) ? runGenerator(result, context) as Promise<Json> : result;
+}
+
+async function runGenerator(
+  source: ChunkSource,
+  context: CallContext & Pick<InternalCallOptions, "pipe">,
+): Promise<unknown> {
+  if (context.pipe !== undefined) return await streamChunks(source, context.pipe);
+  const { chunks, result } = await collectChunks(source, context);
+  // A generator that stopped on the signal has not yielded everything.
+  context.signal.throwIfAborted();
+  if (!(result instanceof Forward)) return chunks;
+  if (chunks.length > 0) throw lateForward(context.service);
+  return result;
+}
+
+/** The error for a handler that forwards a call after it has begun to stream. */
+export function lateForward(service: string): ClusterError {
+  const reason = `"${service}" cannot forward a call after it has sent or read a chunk`;
+  return new ClusterError("HANDLER_FAILED", reason);
 }
 
 /**
@@ -91,6 +123,21 @@ export interface CallContext {
     body?: Body,
     options?: CallOptions,
   ): Promise<NoInfer<Reply>>;
+  /** Opens a stream on behalf of this call, as `call` makes a call. */
+  stream<Output = Json, Result = Json>(
+    service: string,
+    body?: unknown,
+    options?: StreamOptions,
+  ): Stream<Output, Result>;
+  /** The chunks that the caller sends; none in a plain call. It throws if the caller is lost. */
+  readonly incoming: AsyncIterable<Json>;
+  /**
+   * Hands the call over to another service: `return context.forward(service, body)`. The handler is
+   * then free, and the caller gets that service's answer. A call is forwarded at most 8 times.
+   *
+   * @returns an opaque value, which the handler must return as it is.
+   */
+  forward(service: string, body?: unknown): Json;
   /**
    * Aborts `signal` with that reason, as if the caller had stopped waiting.
    *
@@ -138,6 +185,24 @@ export interface CallOptions {
   tracestate?: string | undefined;
 }
 
+/** How a stream is opened. */
+export interface StreamOptions extends Omit<CallOptions, keyof StreamLimits>, StreamLimits {}
+
+/** What the library itself adds to the options of a call. */
+export interface InternalCallOptions extends CallOptions {
+  /** Makes the call a stream. */
+  pipe?: Pipe | undefined;
+  /** How often the call has been forwarded. */
+  forwards?: number | undefined;
+  /** The client on whose behalf a forwarded call is made. */
+  principal?: string | undefined;
+}
+
+/** The longest timeout of a stream or of a plain call. */
+export function longestTimeoutMs(isStream: boolean): Millis {
+  return isStream ? STREAM_TIMEOUT_MS : CALL_TIMEOUT_MAX_MS;
+}
+
 /**
  * Checks what a program says of a call.
  *
@@ -145,15 +210,16 @@ export interface CallOptions {
  */
 export function checkCall(
   service: string,
-  { node, timeoutMs, signal, key, trace }: CallOptions,
+  { node, timeoutMs, signal, key, trace, pipe }: InternalCallOptions,
 ): void {
   if (typeof service !== "string") throw new TypeError("Invalid service: expected a name");
   if (node !== undefined && typeof node !== "string") {
     throw new TypeError("Invalid node: expected the name, address or id of a member");
   }
   checkSignal(signal);
-  if (timeoutMs !== undefined && !isInteger(timeoutMs, 1, CALL_TIMEOUT_MAX_MS)) {
-    throw new RangeError(`Invalid timeoutMs ${timeoutMs}: expected 1 to ${CALL_TIMEOUT_MAX_MS}`);
+  const longestMs = longestTimeoutMs(pipe !== undefined);
+  if (timeoutMs !== undefined && !isInteger(timeoutMs, 1, longestMs)) {
+    throw new RangeError(`Invalid timeoutMs ${timeoutMs}: expected 1 to ${longestMs}`);
   }
   if (key !== undefined && !isNonEmptyString(key, CALL_KEY_CHARACTERS)) {
     throw new RangeError(
@@ -176,6 +242,10 @@ const BODY_LEVELS = MESSAGE_DEPTH - 1;
  * number that JSON cannot carry.
  */
 export function checkBody(what: string, service: string, body: unknown): void {
+  if (isChunkSource(body)) {
+    const advice = "to stream it, use `yield*` in a generator handler, or `send` its chunks";
+    throw new ClusterError("BAD_REQUEST", `${what} "${service}" is an iterator: ${advice}`);
+  }
   const fault = nestingFault(body, BODY_LEVELS);
   if (fault === undefined) {
     // The cluster's own reports may send an unknown figure as null.

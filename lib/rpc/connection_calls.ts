@@ -14,21 +14,30 @@ import {
   turnOf,
 } from "../core/mod.ts";
 import { CALLS_PER_LINK } from "./limits.ts";
-import type { Connection, MessageHandler, SlotState } from "../transport/mod.ts";
+import {
+  accessFault,
+  type Connection,
+  type MessageHandler,
+  type SlotState,
+} from "../transport/mod.ts";
 import { checkBody, isClusterService, unsendable } from "./call_context.ts";
 import { CallsUnderWay } from "./calls_under_way.ts";
 import { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
 import {
   cancelled,
   failCall,
+  type FollowForward,
   isFollowed,
   type OutgoingCall,
   type OutgoingRequest,
+  settleWith,
   timedOut,
   unsent,
 } from "./outgoing_call.ts";
 import { PendingCalls } from "./pending_calls.ts";
 import { QueuedCall } from "./queued_call.ts";
+import { Outbox, STREAM_TIMEOUT_MS } from "../streams/mod.ts";
+import { Forward } from "./forward.ts";
 
 /** The calls that this side makes over one connection. */
 export class OutgoingCalls implements SlotState, Swept {
@@ -62,6 +71,8 @@ export class ConnectionCalls implements MessageHandler {
   readonly #sweep: DeadlineSweep<OutgoingCalls>;
   /** How many were sent. */
   made = 0;
+  /** Set on a node; a client leaves forwards to its member. */
+  followForward: FollowForward | undefined;
 
   /**
    * Calls over links, with one sweep of their deadlines.
@@ -105,7 +116,7 @@ export class ConnectionCalls implements MessageHandler {
 
   #send(calls: OutgoingCalls, request: OutgoingRequest): Promise<Json> {
     const { sent } = calls;
-    const { service, body, signal, fate, timeoutMs = CALL_TIMEOUT_MS } = request;
+    const { service, body, signal, fate, pipe, timeoutMs = CALL_TIMEOUT_MS } = request;
     const objection = this.#objectionTo(calls, request);
     if (objection !== undefined) return unsent(request, objection, this.#clock.now());
     return new Promise((resolve, reject) => {
@@ -113,7 +124,19 @@ export class ConnectionCalls implements MessageHandler {
       const isShort = timeoutMs < CALL_TIMEOUT_MS;
       const deadline = (isShort ? this.#clock.now() : turnOf(this.#clock)) + timeoutMs;
       const followed = isFollowed(request) ? request : undefined;
-      const call: OutgoingCall = { service, timeoutMs, fate, followed, deadline, resolve, reject };
+      const forwardable = followed ??
+        (this.followForward === undefined || isClusterService(service) ? undefined : request);
+      const call: OutgoingCall = {
+        service,
+        timeoutMs,
+        fate,
+        followed,
+        forwardable,
+        pipe,
+        deadline,
+        resolve,
+        reject,
+      };
       const id = sent.add(call);
       try {
         checkBody("The body for", service, body);
@@ -124,6 +147,7 @@ export class ConnectionCalls implements MessageHandler {
       }
       if (fate !== undefined) fate.isUnstarted = false;
       this.made++;
+      pipe?.attachHandler(id, calls.connection.slot(Outbox).lane());
       if (signal !== undefined) this.#onAbort(calls, id, call, signal);
       this.#sweep.watch(calls, deadline);
     });
@@ -132,13 +156,16 @@ export class ConnectionCalls implements MessageHandler {
   /** Why a call is not sent over that connection, if it is not. */
   #objectionTo(
     { connection, sent }: OutgoingCalls,
-    { service, signal, requires }: OutgoingRequest,
+    { service, signal, requires, pipe }: OutgoingRequest,
   ): ClusterError | undefined {
     if (connection.isOver || connection.isClosing) {
       return new ClusterError("UNREACHABLE", `The link for "${service}" has just been closed`);
     }
     if (requires !== undefined && !connection.supports(requires)) {
       return connection.refusalOf(requires);
+    }
+    if (pipe !== undefined && !connection.supports("streams")) {
+      return connection.refusalOf("streams");
     }
     if (sent.size >= CALLS_PER_LINK) {
       return new ClusterError(
@@ -167,9 +194,30 @@ export class ConnectionCalls implements MessageHandler {
     call.release?.();
     if (message.type === "reply") {
       call.followed?.follower.answered(call.deadline - call.timeoutMs);
-      call.resolve((message["body"] ?? null) as Json);
+      if (message["forward"] === undefined) call.resolve((message["body"] ?? null) as Json);
+      else settleWith(call, this.#forwarded(connection, call, message));
     } else failCall(call, ClusterError.from(message), message["started"] === false, true);
     this.#ended(calls, call);
+  }
+
+  /** Takes a `chunk` or an `input-credit` for one of our streams. */
+  receiveStream(connection: Connection, message: Message): void {
+    const call = connection.slot(OutgoingCalls).sent.get(message["id"] as number);
+    call?.pipe?.receive(message, connection.peer.node !== undefined);
+  }
+
+  async #forwarded(connection: Connection, call: OutgoingCall, message: Message): Promise<Json> {
+    const { forwardable, deadline, service } = call;
+    if (forwardable === undefined || this.followForward === undefined) {
+      throw new ClusterError("BAD_MESSAGE", `A call to "${service}" cannot be forwarded`);
+    }
+    const forward = Forward.from(message);
+    const { role, rights } = connection.peer;
+    if (role === "member") return await this.followForward(forwardable, forward, deadline);
+    // An offering client is a handler of this node, so its forward goes back to the caller's node.
+    const fault = accessFault(connection, "client", [{ action: "call", name: forward.service }]);
+    if (fault !== undefined) throw fault;
+    return new Forward(forward.service, forward.body, rights?.principal) as unknown as Json;
   }
 
   #ended({ connection }: OutgoingCalls, call: OutgoingCall): void {
@@ -236,7 +284,11 @@ function callMessage(id: number, request: OutgoingRequest, timeoutMs: Millis): M
   const { service, body, node, trace, traceparent, principal } = request;
   const message: Message = { type: "call", id, service, body };
   if (node !== undefined) message["node"] = node;
-  if (timeoutMs !== CALL_TIMEOUT_MS) message["timeoutMs"] = timeoutMs;
+  if (request.pipe !== undefined) {
+    message["stream"] = true;
+    message["idleMs"] = request.pipe.idleMs;
+    message["timeoutMs"] = Math.min(timeoutMs, STREAM_TIMEOUT_MS);
+  } else if (timeoutMs !== CALL_TIMEOUT_MS) message["timeoutMs"] = timeoutMs;
   if (trace !== undefined) message["trace"] = trace;
   if (traceparent !== undefined) message["traceparent"] = traceparent;
   if (request.tracestate !== undefined) message["tracestate"] = request.tracestate;

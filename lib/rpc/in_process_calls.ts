@@ -19,17 +19,26 @@ import {
 } from "./call_context.ts";
 import type { CallsUnderWay } from "./calls_under_way.ts";
 import { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
-import { cancelled, type OutgoingRequest, settleWith, timedOut } from "./outgoing_call.ts";
+import {
+  cancelled,
+  type FollowForward,
+  type OutgoingRequest,
+  settleWith,
+  timedOut,
+} from "./outgoing_call.ts";
 import { ServedCall } from "./served_call.ts";
 import type { ServiceRegistry } from "./service_registry.ts";
 import { failureOf } from "../wire/mod.ts";
-import { IncomingCall } from "./incoming_call.ts";
+import { endHere, IncomingCall } from "./incoming_call.ts";
+import { Forward } from "./forward.ts";
 
 /**
  * A node's calls of itself, as if it were elsewhere: the body and the result pass through JSON,
  * errors become cluster errors, and deadline and cancellation hold.
  */
 export class InProcessCalls implements Swept {
+  /** Makes the next call when a handler forwards. */
+  followForward: FollowForward | undefined;
   readonly #clock: Clock;
   readonly #self: NodeId;
   readonly #registry: ServiceRegistry;
@@ -78,6 +87,7 @@ export class InProcessCalls implements Swept {
       context.principal = request.principal;
       context.traceparent = request.traceparent;
       context.tracestate = request.tracestate;
+      context.pipe = request.pipe;
       call.context = context;
       if (signal !== undefined) this.#onAbort(call, context, signal);
       this.#running.set(context, call);
@@ -91,7 +101,7 @@ export class InProcessCalls implements Swept {
 
   async #serve(call: LocalCall, context: ServedCall, body: Json, pass: Pass): Promise<void> {
     const { service } = context;
-    let reply: Json | undefined;
+    let reply: Json | Forward | undefined;
     let failure: { readonly thrown: unknown } | undefined;
     try {
       // A handler runs behind the turn of its caller, as one of another node does.
@@ -100,12 +110,14 @@ export class InProcessCalls implements Swept {
       if (context.isAbandoned) return;
       const result = this.#registry.serve(body, context, call.fate);
       call.begin();
-      reply = pass("The reply of", service, await result);
+      const value = await result;
+      reply = value instanceof Forward ? value : pass("The reply of", service, value);
     } catch (thrown) {
       failure = { thrown };
     }
     if (!this.#finish(context)) return;
-    if (failure === undefined) call.answer(reply as Json);
+    if (reply instanceof Forward) call.forward(reply, this.followForward as FollowForward);
+    else if (failure === undefined) call.answer(reply as Json);
     else call.fail(failure.thrown, true);
   }
 
@@ -119,8 +131,8 @@ export class InProcessCalls implements Swept {
   #abandon(context: ServedCall, reason: ClusterError): void {
     const call = this.#running.get(context);
     if (call === undefined) return;
-    context.abandon(reason);
     this.#finish(context);
+    context.abandon(reason);
     call.fail(reason, false);
   }
 
@@ -214,6 +226,13 @@ export class LocalCall {
     this.#incoming.end(this.#clock);
     this.#request.follower?.answered(this.#sentAt);
     this.#outcome.resolve(reply);
+  }
+
+  /** The handler has forwarded the call. */
+  forward(forward: Forward, follow: FollowForward): void {
+    endHere(this.fate, this.#clock);
+    this.#request.follower?.answered(this.#sentAt);
+    settleWith(this.#outcome, follow(this.#request, forward, this.deadline));
   }
 
   /** There is no answer: its follower may give another. */

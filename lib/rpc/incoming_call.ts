@@ -13,7 +13,7 @@ export class IncomingCall implements CallFate {
   /** How long its caller waits. */
   readonly timeoutMs: Millis;
   /** What its handler sees of it; `undefined` until that is known. */
-  context: CallContext | undefined = undefined;
+  context: (CallContext & { readonly pipe?: unknown }) | undefined = undefined;
   /** True of every refusal until a handler is called, here or by the member that serves it. */
   isUnstarted = true;
   counts: ServiceCounts | undefined = undefined;
@@ -39,7 +39,8 @@ export class IncomingCall implements CallFate {
     const { counts } = this;
     if (counts === undefined || this.#isUnderWay) return;
     this.#isUnderWay = true;
-    this.#isTimed = counts.isTimed(this.cameAt);
+    // The length of a stream says nothing about latency.
+    this.#isTimed = this.context?.pipe === undefined && counts.isTimed(this.cameAt);
     counts.underWay++;
   }
 
@@ -61,7 +62,7 @@ export class IncomingCall implements CallFate {
   }
 }
 
-/** A call has failed here, and goes on at another member: here it is over. */
-export function endHere(fate: CallFate, clock: Clock, code: string): void {
+/** A call has failed here or was forwarded, and goes on at another member: here it is over. */
+export function endHere(fate: CallFate, clock: Clock, code?: string): void {
   if (fate instanceof IncomingCall) fate.end(clock, code);
 }

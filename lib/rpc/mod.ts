@@ -26,6 +26,7 @@
  * | system calls forwarded by a third member             | `relay.ts`                             |
  * | which services a node has, and who may call them     | `service_registry.ts`                  |
  * | how a call is made, and what its handler knows of it | `call_context.ts`, `served_call.ts`    |
+ * | a result that hands the call to another service      | `forward.ts`                           |
  * | how a service is served                              | `handle_options.ts`                    |
  * | how many calls of a service run, and wait            | `bulkhead.ts`                          |
  * | whoever records traces of all that                   | `call_tracer.ts`                       |
@@ -42,8 +43,13 @@ export {
   checkBody,
   checkCall,
   type ClientWish,
+  type InternalCallOptions,
   isClusterService,
+  lateForward,
+  longestTimeoutMs,
+  resultOfHandler,
   type ServiceHandler,
+  type StreamOptions,
   unsendable,
 } from "./call_context.ts";
 export * from "./call_tracer.ts";
@@ -51,6 +57,7 @@ export * from "./calls_under_way.ts";
 export * from "./connection_calls.ts";
 export type * from "./handle_options.ts";
 export { endHere } from "./incoming_call.ts";
+export * from "./forward.ts";
 export * from "./outgoing_call.ts";
 export * from "./rpc.ts";
 export * from "./rpc_client.ts";

@@ -8,6 +8,8 @@ import {
 } from "../core/mod.ts";
 import type { CallFate } from "./call_context.ts";
 import type { PendingCall } from "./pending_calls.ts";
+import type { Pipe } from "../streams/mod.ts";
+import type { Forward } from "./forward.ts";
 
 /** How a call failed. */
 export interface CallFailure {
@@ -39,8 +41,12 @@ export interface OutgoingCall extends PendingCall {
   readonly timeoutMs: Millis;
   /** A node that passes the call on learns from it what to tell its own caller. */
   readonly fate: CallFate | undefined;
-  /** What was asked, if somebody follows it: only then is its body kept. */
+  /** What was asked, if somebody follows it. */
   readonly followed: FollowedRequest | undefined;
+  /** What was asked, if this node would follow a forward. */
+  readonly forwardable?: OutgoingRequest | undefined;
+  /** Present if it is a stream. */
+  readonly pipe?: Pipe | undefined;
   /** The answer is there. */
   resolve(body: Json): void;
   /** There is no answer, or it is an error. */
@@ -69,6 +75,10 @@ export interface OutgoingRequest {
   tracestate?: string | undefined;
   /** A protocol extension without which the next hop would misread the call. */
   requires?: Capability | undefined;
+  /** Makes the call a stream. */
+  pipe?: Pipe | undefined;
+  /** How often the call has been forwarded. */
+  forwards?: number | undefined;
   /** Which try of the call it is. Default: the first. */
   attempt?: number | undefined;
   /** For whom a member passes it on: see {@linkcode CallContext}. */
@@ -82,6 +92,13 @@ export interface OutgoingRequest {
   /** Told how it ends, and asked what its caller is to hear of a failure. */
   follower?: CallFollower | undefined;
 }
+
+/** Makes the call that a handler has forwarded a request to. */
+export type FollowForward = (
+  request: OutgoingRequest,
+  forward: Forward,
+  deadline: Millis,
+) => Promise<Json>;
 
 /** A request that somebody follows. */
 export interface FollowedRequest extends OutgoingRequest {

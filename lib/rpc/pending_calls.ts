@@ -45,6 +45,11 @@ export class PendingCalls<T extends PendingCall> {
     return this.#calls.values();
   }
 
+  /** The call of that number, if it waits. */
+  get(id: number): T | undefined {
+    return this.#calls.get(id);
+  }
+
   /** Takes the call of that number out; `undefined` when it no longer waits. */
   take(id: number): T | undefined {
     const call = this.#calls.get(id);

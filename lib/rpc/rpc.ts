@@ -2,12 +2,13 @@ import {
   type ClusterError,
   type JsonObject,
   type LinkFailure,
+  type Metric,
   type Millis,
   NO_NEEDS,
   type NodeId,
   type Ports,
 } from "../core/mod.ts";
-import type { Connection, Messages, PeerPool } from "../transport/mod.ts";
+import { type Connection, type Messages, oneHandler, type PeerPool } from "../transport/mod.ts";
 import { CallsUnderWay } from "./calls_under_way.ts";
 import { ConnectionCalls } from "./connection_calls.ts";
 import { InProcessCalls } from "./in_process_calls.ts";
@@ -15,6 +16,8 @@ import { relayServices } from "./relay.ts";
 import { RpcClient } from "./rpc_client.ts";
 import { RpcServer } from "./rpc_server.ts";
 import { type OfferingNode, ServiceRegistry, type SystemServices } from "./service_registry.ts";
+import { CALLER_MESSAGES, HANDLER_MESSAGES } from "../streams/mod.ts";
+import type { FollowForward } from "./outgoing_call.ts";
 
 /** What calls need of their node. */
 export interface CallingNode extends OfferingNode {
@@ -40,6 +43,8 @@ export class Rpc {
   readonly server: RpcServer;
   /** This node's calls over links. */
   readonly calls: ConnectionCalls;
+  /** Forwards that this node has followed. */
+  forwards = 0;
   readonly #inProcess: InProcessCalls;
   readonly #underWay = new CallsUnderWay();
 
@@ -69,7 +74,28 @@ export class Rpc {
       "reply": this.calls,
       // One without the number of a call is a complaint about something that was sent.
       "error": this.calls,
+      ...oneHandler(CALLER_MESSAGES, {
+        from: "anyone",
+        needs: NO_NEEDS,
+        receive: (from, message) => this.server.receiveStream(from, message),
+      }),
+      ...oneHandler(HANDLER_MESSAGES, {
+        from: "anyone",
+        needs: NO_NEEDS,
+        receive: (from, message) => this.calls.receiveStream(from, message),
+      }),
     };
+  }
+
+  /** Sets what makes the next call when a handler forwards one of this node's. */
+  followForwards(follow: FollowForward): void {
+    this.calls.followForward = this.#inProcess.followForward = follow;
+  }
+
+  /** Forwards and streams. */
+  *metrics(): Iterable<Metric> {
+    yield ["muster_forwards_total", this.forwards];
+    yield* this.registry.streams.metrics();
   }
 
   /**

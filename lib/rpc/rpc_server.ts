@@ -1,6 +1,5 @@
 import {
   CALL_KEY_CHARACTERS,
-  CALL_TIMEOUT_MAX_MS,
   CALL_TIMEOUT_MS,
   type Clock,
   ClusterError,
@@ -32,7 +31,13 @@ import {
   type SlotState,
 } from "../transport/mod.ts";
 import { errorMessage, failureOf } from "../wire/mod.ts";
-import { type CallFate, checkBody, type ClientWish, type ServiceHandler } from "./call_context.ts";
+import {
+  type CallFate,
+  checkBody,
+  type ClientWish,
+  longestTimeoutMs,
+  type ServiceHandler,
+} from "./call_context.ts";
 import { isTraceparent, tracestateOf } from "./call_tracer.ts";
 import type { CallsUnderWay } from "./calls_under_way.ts";
 import { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
@@ -40,6 +45,14 @@ import { IncomingCall } from "./incoming_call.ts";
 import { type ReplyBudget, ReplyQueue } from "./reply_queue.ts";
 import { ServedCall } from "./served_call.ts";
 import type { ServiceRegistry } from "./service_registry.ts";
+import {
+  Outbox,
+  Pipe,
+  STREAM_TIMEOUT_MS,
+  STREAMS_PER_CLIENT,
+  STREAMS_PER_MEMBER,
+} from "../streams/mod.ts";
+import { Forward } from "./forward.ts";
 
 /** The calls of the other side of one connection. */
 export class IncomingCalls implements SlotState, Swept {
@@ -53,6 +66,8 @@ export class IncomingCalls implements SlotState, Swept {
   running = 0;
   /** Characters of the calls of those handlers. */
   characters = 0;
+  /** How many of those are streams. */
+  streams = 0;
   /** Whether one was answered after this node had said that it leaves. */
   isAnsweredLate = false;
   /** Whether they are judged again when the other side may do more, or less. */
@@ -125,16 +140,19 @@ export class RpcServer implements MessageHandler {
    * @param characters how long the call's text was.
    */
   receive(connection: Connection, message: Message, characters: number): void {
-    const { id, service, timeoutMs = CALL_TIMEOUT_MS, trace } = message;
+    const isStream = message["stream"] === true;
+    const longestMs = longestTimeoutMs(isStream);
+    const { id, service, timeoutMs = isStream ? STREAM_TIMEOUT_MS : CALL_TIMEOUT_MS, trace } =
+      message;
     if (!isInteger(id)) return refuse(connection, {}, 'A call needs an integer "id"');
     if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS)) {
       return refuse(connection, { id }, 'A call needs the name of a "service"');
     }
-    if (!isInteger(timeoutMs, 1, CALL_TIMEOUT_MAX_MS)) {
+    if (!isInteger(timeoutMs, 1, longestMs)) {
       return refuse(
         connection,
         { id },
-        `"timeoutMs" must be 1 to ${CALL_TIMEOUT_MAX_MS} milliseconds`,
+        `"timeoutMs" must be 1 to ${longestMs} milliseconds`,
       );
     }
     const calls = connection.slot(IncomingCalls);
@@ -156,12 +174,51 @@ export class RpcServer implements MessageHandler {
     call.context = context;
     let result: ReturnType<ServiceHandler>;
     try {
-      result = this.#serve(connection, message, body, context, call);
+      result = isStream
+        ? this.#serveStream(calls, message, body, context, call)
+        : this.#serve(connection, message, body, context, call);
     } catch (error) {
       return this.#fail(calls, call, error);
     }
     if (result instanceof Promise) this.#answerLater(calls, call, context, result);
     else this.#reply(calls, call, result);
+  }
+
+  async #serveStream(
+    calls: IncomingCalls,
+    message: Message,
+    body: Json,
+    context: ServedCall,
+    call: IncomingCall,
+  ): Promise<Json | void> {
+    const { connection } = calls;
+    const most = connection.peer.role === "client" ? STREAMS_PER_CLIENT : STREAMS_PER_MEMBER;
+    if (calls.streams >= most) {
+      throw new ClusterError(
+        "OVERLOADED",
+        `The limit of ${most} streams per connection is reached`,
+      );
+    }
+    const pipe = context.pipe = new Pipe(message["idleMs"]);
+    const lane = connection.slot(Outbox).lane();
+    pipe.attachCaller(call.id, lane);
+    this.#registry.streams.add(pipe);
+    calls.streams++;
+    // Deferred, because the call is not registered until this method has returned.
+    pipe.onFailure = (error) => queueMicrotask(() => this.#abort(calls, call.id, context, error));
+    try {
+      return await this.#serve(connection, message, body, context, call);
+    } finally {
+      await lane.flushed();
+      calls.streams--;
+      pipe.close();
+    }
+  }
+
+  /** Takes an `input`, an `end` or a `credit` for a stream that is being served. */
+  receiveStream(connection: Connection, message: Message): void {
+    const context = connection.slot(IncomingCalls).waitedFor.get(message["id"] as number);
+    context?.pipe?.receive(message, connection.peer.role === "member");
   }
 
   #serve(
@@ -213,13 +270,18 @@ export class RpcServer implements MessageHandler {
     for (const [id, context] of [...waitedFor]) {
       const { service, needs } = context;
       const fault = accessFault(connection, this.#registry.callersOf(service), needs);
-      if (fault === undefined) continue;
-      waitedFor.delete(id);
-      context.abandon(fault);
-      this.#underWay.over(context);
-      this.counters.failed++;
-      calls.replies.send(errorMessage(fault, { id }), this.#budget);
+      if (fault !== undefined) this.#abort(calls, id, context, fault);
     }
+  }
+
+  /** Answers a call with an error, without waiting for its handler. */
+  #abort(calls: IncomingCalls, id: number, context: ServedCall, error: ClusterError): void {
+    if (calls.waitedFor.get(id) !== context) return;
+    calls.waitedFor.delete(id);
+    context.abandon(error);
+    this.#underWay.over(context);
+    this.counters.failed++;
+    calls.replies.send(errorMessage(error, { id }), this.#budget);
   }
 
   #answerLater(
@@ -251,7 +313,7 @@ export class RpcServer implements MessageHandler {
   #reply(calls: IncomingCalls, call: IncomingCall, body: Json | void): void {
     try {
       checkBody("The reply of", call.service, body);
-      calls.replies.send({ type: "reply", id: call.id, body: body ?? null }, this.#budget);
+      calls.replies.send(replyMessage(calls.connection, call.id, body), this.#budget);
     } catch (error) {
       return this.#fail(calls, call, error);
     }
@@ -317,6 +379,13 @@ export class RpcServer implements MessageHandler {
   }
 }
 
+function replyMessage(connection: Connection, id: number, body: Json | void): Message {
+  if (!(body instanceof Forward)) return { type: "reply", id, body: body ?? null };
+  if (!connection.supports("forward")) throw connection.refusalOf("forward");
+  checkBody("The body for", body.service, body.body);
+  return body.toMessage(id);
+}
+
 /** Who is behind a call: members say it of those whose calls they pass on, and are believed. */
 function principalOf({ peer }: Connection, { principal }: Message): string | undefined {
   if (peer.role !== "member") return peer.rights?.principal;
@@ -358,7 +427,7 @@ function objectionToText(name: string, text: unknown, most: number): ClusterErro
  *
  * @throws {ClusterError} `BAD_REQUEST` when its key is invalid, or the member that it names.
  */
-function wishOf({ node, key, idempotent, timeoutMs }: Message): ClientWish {
+function wishOf({ node, key, idempotent, timeoutMs, stream }: Message): ClientWish {
   const objection = objectionToText("key", key, CALL_KEY_CHARACTERS) ??
     objectionToText("node", node, MEMBER_CHARACTERS);
   if (objection !== undefined) throw objection;
@@ -366,7 +435,7 @@ function wishOf({ node, key, idempotent, timeoutMs }: Message): ClientWish {
     node: node as string | undefined,
     key: key as string | undefined,
     idempotent: typeof idempotent === "boolean" ? idempotent : undefined,
-    hasTimeout: timeoutMs !== undefined,
+    hasTimeout: timeoutMs !== undefined || stream === true,
   };
 }
 

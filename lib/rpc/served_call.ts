@@ -16,7 +16,10 @@ import {
   type ClientWish,
   isClusterService,
   type ServiceHandler,
+  type StreamOptions,
 } from "./call_context.ts";
+import { ChunkReader, openStream, type Pipe, type Stream } from "../streams/mod.ts";
+import { Forward } from "./forward.ts";
 
 /** Chooses who serves calls that name no member; set by the part that does. */
 export interface ServiceChooser {
@@ -64,6 +67,9 @@ export class ServedCall implements CallContext {
    * the `signal`.
    */
   onAbandoned: ((reason: ClusterError) => void) | undefined;
+  /** Present if the call is a stream. */
+  pipe: Pipe | undefined;
+  #incoming: ChunkReader | undefined;
   #abort: AbortController | undefined;
   #reason: ClusterError | undefined;
 
@@ -115,11 +121,31 @@ export class ServedCall implements CallContext {
     return this.#chooser.callWithin(this, service, body as Json, options) as Promise<Reply>;
   }
 
+  stream<Output = Json, Result = Json>(
+    service: string,
+    body?: unknown,
+    options: StreamOptions = {},
+  ): Stream<Output, Result> {
+    return openStream(options, (all) => this.call(service, body, all));
+  }
+
+  get incoming(): AsyncIterable<Json> {
+    const { pipe } = this;
+    return pipe === undefined ? noChunks() : this.#incoming ??= new ChunkReader(pipe, pipe.input);
+  }
+
+  forward(service: string, body?: unknown): Json {
+    return new Forward(service, body) as unknown as Json;
+  }
+
   /** Tells the handler that nobody waits any more. */
   abandon(reason: ClusterError): void {
     if (this.#reason !== undefined) return;
     this.#reason = reason;
+    this.pipe?.fail(reason);
     this.#abort?.abort(reason);
     this.onAbandoned?.(reason);
   }
 }
+
+async function* noChunks(): AsyncGenerator<Json> {}

@@ -30,6 +30,7 @@ import type {
 import { SERVICES_COUNTED } from "./limits.ts";
 import type { ServedCall, ServiceChooser } from "./served_call.ts";
 import { ServiceCounts } from "./service_counts.ts";
+import { StreamCounts } from "../streams/mod.ts";
 
 /** A service of the cluster itself, which every member has without offering it. */
 export interface SystemService {
@@ -88,6 +89,8 @@ export class ServiceRegistry {
   chooser: ServiceChooser | undefined;
   /** Records traces of calls, where the node does. */
   tracer: CallTracer | undefined;
+  /** Counts the streams that pass through this node. */
+  readonly streams: StreamCounts = new StreamCounts();
   readonly #node: OfferingNode;
   readonly #tags: Readonly<Record<string, string>>;
   readonly #clock: Clock;
@@ -323,7 +326,7 @@ export class ServiceRegistry {
     fate.counts = offered.counts;
     if (offered.isQueueing === true) return offered.handler(body, context, fate);
     fate.isUnstarted = false;
-    return resultOfHandler((offered.handler as ServiceHandler)(body, context));
+    return resultOfHandler((offered.handler as ServiceHandler)(body, context), context);
   }
 
   #serveSystem(body: Json, context: ServedCall, fate: CallFate): ReturnType<ServiceHandler> {

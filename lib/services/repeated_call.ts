@@ -73,6 +73,7 @@ export class RepeatedCall implements CallFollower {
    * were several.
    */
   async next(request: OutgoingRequest, error: ClusterError, tried: FailedTry): Promise<Json> {
+    if (request.pipe?.hasBegun === true) throw error;
     const candidates = this.#members.remaining(this.#service);
     const waitMs = this.#retry.failed(tried, candidates ?? [], this.#leftMs);
     const member = await this.#wait(request, error, candidates && waitMs);

@@ -1,4 +1,4 @@
-import { CALL_TIMEOUT_MS, type Json, type Millis, SharedTurns } from "../core/mod.ts";
+import { CALL_TIMEOUT_MS, ClusterError, type Json, type Millis, SharedTurns } from "../core/mod.ts";
 import {
   type CallContext,
   type CallFailure,
@@ -7,9 +7,12 @@ import {
   checkCall,
   type ClientWish,
   endHere,
+  Forward,
   inheritedTracestate,
+  type InternalCallOptions,
   isClusterService,
   isSystemService,
+  lateForward,
   type OutgoingRequest,
   type Rpc,
   type ServedCall,
@@ -23,7 +26,7 @@ import type { PeerPool } from "../transport/mod.ts";
 import { type CalledStats, failureOf } from "../wire/mod.ts";
 import { CallSender } from "./call_sender.ts";
 import { CalledService } from "./called_service.ts";
-import { CALLED_SERVICES } from "./limits.ts";
+import { CALLED_SERVICES, FORWARDS } from "./limits.ts";
 import { MemberChooser, type ServiceNode } from "./member_chooser.ts";
 import type { PoliciesByService } from "./policies.ts";
 import { RepeatedCall } from "./repeated_call.ts";
@@ -56,6 +59,7 @@ export class ServiceCalls implements ServiceChooser {
     this.#members = new MemberChooser(node, membership, peers, rpc.registry);
     this.#sender = new CallSender(node, peers, rpc);
     this.#turns = new SharedTurns(node.ports.clock);
+    rpc.followForwards((...forwarded) => this.#forward(...forwarded));
     membership.onChange.subscribe(({ member: { id, state } }) => {
       if (state === "alive" || state === "suspect") return;
       for (const service of this.#called.values()) service.forget(id);
@@ -81,17 +85,31 @@ export class ServiceCalls implements ServiceChooser {
   #call(
     service: string,
     body: Json,
-    options: CallOptions,
+    options: InternalCallOptions,
     traceparent: string | undefined,
   ): Promise<Json> {
     const { node, timeoutMs, signal, key, idempotent, trace } = options;
+    const { pipe, forwards, principal } = options;
     const tracestate = tracestateOf(options.traceparent, options.tracestate);
     try {
       checkCall(service, options);
+      if (pipe !== undefined) {
+        pipe.watchIdle(this.#node.ports.clock, service);
+        this.#rpc.registry.streams.add(pipe);
+      }
       if (node !== undefined) {
         const member = this.#membership.directory.find(node).id;
         const limitMs = timeoutMs ?? this.#policies.get(service)?.timeoutMs;
-        const timed = { service, body, timeoutMs: limitMs, signal, trace, traceparent, tracestate };
+        const timed = {
+          service,
+          body,
+          timeoutMs: limitMs,
+          signal,
+          trace,
+          traceparent,
+          tracestate,
+          pipe,
+        };
         return this.#sender.sendTo(member, timed);
       }
       const called = this.#calledService(service);
@@ -109,6 +127,9 @@ export class ServiceCalls implements ServiceChooser {
         traceparent,
         tracestate,
         follower,
+        pipe,
+        forwards,
+        principal,
       };
       return member === undefined
         ? this.#whenOffered(called, request)
@@ -116,6 +137,34 @@ export class ServiceCalls implements ServiceChooser {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  /** The next call has no `fate`, so no later error claims that nothing was started. */
+  async #forward(request: OutgoingRequest, forward: Forward, deadline: Millis): Promise<Json> {
+    const { service, body, principal = request.principal } = forward;
+    const forwards = (request.forwards ?? 0) + 1;
+    if (request.pipe?.hasBegun === true) throw lateForward(request.service);
+    if (forwards > FORWARDS) {
+      const what = `"${request.service}" cannot forward to "${service}"`;
+      throw new ClusterError("HANDLER_FAILED", `${what}: the limit is ${FORWARDS} forwards`);
+    }
+    const timeoutMs = Math.floor(deadline - this.#node.ports.clock.now());
+    if (timeoutMs <= 0) throw timedOut(service, 0, { name: undefined });
+    this.#rpc.forwards++;
+    const options = { ...request, node: undefined, timeoutMs, forwards, principal };
+    return await this.#call(service, body, options, request.traceparent);
+  }
+
+  /** Follows the result of a client's call that was served here, if it is a forward. */
+  #orForwarded(
+    result: Json | void,
+    context: ServedCall,
+    fate: CallFate,
+    requestOf: () => OutgoingRequest,
+  ): ReturnType<ServiceHandler> {
+    if (!(result instanceof Forward)) return result;
+    endHere(fate, this.#node.ports.clock);
+    return this.#forward(requestOf(), result, context.deadline);
   }
 
   callWithin(
@@ -151,30 +200,25 @@ export class ServiceCalls implements ServiceChooser {
     fate: CallFate,
     wish: ClientWish,
   ): ReturnType<ServiceHandler> {
-    const { service, trace, principal } = context;
+    const { service, trace, principal, pipe } = context;
+    pipe?.watchIdle(this.#node.ports.clock, service);
     const { node, key, idempotent, hasTimeout } = wish;
     const leftMs = Math.max(1, Math.ceil(context.deadline - this.#node.ports.clock.now()));
     if (node !== undefined) {
       const member = this.#membership.directory.find(node).id;
-      if (member === this.#node.id) return this.#serveOpen(body, context, fate);
-      const request = {
-        service,
-        body,
-        timeoutMs: leftMs,
-        signal: context.signal,
-        trace,
-        principal,
-      };
-      return this.#pass(
-        context,
-        () =>
-          this.#sender.passOn(member, {
-            ...request,
-            traceparent: context.traceparent,
-            tracestate: context.tracestate,
-            fate,
-          }),
-      );
+      const named = (): OutgoingRequest => ({
+        ...{ service, body, timeoutMs: leftMs, signal: context.signal, trace, principal },
+        traceparent: context.traceparent,
+        tracestate: context.tracestate,
+        fate,
+        pipe,
+      });
+      if (member !== this.#node.id) {
+        return this.#pass(context, () => this.#sender.passOn(member, named()));
+      }
+      const result = this.#serveOpen(body, context, fate);
+      const follow = (reply: Json | void) => this.#orForwarded(reply, context, fate, named);
+      return result instanceof Promise ? result.then(follow) : follow(result);
     }
     // Every member has them: there is nothing to choose.
     if (isClusterService(service)) return this.#serveOpen(body, context, fate);
@@ -187,6 +231,7 @@ export class ServiceCalls implements ServiceChooser {
       traceparent: context.traceparent,
       tracestate: context.tracestate,
       fate,
+      pipe,
       follower: member === undefined ? undefined : called.at(member),
     });
     if (member === undefined) {
@@ -244,11 +289,11 @@ export class ServiceCalls implements ServiceChooser {
     if (result instanceof Promise) {
       return result.then((reply) => {
         follower.answered(sentAt);
-        return reply;
+        return this.#orForwarded(reply, context, fate, requestOf);
       }, failed);
     }
     follower.answered(sentAt);
-    return result;
+    return this.#orForwarded(result, context, fate, requestOf);
   }
 
   /** Serves a client's call, unless this node leaves. */

@@ -69,7 +69,8 @@ export class Tracer implements CallTracer {
     const span = this.#open("client", "call", service, traceparent, request.tracestate, {
       "muster.member": this.#nameOf(member),
       "muster.attempt": attempt,
-    });
+      ...request.forwards !== undefined && { "muster.forwards": request.forwards },
+    }, request.pipe);
     return { ...request, traceparent: span.traceparent, follower: new TracedTry(request, span) };
   }
 
@@ -89,7 +90,15 @@ export class Tracer implements CallTracer {
     run: () => ReturnType<ServiceHandler>,
   ): ReturnType<ServiceHandler> {
     const { service, traceparent = "" } = context;
-    const span = this.#open("server", how, service, traceparent, context.tracestate);
+    const span = this.#open(
+      "server",
+      how,
+      service,
+      traceparent,
+      context.tracestate,
+      {},
+      context.pipe,
+    );
     context.traceparent = span.traceparent;
     let result: ReturnType<ServiceHandler>;
     try {
@@ -139,6 +148,7 @@ export class Tracer implements CallTracer {
     traceparent: string,
     traceState?: string,
     more: Span["attributes"] = {},
+    pipe?: ServedCall["pipe"],
   ): OpenSpan {
     const { ports: { clock }, self } = this.#node;
     const traceId = traceparent.slice(3, 35);
@@ -163,6 +173,10 @@ export class Tracer implements CallTracer {
             "rpc.method": method,
             "muster.node": self.name,
             ...more,
+            ...pipe && {
+              "muster.stream.input_chunks": pipe.input.chunks,
+              "muster.stream.output_chunks": pipe.output.chunks,
+            },
           },
           error,
         }),

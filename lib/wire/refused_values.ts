@@ -119,6 +119,8 @@ function standInFor(
   fault: string | undefined,
 ): Message | undefined {
   if (fault === undefined || type === undefined || !isInteger(id)) return undefined;
+  // A stream must fail rather than continue without one of its chunks.
+  if (type === "chunk" || type === "input") return { type, id, refused: fault };
   if (type !== "reply" && type !== "error") return new RefusedRequest(type, id, fault);
   const message = `The service's ${type} was refused: ${fault}`;
   return { type: "error", id, code: "HANDLER_FAILED", message, retryable: false };

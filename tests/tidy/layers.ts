@@ -52,7 +52,7 @@ export const FILE_GROUPS: ReadonlySet<string> = new Set(
 );
 
 // From the bottom up: each row may import what the rows before it may, and those rows themselves.
-const RPC = ["core", "wire", "transport"];
+const RPC = ["core", "wire", "transport", "streams"];
 const PART = [...RPC, "rpc"];
 const MEMBERSHIP = [...PART, "part"];
 const CONSENSUS = [...MEMBERSHIP, "membership", "membership/swim"];
@@ -78,6 +78,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "etcd/protocol": ["core"],
   io: ["core", "wire", "etcd/protocol"],
   transport: ["core", "wire"],
+  streams: ["core"],
   rpc: RPC,
   part: PART,
   membership: [...MEMBERSHIP, "membership/swim"],
@@ -105,6 +106,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   cli: [
     ...["core", "wire", "client", "node", "state", "workers", "admin", "http", "rehearsal", "door"],
     "etcd",
+    "streams",
     "tracing",
     "security/rules",
     "state/store",

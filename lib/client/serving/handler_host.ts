@@ -1,5 +1,7 @@
 import {
+  CALL_TIMEOUT_MAX_MS,
   CALL_TIMEOUT_MS,
+  type Capability,
   checkCallback,
   type Clock,
   ClusterError,
@@ -14,11 +16,14 @@ import {
   type CallOptions,
   checkBody,
   checkCall,
+  Forward,
   inheritedTracestate,
   type OutgoingRequest,
+  resultOfHandler,
   ServedCall,
 } from "../../rpc/mod.ts";
 import { errorMessage, failureOf } from "../../wire/mod.ts";
+import { CALLER_MESSAGES, type Lane, Pipe } from "../../streams/mod.ts";
 
 /**
  * Serves one call: the caller gets its result, or the error that it throws. Annotate `body` with
@@ -33,6 +38,10 @@ export type Handlers = Readonly<Record<string, Handler>>;
 export interface HostChannel {
   /** Sends an answer; throws if it cannot be encoded. */
   send(message: Message): void;
+  /** Carries the chunks of one stream. */
+  lane(): Lane;
+  /** `NOT_SUPPORTED` if the node lacks that protocol extension. */
+  refusalOf(capability: Capability): ClusterError | undefined;
   /** Makes a call on behalf of the call with the id `parent`. */
   call(request: OutgoingRequest, parent: number): Promise<Json>;
   /** Reports an exception of a handler that is not a `ClusterError`. */
@@ -81,7 +90,7 @@ export class HandlerHost {
     this.#channel = channel;
   }
 
-  /** Handles `call` and `cancel`, and returns whether the message was one of them. */
+  /** Handles what a caller sends, and returns whether the message was of that kind. */
   receive(message: Message): boolean {
     if (message.type === "call") void this.#serve(message as CallMessage);
     else if (message.type === "cancel") {
@@ -90,6 +99,8 @@ export class HandlerHost {
           ? new ClusterError("TIMEOUT", "The caller's deadline passed")
           : new ClusterError("CANCELLED", "The caller gave up"),
       );
+    } else if (CALLER_MESSAGES.includes(message.type)) {
+      this.#running.get(message["id"])?.pipe?.receive(message, true);
     } else return false;
     return true;
   }
@@ -116,14 +127,44 @@ export class HandlerHost {
       if (!Object.hasOwn(this.#handlers, service)) {
         throw new ClusterError("UNKNOWN_SERVICE", `This program has no handler for "${service}"`);
       }
-      const reply = await this.#handlers[service]?.(body, context) ?? null;
-      checkBody("The reply of", service, reply);
-      this.#channel.send({ type: "reply", id, body: reply });
+      const reply = await (message["stream"] === true
+        ? this.#runStream(id, body, context)
+        : this.#run(body, context)) ?? null;
+      checkBody("The reply of", service, reply instanceof Forward ? reply.body : reply);
+      if (!(reply instanceof Forward)) {
+        return this.#channel.send({ type: "reply", id, body: reply });
+      }
+      const refusal = this.#channel.refusalOf("forward");
+      if (refusal !== undefined) {
+        throw refusal;
+      }
+      this.#channel.send(reply.toMessage(id));
     } catch (thrown) {
       if (!(thrown instanceof ClusterError || context.isAbandoned)) this.#channel.report?.(thrown);
       this.#channel.send(errorMessage(sendableFailure(service, thrown), { id }));
     } finally {
       this.#running.delete(id);
+    }
+  }
+
+  #run(body: Json, context: ServedCall): unknown {
+    return resultOfHandler(this.#handlers[context.service]?.(body, context) as Json, context);
+  }
+
+  async #runStream(id: number, body: Json, context: ServedCall): Promise<unknown> {
+    const pipe = context.pipe = new Pipe();
+    const lane = this.#channel.lane();
+    pipe.onFailure = (error) => context.abandon(error);
+    pipe.attachCaller(id, lane);
+    try {
+      const result = await this.#run(body, context);
+      await lane.flushed?.();
+      // A handler that stopped on its signal must not look as if it had finished.
+      if (pipe.closedBy !== undefined) throw pipe.closedBy;
+      return result;
+    } finally {
+      await lane.flushed?.();
+      pipe.close();
     }
   }
 
@@ -136,7 +177,8 @@ export class HandlerHost {
   ): Promise<Json> {
     checkCall(service, options);
     const leftMs = Math.max(1, Math.ceil(context.deadline - this.#clock.now()));
-    const { signal, timeoutMs = leftMs, traceparent = context.traceparent } = options;
+    const defaultMs = Math.min(leftMs, CALL_TIMEOUT_MAX_MS);
+    const { signal, timeoutMs = defaultMs, traceparent = context.traceparent } = options;
     return await this.#channel.call({
       ...options,
       service,

@@ -107,6 +107,8 @@ export class StandingOffer implements Offer {
     const lose = () => lost.resolve(undefined);
     const host = new HandlerHost(this.#ports.clock, this.#handlers, {
       send: (message) => client.send(message),
+      lane: () => client.lane(),
+      refusalOf: (capability) => client.refusalOf(capability),
       call: (request) => this.#cluster.call(request),
     });
     client.intercept = (message) => {

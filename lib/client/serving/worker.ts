@@ -1,13 +1,18 @@
 import {
+  CAPABILITIES,
+  type Capability,
   type Clock,
   ClusterError,
   type Json,
   type Message,
   onAbort,
   OUTCOME_UNKNOWN,
+  parseCapabilities,
+  unsupported,
 } from "../../core/mod.ts";
 import { cancelled, checkBody, type OutgoingRequest, unsendable } from "../../rpc/mod.ts";
 import { HandlerHost, type Handlers, servicesOf } from "./handler_host.ts";
+import { HANDLER_MESSAGES, type Pipe } from "../../streams/mod.ts";
 
 /** The messages between a worker and the node that runs it. */
 export interface WorkerChannel {
@@ -28,17 +33,26 @@ export async function runWorker(
   const host = new HandlerHost(clock, handlers, {
     send: (message) => channel.send(message),
     call: (request, parent) => calls.call(request, parent),
+    lane: () => channel,
+    refusalOf: (capability) => calls.refusalOf(capability),
     report: (thrown) => console.error(thrown),
   });
   await channel.read((message) => {
     if (host.receive(message)) return;
     const { type } = message;
-    if (type === "reply" || type === "error") calls.receive(message);
-    else if (type === "ping") channel.send({ type: "pong" });
+    if (type === "reply" || type === "error" || HANDLER_MESSAGES.includes(type)) {
+      calls.receive(message);
+    } else if (type === "ping") channel.send({ type: "pong" });
     else if (type === "hello") {
+      calls.capabilities = parseCapabilities(message["capabilities"]);
       const wanted = (message["services"] as string[]).filter((name) => names.includes(name));
       // If no name matches, the node refuses ours and tells the operator why.
-      channel.send({ type: "ready", services: wanted.length > 0 ? wanted : names, ping: true });
+      channel.send({
+        type: "ready",
+        services: wanted.length > 0 ? wanted : names,
+        ping: true,
+        capabilities: CAPABILITIES,
+      });
     }
   });
   calls.end();
@@ -47,6 +61,9 @@ export async function runWorker(
 
 /** A worker's own calls. They need no timers, because the node answers each by its deadline. */
 class CallsThroughNode {
+  /** What the node named in its `hello`. */
+  capabilities: readonly Capability[] = [];
+  readonly #pipes = new Map<unknown, Pipe>();
   readonly #channel: WorkerChannel;
   readonly #pending = new Map<unknown, PromiseWithResolvers<Json>>();
   #lastId = 0;
@@ -55,18 +72,29 @@ class CallsThroughNode {
     this.#channel = channel;
   }
 
-  async call({ signal, ...request }: OutgoingRequest, parent: number): Promise<Json> {
+  refusalOf(capability: Capability): ClusterError | undefined {
+    if (this.capabilities.includes(capability)) return undefined;
+    return unsupported(capability, "The node that runs this worker");
+  }
+
+  async call({ signal, pipe, ...request }: OutgoingRequest, parent: number): Promise<Json> {
     const { service, body } = request;
     if (signal?.aborted === true) throw cancelled(service, signal, false);
+    const refusal = pipe && this.refusalOf("streams");
+    if (refusal !== undefined) throw refusal;
     const id = ++this.#lastId;
     try {
       checkBody("The body for", service, body);
-      this.#channel.send({ ...request, type: "call", id, parent });
+      this.#channel.send({ ...request, type: "call", id, parent, stream: pipe && true });
     } catch (error) {
       throw unsendable(service, error);
     }
     const answer = Promise.withResolvers<Json>();
     this.#pending.set(id, answer);
+    if (pipe !== undefined) {
+      this.#pipes.set(id, pipe);
+      pipe.attachHandler(id, this.#channel);
+    }
     const stopListening = onAbort(signal, () => {
       this.#channel.send({ type: "cancel", id });
       answer.reject(cancelled(service, signal as AbortSignal, true));
@@ -76,13 +104,15 @@ class CallsThroughNode {
     } finally {
       stopListening();
       this.#pending.delete(id);
+      this.#pipes.delete(id);
     }
   }
 
   receive(message: Message): void {
     const answer = this.#pending.get(message["id"]);
     if (message.type === "reply") answer?.resolve((message["body"] ?? null) as Json);
-    else answer?.reject(ClusterError.from(message));
+    else if (message.type === "error") answer?.reject(ClusterError.from(message));
+    else this.#pipes.get(message["id"])?.receive(message, true);
   }
 
   end(): void {

@@ -135,6 +135,30 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["state"],
   },
   {
+    name: "muster_forwards_total",
+    type: "counter",
+    help: "Forwards that this node followed for its callers",
+    labels: [],
+  },
+  {
+    name: "muster_streams",
+    type: "gauge",
+    help: "Streams that this node opened, relays or serves; `blocked` ones wait for a slow reader",
+    labels: ["state"],
+  },
+  {
+    name: "muster_stream_chunks_total",
+    type: "counter",
+    help: "Stream chunks to handlers (`input`) and from them (`output`)",
+    labels: ["direction"],
+  },
+  {
+    name: "muster_stream_bytes_total",
+    type: "counter",
+    help: "Bytes of those chunks as JSON, counting at least 64 for each",
+    labels: ["direction"],
+  },
+  {
     name: "muster_program_crash_looping",
     type: "gauge",
     help: "Whether a program on this node is crash-looping",

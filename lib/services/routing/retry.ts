@@ -31,6 +31,7 @@ export type Verdict = "gone" | "busy" | "unknown" | "final";
 /** What a member refuses before any of the handler runs, and what that means. */
 const REFUSALS: Readonly<Record<string, Verdict>> = {
   NOT_A_MEMBER: "gone",
+  NOT_SUPPORTED: "gone",
   OVERLOADED: "busy",
   SHUTTING_DOWN: "gone",
   UNAVAILABLE: "busy",
@@ -44,6 +45,7 @@ export function judgeFailure(failure: FailedTry): Verdict {
   const { code, isUnstarted, isAnswered, hasTries } = failure;
   if (hasTries) return "final";
   if (isUnstarted) return REFUSALS[code] ?? "final";
+  if (code === "NOT_SUPPORTED") return "final";
   if (code === "WORKER_LOST") return "unknown";
   // A handler that could not reach somebody says so too: only a link of ours that broke counts.
   if (code === "UNREACHABLE") return isAnswered ? "final" : "unknown";
@@ -143,6 +145,7 @@ export class Retry {
     const hasOther = this.others(candidates).length > 0;
     if (verdict === "gone" && hasOther) return 0;
     if (hasOther) return this.#atOnce();
+    if (failure.code === "NOT_SUPPORTED") return undefined;
     const isMissed = failure.isUnstarted && candidates.every((node) => this.#gone.has(node));
     return isMissed ? this.missed(leftMs) : this.#afterPause(candidates, leftMs);
   }

@@ -4,14 +4,15 @@ import {
   type Json,
   type Millis,
   OUTCOME_UNKNOWN,
+  unsupported,
 } from "../../core/mod.ts";
 import {
-  type CallContext,
   type CallFate,
   type ConnectionCalls,
   DeadlineSweep,
   type QueueingHandler,
   type QueueingOptions,
+  type ServedCall,
   type Swept,
 } from "../../rpc/mod.ts";
 import type { Connection } from "../../transport/mod.ts";
@@ -119,10 +120,13 @@ export class OfferPool implements Swept {
   async #send(
     offerer: Offerer,
     body: Json,
-    { service, deadline, signal, principal, trace, traceparent, tracestate }: CallContext,
+    { service, deadline, signal, principal, trace, traceparent, tracestate, pipe }: ServedCall,
     fate: CallFate,
   ): Promise<Json> {
     const { connection } = offerer;
+    if (pipe !== undefined && !connection.supports("streams")) {
+      throw unsupported("streams", `The client that offers "${service}"`);
+    }
     const timeoutMs = Math.max(1, Math.ceil(deadline - this.#clock.now()));
     // What a client says of it is dropped: it may have begun.
     fate.isUnstarted = false;
@@ -137,6 +141,7 @@ export class OfferPool implements Swept {
         trace,
         traceparent,
         tracestate,
+        pipe,
       });
     } catch (error) {
       if (!connection.isOver) throw error;

@@ -1,4 +1,6 @@
 import {
+  CAPABILITIES,
+  type Capability,
   ClusterError,
   isInteger,
   isJsonObject,
@@ -6,12 +8,15 @@ import {
   type Json,
   type JsonObject,
   messageOf,
+  parseCapabilities,
   SERVICE_NAME_CHARACTERS,
 } from "../../core/mod.ts";
 import type { CallNumber } from "../supervision/mod.ts";
 import { ABOUT_CHARACTERS, CALLS_PER_WORKER } from "../limits.ts";
 import { type Listener, type Speech, valueFaultIn, type WorkerCall } from "./speech.ts";
 import type { WorkerCalls } from "./worker_calls.ts";
+import { CALLER_MESSAGES, HANDLER_MESSAGES, type Pipe } from "../../streams/mod.ts";
+import { Forward } from "../../rpc/mod.ts";
 
 /** The version of the protocol between a node and its workers. */
 const PROTOCOL = 1;
@@ -23,6 +28,9 @@ const LEVELS: ReadonlySet<unknown> = new Set(["debug", "info", "warning", "error
  * `NaN` and `Infinity`.
  */
 const BEGINNING_OF_REPLY = /^\{\s*"type"\s*:\s*"reply"\s*,\s*"id"\s*:\s*(\d{1,15})\s*,/;
+
+/** The same for a chunk, even behind stray output: a stream must not continue without it. */
+const BEGINNING_OF_CHUNK = /\{\s*"type"\s*:\s*"(chunk|input)"\s*,\s*"id"\s*:\s*(\d{1,15})\s*,/;
 
 /** What a worker is told as it is started. */
 export interface Greeting {
@@ -45,6 +53,9 @@ export interface Greeting {
  * side does not know it ignores.
  */
 export class MessageSpeech implements Speech {
+  capabilities: readonly Capability[] = [];
+  /** The streams that the worker serves. */
+  readonly #pipes = new Map<unknown, Pipe>();
   readonly #greeting: Greeting;
   readonly #write: (line: string) => void;
   readonly #listener: Listener;
@@ -69,12 +80,17 @@ export class MessageSpeech implements Speech {
   }
 
   begin(): void {
-    this.#write(JSON.stringify({ type: "hello", protocol: PROTOCOL, ...this.#greeting }));
+    const hello = { type: "hello", protocol: PROTOCOL, capabilities: CAPABILITIES };
+    this.#write(JSON.stringify({ ...hello, ...this.#greeting }));
   }
 
-  call(call: CallNumber, { body, ...rest }: WorkerCall): void {
-    const about = JSON.stringify({ type: "call", id: call, ...rest });
+  call(call: CallNumber, { body, pipe, ...rest }: WorkerCall): void {
+    const about = JSON.stringify({ type: "call", id: call, stream: pipe && true, ...rest });
     this.#write(`${about.slice(0, -1)},"body":${body}}`);
+    if (pipe === undefined) return;
+    this.#pipes.set(call, pipe);
+    pipe.onClose(() => this.#pipes.delete(call));
+    pipe.attachHandler(call, { send: (message) => this.#write(JSON.stringify(message)) });
   }
 
   cancel(call: CallNumber, reason: "cancelled" | "timeout"): void {
@@ -94,6 +110,7 @@ export class MessageSpeech implements Speech {
     const message = messageIn(text);
     if (message === undefined) return this.#strayLine(text);
     const { id, type } = message;
+    if (this.#pipes.size > 0 && (type === "reply" || type === "error")) this.#pipes.delete(id);
     const fault = valueFaultIn(text, isMalformed);
     if (fault !== undefined && isInteger(id) && (type === "reply" || type === "error")) {
       const reason = `The worker's ${type} was refused: ${fault}`;
@@ -102,6 +119,7 @@ export class MessageSpeech implements Speech {
     switch (type) {
       case "reply":
         if (!isInteger(id)) return this.#listener.strayLine(text);
+        if (message["forward"] !== undefined) return this.#forward(id, message);
         return this.#listener.answered(id, (message["body"] ?? null) as Json);
       case "error":
         if (!isInteger(id)) return this.#listener.strayLine(text);
@@ -119,8 +137,23 @@ export class MessageSpeech implements Speech {
       case "cancel":
         this.#own.cancel(message);
         break;
+      default:
+        this.#pipeOf(type, id)?.receive(fault === undefined ? message : { refused: fault }, false);
     }
     this.#listener.heard();
+  }
+
+  #pipeOf(type: unknown, id: unknown): Pipe | undefined {
+    if (HANDLER_MESSAGES.includes(type as string)) return this.#pipes.get(id);
+    return CALLER_MESSAGES.includes(type as string) ? this.#own.pipeOf(id) : undefined;
+  }
+
+  #forward(id: CallNumber, { forward, body }: JsonObject): void {
+    try {
+      this.#listener.answered(id, new Forward(forward, body) as unknown as Json);
+    } catch (error) {
+      this.#listener.failed(id, ClusterError.from(error));
+    }
   }
 
   ended(): void {
@@ -131,6 +164,8 @@ export class MessageSpeech implements Speech {
    * A reply that is not JSON fails its call: its caller would wait in vain, and nobody know why.
    */
   #strayLine(text: string): void {
+    const [, type, stream] = BEGINNING_OF_CHUNK.exec(text) ?? [];
+    this.#pipeOf(type, Number(stream))?.receive({ refused: syntaxFaultOf(text) }, false);
     const id = BEGINNING_OF_REPLY.exec(text)?.[1];
     if (id === undefined) return this.#listener.strayLine(text);
     const reason = `The worker's reply is not JSON: ${syntaxFaultOf(text)}`;
@@ -156,6 +191,7 @@ export class MessageSpeech implements Speech {
       return this.#listener.faulty(reason);
     }
     this.#isReady = true;
+    this.capabilities = parseCapabilities(message["capabilities"]);
     this.#listener.ready({
       isPinged: ping === true,
       about: { version: textOf(message["version"]), description: textOf(message["description"]) },

@@ -1,4 +1,5 @@
 import {
+  type Capability,
   type Clock,
   ClusterError,
   FRAME_BYTES,
@@ -8,7 +9,7 @@ import {
   RenewedMap,
   utf8Bytes,
 } from "../../core/mod.ts";
-import type { CallContext, CallFate, QueueingHandler } from "../../rpc/mod.ts";
+import type { CallFate, QueueingHandler, ServedCall } from "../../rpc/mod.ts";
 import type { CallNumber, ProgramEffect, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 import type { WorkerCall } from "./speech.ts";
 import type { ParentCall } from "./worker_calls.ts";
@@ -17,7 +18,7 @@ import type { ParentCall } from "./worker_calls.ts";
 interface UnansweredCall {
   /** The body as JSON: the caller may change what it gave. */
   readonly body: string;
-  readonly context: CallContext;
+  readonly context: ServedCall;
   readonly fate: CallFate;
   readonly resolve: (body: Json) => void;
   readonly reject: (error: ClusterError) => void;
@@ -71,17 +72,31 @@ export class ProgramCalls {
     if (this.#unanswered.values().every(({ worker }) => worker !== undefined)) this.#handedOut();
   }
 
+  /** A protocol extension that a call needs, and that is not among a worker's. */
+  missingFor(call: CallNumber, capabilities?: readonly Capability[]): Capability | undefined {
+    const context = this.#unanswered.get(call)?.context;
+    if (context?.pipe !== undefined && !capabilities?.includes("streams")) return "streams";
+    return undefined;
+  }
+
+  /** Fails a call that no worker has seen. */
+  refuse(call: CallNumber, error: ClusterError): void {
+    this.#unanswered.get(call)?.reject(error);
+    this.#unanswered.delete(call);
+    this.#lookForWaiting();
+  }
+
   /** A worker gets that call; `undefined` when nobody waits for it any more. */
   dispatch(worker: WorkerNumber, call: CallNumber): WorkerCall | undefined {
     const unanswered = this.#unanswered.get(call);
     if (unanswered === undefined) return undefined;
     const { body, context, fate } = unanswered;
-    const { service, from, principal: client, trace, traceparent, tracestate } = context;
+    const { service, from, principal: client, trace, traceparent, tracestate, pipe } = context;
     unanswered.worker = worker;
     fate.isUnstarted = false;
     this.#lookForWaiting();
     const timeoutMs = this.#leftMs(context.deadline);
-    return { service, body, timeoutMs, from, client, trace, traceparent, tracestate };
+    return { service, body, timeoutMs, from, client, trace, traceparent, tracestate, pipe };
   }
 
   /** What a worker's own calls have of one that it serves; `undefined` when nobody waits for it. */
@@ -123,10 +138,10 @@ export class ProgramCalls {
   }
 
   #abandoned(call: CallNumber, reason: ClusterError): void {
-    // Deadlines are for the machine, which knows more of them.
-    if (reason.code === "TIMEOUT") return;
     const unanswered = this.#unanswered.get(call);
     if (unanswered === undefined) return;
+    // The machine enforces deadlines itself, but knows nothing of idle streams.
+    if (reason.code === "TIMEOUT" && unanswered.context.pipe === undefined) return;
     this.#unanswered.delete(call);
     unanswered.reject(reason);
     this.#input({ type: "cancel", call });

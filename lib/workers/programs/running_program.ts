@@ -5,6 +5,7 @@ import {
   messageOf,
   type Processes,
   type ProgramEnd,
+  unsupported,
   type UsageOfGroups,
 } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
@@ -287,11 +288,8 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     switch (effect.type) {
       case "spawn":
         return this.#spawn(effect.worker, effect.slot);
-      case "dispatch": {
-        const call = this.#calls.dispatch(effect.worker, effect.call);
-        if (call !== undefined) this.#speechOf(effect.worker)?.call(effect.call, call);
-        return;
-      }
+      case "dispatch":
+        return this.#dispatch(effect.worker, effect.call);
       case "cancel":
         return this.#speechOf(effect.worker)?.cancel(effect.call, effect.reason);
       case "fail":
@@ -312,6 +310,17 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
       case "tell":
         return this.#tell(effect.news);
     }
+  }
+
+  #dispatch(worker: WorkerNumber, call: CallNumber): void {
+    const speech = this.#speechOf(worker);
+    const missing = this.#calls.missingFor(call, speech?.capabilities);
+    if (missing !== undefined) {
+      this.#calls.refuse(call, unsupported(missing, `Program ${this.plan.name}`));
+      return this.input({ type: "answered", worker, call });
+    }
+    const what = this.#calls.dispatch(worker, call);
+    if (what !== undefined) speech?.call(call, what);
   }
 
   #speechOf(worker: WorkerNumber): Speech | undefined {

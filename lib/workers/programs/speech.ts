@@ -1,5 +1,6 @@
-import { type ClusterError, inexactNumberIn, type Json } from "../../core/mod.ts";
+import { type Capability, type ClusterError, inexactNumberIn, type Json } from "../../core/mod.ts";
 import type { CallNumber } from "../supervision/mod.ts";
+import type { Pipe } from "../../streams/mod.ts";
 
 /** A call, as a worker is told of it. */
 export interface WorkerCall {
@@ -19,6 +20,8 @@ export interface WorkerCall {
   readonly traceparent: string | undefined;
   /** The W3C `tracestate` that accompanies `traceparent`. */
   readonly tracestate?: string | undefined;
+  /** Present if the call is a stream. */
+  readonly pipe?: Pipe | undefined;
 }
 
 /** What a worker says of itself for people. */
@@ -63,6 +66,8 @@ export interface Listener {
 
 /** How one worker is spoken to, and what its lines mean: one for each `WorkerProtocol`. */
 export interface Speech {
+  /** The protocol extensions that the worker named in `ready`. Default: none. */
+  readonly capabilities?: readonly Capability[];
   /** Its process has just been started. */
   begin(): void;
   /** Hands it a call. */

@@ -1,6 +1,5 @@
 import {
   CALL_KEY_CHARACTERS,
-  CALL_TIMEOUT_MAX_MS,
   CALL_TIMEOUT_MS,
   ClusterError,
   isInteger,
@@ -11,10 +10,17 @@ import {
   SERVICE_NAME_CHARACTERS,
   TRACE_CHARACTERS,
 } from "../../core/mod.ts";
-import { type CallOptions, inheritedTracestate, isTraceparent } from "../../rpc/mod.ts";
+import {
+  type CallOptions,
+  inheritedTracestate,
+  type InternalCallOptions,
+  isTraceparent,
+  longestTimeoutMs,
+} from "../../rpc/mod.ts";
 import { errorMessage, failureOf } from "../../wire/mod.ts";
 import { CALLS_OF_WORKER } from "../limits.ts";
 import type { CallNumber } from "../supervision/mod.ts";
+import { Pipe, STREAM_TIMEOUT_MS } from "../../streams/mod.ts";
 
 /** What a call has that a worker makes for none. */
 const NO_PARENT: ParentCall = {
@@ -43,6 +49,8 @@ interface OwnCall {
   /** The call that it serves with it; `undefined`: none. */
   readonly parent: CallNumber | undefined;
   readonly giveUp: AbortController;
+  /** Present if it is a stream. */
+  pipe?: Pipe;
 }
 
 /**
@@ -94,7 +102,8 @@ export class WorkerCalls {
   call(message: JsonObject, isReady: boolean, fault?: string): void {
     const { id, service, body, node, parent, key, idempotent, traceparent } = message;
     const { trace, tracestate } = message;
-    const { timeoutMs = CALL_TIMEOUT_MS } = message;
+    const isStream = message["stream"] === true;
+    const { timeoutMs = isStream ? STREAM_TIMEOUT_MS : CALL_TIMEOUT_MS } = message;
     // Without a number nothing can be answered.
     if (!isInteger(id)) return;
     const served = parent === undefined ? NO_PARENT : this.#parentOf(parent as number);
@@ -120,11 +129,40 @@ export class WorkerCalls {
       idempotent: idempotent as boolean | undefined,
       ...(isNonEmptyString(node, 300) ? { node } : {}),
     };
-    this.#make(service as string, (body ?? null) as Json, options).then(
+    const make = (all: InternalCallOptions) =>
+      this.#make(service as string, (body ?? null) as Json, all);
+    const answer = isStream
+      ? this.#stream(id, own, message["idleMs"], (pipe) => make({ ...options, pipe }))
+      : make(options);
+    answer.then(
       (reply) => this.#finish(id, own, { type: "reply", id, body: reply }),
       (error) =>
         this.#finish(id, own, errorMessage(failureOf(`The call to "${service}"`, error), { id })),
     );
+  }
+
+  async #stream(
+    id: number,
+    own: OwnCall,
+    idleMs: unknown,
+    make: (pipe: Pipe) => Promise<Json>,
+  ): Promise<Json> {
+    const pipe = own.pipe = new Pipe(idleMs);
+    pipe.attachCaller(id, { send: (message) => this.#answer(message) });
+    pipe.onFailure = (error) => {
+      this.#finish(id, own, errorMessage(error, { id }));
+      own.giveUp.abort();
+    };
+    try {
+      return await make(pipe);
+    } finally {
+      pipe.close();
+    }
+  }
+
+  /** A stream that the worker has opened. */
+  pipeOf(id: unknown): Pipe | undefined {
+    return this.#under.get(id as number)?.pipe;
   }
 
   /** The worker gives a call up: it gets no answer. */
@@ -156,8 +194,9 @@ export class WorkerCalls {
       return bad(`"trace" must be a string of 1 to ${TRACE_CHARACTERS} characters`);
     }
     if (typeof idempotent !== "boolean") return bad('"idempotent" must be true or false');
-    if (!isInteger(timeoutMs, 1, CALL_TIMEOUT_MAX_MS)) {
-      return bad(`"timeoutMs" must be 1 to ${CALL_TIMEOUT_MAX_MS} milliseconds`);
+    const longestMs = longestTimeoutMs(message["stream"] === true);
+    if (!isInteger(timeoutMs, 1, longestMs)) {
+      return bad(`"timeoutMs" must be 1 to ${longestMs} milliseconds`);
     }
     if (served === undefined) {
       return bad(`"parent" ${JSON.stringify(parent)} is not a call that this worker serves`);

@@ -54,6 +54,7 @@ export class Dispatcher {
     if (this.queue.remove(call)) return;
     for (const worker of this.#workers.values()) {
       if (!worker.calls.giveUp(call)) continue;
+      worker.calls.limitStream(call, this.#context.now);
       worker.abandonedAt = this.#context.now;
       this.#context.emit({ type: "cancel", worker: worker.id, call, reason: "cancelled" });
       return;

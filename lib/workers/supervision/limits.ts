@@ -80,3 +80,5 @@ export const INPUT_END_MS = 2_000;
  * each replacement until a call is answered, so that a filter that starts slowly gets through.
  */
 export const SKIPPED_CALL_MS = 250;
+/** Milliseconds for a worker to end a cancelled stream: a generator notices at its next chunk. */
+export const CANCELLED_STREAM_MS = 30_000;

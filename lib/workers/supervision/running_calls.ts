@@ -1,9 +1,10 @@
-import { type Millis, RenewedMap } from "../../core/mod.ts";
+import { CALL_TIMEOUT_MAX_MS, type Millis, RenewedMap } from "../../core/mod.ts";
 import type { CallNumber } from "./interface.ts";
+import { CANCELLED_STREAM_MS } from "./limits.ts";
 
 /** A call that a worker has. */
 interface RunningCall {
-  readonly deadline: Millis;
+  deadline: Millis;
   /** Nobody waits for its answer any more, and still the worker is at it. */
   isGivenUp: boolean;
 }
@@ -63,6 +64,14 @@ export class RunningCalls {
     if (running === undefined || running.isGivenUp) return false;
     running.isGivenUp = true;
     return true;
+  }
+
+  /** Gives a cancelled stream a deadline, so that a worker that ignores it counts as hung. */
+  limitStream(call: CallNumber, now: Millis): void {
+    const running = this.#calls.get(call);
+    if (running === undefined || running.deadline <= now + CALL_TIMEOUT_MAX_MS) return;
+    running.deadline = now + CANCELLED_STREAM_MS;
+    this.#note(running);
   }
 
   /** Gives up all whose deadline has come, and says which; both times are exact afterwards. */

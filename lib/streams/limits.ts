@@ -1,0 +1,24 @@
+/** The bounds of streams, each with its unit and rationale. */
+
+/** Bytes of one chunk as JSON: small enough that a call behind it does not wait long. */
+export const CHUNK_BYTES = 65_536;
+/** Bytes of credit that the smallest chunk costs, for its envelope and its place in a queue. */
+export const MIN_CHUNK_BYTES = 64;
+/** Unconsumed bytes at which a sender waits. It is part of the protocol. */
+export const WINDOW_BYTES = 262_144;
+/** Consumed bytes that are worth a credit message: a quarter of the window. */
+export const CREDIT_STEP_BYTES = 65_536;
+/** How much longer JSON can get when it is encoded again: `1e20` becomes 21 digits. */
+export const REENCODING_FACTOR = 6;
+/** Bytes queued on a connection at which chunks wait, well before calls and replies have to. */
+export const OUTBOX_BYTES = 262_144;
+/** Calls of `send` that wait at once: only a program that does not await them gets there. */
+export const WAITING_SENDS = 4_096;
+/** Open streams of one client connection. */
+export const STREAMS_PER_CLIENT = 1_024;
+/** Open streams of one member connection: one client cannot use them up. */
+export const STREAMS_PER_MEMBER = 4_096;
+/** Default milliseconds without progress after which a stream fails. */
+export const STREAM_IDLE_MS = 30_000;
+/** The timeout of a stream that has none, ten years: finite, so deadline arithmetic still works. */
+export const STREAM_TIMEOUT_MS = 315_360_000_000;
