@@ -30,7 +30,7 @@ Deno.test("members, call, why, rtt and remove, asked of a node of two", async (t
     const { code, out } = await run(["members", "--json", ...at], { isTerminal: true });
     assertEquals([code, out.includes("\x1b"), out.includes("\n")], [0, false, false]);
     const view = JSON.parse(out);
-    const fields = ["cluster", "health", "master", "masterSince", "members", "term"];
+    const fields = ["cluster", "health", "master", "masterSince", "members", "term", "time"];
     assertEquals(Object.keys(view).sort(), fields);
     assertEquals([view.cluster, view.master, view.term], [first.cluster, first.id, 1]);
     const [ada, grace] = view.members;
