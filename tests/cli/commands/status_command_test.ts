@@ -10,7 +10,7 @@ import { painted, tonesIn } from "../terminal/tones.ts";
 
 const MEMBERS = membersAnswer({ ada: "alive", bob: "alive", eve: "dead", tom: "left" });
 // A member that left for good has no vote.
-Object.assign((MEMBERS["members"] as object[])[3]!, { role: "member" });
+Object.assign((MEMBERS as { members: object[] }).members[3]!, { role: "member" });
 
 /** Members that say how they are, and not what they count. */
 function answers(members: object = MEMBERS) {
