@@ -8,6 +8,7 @@ import { type Keyed, lowerBound } from "./ordered_keys.ts";
  * one object per key.
  */
 export class KeyHistory implements Keyed {
+  /** The key. */
   readonly key: string;
   /** The size of a version that deletes this key. */
   readonly tombstoneBytes: number;

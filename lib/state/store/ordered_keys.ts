@@ -30,6 +30,7 @@ const CHUNK_KEYS = 512;
 
 /** Something that has its place by its key. */
 export interface Keyed {
+  /** The key. */
   readonly key: string;
 }
 
