@@ -117,6 +117,33 @@ export type {
   WatchBatch,
 } from "./state/access/mod.ts";
 
+// Job queues and schedules.
+export type {
+  Job,
+  JobFilter,
+  Queue,
+  QueueAccess,
+  QueueWorker,
+  Schedule,
+  WorkOptions,
+} from "./queues/client/mod.ts";
+export type {
+  DeadReason,
+  Delivery,
+  EnqueuedJob,
+  JobEffects,
+  JobInfo,
+  JobOptions,
+  JobPage,
+  JobPayload,
+  JobState,
+  NewJob,
+  QueueInfo,
+  QueueOptions,
+  ScheduleInfo,
+  ScheduleOptions,
+} from "./queues/protocol/mod.ts";
+
 // What fails, and how it says so.
 export { ClusterError, CODES };
 export type { ErrorCode, ErrorData } from "./core/mod.ts";

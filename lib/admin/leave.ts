@@ -32,6 +32,8 @@ export interface LeaveParts {
   readonly rpc: Rpc;
   /** Programs of this machine, which serve its calls. */
   readonly workers: LeavingWorkers;
+  /** The jobs that it runs. */
+  readonly queues?: { finishJobs(timeoutMs: Millis): Promise<unknown> | undefined };
   /** The leases and locks that it holds. */
   readonly state: { readonly leases: HeldLeases };
   /** Its vote. */
@@ -125,10 +127,12 @@ export class Leave {
       const draining = part.drain?.(this.#over);
       if (draining !== undefined) await this.#until(boundAt, draining);
     }
+    const jobs = this.#below.queues?.finishJobs(this.#boundMs / 2);
     const underWay = rpc.withdraw();
     const hasCalls = underWay.size > 0;
     connections.sendBye(this.reason, true);
     await this.#finishCalls(underWay);
+    if (jobs !== undefined) await this.#until(boundAt, jobs.then(() => {}));
     if (hasCalls && !restart?.keepsVote) await departures.mayLeave(this.#isForced);
     const draining = workers.drain();
     if (draining !== undefined) {

@@ -28,6 +28,9 @@ import {
   type StateRequest,
   type StateRoute,
 } from "../state/access/mod.ts";
+import { type Queue, type QueueAccess, QueueClient, type Schedule } from "../queues/client/mod.ts";
+import type { QueueInfo, ScheduleInfo } from "../queues/protocol/mod.ts";
+import { remoteQueues } from "./remote_queues.ts";
 import { FailoverClient } from "./failover_client.ts";
 import { ClientEngine } from "./client_engine.ts";
 import { type Handlers, type Offer, type OfferOptions, StandingOffer } from "./serving/mod.ts";
@@ -62,7 +65,7 @@ export type ClusterEvent =
  * link, to the master. Reads and writes of that state are repeated until they are answered, each
  * write is done once; a call that may have been started is never repeated.
  */
-export interface ClusterClient extends AsyncDisposable {
+export interface ClusterClient extends AsyncDisposable, QueueAccess {
   /** The cluster. */
   readonly cluster: ClusterId;
   /** The name of the member that it is connected to; `undefined` while it switches to another. */
@@ -140,6 +143,7 @@ class MemberlessClient implements ClusterClient {
   readonly #engine: EmbeddedEngine;
   readonly #client: FailoverClient;
   readonly #leases: HeldLeases;
+  readonly #queues: QueueClient;
   readonly #turns: SharedTurns;
   readonly #ports: Ports;
   readonly #offers = new Set<Offer>();
@@ -155,6 +159,7 @@ class MemberlessClient implements ClusterClient {
     this.#engine = new EmbeddedEngine(ports.clock, new ClientRoute(engine, isOver));
     this.kv = kvClientOf(this.#engine);
     this.#leases = new HeldLeases(engine, CLOSED);
+    this.#queues = new QueueClient(ports, remoteQueues(client));
     this.#turns = new SharedTurns(ports.clock);
   }
 
@@ -187,6 +192,22 @@ class MemberlessClient implements ClusterClient {
     void offer.ended.then(() => this.#offers.delete(offer));
     await offer.accepted;
     return offer;
+  }
+
+  queue<Body = Json>(name: string): Queue<Body> {
+    return this.#queues.queue(name);
+  }
+
+  queues(options?: AskOptions): Promise<QueueInfo[]> {
+    return this.#queues.queues(options);
+  }
+
+  schedule(name: string): Schedule {
+    return this.#queues.schedule(name);
+  }
+
+  schedules(options?: AskOptions): Promise<ScheduleInfo[]> {
+    return this.#queues.schedules(options);
   }
 
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
@@ -224,8 +245,11 @@ class MemberlessClient implements ClusterClient {
 
   async #close(): Promise<void> {
     // Handlers that are still running may need the rest of the client.
+    const jobs = this.#queues.drain();
+    if (jobs !== undefined) await jobs;
     if (this.#offers.size > 0) await Promise.all([...this.#offers].map((each) => each.withdraw()));
     await Promise.all([this.#leases.releaseAll(), this.#engine.endSession(TRY_MS)]);
+    this.#queues.stop();
     this.#closing.abort();
     this.#engine.stop();
     await this.#client[Symbol.asyncDispose]();

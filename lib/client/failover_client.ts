@@ -167,6 +167,35 @@ export class FailoverClient implements AsyncDisposable {
   }
 
   /**
+   * Calls a system service that the master answers, through one member after another. The request
+   * must be safe to repeat.
+   *
+   * @param waitMs how long the service may hold the request on purpose.
+   * @throws {ClusterError} the service's error, or as `ask`.
+   */
+  async askMaster(
+    service: string,
+    body: Json,
+    patience: AskTimeouts,
+    waitMs: Millis = 0,
+  ): Promise<Json> {
+    const { signal, traceparent, timeoutMs, tryMs = SILENT_MS } = patience;
+    const doubt = new Doubt();
+    const call = (through: Client, withinMs: Millis): Promise<Json> =>
+      through.call({ service, body, traceparent, timeoutMs: withinMs, signal });
+    // A poll stays with the member, which is the first to know of a new master.
+    const attempt = (client: Client, leftMs: Millis): Promise<Json> =>
+      waitMs > 0
+        ? call(client, Math.min(leftMs, waitMs + SILENT_MS))
+        : this.#times.ask(tryMs, leftMs, (ms) => this.#leader.ask(client, call, ms, doubt));
+    try {
+      return await this.#anew({ timeoutMs, tryMs: timeoutMs, signal }, attempt, undefined, doubt);
+    } catch (error) {
+      throw doubt.explain(error);
+    }
+  }
+
+  /**
    * Asks a member what it knows, through one after another until one answers.
    *
    * @returns the answer, without the fields of the envelope.

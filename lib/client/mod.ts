@@ -10,6 +10,7 @@
  * | one that outlives its member        | `failover_client.ts`, `pinned_cluster.ts` |
  * | what a program holds of a cluster   | `cluster_client.ts`                       |
  * | the shared state through any member | `client_engine.ts`, `state_answers.ts`    |
+ * | queues through any member           | `remote_queues.ts`                        |
  * | a link with the rights of a token   | `connect_as.ts`                           |
  * | when a member falls silent          | `silence_watch.ts`                        |
  * | the second link of who asks often   | `leader_link.ts`                          |
@@ -30,3 +31,4 @@ export * from "./pinned_cluster.ts";
 export * from "./connect_options.ts";
 export * from "./saved_clusters.ts";
 export * from "./state_answers.ts";
+export { remoteQueues } from "./remote_queues.ts";

@@ -195,6 +195,11 @@ export class RaftNode {
     return (this.#running as { consensus: Consensus }).consensus.status();
   }
 
+  /** On the leader: the replicas that have not said that they know a table. */
+  nodesWithout(table: string): NodeId[] {
+    return this.#running?.consensus.nodesWithout(table) ?? [];
+  }
+
   /** Whether this node leads. */
   get isLeader(): boolean {
     return this.#running?.consensus.isLeader === true;

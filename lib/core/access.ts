@@ -3,9 +3,20 @@ import type { Signal } from "./signal.ts";
 
 /**
  * What may be done with a cluster: `see` who is there and how it is, `read` and `write` keys, hold
- * a `lock`, `call` and `offer` services, `operate` members, and `admin`: everything, security too.
+ * a `lock`, `call` and `offer` services, `enqueue` and `consume` jobs, `operate` members, and
+ * `admin`: everything, security too.
  */
-export type Action = "see" | "read" | "write" | "lock" | "call" | "offer" | "operate" | "admin";
+export type Action =
+  | "see"
+  | "read"
+  | "write"
+  | "lock"
+  | "call"
+  | "offer"
+  | "enqueue"
+  | "consume"
+  | "operate"
+  | "admin";
 
 /** What a request takes of its sender, in a secured cluster. */
 export interface Need {

@@ -127,6 +127,26 @@ export const CODES = {
   DUPLICATE_KEY: false,
   /** The shared state is full: delete something, or compact. */
   NO_SPACE: false,
+  /** No queue has that name. */
+  QUEUE_NOT_FOUND: false,
+  /** The queue exists with other options. */
+  QUEUE_EXISTS: false,
+  /** The queue has jobs or a schedule, and the deletion was not forced. */
+  QUEUE_IN_USE: false,
+  /** The queue is at one of its limits; nothing was enqueued. */
+  QUEUE_FULL: false,
+  /** The queue has no such job, or no longer keeps its result. */
+  JOB_NOT_FOUND: false,
+  /** The job whose result was awaited is dead or was cancelled. */
+  JOB_FAILED: false,
+  /** No schedule has that name. */
+  SCHEDULE_NOT_FOUND: false,
+  /** The delivery token is stale; nothing was changed. */
+  NOT_HELD: false,
+  /** A condition on a key does not hold; nothing was changed. */
+  COMPARE_FAILED: false,
+  /** Thrown by a handler: the job can never succeed, and is dead at once. */
+  REJECT: false,
   /** As many leases, sessions, waiters or watches as there may be. */
   TOO_MANY: true,
 } as const;

@@ -112,6 +112,16 @@ const STATUS: Readonly<Record<ErrorCode, number>> = {
   UNAVAILABLE: 503,
   TIMEOUT: 504,
   NO_SPACE: 507,
+  QUEUE_NOT_FOUND: 404,
+  QUEUE_EXISTS: 409,
+  QUEUE_IN_USE: 409,
+  QUEUE_FULL: 507,
+  JOB_NOT_FOUND: 404,
+  JOB_FAILED: 422,
+  SCHEDULE_NOT_FOUND: 404,
+  NOT_HELD: 409,
+  COMPARE_FAILED: 409,
+  REJECT: 422,
 };
 
 /** The status of an error; a code of a program's own, or of a later version, is a failure of it. */

@@ -11,9 +11,17 @@ import { type Leadership, VoterNames } from "../consensus/mod.ts";
 import { MembershipService } from "../membership/mod.ts";
 import { MetricsService } from "../metrics/mod.ts";
 import type { HostNode, Part } from "../part/mod.ts";
+import { QUEUE_TABLE, Queues } from "../queues/mod.ts";
 import { Rpc } from "../rpc/mod.ts";
 import { Policies, POLICY_TABLE, ServiceCalls, ServiceStats } from "../services/mod.ts";
-import { embeddedEngine, type Engine, type SharedState, type TableKind } from "../state/mod.ts";
+import {
+  embeddedEngine,
+  type Engine,
+  EPOCH_TABLE,
+  ROLE_ACTIONS_GATE,
+  type SharedState,
+  type TableKind,
+} from "../state/mod.ts";
 import {
   Acceptor,
   Connections,
@@ -28,7 +36,12 @@ import { Workers } from "../workers/mod.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 
 /** The replicated tables that every node has beyond the first four. */
-export const OWN_TABLES: readonly TableKind[] = [POLICY_TABLE];
+export const OWN_TABLES: readonly TableKind[] = [
+  POLICY_TABLE,
+  ROLE_ACTIONS_GATE,
+  EPOCH_TABLE,
+  QUEUE_TABLE,
+];
 
 /** The parts that every node has. */
 export interface OwnParts {
@@ -58,6 +71,8 @@ export interface OwnParts {
   readonly policies: Policies;
   /** Programs of this machine that serve. */
   readonly workers: Workers;
+  /** Job queues and schedules. */
+  readonly queues: Queues;
   /** The members as people see them. */
   readonly members: MembersReport;
   /** Who leads and votes, as people see it. */
@@ -128,6 +143,7 @@ export function compose(
     parts.tutorial,
     nodeInfo(node, registry),
     parts.workers,
+    parts.queues,
     relayedRequests(target, node.options.certified?.kind, () => parts.workers.applyConfig()),
     new MetricsService(node.ports, () => all),
     ...added,
@@ -209,6 +225,7 @@ function composeParts(
     services,
     policies,
     workers,
+    queues: new Queues(node, { membership, consensus, state, rpc }),
     members,
     leader,
     admin,

@@ -1,5 +1,6 @@
 import type { ClusterError, ClusterId, Json, JsonObject, Millis, NodeId } from "../core/mod.ts";
 import type { CallContext, CallOptions, HandleOptions, StreamOptions } from "../rpc/mod.ts";
+import type { QueueAccess } from "../queues/client/mod.ts";
 import type { KvClient, Lease, Lock, LockOptions } from "../state/mod.ts";
 import type { ProgramOptions, ServedProgram } from "../workers/mod.ts";
 import type { EventListener, MembersView, MemberView, NodeEvent } from "../wire/mod.ts";
@@ -36,7 +37,7 @@ export interface LeaveOptions {
 }
 
 /** A member of a cluster: what a program holds of it. */
-export interface Node extends AsyncDisposable {
+export interface Node extends AsyncDisposable, QueueAccess {
   /** Its id: a UUID of version 7, new at each start unless its store keeps it. */
   readonly id: NodeId;
   /** Resolves when it is no longer a member and its links are closed. */

@@ -20,7 +20,9 @@ import type {
   ServiceHandler,
   StreamOptions,
 } from "../rpc/mod.ts";
-import type { Engine, KvClient, Lease, Lock, LockOptions } from "../state/mod.ts";
+import type { AskOptions, Engine, KvClient, Lease, Lock, LockOptions } from "../state/mod.ts";
+import type { Queue, Schedule } from "../queues/client/mod.ts";
+import type { QueueInfo, ScheduleInfo } from "../queues/protocol/mod.ts";
 import { MemoryStore } from "../consensus/mod.ts";
 import type { ProgramOptions, ServedProgram } from "../workers/mod.ts";
 import { compose, type Composition, type NodeParts } from "./compose.ts";
@@ -179,6 +181,22 @@ export class RunningNode implements Node {
 
   get kv(): KvClient {
     return this.parts.state.kv;
+  }
+
+  queue<Body = Json>(name: string): Queue<Body> {
+    return this.parts.queues.client.queue(name);
+  }
+
+  queues(options?: AskOptions): Promise<QueueInfo[]> {
+    return this.parts.queues.client.queues(options);
+  }
+
+  schedule(name: string): Schedule {
+    return this.parts.queues.client.schedule(name);
+  }
+
+  schedules(options?: AskOptions): Promise<ScheduleInfo[]> {
+    return this.parts.queues.client.schedules(options);
   }
 
   lock(name: string, options: LockOptions = {}): Promise<Lock> {

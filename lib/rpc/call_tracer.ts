@@ -66,6 +66,13 @@ export interface CallTracer {
     context: ServedCall,
     run: () => ReturnType<ServiceHandler>,
   ): ReturnType<ServiceHandler>;
+  /** Records a put to a queue or a run of its job. `run` gets the new span's trace context. */
+  job<Result>(
+    how: "enqueue" | "run",
+    queue: string,
+    traceparent: string | undefined,
+    run: (traceparent: string | undefined) => Promise<Result>,
+  ): Promise<Result>;
   /** Records an operation of the shared state: `put`, for one. */
   operate<Answer extends object>(
     operation: string,

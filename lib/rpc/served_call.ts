@@ -1,6 +1,7 @@
 import {
   type ClusterError,
   invariant,
+  isInteger,
   isJsonObject,
   type Json,
   type Millis,
@@ -91,7 +92,8 @@ export class ServedCall implements CallContext {
     this.deadline = deadline;
     this.trace = trace;
     this.#chooser = chooser;
-    this.isWatch = isClusterService(service) && isJsonObject(body) && body["op"] === "watch";
+    this.isWatch = isClusterService(service) && isJsonObject(body) &&
+      (body["op"] === "watch" || isInteger(body["waitMs"], 1));
   }
 
   get signal(): AbortSignal {

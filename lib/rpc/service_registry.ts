@@ -87,6 +87,11 @@ export function isSystemService(service: string): boolean {
 export class ServiceRegistry {
   /** Chooses who serves what clients and handlers call; without it this node serves it. */
   chooser: ServiceChooser | undefined;
+  /**
+   * Whether a principal that is not connected has a right now, for work that runs on its behalf.
+   * Security sets it; only members with a replica of the state can tell.
+   */
+  allows: (principal: string, need: Need) => boolean = () => true;
   /** Records traces of calls, where the node does. */
   tracer: CallTracer | undefined;
   /** Counts the streams that pass through this node. */

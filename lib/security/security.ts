@@ -13,7 +13,7 @@ import { keepsNothing, type Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import { isLive, isObserver, type Member } from "../membership/swim/mod.ts";
 import type { Messages, NodeContext, Part, SystemServices } from "../part/mod.ts";
-import type { MemberCalls } from "../rpc/mod.ts";
+import type { MemberCalls, ServiceRegistry } from "../rpc/mod.ts";
 import type { AgreedTable, SharedState } from "../state/mod.ts";
 import type { Acceptor, Connections } from "../transport/mod.ts";
 import { ADMISSION_SERVICE, AdmissionCalls, AUTHORITY_SERVICE } from "./admission_calls.ts";
@@ -36,7 +36,7 @@ import {
   SEAL_RETRY_MS,
 } from "./rules/mod.ts";
 import { WrongTokens } from "./wrong_tokens.ts";
-import type { SecurityCommand } from "./security_commands.ts";
+import { gateActions, type SecurityCommand } from "./security_commands.ts";
 import { SECURITY_TABLE, type SecurityTable } from "./security_table.ts";
 import { TokenBook } from "./token_book.ts";
 import { isSecurityOperation, TokenDesk } from "./token_desk.ts";
@@ -68,7 +68,10 @@ export interface SecurityParts {
   /** The open links. */
   readonly connections: Connections;
   /** Calls of given members. */
-  readonly rpc: { readonly client: MemberCalls };
+  readonly rpc: {
+    readonly client: MemberCalls;
+    readonly registry: Pick<ServiceRegistry, "allows">;
+  };
 }
 
 /** Who comes into a secured cluster, as one of its members sees to it. */
@@ -134,7 +137,7 @@ export class Security implements Part {
     this.#wrong = new WrongTokens(clock, warnOf("TOKEN_INVALID"));
     this.messages = new AdmissionRequests(calls, this.#wrong, (id) => this.#votersFor(id)).messages;
     this.#desk = new AdmissionDesk(clock, cryptography, keys, table, warnOf("IDENTITY_TAKEN"));
-    this.#tokens = new TokenDesk(cryptography, table, wallTime);
+    this.#tokens = new TokenDesk(cryptography, table, wallTime, state.log);
     this.#book = new TokenBook(table, wallTime);
     this.#leases = new LeaseReview(clock, state, this.#book);
     const lookup = (ids: readonly string[]) => this.#lookup(ids);
@@ -163,6 +166,7 @@ export class Security implements Part {
     const asked = [calls, this.#policy, this.#members] as const;
     this.#rotation = new AuthorityRotation(clock, identity, table, ...asked);
     acceptor.authenticate = (token, link) => this.#clients.begin(token, link);
+    rpc.registry.allows = (principal, need) => this.#book.allows(principal, need);
     acceptor.checkToken = (text) => this.#clients.check(text);
     membership.isRemoved = (node) => identity.guard.removed.has(node);
     membership.wasLetIn = (node) => this.#wasLetIn(node);
@@ -336,7 +340,9 @@ export class Security implements Part {
   /** What a crash cuts short is done after the restart. */
   async #found(founding: FoundedSecurity): Promise<void> {
     const { authorities: [first], tokens } = await this.#table.read();
-    if (first === undefined) await this.#table.propose(founding.command);
+    if (first === undefined) {
+      await this.#table.propose(await gateActions(founding.command, this.#below.state.log));
+    }
     // Earlier versions kept the tokens for good, even after they were revoked or the CA replaced.
     const { pin, id } = founding.admin;
     if (first === undefined || (first.pin === pin && tokens.has(id))) {

@@ -1,4 +1,5 @@
 import {
+  ClusterError,
   isId,
   isInteger,
   isJsonObject,
@@ -6,6 +7,7 @@ import {
   type Millis,
   type NodeId,
 } from "../core/mod.ts";
+import { type MasterLog, ROLE_ACTIONS_GATE } from "../state/mod.ts";
 import {
   type AuthorityRecord,
   checkAuthority,
@@ -121,16 +123,18 @@ export type SecurityCommand =
 export const COMMAND_FAULTS: Readonly<
   Record<SecurityCommand["type"], (data: JsonObject) => string | undefined>
 > = {
-  "security-found": ({ authority, founder, tokens, lifeMs, roles }) =>
+  "security-found": ({ authority, founder, tokens, lifeMs, roles, anyAction }) =>
     checkAuthority(authority) ?? checkIssue(founder) ??
       (isInteger(lifeMs, 1) ? undefined : '"lifeMs" must be milliseconds') ??
       (Array.isArray(tokens) ? tokens.map(checkToken).find(isText) : "tokens must be an array") ??
-      (Array.isArray(roles) ? roles.map(roleFault).find(isText) : "roles must be an array"),
+      (Array.isArray(roles)
+        ? roles.map((role) => roleFault(role, anyAction === true ? "any" : "first")).find(isText)
+        : "roles must be an array"),
   "security-token": ({ token }) => checkToken(token),
   "security-revoke": ({ id }) => typeof id === "string" ? undefined : "a token needs an id",
-  "security-role": ({ name, rules }) => {
+  "security-role": ({ name, rules, anyAction }) => {
     if (!isRoleName(name)) return "a role name must consist of letters, digits and dashes";
-    return rules === null ? undefined : ruleFault(rules);
+    return rules === null ? undefined : ruleFault(rules, anyAction === true ? "any" : "first");
   },
   "security-announce": ({ authority, overMs, at, admin }) =>
     checkAuthority(authority) ?? (admin === undefined ? undefined : checkToken(admin)) ??
@@ -141,6 +145,28 @@ export const COMMAND_FAULTS: Readonly<
     isId(node) && isInteger(at) ? undefined : "a removal needs an id and a time",
   "security-issue": ({ issue }) => checkIssue(issue),
 };
+
+/**
+ * Prepares a command that defines roles. If they have later actions, the master validates them and
+ * passes the version gate, and `anyAction` tells replicas not to check the actions again.
+ *
+ * @param log absent with the etcd backend, where only the writer applies a command.
+ * @throws {ClusterError} `BAD_REQUEST`, or `NOT_READY` while a replica is too old.
+ */
+export async function gateActions(
+  command: SecurityRole | SecurityFound,
+  log: Pick<MasterLog, "enable"> | undefined,
+): Promise<SecurityCommand & { anyAction?: true }> {
+  const roles = command.type === "security-found"
+    ? command.roles
+    : [[command.name, command.rules ?? []] as const];
+  const later = roles.filter(([, rules]) => ruleFault(rules, "first") !== undefined);
+  if (later.length === 0) return command;
+  const fault = later.map((role) => roleFault(role)).find(isText);
+  if (fault !== undefined) throw new ClusterError("BAD_REQUEST", fault);
+  await log?.enable(ROLE_ACTIONS_GATE);
+  return { ...command, anyAction: true };
+}
 
 function checkIssue(value: unknown): string | undefined {
   if (!isJsonObject(value)) return "a certificate's subject must be an object";

@@ -1,7 +1,7 @@
-import type { Millis } from "../core/mod.ts";
+import type { Millis, Need } from "../core/mod.ts";
 import type { AgreedTable } from "../state/mod.ts";
-import type { KnownToken } from "./client_sessions.ts";
-import { kindOf, type TokenRecord } from "./rules/mod.ts";
+import { type KnownToken, rulesOf } from "./client_sessions.ts";
+import { kindOf, RuleRights, type TokenRecord } from "./rules/mod.ts";
 import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
 
@@ -43,6 +43,12 @@ export class TokenBook {
   /** A token that counts now; `undefined` when it was revoked, or its time is over. */
   find(id: string): KnownToken | undefined {
     return this.known([id]).find(({ record }) => !this.#isOver(record));
+  }
+
+  /** Whether the token of a principal is valid and has a right. */
+  allows(principal: string, need: Need): boolean {
+    const known = this.find(principal.replace("client:", ""));
+    return known !== undefined && new RuleRights(rulesOf(known)).allows(need);
   }
 
   #isOver({ expiresAt }: TokenRecord): boolean {

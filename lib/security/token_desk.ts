@@ -6,7 +6,7 @@ import {
   type JsonObject,
   type Millis,
 } from "../core/mod.ts";
-import type { AgreedTable } from "../state/mod.ts";
+import type { AgreedTable, MasterLog } from "../state/mod.ts";
 import type { Cryptography } from "./cryptography.ts";
 import {
   BUILT_IN_ROLES,
@@ -17,7 +17,7 @@ import {
   type TokenRecord,
   tokenText,
 } from "./rules/mod.ts";
-import type { SecurityCommand, SecurityRole } from "./security_commands.ts";
+import { gateActions, type SecurityCommand, type SecurityRole } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
 
 /** What a new token is to be good for. */
@@ -88,13 +88,16 @@ export class TokenDesk {
   readonly #cryptography: Cryptography;
   readonly #table: AgreedTable<SecurityTable, SecurityCommand>;
   readonly #wallTime: () => Millis;
+  readonly #log: MasterLog | undefined;
 
   /** @param wallTime milliseconds since 1970, by this machine's clock. */
   constructor(
     cryptography: Cryptography,
     table: AgreedTable<SecurityTable, SecurityCommand>,
     wallTime: () => Millis,
+    log?: MasterLog,
   ) {
+    this.#log = log;
     this.#cryptography = cryptography;
     this.#table = table;
     this.#wallTime = wallTime;
@@ -120,7 +123,8 @@ export class TokenDesk {
     }
     if (op === "role-put") {
       const { name, rules = null } = body;
-      await this.#table.propose({ type: "security-role", name, rules } as SecurityRole);
+      const command = { type: "security-role", name, rules } as SecurityRole;
+      await this.#table.propose(await gateActions(command, this.#log));
       return { name, rules } as Json;
     }
     const { kind, uses = null, lifeMs = null, roles = [], note = "" } = body;

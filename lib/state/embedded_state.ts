@@ -26,6 +26,7 @@ import { needsOf } from "./access_needs.ts";
 import { LeaderCalls, type ReroutedCalls } from "./leader_calls.ts";
 import { LeaderPath } from "./leader_path.ts";
 import { LockReport } from "./lock_report.ts";
+import { MasterLog } from "./master_log.ts";
 import { MemberRoute } from "./member_route.ts";
 import { PartTable } from "./part_table.ts";
 import { StateReplica } from "./state_replica.ts";
@@ -56,6 +57,7 @@ export class EmbeddedState implements SharedState {
   readonly services: SystemServices;
   /** Calls system services of the leader. */
   readonly leaderCalls: LeaderCalls;
+  readonly log: MasterLog;
   readonly #consensus: ConsensusService;
   readonly #engine: EmbeddedEngine;
   /** The same, for programs. */
@@ -85,6 +87,7 @@ export class EmbeddedState implements SharedState {
     this.leaderCalls = new LeaderCalls(clock, consensus, rpc);
     const registry = new TableRegistry(tables);
     this.#replica = new StateReplica(clock, consensus, registry);
+    this.log = new MasterLog(this.#replica, consensus, ports.random);
     const service = new StateService(this.#replica, consensus, registry, ports.random);
     this.#route = new MemberRoute(id, clock, consensus, service, rpc);
     const engine = new EmbeddedEngine(

@@ -39,6 +39,11 @@ export class LeaderCalls {
     this.#rpc = rpc;
   }
 
+  /** See {@linkcode ReroutedCalls.onDetour}. */
+  get onDetour(): Signal | undefined {
+    return this.#rpc.onDetour;
+  }
+
   /**
    * Calls a service of the leader, and of the next one where that one no longer leads: news of who
    * leads ends the wait between two tries, not a pause, so this is not a `retry`.

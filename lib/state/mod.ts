@@ -40,6 +40,7 @@
  * | all of it, as a part of a node, whoever keeps it  | `shared_state.ts`                           |
  * | the same where the members keep it themselves     | `embedded_state.ts`                         |
  * | what programs ask, recorded where the node traces | `traced_engine.ts`                          |
+ * | the epoch and version gates, on the master        | `master_log.ts`                             |
  * | bounds                                            | `limits.ts`                                 |
  *
  * To add a command or a table, see `store/`.
@@ -64,4 +65,5 @@ export {
   type SharedState,
 } from "./shared_state.ts";
 export { embeddedEngine } from "./embedded_state.ts";
-export type { TableKind } from "./store/mod.ts";
+export { MasterLog } from "./master_log.ts";
+export { EPOCH_TABLE, ROLE_ACTIONS_GATE, type TableKind } from "./store/mod.ts";

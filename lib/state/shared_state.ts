@@ -12,6 +12,7 @@ import {
 } from "./access/mod.ts";
 import type { KeyMirror } from "./key_mirror.ts";
 import type { LeaderCalls } from "./leader_calls.ts";
+import type { MasterLog } from "./master_log.ts";
 import type { AgreedTable } from "./part_table.ts";
 import { askShown } from "./access_needs.ts";
 import { WATCHES_PER_TOKEN } from "./limits.ts";
@@ -29,6 +30,8 @@ export interface SharedState extends Part {
   readonly leases: HeldLeases;
   /** Calls system services of the leader. */
   readonly leaderCalls: LeaderCalls;
+  /** The Raft log; absent with the etcd backend. */
+  readonly log?: MasterLog;
   /** Records what programs ask of the state, where the node traces. */
   tracer: CallTracer;
   /**

@@ -112,6 +112,18 @@ export class Tracer implements CallTracer {
     return result;
   }
 
+  job<Result>(
+    how: "enqueue" | "run",
+    queue: string,
+    given: string | undefined,
+    run: (traceparent: string | undefined) => Promise<Result>,
+  ): Promise<Result> {
+    const traceparent = this.#traceOf(given);
+    if (!isSampled(traceparent)) return run(traceparent);
+    const span = this.#open(how === "run" ? "consumer" : "producer", how, queue, traceparent);
+    return endWith(span, run(span.traceparent), () => undefined);
+  }
+
   operate<Answer extends object>(
     operation: string,
     given: string | undefined,

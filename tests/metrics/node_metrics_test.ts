@@ -33,6 +33,7 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     await founder.call("greet");
     await founder.serve("idle", { command: [Deno.execPath(), "--version"] });
     await founder.kv.put("color", "blue");
+    await founder.queue("mail").create();
     const { port } = parseAddress(founder.address);
     using refused = await WireClient.connect(port);
     assertEquals((await refused.ask({ type: "hello", protocol: 0 }))?.["type"], "refuse");

@@ -92,11 +92,11 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   queues: [...CAPABILITY, "workers", "pubsub"],
   transactions: [...CAPABILITY, "queues"],
   bootstrap: [...SERVICES, "security"],
-  client: [...RPC, "rpc", "state", "state/store", "security", "security/rules"],
+  client: [...RPC, "rpc", "queues", "state", "state/store", "security", "security/rules"],
   admin: ADMIN,
   metrics: ["core", "wire", "part"],
   // A client of its own node: that judges what each request may do.
-  http: [...CAPABILITY, "client", "metrics"],
+  http: [...CAPABILITY, "queues", "client", "metrics"],
   // It is told of calls by those who make and serve them, who know no more than an interface.
   tracing: ["core", "rpc", "part", "tracing/spans"],
   tutorial: ["core", "wire", "transport", "membership", "admin"],
@@ -108,10 +108,22 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "etcd",
     "streams",
     "tracing",
+    "queues",
     "security/rules",
     "state/store",
   ],
-  door: ["core", "wire", "state", "etcd", "node", "client", "http", "tracing", "security/rules"],
+  door: [
+    "core",
+    "queues",
+    "wire",
+    "state",
+    "etcd",
+    "node",
+    "client",
+    "http",
+    "tracing",
+    "security/rules",
+  ],
   main: ["cli"],
 };
 
@@ -128,7 +140,8 @@ export function layerOf(path: string): string | undefined {
 
 /** Whether a file may touch no IO, time, randomness or event loop. */
 export function isPure(path: string): boolean {
-  return PURE_LAYERS.has(layerOf(path) ?? "") || PURE_FILES.has(path);
+  return PURE_LAYERS.has(layerOf(path) ?? "") || PURE_FILES.has(path) ||
+    /^lib\/queues\/table\//.test(path);
 }
 
 /** The folder of a file. */

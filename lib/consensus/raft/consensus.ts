@@ -82,6 +82,11 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     this.#replica.tables = names;
   }
 
+  /** On the leader: the replicas that have not said that they know a table. */
+  nodesWithout(table: string): string[] {
+    return this.#leadership?.nodesWithout(table) ?? [];
+  }
+
   /** Whether this node leads. */
   get isLeader(): boolean {
     return this.#replica.role === "leader";

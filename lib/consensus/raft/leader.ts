@@ -124,7 +124,7 @@ export class Leader {
   /** Puts commands into the log, or says why not. */
   propose(proposals: readonly Proposal[]): void {
     for (const { request, data, table, isTableUsed = false } of proposals) {
-      const older = table === undefined || isTableUsed ? [] : this.#nodesWithout(table);
+      const older = table === undefined || isTableUsed ? [] : this.nodesWithout(table);
       if (this.#transfer !== undefined) {
         this.refuse(request, "NOT_MASTER", "Leadership is being handed over");
       } else if (this.#uncommittedBytes >= this.#replica.uncommittedBytes) {
@@ -328,7 +328,7 @@ export class Leader {
   }
 
   /** The other nodes of the configuration that have not said that they know a table. */
-  #nodesWithout(table: string): NodeId[] {
+  nodesWithout(table: string): NodeId[] {
     const { config: { voters, learners }, id } = this.#replica;
     return [...voters, ...learners].filter((node) =>
       node !== id && this.#progress.get(node)?.tables.includes(table) !== true

@@ -109,6 +109,37 @@ export const METRICS: readonly MetricKind[] = [
   { name: "muster_locks_held", type: "gauge", help: "Locks currently held" },
   { name: "muster_watches", type: "gauge", help: "Watches served by this node" },
   {
+    name: "muster_queue_jobs",
+    type: "gauge",
+    help: "Jobs by state: ready, delayed, running or dead (all queue metrics come from the master)",
+    labels: ["queue", "state"],
+  },
+  {
+    name: "muster_queue_events_total",
+    type: "counter",
+    help: "Job events: put, done, failures, crashes, losses or cancelled",
+    labels: ["queue", "event"],
+  },
+  {
+    name: "muster_queue_oldest_age_seconds",
+    type: "gauge",
+    help: "Longest wait among the ready jobs that are next in line",
+    labels: ["queue"],
+  },
+  {
+    name: "muster_queue_bytes",
+    type: "gauge",
+    help: "Size of the waiting, running and dead jobs",
+    labels: ["queue"],
+  },
+  { name: "muster_queue_consumers", type: "gauge", help: "Open consumers", labels: ["queue"] },
+  {
+    name: "muster_queue_paused",
+    type: "gauge",
+    help: "Whether the queue is paused",
+    labels: ["queue"],
+  },
+  {
     name: "muster_calls_total",
     type: "counter",
     help: "Calls served, by service and by `ok` or error code; beyond 64 services per hour, the " +

@@ -1,8 +1,8 @@
 import { type Action, isNonEmptyString, type Need, type Rights } from "../../core/mod.ts";
 import { ROLE_NAME_CHARACTERS, ROLE_RULES, RULE_CHARACTERS } from "./limits.ts";
 
-/** All actions that a rule may begin with. */
-const ACTIONS: ReadonlySet<string> = new Set<Action>([
+/** The actions that version 0.1.0 accepts as it applies a role. This list never changes. */
+const FIRST_ACTIONS: ReadonlySet<string> = new Set<Action>([
   "see",
   "read",
   "write",
@@ -12,6 +12,12 @@ const ACTIONS: ReadonlySet<string> = new Set<Action>([
   "operate",
   "admin",
 ]);
+/** Later actions: add new ones here. On a version without one, its rules allow nothing. */
+const LATER_ACTIONS: readonly Action[] = ["enqueue", "consume"];
+const ACTIONS: ReadonlySet<string> = new Set([...FIRST_ACTIONS, ...LATER_ACTIONS]);
+
+/** Which actions a rule may have: this version's, those of 0.1.0, or any. */
+export type ActionScope = "known" | "first" | "any";
 
 /**
  * The roles that every cluster has. A rule is an action, or an action and the names that it is for:
@@ -20,7 +26,15 @@ const ACTIONS: ReadonlySet<string> = new Set<Action>([
 export const BUILT_IN_ROLES: Readonly<Record<string, readonly string[]>> = {
   admin: ["admin"],
   operator: ["see", "operate"],
-  client: ["see", "read:*", "write:*", "lock:*", "call:*", "offer:*"],
+  client: [
+    "see",
+    "read:*",
+    "write:*",
+    "lock:*",
+    "call:*",
+    "offer:*",
+    ...LATER_ACTIONS.map((action) => `${action}:*`),
+  ],
   "read-only": ["see", "read:*"],
 };
 
@@ -30,7 +44,8 @@ export function isRoleName(name: unknown): name is string {
 }
 
 /** What is wrong with the rules of a role; `undefined` when they are sound. */
-export function ruleFault(rules: unknown): string | undefined {
+export function ruleFault(rules: unknown, scope: ActionScope = "known"): string | undefined {
+  const actions = scope === "first" ? FIRST_ACTIONS : ACTIONS;
   if (!Array.isArray(rules) || rules.length > ROLE_RULES) {
     return `a role must have an array of at most ${ROLE_RULES} rules`;
   }
@@ -39,8 +54,8 @@ export function ruleFault(rules: unknown): string | undefined {
       return `a rule must be a string of at most ${RULE_CHARACTERS} characters`;
     }
     const [action = "", pattern] = partsOf(rule);
-    if (!ACTIONS.has(action)) {
-      return `"${rule}" must start with one of ${[...ACTIONS].join(", ")}`;
+    if (scope !== "any" && !actions.has(action)) {
+      return `"${rule}" must start with one of ${[...actions].join(", ")}`;
     }
     if (pattern?.slice(0, -1).includes("*") === true) {
       return `"${rule}" can have * only at the end`;
@@ -53,10 +68,12 @@ export function ruleFault(rules: unknown): string | undefined {
 export type RoleRecord = readonly [name: string, rules: readonly string[]];
 
 /** What is wrong with a role; `undefined` when it is sound, and not built in. */
-export function roleFault(role: unknown): string | undefined {
+export function roleFault(role: unknown, scope: ActionScope = "known"): string | undefined {
   const [name, rules] = Array.isArray(role) ? role : [];
   if (!isRoleName(name)) return "a role name must consist of letters, digits and dashes";
-  return Object.hasOwn(BUILT_IN_ROLES, name) ? `the role "${name}" is built in` : ruleFault(rules);
+  return Object.hasOwn(BUILT_IN_ROLES, name)
+    ? `the role "${name}" is built in`
+    : ruleFault(rules, scope);
 }
 
 /** What rules allow together; there are no denials, so that their order means nothing. */

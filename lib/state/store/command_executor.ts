@@ -135,6 +135,8 @@ export interface Tables {
   readonly sessions: SessionTable;
   /** Strings that tables keep outside their index, such as job bodies. */
   readonly blobs: Blobs;
+  /** Another table of the same state, for a command that spans tables. Not during `make`. */
+  table(name: string): object | undefined;
   /** What all tables of the state count against `STATE_BYTES`. */
   readonly bytes: number;
 }

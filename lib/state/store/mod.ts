@@ -147,6 +147,8 @@
  * | old history, forgotten                              | `compaction.ts`                           |
  * | snapshots: written and read; their chunks           | `snapshot.ts`, `snapshot_chunk.ts`        |
  * | strings that tables keep outside their index        | `blobs.ts`                                |
+ * | key changes within another table's command          | `staged_keys.ts`                          |
+ * | the cluster's epoch; version gates                  | `epoch_table.ts`, `feature_gate.ts`       |
  * | bounds                                              | `limits.ts`                               |
  *
  * @module
@@ -175,6 +177,7 @@ export { bad, checkKey, checkPut, CommandError, RESERVED_PREFIX } from "./checks
 export { HIGHEST_REVISION } from "./replicated_keys.ts";
 export type { CommandRule, ReplicatedTable, TableKind } from "./replicated_table.ts";
 export {
+  malformed,
   sectionOf,
   type SnapshotChunk,
   type SnapshotContents,
@@ -202,7 +205,10 @@ export type { LockTable } from "./lock_table.ts";
 export type { RememberedOutcome, Session, SessionTable } from "./session_table.ts";
 export { type CommandExecutor, leaseNotFound, type Tables } from "./command_executor.ts";
 export { holds } from "./transaction.ts";
-export { jsonBytes } from "./json_value.ts";
+export { EPOCH_TABLE, epochOf } from "./epoch_table.ts";
+export { featureGate, ROLE_ACTIONS_GATE } from "./feature_gate.ts";
+export { type KeyChanges, stageKeys } from "./staged_keys.ts";
+export { jsonBytes, jsonEquals } from "./json_value.ts";
 export {
   type LeaseInfo,
   type ListOptions,

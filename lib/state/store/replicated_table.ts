@@ -68,6 +68,8 @@ export interface ReplicatedTable {
    * @returns the result: JSON whose `type` tells it apart.
    */
   apply(command: { readonly type: string }, executor: CommandExecutor): object | CommandError;
+  /** Called by `advance`: a restore or a forced cluster may have lost acknowledged writes. */
+  advanced?(): void;
   /**
    * What a snapshot of this moment holds of the table, by `sections`. It must not change when later
    * commands are applied while it is read.

@@ -167,7 +167,7 @@ export class State {
 
   /** The replicated table of that name, to be read. */
   table(name: string): ReplicatedTable | undefined {
-    return this.#tables.all.find(({ kind }) => kind.name === name)?.table;
+    return this.#tables.table(name);
   }
 
   /** Reads a key: linearizable after a read index, otherwise possibly stale. */
@@ -390,6 +390,7 @@ export class State {
     const result = this.#tables.all[known.index]?.table.apply(command, executor);
     if (result instanceof CommandError) return { applied: this.#failed(result), readBytes: 0 };
     const { events, bulkDeletes, expiry, readBytes, hasAdvanced } = executor;
+    if (hasAdvanced) { for (const { table } of this.#tables.all) table.advanced?.(); }
     const outcome: Outcome = { ok: true, revision: this.revision, result: result as CommandResult };
     return {
       applied: { ...this.#unchanged(outcome), events, bulkDeletes, expiry, hasAdvanced },

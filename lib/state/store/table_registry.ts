@@ -145,6 +145,10 @@ export class StateTables implements Tables {
     this.#counted = this.all.map(({ table }) => table).filter((table) => table.bytes !== undefined);
   }
 
+  table(name: string): ReplicatedTable | undefined {
+    return this.all.find(({ kind }) => kind.name === name)?.table;
+  }
+
   /** Notes that a command was applied to a further table. */
   use(table: string): void {
     if (this.used.has(table)) return;

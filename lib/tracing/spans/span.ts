@@ -1,7 +1,7 @@
 import type { Millis } from "../../core/mod.ts";
 
 /** What a span is to the one above it, by OpenTelemetry's numbers: it answers, or it asks. */
-export const SPAN_KINDS = { server: 2, client: 3 } as const;
+export const SPAN_KINDS = { server: 2, client: 3, producer: 4, consumer: 5 } as const;
 
 /** A piece of work that has ended, and belongs to a trace. */
 export interface Span {

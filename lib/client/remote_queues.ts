@@ -1,0 +1,27 @@
+import { ClusterError, type Json } from "../core/mod.ts";
+import { QUEUE_SERVICE, type QueueEngine, waitOf } from "../queues/protocol/mod.ts";
+import type { FailoverClient } from "./failover_client.ts";
+
+/** Milliseconds for which one member may be silent before another is asked. */
+const TRY_MS = 1_000;
+
+/** The cluster's queue engine, as a client reaches it through any member. */
+export function remoteQueues(client: FailoverClient): QueueEngine {
+  return {
+    async execute(request, { timeoutMs, signal, traceparent }): Promise<never> {
+      const patience = { timeoutMs, tryMs: TRY_MS, signal, traceparent };
+      try {
+        return await client.askMaster(
+          QUEUE_SERVICE,
+          request as unknown as Json,
+          patience,
+          waitOf(request),
+        ) as never;
+      } catch (error) {
+        if (!(error instanceof ClusterError) || error.code !== "UNKNOWN_SERVICE") throw error;
+        const message = `Queues need a newer version of Muster: ${error.message}`;
+        throw new ClusterError("NOT_READY", message, { details: error.details ?? {} });
+      }
+    },
+  };
+}

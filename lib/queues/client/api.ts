@@ -1,0 +1,159 @@
+import type { ClusterError, Json, Millis } from "../../core/mod.ts";
+import type { AskOptions } from "../../state/access/mod.ts";
+import type {
+  Delivery,
+  EnqueuedJob,
+  JobEffects,
+  JobInfo,
+  JobOptions,
+  JobPage,
+  JobState,
+  NewJob,
+  QueueInfo,
+  QueueOptions,
+  ScheduleInfo,
+  ScheduleOptions,
+} from "../protocol/mod.ts";
+
+/** Queues and schedules, the same on a node and on a client. */
+export interface QueueAccess {
+  /** A handle for a queue; nothing is sent yet. `Body` is not checked at run time. */
+  queue<Body = Json>(name: string): Queue<Body>;
+  /** All queues. */
+  queues(options?: AskOptions): Promise<QueueInfo[]>;
+  /** A handle for a schedule; nothing is sent yet. */
+  schedule(name: string): Schedule;
+  /** All schedules. */
+  schedules(options?: AskOptions): Promise<ScheduleInfo[]>;
+}
+
+/** Jobs by id, or all that are in a state when the operation begins. */
+export type JobFilter = { ids: string[] } | {
+  state: "ready" | "delayed" | "dead";
+  onProgress?: (count: number, total: number) => void;
+};
+
+/**
+ * A durable job queue. Requests are retried across failovers for 10 s unless `timeoutMs` says
+ * otherwise (at most 30 s), and fail with `QUEUE_NOT_FOUND` until the queue is created.
+ */
+export interface Queue<Body = Json> {
+  /** Its name. */
+  readonly name: string;
+  /** Creates it. `QUEUE_EXISTS` if it exists with other values for the given options. */
+  create(options?: Partial<QueueOptions>): Promise<QueueInfo>;
+  /** Changes the given options. */
+  alter(options: Partial<QueueOptions>): Promise<QueueInfo>;
+  /** Its settings and statistics. */
+  show(): Promise<QueueInfo>;
+  /** Stops deliveries. Puts still succeed. */
+  pause(): Promise<QueueInfo>;
+  /** Resumes deliveries. */
+  resume(): Promise<QueueInfo>;
+  /** Deletes it, and returns the number of jobs lost. `QUEUE_IN_USE` if any, unless forced. */
+  delete(options?: { force?: boolean }): Promise<number>;
+  /**
+   * Enqueues a job, once however often the request is retried.
+   *
+   * @throws {ClusterError} `QUEUE_FULL`, `NO_SPACE`, `TOO_LARGE`; with `outcome: "unknown"` in its
+   * details if the job may have been enqueued.
+   */
+  put(body: Body, options?: JobOptions & AskOptions): Promise<EnqueuedJob>;
+  /** Enqueues up to 1,000 jobs, of about 512 KiB together: all of them or none. */
+  putMany(
+    jobs: readonly (Omit<NewJob, "body"> & { body: Body })[],
+    options?: AskOptions,
+  ): Promise<EnqueuedJob[]>;
+  /**
+   * Waits for a job's result, by default without a time limit and through outages.
+   *
+   * @throws {ClusterError} `JOB_FAILED` if it is dead or cancelled, `JOB_NOT_FOUND`, `TIMEOUT`.
+   */
+  result(id: string, options?: AskOptions): Promise<Json>;
+  /** Describes a job. */
+  job(id: string): Promise<JobInfo>;
+  /** Lists jobs without taking them. Default: the first 20 that are ready. */
+  peek(
+    options?: { state?: keyof QueueInfo["counts"]; after?: string; limit?: number },
+  ): Promise<JobPage>;
+  /** Cancels a job and returns its state. A running job is signalled, and never retried. */
+  cancel(id: string): Promise<JobState>;
+  /** Makes dead (default) or delayed jobs ready now, and returns their number. */
+  retry(filter?: JobFilter): Promise<number>;
+  /** Moves jobs to another queue, where dead ones become ready, and returns their number. */
+  move(to: string, filter: JobFilter): Promise<number>;
+  /** Deletes jobs, and returns their number. */
+  purge(filter: JobFilter): Promise<number>;
+  /**
+   * Runs a handler for each job until the worker is closed. What it returns is the job's result; if
+   * it throws, the attempt fails, and with an error whose `code` is `REJECT` the job is dead.
+   */
+  work(handler: (job: Job<Body>) => unknown, options?: WorkOptions): QueueWorker;
+}
+
+/** How a worker runs. */
+export interface WorkOptions {
+  /** Jobs that it runs at once, up to 1,000. Default 1. */
+  concurrency?: number | undefined;
+  /** Told of outages, lost leases, refused settlements, and the error that stops the worker. */
+  onError?: ((error: ClusterError) => void) | undefined;
+}
+
+/** A consumer that runs jobs, and reconnects by itself. */
+export interface QueueWorker extends AsyncDisposable {
+  /**
+   * Resolves once it is closed. Rejects if it cannot go on (`QUEUE_NOT_FOUND`, `FORBIDDEN`);
+   * without `onError` or a handler here, that is an unhandled rejection.
+   */
+  readonly closed: Promise<void>;
+  /**
+   * Takes no more jobs and waits for the running ones. After `timeoutMs` (default 10 s) it aborts
+   * their signals and releases them, which costs them no attempt.
+   */
+  close(options?: { timeoutMs?: Millis }): Promise<void>;
+}
+
+/** A job that this process holds. Its methods fail with `NOT_HELD` once it no longer does. */
+export interface Job<Body = Json> extends Readonly<Omit<Delivery, "body">> {
+  /** Its queue's name. */
+  readonly queue: string;
+  /** What was enqueued. */
+  readonly body: Body;
+  /**
+   * Aborted on cancellation, run timeout, loss of the lease, or shutdown. After that, returning
+   * from the handler no longer marks the job done.
+   */
+  readonly signal: AbortSignal;
+  /** Runs `action` unless an earlier attempt did, and saves its JSON value in the checkpoint. */
+  step<T>(name: string, action: () => T | Promise<T>): Promise<T>;
+  /** Replaces the checkpoint, which later attempts receive. At most 64 KiB. */
+  save(checkpoint: Json): Promise<void>;
+  /** Reports progress, for `Queue.job` to show. At most 1 KiB. */
+  progress(progress: Json): Promise<void>;
+  /** Marks it done, atomically with `then`. If that fails (`COMPARE_FAILED`), it stays held. */
+  done(result?: Json, options?: { then?: JobEffects }): Promise<void>;
+  /** Fails this attempt. */
+  fail(error?: unknown): Promise<void>;
+  /** Returns it to the queue without counting an attempt. */
+  release(options?: { delayMs?: Millis }): Promise<void>;
+  /** Makes it dead without further attempts. */
+  dead(error?: unknown): Promise<void>;
+}
+
+/** Enqueues a job at each occurrence of a cron expression or an interval. */
+export interface Schedule {
+  /** Its name. */
+  readonly name: string;
+  /** Creates or replaces it. Setting the same timing again keeps its next run. */
+  set(options: ScheduleOptions): Promise<ScheduleInfo>;
+  /** Its definition and history. */
+  show(): Promise<ScheduleInfo>;
+  /** Enqueues its job now. */
+  run(): Promise<EnqueuedJob>;
+  /** Stops it. */
+  pause(): Promise<ScheduleInfo>;
+  /** Restarts it from now. */
+  resume(): Promise<ScheduleInfo>;
+  /** Deletes it. */
+  remove(): Promise<void>;
+}

@@ -1,0 +1,127 @@
+import { ClusterError, DRAIN_MS, type Millis, sleep, type Timer } from "../../core/mod.ts";
+import type { Settlement } from "../protocol/mod.ts";
+import type { QueueWorker, WorkOptions } from "./api.ts";
+import { ConsumerSession, RETRY_PAUSE_MS, type SessionOwner } from "./consumer_session.ts";
+import type { HeldJob } from "./held_job.ts";
+import type { Requester } from "./requester.ts";
+
+/** How long a closing worker waits for aborted handlers before it releases their jobs anyway. */
+const ABORT_GRACE_MS = 1_000;
+
+/** What a worker does. */
+export interface WorkerPlan extends Pick<WorkOptions, "onError"> {
+  /** The queue's name. */
+  readonly queue: string;
+  /** Runs one job. */
+  readonly handler: (job: HeldJob) => unknown;
+  /** How many jobs may run at once just now. */
+  readonly concurrency: () => number;
+  /** The service that the handler calls, if the worker serves a queue's `to`. */
+  readonly service?: string;
+}
+
+/** Runs jobs under one lease after another. */
+export class JobWorker implements QueueWorker, SessionOwner {
+  readonly queue: string;
+  readonly requester: Requester;
+  readonly closed: Promise<void>;
+  /** Resolves when `closed` settles, with its error. */
+  readonly stopped: Promise<ClusterError | undefined>;
+  readonly #plan: WorkerPlan;
+  /** The current session, and earlier ones whose handlers are still stopping. */
+  readonly #sessions = new Set<ConsumerSession>();
+  readonly #closing = new AbortController();
+  readonly #timers: Timer[] = [];
+  #running = 0;
+
+  /** Starts at once. */
+  constructor(requester: Requester, plan: WorkerPlan) {
+    this.queue = plan.queue;
+    this.requester = requester;
+    this.#plan = plan;
+    this.stopped = this.#consume().finally(async () => {
+      await Promise.all(Array.from(this.#sessions, ({ ended }) => ended));
+      for (const timer of this.#timers) timer.cancel();
+    });
+    this.closed = this.stopped.then((error) => error && Promise.reject(error));
+    if (plan.onError !== undefined) this.closed.catch(() => {});
+  }
+
+  freeSlots(): number {
+    return this.#plan.concurrency() - this.#running;
+  }
+
+  async run(job: HeldJob): Promise<Settlement | undefined> {
+    this.#running++;
+    const settlement = await job.run(this.#plan.handler);
+    this.#running--;
+    if (this.#sessions.size > 1) this.refresh();
+    return settlement;
+  }
+
+  report(error: ClusterError): void {
+    // An exception of the callback must not break the worker's bookkeeping.
+    queueMicrotask(() => this.#plan.onError?.(error));
+  }
+
+  /** Looks for free slots again. */
+  refresh(): void {
+    for (const session of this.#sessions) session.schedule();
+  }
+
+  async close({ timeoutMs = DRAIN_MS }: { timeoutMs?: Millis } = {}): Promise<void> {
+    const { clock } = this.requester;
+    this.#closing.abort();
+    for (const session of this.#sessions) {
+      const reason = new ClusterError("SHUTTING_DOWN", "The worker is closing");
+      session.retire();
+      if (timeoutMs === Infinity) continue;
+      this.#timers.push(
+        clock.setTimer(timeoutMs, () => session.retire(reason)),
+        clock.setTimer(timeoutMs + ABORT_GRACE_MS, () => session.end()),
+      );
+    }
+    await this.stopped;
+  }
+
+  /** Stops without waiting for handlers. */
+  abandon(): void {
+    this.#closing.abort();
+    for (const session of this.#sessions) session.end();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  async #consume(): Promise<ClusterError | undefined> {
+    const { signal } = this.#closing;
+    while (!signal.aborted) {
+      const error = await this.#runSession().catch((thrown) => thrown as ClusterError);
+      if (error === undefined || signal.aborted) break;
+      this.report(error);
+      if (!error.retryable && error.code !== "LEASE_NOT_FOUND") {
+        void this.close();
+        return error;
+      }
+      await sleep(this.requester.clock, RETRY_PAUSE_MS, signal);
+    }
+    return undefined;
+  }
+
+  async #runSession(): Promise<ClusterError | undefined> {
+    const { queue, service } = this.#plan;
+    const { signal } = this.#closing;
+    const askedAt = this.requester.clock.now();
+    const opened = await this.requester.ask({
+      op: "open",
+      queue,
+      ...service !== undefined && { service },
+    }, { signal });
+    const session = new ConsumerSession(this, opened, askedAt);
+    this.#sessions.add(session);
+    void session.ended.then(() => this.#sessions.delete(session));
+    if (signal.aborted) session.retire();
+    return await session.retired;
+  }
+}

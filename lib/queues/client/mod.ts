@@ -1,0 +1,18 @@
+/**
+ * The queue API that programs use, over any engine. It runs on Deno and Node.js.
+ *
+ * | owns                                      | file                  |
+ * |-------------------------------------------|-----------------------|
+ * | the public interfaces                     | `api.ts`              |
+ * | queue and schedule handles                | `queue_client.ts`     |
+ * | copying, validating and sending requests  | `requester.ts`        |
+ * | a worker: slots, reconnecting, closing    | `job_worker.ts`       |
+ * | one lease: takes, settlements, heartbeats | `consumer_session.ts` |
+ * | one delivery: signal, steps, outcome      | `held_job.ts`         |
+ *
+ * @module
+ */
+export type * from "./api.ts";
+export type { HeldJob } from "./held_job.ts";
+export type { JobWorker, WorkerPlan } from "./job_worker.ts";
+export { QueueClient } from "./queue_client.ts";

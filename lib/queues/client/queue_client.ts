@@ -1,0 +1,186 @@
+import {
+  checkCallback,
+  ClusterError,
+  DRAIN_MS,
+  isInteger,
+  type Json,
+  type Millis,
+  type Ports,
+  sleep,
+} from "../../core/mod.ts";
+import type { AskOptions } from "../../state/access/mod.ts";
+import {
+  BATCH_JOBS,
+  type EnqueuedJob,
+  type JobInfo,
+  MAX_WAIT_MS,
+  type NewJob,
+  type QueueEngine,
+  type QueueInfo,
+  type QueueRequest,
+  type ScheduleInfo,
+} from "../protocol/mod.ts";
+import type { JobFilter, Queue, QueueAccess, Schedule } from "./api.ts";
+import { RETRY_PAUSE_MS } from "./consumer_session.ts";
+import type { HeldJob } from "./held_job.ts";
+import { JobWorker, type WorkerPlan } from "./job_worker.ts";
+import { Requester } from "./requester.ts";
+
+/** How long a request is retried by default: several failovers fit into it. */
+const REQUEST_MS = 10_000;
+/** What a poll for a result may take beyond its wait. */
+const POLL_MARGIN_MS = 1_000;
+
+/** The queue API over an engine, local or remote. It keeps track of its workers. */
+export class QueueClient implements QueueAccess {
+  /** Wraps each run of a handler, for tracing. */
+  around: (job: HeldJob, handler: WorkerPlan["handler"]) => unknown = (job, handler) =>
+    handler(job);
+  readonly #requester: Requester;
+  readonly #workers = new Set<JobWorker>();
+  readonly #stopped = new AbortController();
+
+  /** The engine must retry requests until their time is over. */
+  constructor(
+    ports: Pick<Ports, "clock" | "ids">,
+    engine: QueueEngine,
+    timeoutMs: Millis = REQUEST_MS,
+  ) {
+    this.#requester = new Requester(ports, engine, timeoutMs);
+  }
+
+  queue<Body = Json>(queue: string): Queue<Body> {
+    const requester = this.#requester;
+    const putMany = async (
+      jobs: readonly unknown[],
+      options?: AskOptions,
+    ): Promise<EnqueuedJob[]> => {
+      const requestId = requester.nextId();
+      return (await requester.ask({ op: "put", queue, jobs: jobs as NewJob[], requestId }, options))
+        .jobs;
+    };
+    return {
+      name: queue,
+      create: (options = {}) => requester.ask({ op: "create", queue, options }),
+      alter: (options) => requester.ask({ op: "alter", queue, options }),
+      show: () => requester.ask({ op: "show", queue }),
+      pause: () => requester.ask({ op: "pause", queue }),
+      resume: () => requester.ask({ op: "resume", queue }),
+      delete: async (options) => (await requester.ask({ ...options, op: "delete", queue })).count,
+      put: async (body, { signal, timeoutMs, traceparent, ...options } = {}) =>
+        (await putMany([{ ...options, body }], { signal, timeoutMs, traceparent }))[
+          0
+        ] as EnqueuedJob,
+      putMany,
+      result: (id, options = {}) => this.#result(queue, id, options),
+      job: (id) => requester.ask({ op: "job", queue, id }),
+      peek: (options) => requester.ask({ ...options, op: "peek", queue }),
+      cancel: async (id) => (await requester.ask({ op: "cancel", queue, id })).state,
+      retry: (filter = { state: "dead" }) => this.#inBatches({ op: "retry", queue }, filter),
+      move: (to, filter) => this.#inBatches({ op: "move", queue, to }, filter),
+      purge: (filter) => this.#inBatches({ op: "purge", queue }, filter),
+      work: (handler, { concurrency = 1, onError } = {}) => {
+        checkCallback("handler", handler);
+        if (onError !== undefined) checkCallback("onError", onError);
+        if (!isInteger(concurrency, 1, BATCH_JOBS)) {
+          throw new RangeError(`Invalid concurrency ${concurrency}: expected 1 to ${BATCH_JOBS}`);
+        }
+        const run = handler as (job: unknown) => unknown;
+        return this.startWorker({ queue, handler: run, concurrency: () => concurrency, onError });
+      },
+    };
+  }
+
+  async queues(options?: AskOptions): Promise<QueueInfo[]> {
+    return (await this.#requester.ask({ op: "list" }, options)).queues;
+  }
+
+  schedule(name: string): Schedule {
+    const requester = this.#requester;
+    return {
+      name,
+      set: (options) => requester.ask({ op: "schedule-set", name, options }),
+      show: () => requester.ask({ op: "schedule-show", name }),
+      run: () => requester.ask({ op: "schedule-run", name, requestId: requester.nextId() }),
+      pause: () => requester.ask({ op: "schedule-pause", name }),
+      resume: () => requester.ask({ op: "schedule-resume", name }),
+      remove: async () => void await requester.ask({ op: "schedule-remove", name }),
+    };
+  }
+
+  async schedules(options?: AskOptions): Promise<ScheduleInfo[]> {
+    return (await this.#requester.ask({ op: "schedule-list" }, options)).schedules;
+  }
+
+  /** Starts a worker that ends with this client. */
+  startWorker(plan: WorkerPlan): JobWorker {
+    this.#stopped.signal.throwIfAborted();
+    const worker = new JobWorker(this.#requester, {
+      ...plan,
+      handler: (job) => this.around(job, plan.handler),
+    });
+    this.#workers.add(worker);
+    void worker.stopped.then(() => this.#workers.delete(worker));
+    return worker;
+  }
+
+  /** Closes all workers; `undefined` if there are none to wait for. */
+  drain(timeoutMs: Millis = DRAIN_MS): Promise<unknown> | undefined {
+    if (this.#workers.size === 0) return undefined;
+    return Promise.all(Array.from(this.#workers, (worker) => worker.close({ timeoutMs })));
+  }
+
+  /** Stops workers and waits for results at once. */
+  stop(): void {
+    this.#stopped.abort(new ClusterError("SHUTTING_DOWN", "The node or client has stopped"));
+    for (const worker of this.#workers) worker.abandon();
+  }
+
+  async #result(
+    queue: string,
+    id: string,
+    { timeoutMs = Infinity, signal }: AskOptions,
+  ): Promise<Json> {
+    const { clock } = this.#requester;
+    const deadline = clock.now() + timeoutMs;
+    do {
+      const waitMs = Math.max(0, Math.ceil(Math.min(MAX_WAIT_MS, deadline - clock.now())));
+      try {
+        const options = { signal, timeoutMs: waitMs + POLL_MARGIN_MS };
+        const job = await this.#requester.ask({ op: "result", queue, id, waitMs }, options);
+        if (job.state === "done") return job.result ?? null;
+        if (job.state === "dead" || job.state === "cancelled") throw jobFailed(job);
+      } catch (error) {
+        if (!(error instanceof ClusterError) || !error.retryable || clock.now() >= deadline) {
+          throw error;
+        }
+        await sleep(clock, RETRY_PAUSE_MS, signal, this.#stopped.signal);
+        this.#stopped.signal.throwIfAborted();
+      }
+    } while (clock.now() < deadline);
+    throw new ClusterError("TIMEOUT", `Job ${id} did not finish within ${timeoutMs} ms`);
+  }
+
+  /** Stops at the number of jobs that it found at first, so that it ends while producers go on. */
+  async #inBatches(
+    request: QueueRequest<"retry" | "move" | "purge">,
+    filter: JobFilter,
+  ): Promise<number> {
+    const { onProgress, ...selection } = { ...filter } as Extract<JobFilter, { state: string }>;
+    let count = 0;
+    for (let total = Infinity; count < total;) {
+      const limit = Math.min(BATCH_JOBS, total - count);
+      const batch = await this.#requester.ask({ ...selection, ...request, limit });
+      count += batch.count;
+      total = Math.min(total, count + batch.remaining);
+      onProgress?.(count, total);
+    }
+    return count;
+  }
+}
+
+function jobFailed({ id, state, reason, error }: JobInfo): ClusterError {
+  const fate = state === "dead" ? `is dead (${reason})` : "was cancelled";
+  const message = `Job ${id} ${fate}${error === undefined ? "" : `: ${error}`}`;
+  return new ClusterError("JOB_FAILED", message, { details: { id, state, reason } });
+}

@@ -1,0 +1,97 @@
+import {
+  checkSignal,
+  type Clock,
+  ClusterError,
+  isInteger,
+  messageOf,
+  type Millis,
+  type Ports,
+  SharedTurns,
+} from "../../core/mod.ts";
+import type { AskOptions } from "../../state/access/mod.ts";
+import {
+  parseQueueRequest,
+  type QueueEngine,
+  type QueueReply,
+  type QueueRequest,
+  REQUEST_WINDOW_MS,
+  waitOf,
+} from "../protocol/mod.ts";
+
+/**
+ * Copies a program's request as it would travel, and validates it.
+ *
+ * @throws {ClusterError} `BAD_REQUEST` or `TOO_LARGE`.
+ */
+export function copyRequest<Request extends QueueRequest>(request: Request): Request {
+  let text: string;
+  try {
+    text = JSON.stringify(request);
+    if (text.includes("null")) JSON.stringify(request, refuseNonFinite);
+  } catch (cause) {
+    throw new ClusterError("BAD_REQUEST", `The value is not JSON: ${messageOf(cause)}`, { cause });
+  }
+  return parseQueueRequest(JSON.parse(text)) as Request;
+}
+
+function refuseNonFinite(_key: string, value: unknown): unknown {
+  if (typeof value === "number" && !Number.isFinite(value)) {
+    throw new TypeError(`it contains ${value}`);
+  }
+  return value;
+}
+
+/** Sends a program's requests to an engine that retries them. */
+export class Requester {
+  /** The clock of this process. */
+  readonly clock: Clock;
+  readonly #ids: Ports["ids"];
+  readonly #engine: QueueEngine;
+  readonly #timeoutMs: Millis;
+  readonly #turns: SharedTurns;
+  #prefix: string | undefined;
+  #requests = 0;
+
+  /** `timeoutMs` applies to requests that have none of their own. */
+  constructor(
+    { clock, ids }: Pick<Ports, "clock" | "ids">,
+    engine: QueueEngine,
+    timeoutMs: Millis,
+  ) {
+    this.clock = clock;
+    this.#ids = ids;
+    this.#engine = engine;
+    this.#timeoutMs = timeoutMs;
+    this.#turns = new SharedTurns(clock);
+  }
+
+  /** A request id that no other process uses. */
+  nextId(): string {
+    return `${this.#prefix ??= this.#ids.next()}.${++this.#requests}`;
+  }
+
+  /** Copies, validates and sends a request. */
+  async ask<Request extends QueueRequest>(
+    request: Request,
+    options?: AskOptions,
+  ): Promise<QueueReply<Request["op"]>> {
+    return await this.send(copyRequest(request), options);
+  }
+
+  /** Sends a valid request that shares no object with the program. */
+  async send<Request extends QueueRequest>(
+    request: Request,
+    options: AskOptions = {},
+  ): Promise<QueueReply<Request["op"]>> {
+    const { timeoutMs = this.#timeoutMs + waitOf(request), signal, traceparent } = options;
+    checkSignal(signal);
+    if (!isInteger(timeoutMs, 1)) {
+      throw new RangeError(`Invalid timeoutMs ${timeoutMs}: expected a positive integer`);
+    }
+    if (signal?.aborted) {
+      throw new ClusterError("CANCELLED", "The request was cancelled", { cause: signal.reason });
+    }
+    const caller = { timeoutMs: Math.min(timeoutMs, REQUEST_WINDOW_MS / 2), signal, traceparent };
+    return await this.#turns.take(() => this.#engine.execute(request, caller));
+  }
+}

@@ -1,0 +1,60 @@
+import type { Millis, NodeId } from "../../core/mod.ts";
+
+/** Clocks that differ by more than this disagree; a larger change of the median is a jump. */
+export const CLOCK_TOLERANCE_MS = 5_000;
+/** How long expiry and schedules stay suspended after a jump: longer than clients retry a put. */
+export const CLOCK_SETTLE_MS = 60_000;
+
+/** The cluster's time at one moment. */
+export interface TimeReading {
+  /** Milliseconds since 1970. */
+  readonly now: Millis;
+  /** The last trusted time, present only while the clocks are in doubt. */
+  readonly frozenAt?: Millis;
+}
+
+/**
+ * The median of the voters' wall clocks, as the master estimates it. It is not forced to be
+ * monotonic: after one leap forward, that would freeze every delay.
+ */
+export class ClusterTime {
+  /** Each other voter's wall clock minus this node's monotonic clock. */
+  readonly offsets: Map<NodeId, Millis> = new Map();
+  /** What an operator should know about the clocks at the last reading. */
+  problem: "skew" | "disagreement" | "jump" | undefined;
+  #median: Millis | undefined;
+  #settledAt: Millis = -Infinity;
+  #trusted: Millis;
+
+  /** Starts from the last trusted time in the log. */
+  constructor(trusted: Millis) {
+    this.#trusted = trusted;
+  }
+
+  /** Reads the time, given this node's two clocks and the number of voters. */
+  read(monotonic: Millis, wall: Millis, voters: number): TimeReading {
+    const offsets = [wall - monotonic, ...this.offsets.values()].sort((a, b) => a - b);
+    const low = offsets[(offsets.length - 1) >> 1] as Millis;
+    const high = offsets[offsets.length >> 1] as Millis;
+    // Of two middle clocks that disagree, believe the one that continues the time so far.
+    const expected = this.#median ?? this.#trusted - monotonic;
+    const median = agree(low, high) || expected - low <= high - expected ? low : high;
+    if (!agree(median, this.#median ?? median)) this.#settledAt = monotonic + CLOCK_SETTLE_MS;
+    this.#median = median;
+    const now = Math.max(0, Math.round(monotonic + median));
+    const agreeing = offsets.filter((offset) => agree(offset, median)).length;
+    const hasMajority = agreeing > voters / 2;
+    if (monotonic < this.#settledAt) this.problem = "jump";
+    else if (agreeing === offsets.length) this.problem = undefined;
+    else this.problem = hasMajority ? "skew" : "disagreement";
+    if (!hasMajority || this.problem === "jump") {
+      return { now, frozenAt: Math.min(now, this.#trusted) };
+    }
+    this.#trusted = now;
+    return { now };
+  }
+}
+
+function agree(a: Millis, b: Millis): boolean {
+  return Math.abs(a - b) <= CLOCK_TOLERANCE_MS;
+}

@@ -1,0 +1,192 @@
+import {
+  ClusterError,
+  isInDoubt,
+  isJsonObject,
+  type Json,
+  type Millis,
+  retry,
+} from "../../core/mod.ts";
+import type { SystemServices } from "../../rpc/mod.ts";
+import { Doubt, type LeaderCalls } from "../../state/mod.ts";
+import { callerOf, needsOfQueueRequest } from "../authorization.ts";
+import {
+  parseQueueRequest,
+  type QueueCaller,
+  type QueueEngine,
+  type QueueInfo,
+  type QueueReply,
+  type QueueRequest,
+  REQUEST_WINDOW_MS,
+  waitOf,
+} from "../protocol/mod.ts";
+import type { Stamp } from "../table/mod.ts";
+import { Housekeeping } from "./housekeeping.ts";
+import { describeQueue, executeOnMaster } from "./master_requests.ts";
+import { type EngineContext, MasterTerm } from "./master_term.ts";
+import { CLOCK_SERVICE } from "./voter_clocks.ts";
+
+/** The system service by which members pass queue requests to the master. */
+const MASTER_SERVICE = "muster.queue-master";
+/** The pause before a request is sent again: an election takes tens of milliseconds. */
+const RETRY_MS = 20;
+
+/** Queues in the cluster's own Raft log. Any member takes a request; the master executes it. */
+export class EmbeddedQueues implements QueueEngine {
+  /** What members ask of each other. */
+  readonly services: SystemServices;
+  readonly #context: EngineContext;
+  readonly #leaderCalls: LeaderCalls;
+  readonly #stopped = new AbortController();
+  /** Aborted when the master or the path to it changes: requests in flight may get no answer. */
+  #sameMaster = new AbortController();
+  #leading = new AbortController();
+  #starting: Promise<MasterTerm> | undefined;
+  #term: MasterTerm | undefined;
+
+  /** Costs nothing until queues are used. */
+  constructor(context: EngineContext, leaderCalls: LeaderCalls) {
+    const { consensus, table, node: { ports: { clock } } } = context;
+    this.#context = context;
+    this.#leaderCalls = leaderCalls;
+    this.services = {
+      [CLOCK_SERVICE]: { from: "member", serve: () => clock.wallTime() },
+      [MASTER_SERVICE]: {
+        from: "member",
+        needs: (body) => needsOfQueueRequest(parseForwarded(body).request),
+        serve: (body, call) => {
+          const { request, origin } = parseForwarded(body);
+          return this.#executeHere(request, {
+            ...callerOf(request, call, clock),
+            ...origin,
+          }) as Promise<Json>;
+        },
+      },
+    };
+    consensus.onLeading.subscribe((isLeading) => isLeading || this.#endTerm());
+    consensus.onApplied.subscribe(() => {
+      if (this.#starting !== undefined || !consensus.isLeading) return;
+      if (table.copy.catalog.record.epochs.length > 0) this.#beginTerm().catch(() => {});
+    });
+    const resend = (): void => {
+      this.#sameMaster.abort();
+      this.#sameMaster = new AbortController();
+    };
+    leaderCalls.onDetour?.subscribe(resend);
+    consensus.onChange.subscribe(({ leader }, previous) => {
+      if (leader !== undefined && leader !== previous.leader) resend();
+    });
+  }
+
+  async execute<Request extends QueueRequest>(
+    request: Request,
+    caller: QueueCaller,
+  ): Promise<QueueReply<Request["op"]>> {
+    const { consensus, node: { ports: { clock } } } = this.#context;
+    const giveUpAt = clock.now() + Math.min(caller.timeoutMs, REQUEST_WINDOW_MS / 2);
+    const doubt = new Doubt();
+    const attempt = (): Promise<unknown> => {
+      const timeoutMs = Math.max(1, Math.ceil(giveUpAt - clock.now()));
+      return consensus.isLeading
+        ? this.#executeHere(request, { ...caller, timeoutMs })
+        : this.#forward(request, caller, timeoutMs);
+    };
+    const mayPass = (error: unknown): boolean => {
+      doubt.isUnknown ||= isInDoubt(error);
+      return error instanceof ClusterError && error.retryable;
+    };
+    const signals = [caller.signal, this.#stopped.signal];
+    try {
+      const options = {
+        pauseMs: RETRY_MS,
+        longestPauseMs: 5 * RETRY_MS,
+        giveUpAt,
+        signals,
+        mayPass,
+      };
+      return await retry(clock, attempt, options) as QueueReply<Request["op"]>;
+    } catch (error) {
+      throw doubt.explain(error);
+    }
+  }
+
+  /** All queues if this node is the master, without consulting anyone; otherwise none. */
+  overview(): QueueInfo[] {
+    const term = this.#term;
+    return term === undefined
+      ? []
+      : Array.from(term.catalog.queues.values(), (queue) => describeQueue(term, queue));
+  }
+
+  /** On the master: the stamp for job operations in another table's command. */
+  async stamp(): Promise<Stamp> {
+    return (this.#term ?? await this.#beginTerm()).clocks.stamp();
+  }
+
+  /** Ends all waiting and background work. */
+  stop(): void {
+    this.#stopped.abort();
+    this.#endTerm();
+  }
+
+  async #forward(request: QueueRequest, caller: QueueCaller, timeoutMs: Millis): Promise<Json> {
+    const { principal, traceparent } = caller;
+    const sameMaster = this.#sameMaster.signal;
+    const signal = caller.signal === undefined
+      ? sameMaster
+      : AbortSignal.any([caller.signal, sameMaster]);
+    const body = { request, principal, traceparent, waitMs: waitOf(request) } as unknown as Json;
+    try {
+      return await this.#leaderCalls.call(MASTER_SERVICE, body, timeoutMs, signal);
+    } catch (error) {
+      if (!sameMaster.aborted || !(error instanceof ClusterError) || error.code !== "CANCELLED") {
+        throw error;
+      }
+      const details = error.details ?? {};
+      throw new ClusterError("UNREACHABLE", "The master changed before it answered", { details });
+    }
+  }
+
+  async #executeHere(request: QueueRequest, caller: QueueCaller): Promise<unknown> {
+    return await executeOnMaster(this.#term ?? await this.#beginTerm(), request, caller);
+  }
+
+  #beginTerm(): Promise<MasterTerm> {
+    const { signal } = this.#leading;
+    return this.#starting ??= this.#openTerm(signal).catch((error) => {
+      if (!signal.aborted) this.#starting = undefined;
+      throw error;
+    });
+  }
+
+  async #openTerm(signal: AbortSignal): Promise<MasterTerm> {
+    if (!this.#context.consensus.isLeading || this.#stopped.signal.aborted) {
+      throw new ClusterError("NOT_MASTER", "This node is not the master");
+    }
+    await this.#context.table.read();
+    const term = new MasterTerm(this.#context, signal);
+    await term.clocks.sample();
+    term.check();
+    new Housekeeping(term);
+    return this.#term = term;
+  }
+
+  #endTerm(): void {
+    this.#leading.abort();
+    this.#leading = new AbortController();
+    this.#starting = this.#term = undefined;
+  }
+}
+
+function parseForwarded(
+  body: Json,
+): { request: QueueRequest; origin: Pick<QueueCaller, "principal" | "traceparent"> } {
+  const { request, principal, traceparent } = isJsonObject(body)
+    ? body
+    : {} as Record<string, Json>;
+  const text = (value: unknown): string | undefined =>
+    typeof value === "string" ? value.slice(0, 64) : undefined;
+  return {
+    request: parseQueueRequest(request),
+    origin: { principal: text(principal), traceparent: text(traceparent) },
+  };
+}

@@ -1,0 +1,262 @@
+import { ClusterError, type Millis, sleep } from "../../core/mod.ts";
+import type {
+  JobInfo,
+  QueueCaller,
+  QueueInfo,
+  QueueReply,
+  QueueRequest,
+  Refusals,
+} from "../protocol/mod.ts";
+import {
+  consumerNotFound,
+  isActive,
+  logJobs,
+  type PlainOp,
+  QUEUE_TABLE,
+  type StoredQueue,
+  type Taken,
+  tokenOf,
+} from "../table/mod.ts";
+import { timetableOf } from "../timetable.ts";
+import type { PollBounds } from "./long_polls.ts";
+import type { MasterTerm } from "./master_term.ts";
+import { deliveriesOf, jobInfo, jobPage, orThrow, queueInfo } from "./views.ts";
+
+/** The part of a caller's time that a poll leaves for its reply. */
+const REPLY_MS = 500;
+
+/** Executes a request on the master. The reply shares no object with the table. */
+export async function executeOnMaster(
+  term: MasterTerm,
+  request: QueueRequest,
+  caller: QueueCaller,
+): Promise<unknown> {
+  const { catalog, context: { log } } = term;
+  const { principal } = caller;
+  if (catalog.record.epochs.length === 0) await checkFirstUse(term, request);
+  switch (request.op) {
+    case "put": {
+      const { queue, requestId } = request;
+      const { jobs, characters } = logJobs(request.jobs, caller);
+      try {
+        log.checkRoom(characters);
+      } catch (error) {
+        if (!catalog.isRepeated({ principal, queue, requestId })) throw error;
+      }
+      return await term.propose("put", { queue, jobs, requestId }, principal);
+    }
+    case "take":
+      return await take(term, request, caller);
+    case "heartbeat":
+      return await heartbeat(term, request, principal);
+    case "complete": {
+      const { queue, token, result, then } = request;
+      const { jobs, characters } = logJobs(then.jobs ?? [], caller);
+      // One job may always replace another, so that a pipeline drains when the disk is nearly full.
+      if (jobs.length > 1) log.checkRoom(characters);
+      return await term.propose(
+        "complete",
+        { ...then, jobs, done: [{ queue, token, result }] },
+        principal,
+      );
+    }
+    case "create":
+    case "alter":
+    case "pause":
+    case "resume":
+      await proposeRequest(term, request, principal);
+      return describeQueue(term, orThrow(catalog.queue(request.queue)));
+    case "result":
+      return await awaitResult(term, request, caller);
+    case "show":
+    case "list":
+    case "job":
+    case "peek":
+    case "schedule-show":
+    case "schedule-list":
+      await term.confirm();
+      return read(term, request);
+    case "schedule-set": {
+      const { name, options } = request;
+      const { now } = term.clocks.stamp();
+      const next = (await timetableOf(options, now))(now);
+      if (next === null) {
+        throw new ClusterError("BAD_REQUEST", `The cron expression "${options.cron}" never occurs`);
+      }
+      return structuredClone(
+        await term.propose("schedule-set", { name, options, next }, principal),
+      );
+    }
+    case "schedule-resume": {
+      await term.confirm();
+      const { info, revision } = orThrow(catalog.schedule(request.name));
+      const { now } = term.clocks.stamp();
+      const next = (await timetableOf(info, now))(now);
+      return structuredClone(
+        await term.propose("schedule-resume", { name: info.name, revision, next }),
+      );
+    }
+    case "schedule-run": {
+      await term.confirm();
+      const { info, definer } = orThrow(catalog.schedule(request.name));
+      const objection = term.objection(definer, "enqueue", info.queue);
+      if (objection !== undefined) throw new ClusterError("FORBIDDEN", objection);
+      log.checkRoom(JSON.stringify(info.body ?? null).length);
+      return await proposeRequest(term, request, principal);
+    }
+    case "schedule-pause":
+      return structuredClone(await proposeRequest(term, request, principal));
+    default:
+      return await proposeRequest(term, request, principal);
+  }
+}
+
+/** Describes a queue as the master sees it now. */
+export function describeQueue(term: MasterTerm, queue: StoredQueue): QueueInfo {
+  const { counts } = term.context.consensus;
+  const info = queueInfo(queue, term.clocks.stamp().now, (counts?.disks ?? 0) > 0);
+  const problem = term.objection(queue.record.definer, "call", queue.record.options.to);
+  return problem === undefined ? info : { ...info, problem };
+}
+
+/** The first queue command ends rollback to older versions: only `create` may be that command. */
+async function checkFirstUse(term: MasterTerm, request: QueueRequest): Promise<void> {
+  await term.confirm();
+  term.context.log.checkKnown(QUEUE_TABLE);
+  if (request.op === "create") return;
+  if (request.op === "schedule-set") orThrow(term.catalog.queue(request.options.queue));
+  else if ("queue" in request) orThrow(term.catalog.queue(request.queue));
+  else if ("name" in request) orThrow(term.catalog.schedule(request.name));
+}
+
+function proposeRequest(
+  term: MasterTerm,
+  { op, ...fields }: QueueRequest<PlainOp>,
+  principal: string | undefined,
+): Promise<unknown> {
+  return term.propose(op, fields, principal);
+}
+
+function read(
+  term: MasterTerm,
+  request: QueueRequest<"show" | "list" | "job" | "peek" | "schedule-show" | "schedule-list">,
+): QueueReply {
+  const { catalog } = term;
+  switch (request.op) {
+    case "show":
+      return describeQueue(term, orThrow(catalog.queue(request.queue)));
+    case "list":
+      return { queues: byName(catalog.queues).map((queue) => describeQueue(term, queue)) };
+    case "job": {
+      const queue = orThrow(catalog.queue(request.queue));
+      return jobInfo(catalog, queue, orThrow(catalog.job(queue, request.id)), true);
+    }
+    case "peek":
+      return jobPage(catalog, request);
+    case "schedule-show":
+      return structuredClone(orThrow(catalog.schedule(request.name)).info);
+    case "schedule-list":
+      return {
+        schedules: byName(catalog.schedules).map(({ info: { body: _, ...info } }) =>
+          structuredClone(info)
+        ),
+      };
+  }
+}
+
+function byName<T>(items: ReadonlyMap<string, T>): T[] {
+  return [...items.keys()].sort().map((name) => items.get(name) as T);
+}
+
+function boundsOf(term: MasterTerm, waitMs: Millis | undefined, caller: QueueCaller): PollBounds {
+  const { timeoutMs, signal } = caller;
+  return { waitMs: Math.min(waitMs ?? 0, timeoutMs - REPLY_MS), signals: [signal, term.signal] };
+}
+
+async function take(
+  term: MasterTerm,
+  request: QueueRequest<"take">,
+  caller: QueueCaller,
+): Promise<QueueReply<"take">> {
+  const { catalog, clocks } = term;
+  const { cursor, settle = [] } = request;
+  if (!catalog.queues.has(request.queue)) await term.confirm();
+  const queue = orThrow(catalog.queue(request.queue));
+  const { definer, options: { runTimeoutMs } } = queue.record;
+  const consumer = queue.deliveries.consumer(request.consumer, caller.principal);
+  const max = term.objection(definer, "call", consumer?.service ?? null) === undefined
+    ? request.max
+    : 0;
+  const polls = term.pollsOf(queue);
+  if (settle.length > 0 || consumer === undefined) polls.claimed += max;
+  else {
+    const bounds = boundsOf(term, request.waitMs, caller);
+    if (max === 0) {
+      await sleep(term.context.node.ports.clock, Math.max(0, bounds.waitMs), ...bounds.signals);
+    }
+    if (max === 0 || !await polls.jobs({ consumer, cursor, max }, clocks.stamp().now, bounds)) {
+      term.check();
+      return { jobs: [], cursor, runTimeoutMs, refused: {} };
+    }
+  }
+  try {
+    // The right may have been revoked during the wait.
+    const isAllowed =
+      term.objection(queue.record.definer, "call", consumer?.service ?? null) === undefined;
+    const fields = {
+      queue: request.queue,
+      consumer: request.consumer,
+      cursor,
+      max: isAllowed ? max : 0,
+      settle,
+    };
+    const taken = await term.propose("take", fields, caller.principal) as Taken & {
+      refused: Refusals;
+    };
+    term.check();
+    return {
+      jobs: deliveriesOf(catalog, queue, taken),
+      cursor: taken.cursor,
+      runTimeoutMs: queue.record.options.runTimeoutMs,
+      refused: taken.refused,
+    };
+  } finally {
+    polls.claimed -= max;
+    polls.wake(clocks.stamp().now);
+  }
+}
+
+async function heartbeat(
+  term: MasterTerm,
+  request: QueueRequest<"heartbeat">,
+  principal: string | undefined,
+): Promise<QueueReply<"heartbeat">> {
+  // A deposed master must not promise time that its successor is already counting down.
+  await term.confirm();
+  const consumer = orThrow(term.catalog.queue(request.queue)).deliveries.consumer(
+    request.consumer,
+    principal,
+  );
+  if (consumer === undefined || !term.leases.renew(consumer, term.context.node.ports.clock.now())) {
+    throw ClusterError.from(consumerNotFound(request.consumer).error);
+  }
+  return {
+    cancelled: [...consumer.holds.values()].filter((hold) => hold.isCancelled).map(tokenOf),
+  };
+}
+
+async function awaitResult(
+  term: MasterTerm,
+  request: QueueRequest<"result">,
+  caller: QueueCaller,
+): Promise<JobInfo> {
+  const { catalog } = term;
+  await term.confirm();
+  const queue = orThrow(catalog.queue(request.queue));
+  const job = orThrow(catalog.job(queue, request.id));
+  if (isActive(job)) {
+    await term.pollsOf(queue).end(job.serial, boundsOf(term, request.waitMs, caller));
+  }
+  term.check();
+  return jobInfo(catalog, queue, orThrow(catalog.job(queue, request.id)), false);
+}

@@ -1,0 +1,102 @@
+import { ClusterError, type Need } from "../../core/mod.ts";
+import type { Leadership } from "../../consensus/mod.ts";
+import type { NodeContext } from "../../part/mod.ts";
+import type { MemberCalls } from "../../rpc/mod.ts";
+import type { AgreedTable, MasterLog } from "../../state/mod.ts";
+import {
+  type Catalog,
+  QUEUE_TABLE,
+  type QueueCommands,
+  type QueueTable,
+  type StoredQueue,
+} from "../table/mod.ts";
+import { ConsumerLeases } from "./consumer_leases.ts";
+import { LongPolls } from "./long_polls.ts";
+import { VoterClocks } from "./voter_clocks.ts";
+
+/** What the embedded engine needs of its node. */
+export interface EngineContext {
+  /** The node. */
+  readonly node: NodeContext;
+  /** Who leads and votes. */
+  readonly consensus: Leadership;
+  /** Calls to other members. */
+  readonly rpc: MemberCalls;
+  /** The replicated queues. */
+  readonly table: AgreedTable<QueueTable, object>;
+  /** The log that they are in. */
+  readonly log: MasterLog;
+  /** Whether a principal has a right at this moment. */
+  readonly allows: (principal: string, need: Need) => boolean;
+}
+
+/** What the master keeps in memory for one term. None of it is replicated. */
+export class MasterTerm {
+  /** The node. */
+  readonly context: EngineContext;
+  /** The queues. A master installs no snapshot, so this is one object for the whole term. */
+  readonly catalog: Catalog;
+  /** Aborted when the term ends. */
+  readonly signal: AbortSignal;
+  /** The cluster's time. */
+  readonly clocks: VoterClocks;
+  /** The consumers' leases. */
+  readonly leases: ConsumerLeases = new ConsumerLeases();
+  /** The requests that wait, by queue. */
+  readonly polls: Map<StoredQueue, LongPolls> = new Map();
+
+  /** The table must have all entries of earlier terms. */
+  constructor(context: EngineContext, signal: AbortSignal) {
+    const { node, consensus, rpc, table } = context;
+    this.context = context;
+    this.catalog = table.copy.catalog;
+    this.signal = signal;
+    this.clocks = new VoterClocks(node, consensus, rpc, this.catalog.record.time);
+  }
+
+  /** Throws `NOT_MASTER` once the term has ended, even if this node leads again. */
+  check(): void {
+    if (this.signal.aborted) {
+      throw new ClusterError("NOT_MASTER", "This node is no longer the master");
+    }
+  }
+
+  /** Confirms with a majority that the catalog is current. */
+  async confirm(): Promise<void> {
+    await this.context.table.read();
+    this.check();
+  }
+
+  /** Stamps a command, and returns its result once it is applied. */
+  async propose<Name extends keyof QueueCommands>(
+    name: Name,
+    fields: QueueCommands[Name],
+    principal?: string,
+  ): Promise<unknown> {
+    const { table, log } = this.context;
+    if (log.epoch === undefined) await log.beginEpoch();
+    this.check();
+    const command = { type: `${QUEUE_TABLE.name}-${name}`, ...fields, ...this.clocks.stamp() };
+    return await table.propose(principal === undefined ? command : { ...command, principal });
+  }
+
+  /** The requests that wait for a queue. */
+  pollsOf(queue: StoredQueue): LongPolls {
+    if (!this.polls.has(queue)) {
+      this.polls.set(queue, new LongPolls(this.context.node.ports.clock, queue));
+    }
+    return this.polls.get(queue) as LongPolls;
+  }
+
+  /** Why work that a principal defined may not run now; `undefined` if it may. */
+  objection(
+    definer: string | null,
+    action: "enqueue" | "call",
+    name: string | null,
+  ): string | undefined {
+    if (definer === null || name === null || this.context.allows(definer, { action, name })) {
+      return undefined;
+    }
+    return `It was defined by ${definer}, which no longer has the right ${action}:${name}; define it again with a valid token`;
+  }
+}

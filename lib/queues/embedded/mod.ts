@@ -1,0 +1,17 @@
+/**
+ * The queue engine on the cluster's own Raft log: the shell around the pure table.
+ *
+ * | owns                                         | file                                 |
+ * |----------------------------------------------|--------------------------------------|
+ * | the engine: routes requests to the master    | `embedded_queues.ts`                 |
+ * | the master's memory for one term             | `master_term.ts`                     |
+ * | requests on the master, and their replies    | `master_requests.ts`, `views.ts`     |
+ * | takes and result requests that wait          | `long_polls.ts`                      |
+ * | commands that time makes due                 | `housekeeping.ts`                    |
+ * | the consumers' leases                        | `consumer_leases.ts`                 |
+ * | the median of the voters' clocks             | `cluster_time.ts`, `voter_clocks.ts` |
+ *
+ * @module
+ */
+export { EmbeddedQueues } from "./embedded_queues.ts";
+export type { EngineContext } from "./master_term.ts";

@@ -1,0 +1,20 @@
+/**
+ * Durable job queues and schedules.
+ *
+ *     client/ ─► muster.queue ─► QueueEngine ─► embedded/ (on the master) ─► Raft ─► table/
+ *
+ * | owns                                            | file               |
+ * |-------------------------------------------------|--------------------|
+ * | the part: service, metrics, traces              | `queues_part.ts`   |
+ * | the rights that each request takes              | `authorization.ts` |
+ * | cron and interval arithmetic                    | `timetable.ts`     |
+ * | the data model, operations and the engine port  | `protocol/`        |
+ * | the API that programs use                       | `client/`          |
+ * | the engine on the cluster's own log             | `embedded/`        |
+ * | its replicated table                            | `table/`           |
+ *
+ * @module
+ */
+export { needsOfEffects } from "./authorization.ts";
+export { type QueueDependencies, Queues } from "./queues_part.ts";
+export { QUEUE_TABLE } from "./table/mod.ts";

@@ -1,0 +1,212 @@
+import type { Json, Millis } from "../../core/mod.ts";
+import type { Compare, Delete, Put } from "../../state/store/mod.ts";
+
+/** The settings of a queue. */
+export interface QueueOptions {
+  /** Failures after which a job is dead. Default 5. */
+  attempts: number;
+  /** Wait after the first failure; it doubles each time, with ±20 % jitter. Default 1 s. */
+  backoffMs: Millis;
+  /** The longest backoff. Default 1 h. */
+  maxBackoffMs: Millis;
+  /** Run time after which a job's signal is aborted and the attempt fails. Default 10 min. */
+  runTimeoutMs: Millis;
+  /** Silence after which a consumer loses its jobs. Default 10 s. */
+  leaseMs: Millis;
+  /** How long after its first put an id is a duplicate. Default 5 min. */
+  dedupWindowMs: Millis;
+  /** Whether an id also stays a duplicate while its job waits or runs. Default false. */
+  unique: boolean;
+  /** How long results are kept. Default 1 h. */
+  keepResultsMs: Millis;
+  /** Bytes of results kept, counting 256 extra for each; the oldest go first. Default 16 MiB. */
+  keepResultsBytes: number;
+  /** Jobs that may run at once in the whole cluster. Default `null`: no limit. */
+  concurrency: number | null;
+  /** Jobs that may start in any period of `perMs`, cluster-wide. Default `null`: no limit. */
+  rate: { limit: number; perMs: Millis } | null;
+  /** A service that is called with each job's body. Default `null`: none. */
+  to: string | null;
+  /** Waiting, running and dead jobs at which puts are refused. Default 2 million. */
+  maxJobs: number;
+  /** Bytes of those jobs at which puts are refused. Default 4 GiB. */
+  maxBytes: number;
+  /** Remembered deduplication ids at which puts with an id are refused. Default 4 million. */
+  maxIds: number;
+}
+
+/** How one job is enqueued. */
+export interface JobOptions {
+  /** A deduplication id: a repeated put returns the first job. */
+  id?: string | undefined;
+  /** Jobs with the same key run one at a time, in order. */
+  key?: string | undefined;
+  /** 0 (default) to 9; higher runs first. */
+  priority?: number | undefined;
+  /** Run no earlier than this long from now. */
+  delayMs?: Millis | undefined;
+  /** Run no earlier than this time, in milliseconds since 1970. */
+  at?: Millis | undefined;
+  /** The job is dead if it is still waiting this long after it first became due. */
+  ttlMs?: Millis | undefined;
+}
+
+/** A job to enqueue. */
+export interface NewJob extends JobOptions {
+  /** What the handler receives. */
+  body: Json;
+}
+
+/** The outcome of enqueueing one job. */
+export interface EnqueuedJob {
+  /** The job's id, assigned by the cluster. */
+  id: string;
+  /** Whether the deduplication id was known, so that this is an earlier job. */
+  duplicate: boolean;
+}
+
+/** Changes that commit atomically with a job's completion. */
+export interface JobEffects {
+  /** Conditions on keys, as in a key-value transaction. */
+  if?: Compare[];
+  /** Keys to write or delete. */
+  keys?: (Put | Delete)[];
+  /** Jobs to enqueue, in any queues. */
+  jobs?: (NewJob & { queue: string })[];
+}
+
+/** Where a job is in its life. A `ready` job may still wait for an earlier one with its key. */
+export type JobState = "ready" | "delayed" | "running" | "dead" | "done" | "cancelled";
+
+/** Why a job is dead. */
+export type DeadReason = "failures" | "crashes" | "losses" | "rejected" | "expired";
+
+/** What a job was enqueued with. */
+export interface JobPayload {
+  /** The body. */
+  body: Json;
+  /** The ordering key. */
+  key?: string;
+  /** The deduplication id. */
+  dedupId?: string;
+  /** Who enqueued it, in a secured cluster. */
+  principal?: string;
+  /** The W3C trace context of the put. */
+  traceparent?: string;
+  /** The schedule that enqueued it, and the time of that occurrence. */
+  schedule?: { name: string; at: Millis };
+}
+
+/** A job as a consumer receives it. */
+export interface Delivery extends JobPayload {
+  /** The job's id. */
+  id: string;
+  /** Identifies this delivery when the job is settled or saved. */
+  token: string;
+  /** 1, plus the job's failures, crashes and losses. */
+  attempt: number;
+  /** Present if it may have killed a worker. Its consumer has no other job meanwhile. */
+  suspect?: true;
+  /** What an earlier attempt saved last. */
+  checkpoint?: Json;
+}
+
+/** A job as an operator sees it. Finished jobs no longer have their payload. */
+export interface JobInfo extends Partial<JobPayload> {
+  /** The job's id. */
+  id: string;
+  /** Its state. */
+  state: JobState;
+  /** 0 to 9. */
+  priority: number;
+  /** When it was enqueued, in milliseconds since 1970. */
+  createdAt: Millis;
+  /** When a waiting job is or was due; for others, when they entered their state. */
+  at: Millis;
+  /** Attempts that the handler failed or that timed out. */
+  failures: number;
+  /** Times its worker died while running it alone. */
+  crashes: number;
+  /** Times its consumer's lease expired. */
+  losses: number;
+  /** Why it is dead. */
+  reason?: DeadReason;
+  /** The last error. */
+  error?: string;
+  /** The last progress report of the running attempt. */
+  progress?: Json;
+  /** The last checkpoint. */
+  checkpoint?: Json;
+  /** The result, when it is done. */
+  result?: Json;
+}
+
+/** A page of jobs. */
+export interface JobPage {
+  /** Ready jobs in delivery order; others by time. */
+  jobs: JobInfo[];
+  /** Pass it as `after` for the next page; `null` on the last. */
+  next: string | null;
+}
+
+/** A queue's settings and statistics. */
+export interface QueueInfo {
+  /** Its name. */
+  name: string;
+  /** Its settings. */
+  options: QueueOptions;
+  /** Whether deliveries are stopped. Puts still succeed. */
+  paused: boolean;
+  /** Whether acknowledged jobs are on disk. */
+  durable: boolean;
+  /** Jobs by state; `done` counts all since the queue was created. */
+  counts: { ready: number; delayed: number; running: number; dead: number; done: number };
+  /** Events since the queue was created. */
+  totals: { put: number; failures: number; crashes: number; losses: number; cancelled: number };
+  /** Bytes of the waiting, running and dead jobs. */
+  bytes: number;
+  /** The longest wait among the jobs that are next in line; 0 if none is ready. */
+  oldestAgeMs: Millis;
+  /** Open consumers. */
+  consumers: number;
+  /** Why the `to` service gets no jobs, if its definer lacks the right. */
+  problem?: string;
+}
+
+/** What a schedule enqueues, and when. It has either `cron` or `everyMs`. */
+export interface ScheduleOptions {
+  /** The queue that receives the jobs. */
+  queue: string;
+  /** Their body. Default `null`. */
+  body?: Json;
+  /** A cron expression of five fields, or six with seconds first. */
+  cron?: string;
+  /** The IANA time zone of `cron`. Default UTC. */
+  timeZone?: string;
+  /** An interval, from 100 ms. */
+  everyMs?: Millis;
+  /** After downtime: enqueue one run (default), none, or all, up to 100. */
+  missed?: "once" | "skip" | "all";
+  /** While the previous job waits or runs: skip the run (default), or enqueue it. */
+  overlap?: "skip" | "allow";
+  /** The jobs' priority. Default 0. */
+  priority?: number;
+}
+
+/** A schedule and its history. Lists omit the body. */
+export interface ScheduleInfo extends ScheduleOptions {
+  /** Its name. */
+  name: string;
+  /** Whether it is paused. */
+  paused: boolean;
+  /** The next occurrence, in milliseconds since 1970; `null` if there is none. */
+  next: Millis | null;
+  /** Jobs enqueued. */
+  runs: number;
+  /** Occurrences that enqueued nothing. */
+  misses: number;
+  /** The last job enqueued. */
+  lastRun?: { at: Millis; id: string };
+  /** The last occurrence that enqueued nothing. */
+  lastMiss?: { at: Millis; reason: string };
+}

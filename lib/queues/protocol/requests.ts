@@ -1,0 +1,294 @@
+import {
+  ClusterError,
+  isInteger,
+  isJsonObject,
+  isNonEmptyString,
+  type JsonObject,
+  LEASE_MIN_MS,
+  nearestOf,
+  nestingFault,
+  SERVICE_NAME_CHARACTERS,
+  utf8Bytes,
+} from "../../core/mod.ts";
+import {
+  BATCH_JOBS,
+  BODY_BYTES,
+  BODY_DEPTH,
+  ID_CHARACTERS,
+  MAX_DELAY_MS,
+  MAX_JOBS,
+  MAX_RUN_MS,
+  MAX_WAIT_MS,
+  PROGRESS_BYTES,
+  RESULT_BYTES,
+} from "./limits.ts";
+import type { QueueOptions } from "./model.ts";
+import type { QueueOp, QueueRequest } from "./operations.ts";
+
+/** The system service that takes a {@linkcode QueueRequest} at any member. */
+export const QUEUE_SERVICE = "muster.queue";
+
+/** The settings of a queue that was created without any. */
+export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {
+  attempts: 5,
+  backoffMs: 1_000,
+  maxBackoffMs: 3_600_000,
+  runTimeoutMs: 600_000,
+  leaseMs: 10_000,
+  dedupWindowMs: 300_000,
+  unique: false,
+  keepResultsMs: 3_600_000,
+  keepResultsBytes: 2 ** 24,
+  concurrency: null,
+  rate: null,
+  to: null,
+  maxJobs: 2_000_000,
+  maxBytes: 2 ** 32,
+  maxIds: 4_000_000,
+};
+
+/** Throws if the value of a field is invalid. */
+type Check = (value: unknown, field: string) => void;
+
+function invalid(message: string): ClusterError {
+  return new ClusterError("BAD_REQUEST", message);
+}
+
+function expect(description: string, isValid: (value: unknown) => boolean): Check {
+  return (value, field) => {
+    if (!isValid(value)) throw invalid(`"${field}" must be ${description}`);
+  };
+}
+
+function integer(low: number, high: number = Number.MAX_SAFE_INTEGER): Check {
+  return expect(`an integer from ${low} to ${high}`, (value) => isInteger(value, low, high));
+}
+
+function oneOf(...choices: string[]): Check {
+  return expect(`one of ${choices.join(", ")}`, (value) => choices.includes(value as string));
+}
+
+function nullable(check: Check): Check {
+  return (value, field) => value === null ? undefined : check(value, field);
+}
+
+function json(limit: number): Check {
+  return (value, field) => {
+    if (nestingFault(value, BODY_DEPTH) !== undefined) {
+      throw invalid(`"${field}" must have at most ${BODY_DEPTH} levels and no key "__proto__"`);
+    }
+    const text = JSON.stringify(value);
+    if (text.length * 3 <= limit || utf8Bytes(text) <= limit) return;
+    const message = `"${field}" has ${utf8Bytes(text)} bytes; the limit is ${limit}`;
+    throw new ClusterError("TOO_LARGE", message, { details: { limit } });
+  };
+}
+
+function array(check: Check): Check {
+  return (value, field) => {
+    if (!Array.isArray(value) || value.length > BATCH_JOBS) {
+      throw invalid(`"${field}" must be an array of at most ${BATCH_JOBS} items`);
+    }
+    for (const item of value) check(item, field);
+  };
+}
+
+function object(required: Record<string, Check>, optional: Record<string, Check> = {}): Check {
+  const checks = new Map(Object.entries({ ...required, ...optional }));
+  const names = Object.keys(required);
+  return (value, field) => {
+    if (!isJsonObject(value)) throw invalid(`Expected an object in "${field}"`);
+    for (const name in value) {
+      const check = checks.get(name);
+      if (check === undefined) {
+        const shown = name.slice(0, 64);
+        throw invalid(`Unknown field "${shown}" in "${field}"${suggestion(shown, checks.keys())}`);
+      }
+      if (value[name] !== undefined) check(value[name], name);
+    }
+    for (const name of names) {
+      if (value[name] === undefined) throw invalid(`"${name}" is missing in "${field}"`);
+    }
+  };
+}
+
+/** An object that has at most one of two fields; if `isRequired`, exactly one. */
+function either(first: string, second: string, isRequired: boolean, check: Check): Check {
+  return (value, field) => {
+    check(value, field);
+    const { [first]: a, [second]: b } = value as JsonObject;
+    if (a === undefined ? isRequired && b === undefined : b !== undefined) {
+      throw invalid(`Give either "${first}" or "${second}"`);
+    }
+  };
+}
+
+/** An object whose shape depends on the field `tag`. */
+function tagged(tag: string, shapes: Record<string, Check>): Check {
+  const checkTag = oneOf(...Object.keys(shapes));
+  return (value, field) => {
+    if (!isJsonObject(value)) throw invalid(`Expected an object in "${field}"`);
+    const { [tag]: kind, ...fields } = value;
+    checkTag(kind, tag);
+    shapes[kind as string]?.(fields, kind as string);
+  };
+}
+
+/** The end of an error message that names the nearest known word; empty if none is near. */
+export function suggestion(typed: string, known: Iterable<string>): string {
+  const nearest = nearestOf(typed, [...known]);
+  return nearest === undefined ? "" : `; did you mean "${nearest}"?`;
+}
+
+const name = expect(
+  "a name of 1 to 128 letters, digits and . _ - : that starts with a letter or digit",
+  (value) => typeof value === "string" && /^[A-Za-z0-9][\w.:-]{0,127}$/.test(value),
+);
+const id = expect(
+  `a string of 1 to ${ID_CHARACTERS} characters`,
+  (value) => isNonEmptyString(value, ID_CHARACTERS),
+);
+const service = expect(
+  "the name of an application's service",
+  (value) =>
+    isNonEmptyString(value, SERVICE_NAME_CHARACTERS) &&
+    !/^muster\.|^(echo|info)$|[\p{Cc}\s]/u.test(value),
+);
+const string = expect("a string", (value) => typeof value === "string");
+const boolean = expect("true or false", (value) => typeof value === "boolean");
+const duration = integer(0, MAX_DELAY_MS);
+const priority = integer(0, 9);
+const limit = integer(1, BATCH_JOBS);
+const waitMs = integer(0, MAX_WAIT_MS);
+const body = json(BODY_BYTES);
+const result = json(RESULT_BYTES);
+const queue = name;
+const token = id;
+
+const options = object(
+  {},
+  {
+    attempts: integer(1, 1_000_000),
+    backoffMs: duration,
+    maxBackoffMs: duration,
+    runTimeoutMs: integer(1, MAX_RUN_MS),
+    leaseMs: integer(LEASE_MIN_MS, MAX_RUN_MS),
+    dedupWindowMs: duration,
+    unique: boolean,
+    keepResultsMs: integer(1_000, MAX_DELAY_MS),
+    keepResultsBytes: integer(2 * RESULT_BYTES, 2 ** 28),
+    concurrency: nullable(integer(1, 1_000_000)),
+    rate: nullable(object({ limit: integer(1, 1e9), perMs: integer(1, MAX_DELAY_MS) })),
+    to: nullable(service),
+    maxJobs: integer(1, MAX_JOBS),
+    maxBytes: integer(1),
+    maxIds: integer(1, MAX_JOBS),
+  } satisfies Record<keyof QueueOptions, Check>,
+);
+
+function job(required: Record<string, Check>): Check {
+  const ttlMs = integer(1, MAX_DELAY_MS);
+  const optional = { id, key: id, priority, delayMs: duration, at: integer(0), ttlMs };
+  return either("delayMs", "at", false, object(required, optional));
+}
+
+function selection(required: Record<string, Check>, ...states: string[]): Check {
+  const optional = { ids: array(id), state: oneOf(...states, "delayed", "dead"), limit };
+  return either("ids", "state", true, object(required, optional));
+}
+
+const settle = array(tagged("action", {
+  done: object({ token }, { result }),
+  fail: object({ token }, { error: string }),
+  dead: object({ token }, { error: string }),
+  release: object({ token }, { delayMs: duration }),
+  crash: object({ token }, { error: string, alone: boolean }),
+}));
+
+// The key-value store checks the rest when it stages these.
+const then = object({}, {
+  if: array(object({ key: string, target: string, operator: string, operand: body })),
+  keys: array(tagged("type", {
+    put: object({ key: string, value: body }, { lease: integer(1) }),
+    delete: object({ key: string }),
+  })),
+  jobs: array(job({ queue, body })),
+});
+
+const schedule = either(
+  "cron",
+  "everyMs",
+  true,
+  either(
+    "timeZone",
+    "everyMs",
+    false,
+    object({ queue }, {
+      body: result,
+      cron: id,
+      timeZone: id,
+      everyMs: integer(100, MAX_DELAY_MS),
+      missed: oneOf("once", "skip", "all"),
+      overlap: oneOf("skip", "allow"),
+      priority,
+    }),
+  ),
+);
+
+const request = tagged(
+  "op",
+  {
+    create: object({ queue }, { options }),
+    alter: object({ queue, options }),
+    pause: object({ queue }),
+    resume: object({ queue }),
+    delete: object({ queue }, { force: boolean }),
+    show: object({ queue }),
+    list: object({}),
+    put: object({ queue, jobs: array(job({ body })) }, { requestId: id }),
+    job: object({ queue, id }),
+    result: object({ queue, id }, { waitMs }),
+    peek: object({ queue }, {
+      state: oneOf("ready", "delayed", "running", "dead", "done"),
+      after: id,
+      limit,
+    }),
+    cancel: object({ queue, id }),
+    retry: selection({ queue }),
+    move: selection({ queue, to: queue }, "ready"),
+    purge: selection({ queue }, "ready"),
+    open: object({ queue }, { service }),
+    heartbeat: object({ queue, consumer: id }),
+    close: object({ queue, consumer: id }),
+    take: object({ queue, consumer: id, cursor: integer(0), max: limit }, { waitMs, settle }),
+    settle: object({ queue, settle }),
+    complete: object({ queue, token, then }, { result }),
+    save: object({ queue, token }, {
+      checkpoint: result,
+      progress: json(PROGRESS_BYTES),
+      version: integer(1),
+    }),
+    "schedule-set": object({ name, options: schedule }),
+    "schedule-show": object({ name }),
+    "schedule-list": object({}),
+    "schedule-run": object({ name }, { requestId: id }),
+    "schedule-pause": object({ name }),
+    "schedule-resume": object({ name }),
+    "schedule-remove": object({ name }),
+  } satisfies Record<QueueOp, Check>,
+);
+
+/**
+ * Validates a request that came as JSON. Unknown fields are errors, at any depth.
+ *
+ * @throws {ClusterError} `BAD_REQUEST` or `TOO_LARGE`, naming the field.
+ */
+export function parseQueueRequest(data: unknown): QueueRequest {
+  request(data, QUEUE_SERVICE);
+  return data as QueueRequest;
+}
+
+/** How long a request may wait for something to happen. */
+export function waitOf(request: QueueRequest): number {
+  return request.op === "take" || request.op === "result" ? request.waitMs ?? 0 : 0;
+}

@@ -1,0 +1,174 @@
+import {
+  ClusterError,
+  type Json,
+  type Metric,
+  type Millis,
+  onAbort,
+  OUTCOME_UNKNOWN,
+} from "../core/mod.ts";
+import type { Leadership } from "../consensus/mod.ts";
+import type { MembershipService } from "../membership/mod.ts";
+import type { NodeContext, Part } from "../part/mod.ts";
+import { isTraceparent, type Rpc, type ServedCall, type SystemServices } from "../rpc/mod.ts";
+import type { SharedState } from "../state/mod.ts";
+import { callerOf, needsOfQueueRequest } from "./authorization.ts";
+import { QueueClient } from "./client/mod.ts";
+import { EmbeddedQueues } from "./embedded/mod.ts";
+import {
+  parseQueueRequest,
+  QUEUE_SERVICE,
+  type QueueCaller,
+  type QueueEngine,
+  type QueueReply,
+  type QueueRequest,
+} from "./protocol/mod.ts";
+import { QUEUE_TABLE, type QueueTable } from "./table/mod.ts";
+
+/** How long after its deadline a request is abandoned, if the engine has not explained why. */
+const OVERDUE_MS = 100;
+
+/** The parts that queues build on. */
+export interface QueueDependencies {
+  /** Who is here. */
+  readonly membership: MembershipService;
+  /** Who leads. */
+  readonly consensus: Leadership;
+  /** The replicated state. */
+  readonly state: SharedState;
+  /** Calls and services. */
+  readonly rpc: Rpc;
+}
+
+/** Queues and schedules on one node: the service for clients, and the API for its own program. */
+export class Queues implements Part, QueueEngine {
+  readonly name = "queues";
+  readonly services: SystemServices;
+  /** The API for the node's own program. */
+  readonly client: QueueClient;
+  /** Where the queues are stored; absent with the etcd backend. */
+  readonly engine: EmbeddedQueues | undefined;
+  readonly #node: NodeContext;
+  readonly #below: QueueDependencies;
+
+  /** Sets no timer and sends nothing until queues are used. */
+  constructor(node: NodeContext, below: QueueDependencies) {
+    const { consensus, state, rpc } = below;
+    this.#node = node;
+    this.#below = below;
+    this.engine = state.log && new EmbeddedQueues({
+      node,
+      consensus,
+      rpc: rpc.client,
+      table: state.table<QueueTable, object>(QUEUE_TABLE),
+      log: state.log,
+      allows: (principal, need) => rpc.registry.allows(principal, need),
+    }, state.leaderCalls);
+    this.client = new QueueClient(node.ports, this);
+    this.client.around = (job, handler) => {
+      const { tracer } = rpc.registry;
+      if (tracer === undefined || job.traceparent === undefined) return handler(job);
+      return tracer.job("run", job.queue, job.traceparent, async (traceparent) => {
+        job.traceparent = traceparent as string;
+        return await handler(job);
+      });
+    };
+    this.services = {
+      [QUEUE_SERVICE]: {
+        from: "anyone",
+        needs: (body) => needsOfQueueRequest(parseQueueRequest(body)),
+        serve: (body, call) => this.#serve(parseQueueRequest(body), call),
+      },
+      ...this.engine?.services,
+    };
+  }
+
+  /** Executes a request of this process, which has no connection to enforce its deadline. */
+  execute<Request extends QueueRequest>(
+    request: Request,
+    caller: QueueCaller,
+  ): Promise<QueueReply<Request["op"]>> {
+    const { timeoutMs, signal } = caller;
+    const { promise, resolve, reject } = Promise.withResolvers<QueueReply<Request["op"]>>();
+    const timer = this.#node.ports.clock.setTimer(timeoutMs + OVERDUE_MS, () => {
+      reject(new ClusterError("TIMEOUT", `No answer within ${timeoutMs} ms`, OUTCOME_UNKNOWN));
+    });
+    const stopListening = onAbort(signal, () => {
+      reject(new ClusterError("CANCELLED", "The request was cancelled", OUTCOME_UNKNOWN));
+    });
+    const traceparent = isTraceparent(caller.traceparent) ? caller.traceparent : undefined;
+    this.#execute(request, { ...caller, traceparent }).then(resolve, reject);
+    return promise.finally(() => {
+      timer.cancel();
+      stopListening();
+    });
+  }
+
+  /** Lets this node's running jobs finish, and releases those that take longer. */
+  finishJobs(timeoutMs: Millis): Promise<unknown> | undefined {
+    return this.client.drain(timeoutMs);
+  }
+
+  stop(): void {
+    this.engine?.stop();
+    this.client.stop();
+  }
+
+  /** Only the master reports queues, so that a sum over the members counts each job once. */
+  *metrics(): Iterable<Metric> {
+    for (const info of this.engine?.overview() ?? []) {
+      const { name: queue, counts: { done, ...counts }, totals } = info;
+      for (const [state, count] of Object.entries(counts)) {
+        yield ["muster_queue_jobs", count, { queue, state }];
+      }
+      for (const [event, count] of Object.entries({ ...totals, done })) {
+        yield ["muster_queue_events_total", count, { queue, event }];
+      }
+      yield ["muster_queue_oldest_age_seconds", info.oldestAgeMs / 1_000, { queue }];
+      yield ["muster_queue_bytes", info.bytes, { queue }];
+      yield ["muster_queue_consumers", info.consumers, { queue }];
+      yield ["muster_queue_paused", Number(info.paused), { queue }];
+    }
+  }
+
+  async #serve(request: QueueRequest, call: ServedCall): Promise<Json> {
+    const { id, ports: { clock, ids } } = this.#node;
+    // This member's own retries must not enqueue a job twice either.
+    if (request.op === "put" || request.op === "schedule-run") request.requestId ??= ids.next();
+    const reply = await this.#execute(request, callerOf(request, call, clock)) as Record<
+      string,
+      Json
+    >;
+    const { consensus: { leader = id }, membership } = this.#below;
+    const isFrequent = request.op === "put" || request.op === "take";
+    if (leader === id || !isFrequent || call.rights?.allows({ action: "see" }) === false) {
+      return reply;
+    }
+    // A busy client does better to connect to the master.
+    const master = membership.record(leader)?.address;
+    return master === undefined ? reply : { ...reply, master };
+  }
+
+  async #execute<Request extends QueueRequest>(
+    request: Request,
+    caller: QueueCaller,
+  ): Promise<QueueReply<Request["op"]>> {
+    const { engine } = this;
+    if (engine === undefined) {
+      throw new ClusterError(
+        "NOT_SUPPORTED",
+        "Queues cannot be stored in etcd: they need --state embedded",
+      );
+    }
+    if (this.#node.phase === "stopped") {
+      throw new ClusterError("SHUTTING_DOWN", "This node has stopped");
+    }
+    const { tracer } = this.#below.rpc.registry;
+    if (tracer === undefined || request.op !== "put") return await engine.execute(request, caller);
+    return await tracer.job(
+      "enqueue",
+      request.queue,
+      caller.traceparent,
+      (traceparent) => engine.execute<Request>(request, { ...caller, traceparent }),
+    );
+  }
+}

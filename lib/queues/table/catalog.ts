@@ -1,0 +1,295 @@
+import { type Millis, utf8Bytes } from "../../core/mod.ts";
+import { bad, type Blobs, CommandError } from "../../state/store/mod.ts";
+import {
+  type EnqueuedJob,
+  MAX_DELAY_MS,
+  MAX_JOBS,
+  REQUEST_WINDOW_MS,
+  type ScheduleInfo,
+  suggestion,
+} from "../protocol/mod.ts";
+import {
+  expiryTime,
+  type JobChanges,
+  type LoggedJob,
+  type Stamp,
+  type Stamped,
+} from "./commands.ts";
+import { DedupWindow, type Digest, digestOf } from "./dedup_window.ts";
+import { Deliveries, type Hold } from "./deliveries.ts";
+import type { JobRecord } from "./job_index.ts";
+import { QueueState } from "./queue_state.ts";
+
+/** Request ids remembered: a full window at more than 60,000 requests a second. */
+const MAX_REQUESTS = 4_000_000;
+
+/** A queue with its consumers. */
+export class StoredQueue extends QueueState {
+  /** Its consumers and running jobs. */
+  readonly deliveries: Deliveries = new Deliveries(this);
+}
+
+/** A schedule, as a snapshot holds it. It is replaced, never changed. */
+export interface ScheduleRecord {
+  /** What users see of it. */
+  readonly info: Readonly<ScheduleInfo>;
+  /** Changes whenever it is set, paused or resumed. */
+  readonly revision: number;
+  /** The principal that set it. */
+  readonly definer: string | null;
+}
+
+/** The counters behind ids, as a snapshot holds them. */
+export interface CatalogRecord {
+  /** The next job serial, position, consumer number or schedule revision. */
+  next: number;
+  /** The key of the hash of ids. */
+  salt: number;
+  /** The expiry time of the last command. */
+  time: Millis;
+  /** Each cluster epoch, with the first serial issued in it. Jobs keep their ids in later ones. */
+  epochs: readonly (readonly [epoch: string, from: number])[];
+}
+
+/** What identifies a put request. */
+export type RequestKey = Pick<Stamped<"put">, "principal" | "queue" | "requestId">;
+
+interface PlannedJob {
+  readonly queue: StoredQueue;
+  readonly job: LoggedJob;
+  readonly serial: number;
+  readonly text: string;
+  readonly bytes: number;
+  readonly digest: Digest | undefined;
+}
+
+/** What a command adds to one queue. */
+interface Demand {
+  jobs: number;
+  bytes: number;
+  readonly ids: Map<string, number>;
+}
+
+/** All queues and schedules, the ids that they share, and the changes that span queues. */
+export class Catalog {
+  /** The counters. */
+  record: CatalogRecord = { next: 1, salt: 0, time: 0, epochs: [] };
+  /** The queues, by name. */
+  readonly queues: Map<string, StoredQueue> = new Map();
+  /** Deleted queues whose jobs are still being discarded, a batch at a time. */
+  readonly deleted: StoredQueue[] = [];
+  /** The schedules, by name. */
+  readonly schedules: Map<string, ScheduleRecord> = new Map();
+  /** The first serial of each recent put, by request id. */
+  readonly requests: DedupWindow = new DedupWindow();
+  /** Payloads, results, checkpoints and errors, each as JSON. */
+  readonly blobs: Blobs;
+
+  /** An empty catalog. */
+  constructor(blobs: Blobs) {
+    this.blobs = blobs;
+  }
+
+  /** The queue of that name. */
+  queue(name: string): StoredQueue | CommandError {
+    return this.queues.get(name) ?? new CommandError(
+      "QUEUE_NOT_FOUND",
+      `There is no queue "${name}"` +
+        (suggestion(name, this.queues.keys()) || `; create it with: muster queue create ${name}`),
+    );
+  }
+
+  /** The schedule of that name. */
+  schedule(name: string): ScheduleRecord | CommandError {
+    return this.schedules.get(name) ?? new CommandError(
+      "SCHEDULE_NOT_FOUND",
+      `There is no schedule "${name}"${suggestion(name, this.schedules.keys())}`,
+    );
+  }
+
+  /** The job of that id. */
+  job(queue: StoredQueue, id: string): JobRecord | CommandError {
+    const serial = Number(id.slice(id.lastIndexOf("-") + 1));
+    const job = this.idOf(serial) === id ? queue.jobs.get(serial) : undefined;
+    return job ?? new CommandError(
+      "JOB_NOT_FOUND",
+      `Queue "${queue.record.name}" has no job ${id}; finished jobs are kept only for a while`,
+    );
+  }
+
+  /** The public id for a serial. */
+  idOf(serial: number): string {
+    return `${this.record.epochs.findLast((epoch) => epoch[1] <= serial)?.[0]}-${serial}`;
+  }
+
+  /** Whether a put has been applied before, and so needs no room. */
+  isRepeated(put: RequestKey): boolean {
+    const request = this.#digestOfRequest(put);
+    return request !== undefined && this.requests.find(request, this.record.time) !== undefined;
+  }
+
+  /** Enqueues jobs, once for each request id. */
+  put(command: Stamped<"put">): EnqueuedJob[] | CommandError {
+    const { queue: name } = command;
+    const queue = this.queue(name);
+    if (queue instanceof CommandError) return queue;
+    const { salt, next } = this.record;
+    const now = expiryTime(command);
+    const request = this.#digestOfRequest(command);
+    const first = request && this.requests.find(request, now);
+    if (first !== undefined) {
+      return command.jobs.map(({ id }, index) => {
+        const known = id === undefined ? undefined : queue.ids.find(digestOf(id, salt), -Infinity);
+        const serial = Math.min(known ?? Infinity, first + index);
+        return { id: this.idOf(serial), duplicate: serial !== first + index };
+      });
+    }
+    if (request !== undefined && !this.requests.makeRoom(1, MAX_REQUESTS, request, now)) {
+      return new CommandError("OVERLOADED", "Too many put requests a minute: use batches");
+    }
+    const commit = this.prepare(command, command, undefined, name);
+    if (commit instanceof CommandError) return commit;
+    if (request !== undefined) {
+      this.requests.add(request, next, command.now + REQUEST_WINDOW_MS, now);
+    }
+    return commit();
+  }
+
+  /**
+   * Checks job operations without changing anything that can be observed.
+   *
+   * @returns a function that commits them and cannot fail. Call it in the same command, or never.
+   */
+  prepare(
+    { done = [], jobs = [] }: JobChanges,
+    stamp: Stamp,
+    principal: string | undefined,
+    defaultQueue = "",
+  ): (() => EnqueuedJob[]) | CommandError {
+    const demands = new Map<StoredQueue, Demand>();
+    const demandOn = (queue: StoredQueue): Demand => {
+      if (!demands.has(queue)) demands.set(queue, { jobs: 0, bytes: 0, ids: new Map() });
+      return demands.get(queue) as Demand;
+    };
+    const settlements = new Map<Hold, () => void>();
+    for (const { queue: name, token, result = null } of done) {
+      const queue = this.queue(name);
+      if (queue instanceof CommandError) return queue;
+      const hold = queue.deliveries.held(token, principal);
+      if (hold instanceof CommandError) return hold;
+      if (settlements.has(hold)) return bad(`Delivery ${token} is marked done twice`);
+      settlements.set(
+        hold,
+        () => queue.deliveries.settle(hold, { action: "done", token, result }, stamp),
+      );
+      // A job makes room for its successor, so that a full queue can drain.
+      demandOn(queue).jobs--;
+      demandOn(queue).bytes -= (queue.jobs.get(hold.serial) as JobRecord).bytes;
+    }
+    const planned: PlannedJob[] = [];
+    const enqueued: EnqueuedJob[] = [];
+    for (const job of jobs) {
+      const queue = this.queue(job.queue ?? defaultQueue);
+      if (queue instanceof CommandError) return queue;
+      if ((job.at ?? 0) > stamp.now + MAX_DELAY_MS) return bad('"at" must be within 366 days');
+      // Duplicates use up a serial too: a repeated request finds its jobs by their offsets.
+      const serial = this.record.next + enqueued.length;
+      const demand = demandOn(queue);
+      const { id, payload } = job;
+      const digest = id === undefined ? undefined : digestOf(id, this.record.salt);
+      const known = digest &&
+        (queue.ids.find(digest, expiryTime(stamp)) ?? demand.ids.get(id as string));
+      enqueued.push({ id: this.idOf(known ?? serial), duplicate: known !== undefined });
+      if (known !== undefined) continue;
+      const text = typeof payload === "string" ? payload : JSON.stringify(payload);
+      const bytes = utf8Bytes(text);
+      planned.push({ queue, job, serial, text, bytes, digest });
+      demand.jobs++;
+      demand.bytes += bytes;
+      if (id !== undefined) demand.ids.set(id, serial);
+    }
+    return this.#checkDemands(demands, planned.length - done.length, stamp) ?? (() => {
+      for (const settle of settlements.values()) settle();
+      for (const job of planned) this.#add(job, stamp);
+      this.record.next += jobs.length;
+      return enqueued;
+    });
+  }
+
+  #digestOfRequest({ principal = "", queue, requestId }: RequestKey): Digest | undefined {
+    if (requestId === undefined) return undefined;
+    return digestOf(`${principal} ${queue} ${requestId}`, this.record.salt);
+  }
+
+  #checkDemands(
+    demands: Map<StoredQueue, Demand>,
+    growth: number,
+    stamp: Stamp,
+  ): CommandError | undefined {
+    for (const [queue, { jobs, bytes, ids }] of demands) {
+      const refusal = checkRoom(queue, jobs, bytes);
+      if (refusal !== undefined) return refusal;
+      if (ids.size === 0) continue;
+      const from = digestOf(String(stamp.seed), 0);
+      if (!queue.ids.makeRoom(ids.size, queue.record.options.maxIds, from, expiryTime(stamp))) {
+        return queueFull(queue, "maxIds", "deduplication ids");
+      }
+    }
+    // There cannot be more jobs than serials.
+    if (growth <= 0 || this.record.next + growth <= MAX_JOBS) return undefined;
+    let total = growth;
+    for (const { jobs } of this.queues.values()) total += jobs.size;
+    if (total <= MAX_JOBS) return undefined;
+    return new CommandError("QUEUE_FULL", `All queues together hold at most ${MAX_JOBS} jobs`);
+  }
+
+  #add({ queue, job, serial, text, bytes, digest }: PlannedJob, stamp: Stamp): void {
+    const { now } = stamp;
+    const at = Math.max(now, job.at ?? now + (job.delayMs ?? 0));
+    queue.jobs.add({
+      serial,
+      position: serial,
+      state: at > now ? "delayed" : "ready",
+      priority: job.priority ?? 0,
+      createdAt: now,
+      at,
+      expiresAt: job.ttlMs === undefined ? 0 : at + job.ttlMs,
+      key: job.key === undefined ? 0 : digestOf(job.key, this.record.salt)[0] + 1,
+      blob: this.blobs.add(text),
+      bytes,
+      history: undefined,
+    });
+    queue.record.totals.put++;
+    if (digest === undefined) return;
+    queue.ids.add(digest, serial, now + queue.record.options.dedupWindowMs, expiryTime(stamp));
+  }
+}
+
+/** Checks that a queue may grow by that many jobs and bytes. */
+export function checkRoom(
+  queue: StoredQueue,
+  jobs: number,
+  bytes: number,
+): CommandError | undefined {
+  const { maxJobs, maxBytes } = queue.record.options;
+  if (jobs > 0 && queue.jobs.size + jobs > maxJobs) return queueFull(queue, "maxJobs", "jobs");
+  if (bytes > 0 && queue.jobs.bytes + bytes > maxBytes) {
+    return queueFull(queue, "maxBytes", "bytes");
+  }
+  return undefined;
+}
+
+function queueFull(
+  { record }: StoredQueue,
+  option: "maxJobs" | "maxBytes" | "maxIds",
+  unit: string,
+): CommandError {
+  const limit = record.options[option];
+  const flag = `--max-${option.slice(3).toLowerCase()}`;
+  return new CommandError(
+    "QUEUE_FULL",
+    `Queue "${record.name}" would exceed its limit of ${limit} ${unit}; try again later, ` +
+      `or raise it with: muster queue alter ${record.name} ${flag} N`,
+    { option, limit },
+  );
+}

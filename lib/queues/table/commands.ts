@@ -1,0 +1,120 @@
+import { ClusterError, type Json, type Millis, utf8Bytes } from "../../core/mod.ts";
+import type { KeyChanges } from "../../state/store/mod.ts";
+import type {
+  JobOptions,
+  JobPayload,
+  NewJob,
+  QueueCaller,
+  QueueOp,
+  QueueOperations,
+} from "../protocol/mod.ts";
+
+/** What the master adds to each command, since applying one reads no clock and draws nothing. */
+export interface Stamp {
+  /** Cluster time, in milliseconds since 1970. It may go backwards. */
+  readonly now: Millis;
+  /** The time by which things expire, if not `now`: it stands still while clocks are in doubt. */
+  readonly frozenAt?: Millis;
+  /** A random integer, for jitter. */
+  readonly seed: number;
+}
+
+/** The time against which TTLs, results and deduplication ids expire. */
+export function expiryTime({ now, frozenAt }: Stamp): Millis {
+  return frozenAt ?? now;
+}
+
+/** A job in a log entry. */
+export interface LoggedJob extends JobOptions {
+  /** The queue, if it is not the command's. */
+  queue?: string;
+  /** What is stored for it, usually as JSON text, which the log and the blob then share. */
+  payload: string | JobPayload;
+}
+
+/** Characters of payload text in one command: escaped and encoded, they still fit a log entry. */
+const PAYLOAD_TEXT_CHARACTERS = 131_072;
+/** Bytes of a payload as a JSON string, in which form it is copied to a new replica. */
+const ESCAPED_BYTES = 1_040_000;
+
+/** Converts jobs to the form that the log holds. */
+export function logJobs(
+  jobs: readonly (NewJob & { queue?: string })[],
+  { principal, traceparent }: Pick<QueueCaller, "principal" | "traceparent">,
+): { jobs: LoggedJob[]; characters: number } {
+  let characters = 0;
+  const logged = jobs.map(({ body, ...options }) => {
+    const payload: JobPayload = { body };
+    if (options.key !== undefined) payload.key = options.key;
+    if (options.id !== undefined) payload.dedupId = options.id;
+    if (principal !== undefined) payload.principal = principal;
+    if (traceparent !== undefined) payload.traceparent = traceparent;
+    const text = JSON.stringify(payload);
+    if (text.length * 3 > ESCAPED_BYTES && utf8Bytes(JSON.stringify(text)) > ESCAPED_BYTES) {
+      throw new ClusterError("TOO_LARGE", "The body is too large once its quotes are escaped");
+    }
+    characters += text.length;
+    return { payload: characters <= PAYLOAD_TEXT_CHARACTERS ? text : payload, ...options };
+  });
+  return { jobs: logged, characters };
+}
+
+/** Job operations that commit together, also as part of another table's command. */
+export interface JobChanges {
+  /** Deliveries to mark done. */
+  readonly done?: readonly { queue: string; token: string; result?: Json | undefined }[];
+  /** Jobs to enqueue, each with its `queue`. */
+  readonly jobs?: readonly LoggedJob[];
+}
+
+type Arguments<Op extends QueueOp> = QueueOperations[Op][0];
+
+/** The operations whose command is their request. */
+export type PlainOp =
+  | "create"
+  | "alter"
+  | "pause"
+  | "resume"
+  | "delete"
+  | "cancel"
+  | "retry"
+  | "move"
+  | "purge"
+  | "open"
+  | "close"
+  | "take"
+  | "settle"
+  | "save"
+  | "schedule-run"
+  | "schedule-pause"
+  | "schedule-remove";
+
+/** The arguments of each command. Its type in the log is `queues-NAME`. */
+export type QueueCommands = { [Op in PlainOp]: Arguments<Op> } & {
+  put: { queue: string; jobs: LoggedJob[]; requestId?: string | undefined };
+  complete: JobChanges & KeyChanges;
+  /** Ends a consumer whose lease ran out. */
+  expire: { queue: string; consumer: string };
+  /** Does one batch of what is due in a queue, or without one, in the table. */
+  tick: { queue?: string };
+  "schedule-set": Arguments<"schedule-set"> & { next: Millis | null };
+  "schedule-resume": { name: string; revision: number; next: Millis | null };
+  /** Applies only if the schedule still has this `revision`, and `due` as its next occurrence. */
+  "schedule-fire": {
+    name: string;
+    revision: number;
+    due: Millis;
+    /** The occurrences to enqueue. */
+    runs: Millis[];
+    /** The number of occurrences passed over, and why. */
+    missed: number;
+    reason: string;
+    next: Millis | null;
+  };
+};
+
+/** A command with its stamp and, in a secured cluster, its principal. */
+export type Stamped<Name extends keyof QueueCommands> =
+  & QueueCommands[Name]
+  & Stamp
+  & { readonly principal?: string | undefined };

@@ -1,0 +1,269 @@
+import type { Json, Millis } from "../../core/mod.ts";
+import { CommandError } from "../../state/store/mod.ts";
+import { BATCH_BYTES, BATCH_JOBS, type Refusals, type Settlement } from "../protocol/mod.ts";
+import { expiryTime, type Stamp, type Stamped } from "./commands.ts";
+import { historyOf, type JobRecord } from "./job_index.ts";
+import type { QueueState } from "./queue_state.ts";
+import { RateWindow } from "./rate_window.ts";
+
+/** Jobs of one queue that run at once: each is an object in memory. */
+const MAX_RUNNING = 100_000;
+/** The delivery number of a suspect that waits for its consumer's other jobs to end. */
+const RESERVED = 0;
+
+/** A consumer, as a snapshot holds it. */
+export interface ConsumerRecord {
+  /** Unique in the cluster, also across restores. */
+  readonly id: string;
+  /** The principal that opened it. */
+  readonly owner: string | null;
+  /** The service that it dispatches to. */
+  readonly service: string | null;
+  /** The length of its lease, which the master times. */
+  readonly leaseMs: Millis;
+  /** The number of its last delivery. */
+  cursor: number;
+  /** The serial of the suspect that it holds, or 0. Meanwhile it gets no other job. */
+  suspect: number;
+}
+
+/** A consumer with its jobs. */
+export interface Consumer extends ConsumerRecord {
+  /** By delivery number, in order. */
+  readonly holds: Map<number, Hold>;
+}
+
+/** A running job. Its token is `CONSUMER.NUMBER`. */
+export interface Hold {
+  /** The consumer's id. */
+  readonly consumer: string;
+  /** The consumer's number for this delivery. */
+  readonly number: number;
+  /** The job. */
+  readonly serial: number;
+  /** Whether the consumer has had no other job during this delivery. */
+  isAlone: boolean;
+  /** Whether the job was cancelled, and so is never retried. */
+  isCancelled: boolean;
+  /** The highest version of its saves. */
+  saved: number;
+  /** Its last progress report. */
+  progress: Json;
+}
+
+/** The result of a take. The master attaches the payloads. */
+export interface Taken {
+  /** The deliveries, with their jobs at that moment. */
+  readonly jobs: { readonly hold: Hold; readonly job: JobRecord }[];
+  /** The cursor for the next take. */
+  readonly cursor: number;
+}
+
+/** The token of a delivery. */
+export function tokenOf({ consumer, number }: Hold): string {
+  return `${consumer}.${number}`;
+}
+
+/** The error for a consumer that is not open. */
+export function consumerNotFound(id: string): CommandError {
+  return new CommandError("LEASE_NOT_FOUND", `Consumer ${id} has expired or was closed`);
+}
+
+/** One queue's consumers, and which of them holds which job. */
+export class Deliveries {
+  /** The open consumers, by id. */
+  readonly consumers: Map<string, Consumer> = new Map();
+  /** The running jobs, by serial. */
+  readonly holds: Map<number, Hold> = new Map();
+  /** Recent starts, for the rate limit. */
+  readonly starts: RateWindow = new RateWindow();
+  readonly #queue: QueueState;
+
+  /** No consumers yet. */
+  constructor(queue: QueueState) {
+    this.#queue = queue;
+  }
+
+  /** Adds a consumer. */
+  open(record: ConsumerRecord): void {
+    this.consumers.set(record.id, { ...record, holds: new Map() });
+  }
+
+  /** Records that an open consumer holds a job. */
+  attach(hold: Hold): void {
+    this.consumers.get(hold.consumer)?.holds.set(hold.number, hold);
+    this.holds.set(hold.serial, hold);
+  }
+
+  /** An open consumer, if the principal may use it. Members may use any. */
+  consumer(id: string, principal: string | undefined): Consumer | undefined {
+    const consumer = this.consumers.get(id);
+    return principal === undefined || consumer?.owner === principal ? consumer : undefined;
+  }
+
+  /** The delivery that a token names. */
+  held(token: string, principal: string | undefined): Hold | CommandError {
+    const dot = token.lastIndexOf(".");
+    const number = Number(token.slice(dot + 1));
+    const consumer = number > RESERVED ? this.consumer(token.slice(0, dot), principal) : undefined;
+    const hold = consumer?.holds.get(number);
+    if (hold !== undefined) return hold;
+    // Only a settlement ends a delivery of an open consumer. So a client that repeats one after a
+    // lost reply learns that it took effect, without any record of past replies.
+    const settled = consumer !== undefined && number <= consumer.cursor;
+    const why = settled ? "it was already settled" : "its consumer has expired or was closed";
+    return new CommandError("NOT_HELD", `Delivery ${token} is not held: ${why}`, { settled });
+  }
+
+  /** How many more jobs the queue's limits allow to start. */
+  allowance(now: Millis): number {
+    const { paused, options: { concurrency, rate } } = this.#queue.record;
+    const slots = Math.min(concurrency ?? Infinity, MAX_RUNNING) - this.holds.size;
+    return paused ? 0 : Math.max(0, Math.min(slots, this.starts.allowance(rate, now)));
+  }
+
+  /** Whether a consumer may be given further jobs from the line. */
+  accepts({ suspect, service, holds }: Consumer): boolean {
+    return suspect === 0 && holds.size < BATCH_JOBS &&
+      (service === null || service === this.#queue.record.options.to);
+  }
+
+  /** Whether a take would return something that is set aside for this consumer. */
+  owes(consumer: Consumer, cursor: number, now: Millis): boolean {
+    if (cursor !== consumer.cursor) return true;
+    const { paused, options } = this.#queue.record;
+    return consumer.holds.size === 1 && consumer.holds.has(RESERVED) && !paused &&
+      this.starts.allowance(options.rate, now) > 0;
+  }
+
+  /** Delivers jobs; or if the consumer has missed some, repeats those. */
+  take(consumer: Consumer, command: Stamped<"take">): Taken {
+    const { cursor, max, now } = command;
+    if (cursor < consumer.cursor) return this.#repeat(consumer, cursor, max);
+    const queue = this.#queue;
+    const jobs: Taken["jobs"] = [];
+    queue.advance(command);
+    if (max > 0 && this.owes(consumer, cursor, now)) {
+      jobs.push(this.#deliver(consumer, this.#detach(consumer.holds.get(RESERVED) as Hold), now));
+    }
+    const limit = Math.min(max, this.allowance(now));
+    for (let bytes = 0; jobs.length < limit && this.accepts(consumer);) {
+      const job = queue.jobs.next();
+      if (job === undefined || (job.expiresAt !== 0 && job.expiresAt <= expiryTime(command))) break;
+      bytes += sizeOf(job);
+      if (bytes > BATCH_BYTES && jobs.length > 0) break;
+      const delivered = this.#deliver(consumer, job, now);
+      if (delivered.hold.number !== RESERVED) jobs.push(delivered);
+    }
+    this.starts.record(queue.record.options.rate, jobs.length, now);
+    return { jobs, cursor: consumer.cursor };
+  }
+
+  /** Applies each settlement whose token is valid, and returns the others' errors. */
+  settleAll(command: Stamped<"settle" | "take">): Refusals {
+    const refused: [string, Refusals[string]][] = [];
+    for (const settlement of command.settle ?? []) {
+      const hold = this.held(settlement.token, command.principal);
+      if (hold instanceof CommandError) refused.push([settlement.token, hold.error]);
+      else this.settle(hold, settlement, command);
+    }
+    return Object.fromEntries(refused);
+  }
+
+  /** Ends a delivery. */
+  settle(hold: Hold, how: Settlement | { action: "lose" }, stamp: Stamp): void {
+    const queue = this.#queue;
+    const { now } = stamp;
+    const job = this.#detach(hold);
+    if (how.action === "done") return queue.finish(job, "done", how.result ?? null, now);
+    if (hold.isCancelled) return queue.finish(job, "cancelled", null, now);
+    switch (how.action) {
+      case "release":
+        return queue.requeue(job, now, how.delayMs);
+      case "dead":
+        return queue.bury(job, "rejected", how.error, now);
+      case "fail":
+        historyOf(job).isSuspect = false;
+        return queue.fail(job, "failures", how.error ?? "The handler failed", stamp);
+      case "crash":
+        // A consumer that says `alone` isolates its jobs itself.
+        historyOf(job).isSuspect = how.alone !== true;
+        if (!(how.alone ?? hold.isAlone)) return queue.requeue(job, now);
+        return queue.fail(job, "crashes", how.error ?? "The worker crashed", stamp);
+      case "lose":
+        // A job that takes its whole consumer down must not use up its neighbours' losses.
+        if (historyOf(job).losses > 0) historyOf(job).isSuspect = true;
+        return queue.fail(job, "losses", "The consumer's lease expired", stamp);
+    }
+  }
+
+  /** Ends a consumer and returns its jobs to the queue. */
+  close(consumer: Consumer, action: "release" | "lose", stamp: Stamp): void {
+    for (const hold of [...consumer.holds.values()]) {
+      const isLost = action === "lose" && hold.number !== RESERVED;
+      this.settle(hold, isLost ? { action } : { action: "release", token: "" }, stamp);
+    }
+    this.consumers.delete(consumer.id);
+  }
+
+  /** Cancels a job that has not finished. A running one stays held until it is settled. */
+  cancel(job: JobRecord, stamp: Stamp): void {
+    const hold = this.holds.get(job.serial);
+    if (hold === undefined) return this.#queue.finish(job, "cancelled", null, stamp.now);
+    hold.isCancelled = true;
+    if (hold.number === RESERVED) this.settle(hold, { action: "release", token: "" }, stamp);
+  }
+
+  #deliver(consumer: Consumer, job: JobRecord, now: Millis): Taken["jobs"][number] {
+    const { serial } = job;
+    const isAlone = consumer.holds.size === 0;
+    const isSuspect = job.history?.isSuspect === true;
+    if (isSuspect) consumer.suspect = serial;
+    else if (consumer.holds.size === 1) {
+      for (const other of consumer.holds.values()) other.isAlone = false;
+    }
+    const number = isSuspect && !isAlone ? RESERVED : ++consumer.cursor;
+    const hold = {
+      consumer: consumer.id,
+      number,
+      serial,
+      isAlone,
+      isCancelled: false,
+      saved: 0,
+      progress: null,
+    };
+    this.attach(hold);
+    this.#queue.jobs.update(job, () => {
+      job.state = "running";
+      job.at = now;
+    });
+    return { hold, job };
+  }
+
+  #repeat(consumer: Consumer, cursor: number, max: number): Taken {
+    const jobs: Taken["jobs"] = [];
+    let bytes = 0;
+    for (const hold of consumer.holds.values()) {
+      if (hold.number <= cursor) continue;
+      const job = this.#queue.jobs.get(hold.serial) as JobRecord;
+      bytes += sizeOf(job);
+      if (jobs.length >= max || (bytes > BATCH_BYTES && jobs.length > 0)) {
+        return { jobs, cursor: hold.number - 1 };
+      }
+      jobs.push({ hold, job });
+    }
+    return { jobs, cursor: consumer.cursor };
+  }
+
+  #detach(hold: Hold): JobRecord {
+    const consumer = this.consumers.get(hold.consumer) as Consumer;
+    consumer.holds.delete(hold.number);
+    if (consumer.suspect === hold.serial) consumer.suspect = 0;
+    this.holds.delete(hold.serial);
+    return this.#queue.jobs.get(hold.serial) as JobRecord;
+  }
+}
+
+function sizeOf({ bytes, history }: JobRecord): number {
+  return bytes + (history?.checkpointBytes ?? 0);
+}

@@ -1,0 +1,218 @@
+import type { Json } from "../../core/mod.ts";
+import {
+  bad,
+  CommandError,
+  type CommandExecutor,
+  jsonEquals,
+  stageKeys,
+} from "../../state/store/mod.ts";
+import {
+  BATCH_JOBS,
+  type BulkResult,
+  DEFAULT_QUEUE_OPTIONS,
+  type JobSelection,
+  MAX_QUEUES,
+  type QueueOptions,
+} from "../protocol/mod.ts";
+import { type Catalog, checkRoom, StoredQueue } from "./catalog.ts";
+import { expiryTime, type QueueCommands, type Stamped } from "./commands.ts";
+import { consumerNotFound } from "./deliveries.ts";
+import { isActive, type JobRecord } from "./job_index.ts";
+import {
+  fireSchedule,
+  pauseSchedule,
+  removeSchedule,
+  resumeSchedule,
+  runSchedule,
+  setSchedule,
+} from "./schedules.ts";
+
+/** Open consumers in all queues: the master times each one's lease. */
+const MAX_CONSUMERS = 10_000;
+
+/** Applies a command. It returns a result, or a `CommandError` after changing nothing. */
+export type Handler<Command> = (
+  catalog: Catalog,
+  command: Command,
+  executor: CommandExecutor,
+) => object;
+
+function inQueue<Command extends { queue: string }>(
+  apply: (queue: StoredQueue, command: Command, catalog: Catalog) => object | void,
+): Handler<Command> {
+  return (catalog, command) => {
+    const queue = catalog.queue(command.queue);
+    return queue instanceof CommandError ? queue : apply(queue, command, catalog) ?? {};
+  };
+}
+
+/** What each command does. Once released, a command's behaviour must never change. */
+export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped<Name>> } = {
+  create,
+  alter: inQueue(({ record }, { options, principal }) => {
+    record.options = { ...record.options, ...options };
+    if (options.to !== undefined) record.definer = principal ?? null;
+  }),
+  pause: inQueue(({ record }) => void (record.paused = true)),
+  resume: inQueue(({ record }) => void (record.paused = false)),
+  delete: inQueue(deleteQueue),
+  put: (catalog, command) => {
+    const jobs = catalog.put(command);
+    return jobs instanceof CommandError ? jobs : { jobs };
+  },
+  cancel: inQueue((queue, command, catalog) => {
+    const job = catalog.job(queue, command.id);
+    if (job instanceof CommandError) return job;
+    if (isActive(job) || job.state === "dead") queue.deliveries.cancel(job, command);
+    return { state: queue.jobs.get(job.serial)?.state };
+  }),
+  retry: inQueue((queue, command, catalog) =>
+    inBulk(catalog, queue, command, (job) => {
+      if (job.state === "dead") queue.moveTo(queue, job, catalog.record.next++, command.now);
+      else if (job.state === "delayed") queue.requeue(job, command.now);
+    })
+  ),
+  move: inQueue((queue, command, catalog) => {
+    const target = catalog.queue(command.to);
+    if (target instanceof CommandError) return target;
+    if (target === queue) return bad("Jobs can only be moved to another queue");
+    return inBulk(
+      catalog,
+      queue,
+      command,
+      (job) => queue.moveTo(target, job, catalog.record.next++, command.now),
+      (jobs) => checkRoom(target, jobs.length, jobs.reduce((sum, job) => sum + job.bytes, 0)),
+    );
+  }),
+  purge: inQueue((queue, command, catalog) =>
+    inBulk(catalog, queue, command, (job) => queue.discard(job))
+  ),
+  open: inQueue((queue, { principal: owner = null, service = null }, catalog) => {
+    let open = 0;
+    for (const { deliveries } of catalog.queues.values()) open += deliveries.consumers.size;
+    if (open >= MAX_CONSUMERS) {
+      return new CommandError("TOO_MANY", `There are ${MAX_CONSUMERS} consumers already`);
+    }
+    const id = `c-${catalog.idOf(catalog.record.next++)}`;
+    const { leaseMs } = queue.record.options;
+    queue.deliveries.open({ id, owner, service, leaseMs, cursor: 0, suspect: 0 });
+    return { consumer: id, leaseMs };
+  }),
+  close: inQueue(({ deliveries }, command) => {
+    const consumer = deliveries.consumer(command.consumer, command.principal);
+    if (consumer !== undefined) deliveries.close(consumer, "release", command);
+  }),
+  expire: inQueue(({ deliveries }, command) => {
+    const consumer = deliveries.consumers.get(command.consumer);
+    if (consumer !== undefined) deliveries.close(consumer, "lose", command);
+  }),
+  take: inQueue(({ deliveries }, command) => {
+    const consumer = deliveries.consumer(command.consumer, command.principal);
+    if (consumer === undefined) return consumerNotFound(command.consumer);
+    if (command.cursor > consumer.cursor) return bad('"cursor" must be that of the last reply');
+    return { refused: deliveries.settleAll(command), ...deliveries.take(consumer, command) };
+  }),
+  settle: inQueue(({ deliveries }, command) => ({ refused: deliveries.settleAll(command) })),
+  complete: (catalog, command, executor) => {
+    const commit = catalog.prepare(command, command, command.principal);
+    if (commit instanceof CommandError) return commit;
+    return stageKeys(command, executor) ?? executor.commit({ jobs: commit() });
+  },
+  save: inQueue((queue, { token, principal, checkpoint, progress, version }) => {
+    const hold = queue.deliveries.held(token, principal);
+    if (hold instanceof CommandError) return hold;
+    if (version !== undefined && version <= hold.saved) return {};
+    hold.saved = version ?? hold.saved;
+    if (progress !== undefined) hold.progress = progress;
+    if (checkpoint !== undefined) {
+      queue.checkpoint(queue.jobs.get(hold.serial) as JobRecord, checkpoint);
+    }
+    return {};
+  }),
+  tick,
+  "schedule-set": setSchedule,
+  "schedule-run": runSchedule,
+  "schedule-pause": pauseSchedule,
+  "schedule-resume": resumeSchedule,
+  "schedule-remove": removeSchedule,
+  "schedule-fire": fireSchedule,
+};
+
+function create(catalog: Catalog, command: Stamped<"create">): object {
+  const { queue: name, options: given = {}, principal: definer = null } = command;
+  const existing = catalog.queues.get(name)?.record.options;
+  if (existing !== undefined) {
+    const names = Object.keys(given) as (keyof QueueOptions)[];
+    const other = names.find((option) => !jsonEquals(existing[option], given[option] as Json));
+    return other === undefined ? {} : new CommandError(
+      "QUEUE_EXISTS",
+      `Queue "${name}" exists with ${other} ${JSON.stringify(existing[other])}; ` +
+        `change it with: muster queue alter ${name}`,
+    );
+  }
+  if (catalog.queues.size >= MAX_QUEUES) return bad(`There are ${MAX_QUEUES} queues already`);
+  const options = { ...DEFAULT_QUEUE_OPTIONS, ...given };
+  const totals = { put: 0, done: 0, failures: 0, crashes: 0, losses: 0, cancelled: 0 };
+  catalog.queues.set(
+    name,
+    new StoredQueue({ name, options, definer, paused: false, totals }, catalog.blobs),
+  );
+  return {};
+}
+
+function deleteQueue(queue: StoredQueue, command: Stamped<"delete">, catalog: Catalog): object {
+  const { queue: name, force } = command;
+  const count = queue.jobs.size;
+  const schedule = [...catalog.schedules.values()].find(({ info }) => info.queue === name);
+  if (force !== true && (count > 0 || schedule !== undefined)) {
+    const use = count > 0
+      ? `has ${count} ${count === 1 ? "job" : "jobs"}`
+      : `is used by schedule "${schedule?.info.name}"`;
+    return new CommandError("QUEUE_IN_USE", `Queue "${name}" ${use}; --force deletes it anyway`);
+  }
+  catalog.queues.delete(name);
+  queue.deliveries.consumers.clear();
+  queue.deliveries.holds.clear();
+  catalog.deleted.push(queue);
+  return { count };
+}
+
+function inBulk(
+  catalog: Catalog,
+  queue: StoredQueue,
+  { ids, state, limit = BATCH_JOBS }: JobSelection,
+  change: (job: JobRecord) => void,
+  check?: (jobs: readonly JobRecord[]) => CommandError | undefined,
+): BulkResult | CommandError {
+  const index = state && queue.jobs.byState[state];
+  const jobs = index?.range(limit).map((row) => queue.jobs.get(row[1]) as JobRecord) ?? [];
+  for (const id of new Set(ids)) {
+    const job = catalog.job(queue, id);
+    if (job instanceof CommandError) return job;
+    if (job.state !== "ready" && job.state !== "delayed" && job.state !== "dead") {
+      return bad(`Job ${id} is ${job.state}; only waiting and dead jobs can be selected`);
+    }
+    jobs.push(job);
+  }
+  const refusal = check?.(jobs);
+  if (refusal !== undefined) return refusal;
+  for (const job of jobs.sort((a, b) => a.position - b.position)) change(job);
+  return { count: jobs.length, remaining: index?.size ?? 0 };
+}
+
+function tick(catalog: Catalog, command: Stamped<"tick">): object {
+  if (command.queue !== undefined) {
+    catalog.queues.get(command.queue)?.advance(command);
+    catalog.queues.get(command.queue)?.sweep(command);
+    return {};
+  }
+  const { requests, deleted: [queue] } = catalog;
+  if (requests.lastExpiry <= expiryTime(command)) requests.rows.clear();
+  if (queue === undefined) return {};
+  const index = Object.values(queue.jobs.byState).find(({ size }) => size > 0);
+  if (index === undefined) catalog.deleted.shift();
+  for (const row of index?.range(BATCH_JOBS) ?? []) {
+    queue.discard(queue.jobs.get(row[1]) as JobRecord);
+  }
+  return {};
+}

@@ -1,0 +1,26 @@
+/**
+ * Queues and schedules as a pure replicated table. Commands carry their time and randomness, never
+ * read a payload, and touch a bounded number of jobs.
+ *
+ *     put ─► delayed ─► ready ─ take ─► running ─ done ─► done
+ *               ▲         ▲                │
+ *               └─ fail ──┴─── release ────┴─ out of attempts ─► dead ─ retry ─► ready
+ *
+ * | owns                                        | file                                  |
+ * |---------------------------------------------|---------------------------------------|
+ * | the table and its snapshots                 | `queue_table.ts`, `queue_snapshot.ts` |
+ * | commands and what they do                   | `commands.ts`, `handlers.ts`          |
+ * | all queues; ids; atomic changes across them | `catalog.ts`                          |
+ * | state transitions of jobs                   | `queue_state.ts`                      |
+ * | consumers, tokens, concurrency and rate     | `deliveries.ts`, `rate_window.ts`     |
+ * | schedules                                   | `schedules.ts`                        |
+ * | indexes, in typed arrays                    | `job_index.ts`, `sorted_rows.ts`      |
+ * | deduplication                               | `dedup_window.ts`                     |
+ *
+ * @module
+ */
+export type { Catalog, CatalogRecord, ScheduleRecord, StoredQueue } from "./catalog.ts";
+export * from "./commands.ts";
+export * from "./deliveries.ts";
+export { isActive, type JobRecord } from "./job_index.ts";
+export * from "./queue_table.ts";
