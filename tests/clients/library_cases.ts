@@ -188,7 +188,9 @@ export const LIBRARY_CASES: Record<string, (fixture: LibraryFixture) => Promise<
       const server = createServer({ cert, key }, (socket) => {
         socket.on("error", () => {}).on("data", (data) => {
           heard += data;
-          socket.destroy();
+          const refusal =
+            '{"type":"refuse","code":"TOKEN_INVALID","message":"no","retryable":false}';
+          socket.end(String.fromCharCode(0, 0, 0, refusal.length) + refusal);
         });
       });
       await once(server.listen(0, "127.0.0.1"), "listening");
