@@ -112,7 +112,7 @@ export class Bootstrap {
     membership.onTwin.subscribe((address) => void this.#twins.look(address));
     local.onReaddress.subscribe(() => {
       // The same member says more of itself: whatever it leads, holds or waits for goes on.
-      const cause = "a link to another member showed its address";
+      const cause = "a connection to another member showed its address";
       membership.step({ type: "readdress", ...local.self, cause });
       this.keeper.saveOrStop();
     });
@@ -136,7 +136,7 @@ export class Bootstrap {
     if (this.#plan.forceNewCluster) {
       throw new ClusterError(
         "BAD_REQUEST",
-        "--force-new-cluster needs a --data folder of a node that was a voter of the lost cluster",
+        "--force-new-cluster needs the --data directory of a voter of the lost cluster",
       );
     }
     if (expect !== undefined) return await this.#gather(expect);

@@ -264,7 +264,7 @@ export class Client implements AsyncDisposable {
    * nobody makes again; the link is closed behind the last.
    */
   leave(): void {
-    const reason = `Another member than ${this.node.name} is asked now`;
+    const reason = `Switched from ${this.node.name} to another member`;
     this.#failure ??= new ClusterError("UNREACHABLE", reason);
     this.#failRequests();
     this.#calls.yieldOwn(this.#connection, reason);
@@ -319,7 +319,7 @@ export class Client implements AsyncDisposable {
   #settled(): void {
     const { isClosing, awaited } = this.#connection;
     if (isClosing && awaited + this.#requests.size === 0) {
-      this.#connection.close("nothing more is asked");
+      this.#connection.close("no more requests");
     }
   }
 
@@ -327,8 +327,8 @@ export class Client implements AsyncDisposable {
   #giveUp(seconds: number): void {
     this.#failure ??= new ClusterError(
       "UNREACHABLE",
-      `${this.node.name} (${this.node.address}) has been silent for ${seconds} s: it hangs or cannot ` +
-        "be reached; ask another member with --clusterip",
+      `${this.node.name} (${this.node.address}) has been silent for ${seconds} s: it is hung or ` +
+        "unreachable; try another member with --clusterip",
     );
     this.#fail({ kind: "timeout", message: `silent for ${seconds} s` });
     this.#connection.close("silent");
@@ -338,7 +338,7 @@ export class Client implements AsyncDisposable {
     this.#silence.stop();
     this.#failure ??= new ClusterError(
       "UNREACHABLE",
-      `The link to ${this.node.name} is over: ${failure.message}`,
+      `The connection to ${this.node.name} closed: ${failure.message}`,
     );
     this.#fail(failure);
     this.#calls.stop();
@@ -365,7 +365,7 @@ function noMember(tried: readonly FailedDial[]): ClusterError {
   }
   return new ClusterError(
     "NO_CLUSTER",
-    `No member answers at ${each.join(", ")}; name one that runs with --clusterip HOST:PORT`,
+    `No member answers at ${each.join(", ")}; specify a running one with --clusterip HOST:PORT`,
     {
       details: {
         tried: tried.map(({ address, failure }) => ({
@@ -404,8 +404,8 @@ function strangerAmong(
   if (stranger === undefined) return said("NOT_A_MEMBER")?.refusal ?? barredBy(tried);
   return new ClusterError(
     "OTHER_CLUSTER",
-    `At ${formatAddress(stranger.address)} there is another cluster now than ${meant}, which ` +
-      "this began with: its locks, leases and revisions mean nothing there; start it anew to use that one",
+    `The cluster at ${formatAddress(stranger.address)} is no longer ${meant}, so this client's ` +
+      "locks, leases and revisions are invalid; restart the client to use the new cluster",
   );
 }
 
@@ -437,7 +437,7 @@ export async function wholeAnswer(
     if (Array.isArray(page["members"])) { for (const member of page["members"]) all.push(member); }
     const following = isNonEmptyString(page["next"], 64) ? page["next"] : undefined;
     if (all.length > 2 * MEMBERS_MAX || (following !== undefined && following <= after)) {
-      throw new ClusterError("BAD_MESSAGE", "The pages of the members have no end");
+      throw new ClusterError("BAD_MESSAGE", "The member list has too many pages");
     }
     after = following;
   }

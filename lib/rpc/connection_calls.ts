@@ -92,7 +92,7 @@ export class ConnectionCalls implements MessageHandler {
     // A link that is over may have been full, and stays so.
     if (hasRoom || connection.isOver) return this.#send(calls, request);
     if (calls.waiting.size >= CALLS_WAITING) {
-      const reason = `${CALLS_WAITING} calls wait for room on a link`;
+      const reason = `${CALLS_WAITING} calls are queued on a connection`;
       return unsent(request, new ClusterError("OVERLOADED", reason), this.#clock.now());
     }
     const call: QueuedCall = new QueuedCall(this.#clock, request, () => {
@@ -159,7 +159,10 @@ export class ConnectionCalls implements MessageHandler {
     { service, signal, requires, pipe }: OutgoingRequest,
   ): ClusterError | undefined {
     if (connection.isOver || connection.isClosing) {
-      return new ClusterError("UNREACHABLE", `The link for "${service}" has just been closed`);
+      return new ClusterError(
+        "UNREACHABLE",
+        `The connection for "${service}" has just been closed`,
+      );
     }
     if (requires !== undefined && !connection.supports(requires)) {
       return connection.refusalOf(requires);
@@ -170,7 +173,7 @@ export class ConnectionCalls implements MessageHandler {
     if (sent.size >= CALLS_PER_LINK) {
       return new ClusterError(
         "OVERLOADED",
-        `${CALLS_PER_LINK} calls are outstanding on one link`,
+        `${CALLS_PER_LINK} calls are outstanding on one connection`,
       );
     }
     return signal?.aborted === true ? cancelled(service, signal, false) : undefined;
@@ -230,9 +233,11 @@ export class ConnectionCalls implements MessageHandler {
     const calls = connection.slot(OutgoingCalls);
     this.#sweep.forget(calls);
     for (const call of calls.waiting) {
-      call.fail(new ClusterError("UNREACHABLE", `The link is over: ${failure.message}`));
+      call.fail(new ClusterError("UNREACHABLE", `The connection closed: ${failure.message}`));
     }
-    for (const call of calls.sent.takeAll()) this.#lose(call, "The link broke", failure.message);
+    for (const call of calls.sent.takeAll()) {
+      this.#lose(call, "The connection broke", failure.message);
+    }
   }
 
   /**
@@ -242,7 +247,7 @@ export class ConnectionCalls implements MessageHandler {
   yieldOwn(connection: Connection, reason: string): void {
     const { sent } = connection.slot(OutgoingCalls);
     const own = sent.takeSome(({ service }) => isClusterService(service));
-    for (const call of own) this.#lose(call, "It was given up", reason);
+    for (const call of own) this.#lose(call, "It was cancelled", reason);
   }
 
   #lose(call: OutgoingCall, what: string, why: string): void {

@@ -159,7 +159,7 @@ export function cancelled(
   isSent: boolean,
 ): ClusterError {
   const cause = signal?.reason;
-  return new ClusterError("CANCELLED", `The call of "${service}" was cancelled`, {
+  return new ClusterError("CANCELLED", `The call to "${service}" was cancelled`, {
     cause,
     ...(isSent ? OUTCOME_UNKNOWN : {}),
   });

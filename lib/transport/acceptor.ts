@@ -207,7 +207,7 @@ export class Acceptor {
       this.#clients++;
       connection.onClosed.push(() => this.#clients--);
     } else {
-      const reason = "without a token a link is for a moment";
+      const reason = "unauthenticated connection timed out";
       const timer = this.#clock.setTimer(STRANGER_MS, () => connection.close(reason));
       connection.onClosed.push(() => timer.cancel());
     }
@@ -218,7 +218,7 @@ export class Acceptor {
   #checkRoom({ standing }: Link, role: Peer["role"], token?: string): void {
     const isProgram = role === "client" && (standing === undefined || token !== undefined);
     if (!isProgram || this.#clients < CLIENTS) return;
-    const reason = `This node has ${CLIENTS} clients already; try another member`;
+    const reason = `This node already has ${CLIENTS} clients; try another member`;
     throw new ClusterError("OVERLOADED", reason);
   }
 
@@ -246,7 +246,10 @@ export class Acceptor {
   }
 
   #refuseLate(): void {
-    const error = new ClusterError("TIMEOUT", `No whole first message within ${HANDSHAKE_MS} ms`);
+    const error = new ClusterError(
+      "TIMEOUT",
+      `No complete first message within ${HANDSHAKE_MS} ms`,
+    );
     for (const link of [...this.#late.values().take(REFUSED_AT_ONCE)]) this.#refuse(link, error);
     this.#lateTimer = this.#late.size === 0
       ? undefined
@@ -268,5 +271,5 @@ export class Acceptor {
 }
 
 function notReady(): ClusterError {
-  return new ClusterError("NOT_READY", "This member cannot tell yet who may use the cluster");
+  return new ClusterError("NOT_READY", "This member has not received the access policy yet");
 }

@@ -116,18 +116,22 @@ export function helloMessage(
  * @throws {ClusterError} `BAD_MESSAGE`, naming the field that is wrong.
  */
 export function parseHello(message: Message): Hello {
-  if (message.type !== "hello") throw bad(`The first message is "hello", not "${message.type}"`);
+  if (message.type !== "hello") {
+    throw bad(`The first message must be "hello", not "${message.type}"`);
+  }
   const { role, protocol, oldestProtocol = protocol, cluster, node, channel = "data" } = message;
   if (role !== "member" && role !== "client") throw bad('"role" is "member" or "client"');
   if (!isInteger(protocol, 1) || !isInteger(oldestProtocol, 1, protocol)) {
-    throw bad('"protocol" is a whole number from 1, "oldestProtocol" one up to it');
+    throw bad('"protocol" must be an integer from 1, and "oldestProtocol" must not exceed it');
   }
-  if (cluster !== undefined && !isId(cluster)) throw bad('"cluster" is a UUID of version 7');
+  if (cluster !== undefined && !isId(cluster)) throw bad('"cluster" must be a UUID of version 7');
   if (channel !== "control" && channel !== "data") throw bad('"channel" is "control" or "data"');
-  if (role === "member" && node === undefined) throw bad('A member says who it is in "node"');
+  if (role === "member" && node === undefined) throw bad('A member must identify itself in "node"');
   const { token } = message;
   if (token !== undefined && (role === "member" || !isNonEmptyString(token, TOKEN_CHARACTERS))) {
-    throw bad(`"token" is what a client shows: a text of at most ${TOKEN_CHARACTERS} characters`);
+    throw bad(
+      `"token" is for clients, and must be a string of at most ${TOKEN_CHARACTERS} characters`,
+    );
   }
   const { dialled } = message;
   const engine = parseEngine(message["engine"]);
@@ -176,9 +180,9 @@ export function parseWelcome(message: Message): Welcome {
   if (message.type === "refuse" || message.type === "error") throw ClusterError.from(message);
   const { protocol, cluster, node, life } = message;
   if (message.type !== "welcome" || !isInteger(protocol, 1)) {
-    throw bad(`The answer to "hello" is "welcome" or "refuse", not "${message.type}"`);
+    throw bad(`The answer to "hello" must be "welcome" or "refuse", not "${message.type}"`);
   }
-  if (cluster !== undefined && !isId(cluster)) throw bad('"cluster" is a UUID of version 7');
+  if (cluster !== undefined && !isId(cluster)) throw bad('"cluster" must be a UUID of version 7');
   const engine = parseEngine(message["engine"]);
   return {
     protocol,
@@ -216,15 +220,16 @@ export function judgeHello(hello: Hello, host: HelloContext): number {
   if (protocol < hello.oldestProtocol || protocol < PROTOCOL.oldest) {
     throw refusal(
       "PROTOCOL_MISMATCH",
-      `The node that was asked speaks protocol ${PROTOCOL.oldest} to ${PROTOCOL.newest}, the one ` +
-        `that asked ${hello.oldestProtocol} to ${hello.protocol}: update the older of the two`,
+      `The contacted node speaks protocol ${PROTOCOL.oldest} to ${PROTOCOL.newest}, the ` +
+        `connecting one ${hello.oldestProtocol} to ${hello.protocol}: upgrade the older of the ` +
+        "two",
     );
   }
   if (hello.node?.id === host.id) throw refusal("SELF", "This is the same node");
   if (hello.cluster !== undefined && host.cluster !== undefined && hello.cluster !== host.cluster) {
     throw refusal(
       "OTHER_CLUSTER",
-      `The node that was asked belongs to cluster ${host.cluster}, the one that asked to ` +
+      `The contacted node belongs to cluster ${host.cluster}, the connecting one to ` +
         `${hello.cluster}: two clusters never merge`,
       { cluster: host.cluster },
     );
@@ -233,7 +238,7 @@ export function judgeHello(hello: Hello, host: HelloContext): number {
   if (hello.node !== undefined && host.isRemoved(hello.node.id)) {
     throw refusal(
       "REMOVED",
-      `${hello.node.name} was removed from this cluster; start it anew, and without its old data folder`,
+      `${hello.node.name} was removed from this cluster; restart it without its old data directory`,
     );
   }
   return protocol;
@@ -245,13 +250,13 @@ export function judgeHello(hello: Hello, host: HelloContext): number {
  * @throws {ClusterError} `BAD_MESSAGE`, naming the field that is wrong.
  */
 export function parseNodeIdentity(value: unknown): NodeIdentity {
-  if (!isJsonObject(value)) throw bad('"node" is an object {id, name, address}');
+  if (!isJsonObject(value)) throw bad('"node" must be an object {id, name, address}');
   const { id, name, address } = value;
-  if (!isId(id)) throw bad('"node.id" is a UUID of version 7');
+  if (!isId(id)) throw bad('"node.id" must be a UUID of version 7');
   if (!isNonEmptyString(name, NAME_CHARACTERS)) {
-    throw bad(`"node.name" is 1 to ${NAME_CHARACTERS} characters`);
+    throw bad(`"node.name" must be 1 to ${NAME_CHARACTERS} characters`);
   }
-  if (!isAddress(address)) throw bad('"node.address" is HOST:PORT');
+  if (!isAddress(address)) throw bad('"node.address" must be HOST:PORT');
   return { id, name: composedName(name), address };
 }
 
@@ -301,7 +306,7 @@ export function checkEngine(
 ): void {
   if (cluster?.kind === node?.kind && cluster?.id === node?.id) return;
   const what = cluster === undefined
-    ? "The members of this cluster keep its state themselves: start the node without --state"
+    ? "This cluster uses the embedded state backend: start the node without --state"
     : node === undefined
     ? `This cluster keeps its state in ${cluster.kind}: start the node with the --state of its members`
     : `This cluster keeps its state in another ${cluster.kind}, or below another prefix ` +

@@ -117,7 +117,7 @@ export class MemberDialer {
   #noteUnbelieving(node: NodeId, address: string, { code, message }: ClusterError): void {
     if (this.#unbelieving.has(node)) return;
     this.#unbelieving.add(node);
-    this.#warnings.warn(code, `${address} turns this node away: ${message}`);
+    this.#warnings.warn(code, `${address} rejected this node: ${message}`);
   }
 
   /** @param cluster that of the node that answered in the member's place, if it said so. */

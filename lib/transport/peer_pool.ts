@@ -208,7 +208,7 @@ export class PeerPool {
     if (connection !== undefined) return Promise.resolve(connection);
     if (links.waitingCalls.length >= CALLS_WAITING) {
       return Promise.reject(
-        new ClusterError("OVERLOADED", `${CALLS_WAITING} calls wait for a link`),
+        new ClusterError("OVERLOADED", `${CALLS_WAITING} calls are waiting for a connection`),
       );
     }
     const opened = Promise.withResolvers<Connection>();
@@ -231,7 +231,7 @@ export class PeerPool {
     const older = this.#links.get(node);
     const isLeftOver = isControl && older !== undefined && firstOpen(older.control) !== undefined &&
       this.#clock.now() - older.linkedAt > LATE_WELCOME_MS;
-    if (isLeftOver) this.disconnect(node, "the other side has opened another link");
+    if (isLeftOver) this.disconnect(node, "the other side has opened another connection");
     const links = this.#linksTo(node, address);
     this.#dialer.heardFrom(node, address);
     if (isControl) this.#opened(node, links, connection);
@@ -390,7 +390,7 @@ export class PeerPool {
       if (excess <= 0) return;
       if (node === kept || links.isBusy) continue;
       for (const connection of [...links.control, ...links.dataOut]) {
-        connection.close("links to other members are needed more");
+        connection.close("making room for connections to other members");
       }
       excess--;
     }

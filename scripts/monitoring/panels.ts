@@ -117,8 +117,8 @@ export const PANELS: readonly Panel[] = [
     width: 12,
     unit: "s",
     queries: [
-      [quantile(0.5, "muster_commit_seconds"), "half"],
-      [quantile(0.99, "muster_commit_seconds"), "99 of 100"],
+      [quantile(0.5, "muster_commit_seconds"), "p50"],
+      [quantile(0.99, "muster_commit_seconds"), "p99"],
       [quantile(0.99, "muster_fsync_seconds"), "Disk sync latency, p99"],
     ],
   },

@@ -2,7 +2,7 @@
 #
 #   docker build -f scripts/package/Dockerfile -t muster .
 #
-# Beside this file, README.md says how nodes are started with it.
+# docs/deployment.md says how nodes are started with it.
 FROM debian:stable-slim AS binary
 COPY dist/muster-*-unknown-linux-gnu /dist/
 RUN install -m 755 "/dist/muster-$(uname -m)-unknown-linux-gnu" /muster && mkdir /data

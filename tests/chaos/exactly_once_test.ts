@@ -21,7 +21,7 @@ function before(answers: Answer[]): { kv: KvClient; sent: Json[] } {
     }
     sent.push(command as unknown as Json);
     const next = answers.shift();
-    if (next === "lost") throw new ClusterError("UNREACHABLE", "The link broke");
+    if (next === "lost") throw new ClusterError("UNREACHABLE", "The connection broke");
     if (next === "expired") {
       const error = { code: "SESSION_EXPIRED", message: "It is over", retryable: false };
       return { ok: false, revision: 1, error };

@@ -13,7 +13,7 @@ Deno.test("a watch from now on tells what changed while its first master went", 
     if (waitMs !== 0 && !isLost) {
       isLost = true;
       revision = 5;
-      throw new ClusterError("UNREACHABLE", "The link broke");
+      throw new ClusterError("UNREACHABLE", "The connection broke");
     }
     const from = fromRevision as number ?? revision + 1;
     const events = from <= 5 && revision === 5 ? [event] : [];

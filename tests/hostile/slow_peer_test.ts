@@ -41,7 +41,10 @@ Deno.test("a peer that has not said hello in time is told so and sent away", asy
       attacked.clock.wind(HANDSHAKE_MS * 0.6);
       const [refusal, ...rest] = await client.rest();
       assertEquals([refusal?.["type"], refusal?.["code"]], ["refuse", "TIMEOUT"]);
-      assertStringIncludes(String(refusal?.["message"]), "No whole first message within 5000 ms");
+      assertStringIncludes(
+        String(refusal?.["message"]),
+        "No complete first message within 5000 ms",
+      );
       assertEquals(rest, []);
       await attacked.checkUnharmed();
     });

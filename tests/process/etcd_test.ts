@@ -102,7 +102,7 @@ Deno.test({
     assertEquals(read.out, "blue\n");
     assertStringIncludes((await run("health", ...at)).out, "etcd answers");
     const { out: status } = await run("status", ...at);
-    assertStringIncludes(status, "in etcd, below /muster/");
+    assertStringIncludes(status, "in etcd, under /muster/");
     assertStringIncludes(status, "(answers, leads etcd)");
     const backup = await run("backup", "-", ...at);
     assertEquals([backup.code, backup.err], [

@@ -133,7 +133,7 @@ Deno.test("a copy of a folder, started beside its original, finds it running and
       copy.begin(["--clusterip", through, ...flags], "0");
       const { code, err } = await firstToEnd(copy);
       assertEquals(code, 4, err);
-      assertStringIncludes(err, `runs at ${original.address} already`);
+      assertStringIncludes(err, `already running at ${original.address}`);
       assertStringIncludes(err, "copies of one another");
       assertStringIncludes(err, "an empty directory");
     }
@@ -158,7 +158,7 @@ Deno.test("an original that is started when its copy runs already stops, also wh
   await original.start("--clusterip", "127.0.0.1:1");
   const { code, err } = await firstToEnd(original);
   assertEquals(code, 4, err);
-  assertStringIncludes(err, `runs at ${copy.address} already`);
+  assertStringIncludes(err, `already running at ${copy.address}`);
   assert(await has(copy, "a", "2"));
   await endAll(original, copy);
 });
@@ -180,7 +180,7 @@ Deno.test("a frozen node whose place a copy of its folder has taken stops when i
   frozen.signal("SIGCONT");
   const { code, err } = await firstToEnd(third, copy);
   assertEquals(code, 4, err);
-  assertStringIncludes(err, `runs at ${copy.address} since`);
+  assertStringIncludes(err, `replaced at ${copy.address}`);
   await first.put("a", "3");
   await until("the copy goes on", () => has(copy, "a", "3"));
   await endAll(first, second, third, copy);

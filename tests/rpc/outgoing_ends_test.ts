@@ -184,7 +184,10 @@ Deno.test("so many calls wait for room on a link, and one that is given up makes
     call().catch(({ code }) => codes.push(code));
   }
   const { code, message } = await failureOf(call());
-  assertEquals([code, message], ["OVERLOADED", `${CALLS_WAITING} calls wait for room on a link`]);
+  assertEquals([code, message], [
+    "OVERLOADED",
+    `${CALLS_WAITING} calls are queued on a connection`,
+  ]);
   abort.abort();
   await first;
   call().catch(({ code }) => codes.push(code));

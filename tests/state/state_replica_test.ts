@@ -131,7 +131,7 @@ Deno.test("a snapshot replaces the state only when it is told to, and an empty o
   assertEquals(log.replica.state.revision, 1);
   adopt();
   assertEquals(log.replica.state.digest(), other.replica.state.digest());
-  assertThrows(() => readInto(log.replica, []), ClusterError, "it is not whole");
+  assertThrows(() => readInto(log.replica, []), ClusterError, "it is incomplete");
   assertEquals(log.replica.state.revision, 2);
 });
 

@@ -69,7 +69,7 @@ const FAILURES: [
     (dial) => void dial.answer({ type: "hey" }),
     [
       "rejected",
-      `${NOT_MUSTER}: The answer to "hello" is "welcome" or "refuse", not "hey"`,
+      `${NOT_MUSTER}: The answer to "hello" must be "welcome" or "refuse", not "hey"`,
       "BAD_MESSAGE",
     ],
   ],

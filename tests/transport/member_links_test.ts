@@ -237,7 +237,7 @@ Deno.test("that a member does not believe this node's certificate is told once, 
     return members.next();
   };
   const refuse = () => dial().answer({ type: "refuse", code: "WRONG_AUTHORITY", message: "no" });
-  const warning = "10.0.0.1:1 turns this node away: no";
+  const warning = "10.0.0.1:1 rejected this node: no";
   refuse();
   refuse();
   assertEquals(members.warnings, [warning]);

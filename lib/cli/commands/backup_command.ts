@@ -19,10 +19,10 @@ export const backupCommand: Command = {
     { name: "stale", summary: "use any member's copy, which needs no quorum but may be outdated" },
     ...CLIENT_FLAGS,
   ],
-  details: "Writes go on meanwhile, and are not in the backup. The file is JSON lines with " +
-    "checksums, and has mode 0600. An existing file is replaced only when the new one is whole and on disk: it " +
-    "is written beside the old one, and renamed. With permission for the file alone it is " +
-    "written in place, once everything has been read.",
+  details: "Writes continue during the backup and are not included. The file is JSON lines with " +
+    "checksums, and has mode 0600. An existing file is replaced atomically, once the new one is " +
+    "on disk. With write permission for the file only, it is overwritten in place after all " +
+    "data has been read.",
   examples: [
     ["muster backup state.backup", "needs --allow-read=. --allow-write=."],
     ["muster backup - | gzip > state.gz", "write to stdout"],

@@ -4,7 +4,7 @@ import { EXIT } from "../exit_code.ts";
 /** `muster kv …`: the small consistent state that the members share. */
 export const kvCommand: Command = {
   name: "kv",
-  summary: "the shared state: get, put, del, cas, list, watch, txn, export, import",
+  summary: "read, write and watch the key-value store",
   usage: ["kv get|put|del|cas|list|watch|txn|export|import [ARGUMENTS] [FLAGS]"],
   flags: [],
   details: "Keys are strings and values are JSON. Every write gets the next revision. Reads are " +

@@ -30,10 +30,9 @@ export const leaveCommand: Command = {
     FORCE_FLAG,
   ],
   details:
-    "A voter leaves once a majority of the others can do without it. When some of them are " +
-    "silent it waits until they answer or are removed as dead; if that takes too long it " +
-    "stays, and says for whom it waited. With --force it then leaves all the same: nothing " +
-    "can be written until they are back.\n" +
+    "A voter leaves once the others have a quorum without it. If some do not respond, it waits " +
+    "until they do or are removed as dead. If that takes too long, it stays and names them. " +
+    "With --force it leaves anyway, and writes fail until they return.\n" +
     "For a reboot or an upgrade use --restart, or send SIGTERM. A voter with --data, in a set " +
     "of three or more, then hands over leadership and stays a voter while it is down.",
   examples: [

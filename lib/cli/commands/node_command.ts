@@ -120,11 +120,11 @@ export const nodeCommand: Command = {
     ["muster --myport 8003 --clusterip 127.0.0.1:8002", "or through any other member"],
     ["muster members", "list the members"],
   ],
-  details: "Before it founds a cluster, a node waits half a second: if members of a cluster that " +
-    "it was in before dial its address, it joins through them. So a first node that is " +
-    "started again rejoins its cluster. SIGINT and SIGTERM make a node stop in order, and " +
-    "so does closing its terminal; a node without a terminal (nohup, a service) ignores " +
-    "SIGHUP. A voter with --data, in a set of three or more, keeps its vote while it is stopped.",
+  details: "Before it creates a cluster, a node waits half a second for members of its previous " +
+    "cluster to connect, so a restarted first node rejoins them. SIGINT, SIGTERM and closing " +
+    "the terminal shut a node down gracefully. A node without a terminal (nohup, a service) " +
+    "ignores SIGHUP. A voter with --data, in a set of three or more, keeps its vote while it is " +
+    "stopped.",
   arguments: [0, 0],
   run: runNode,
 };

@@ -30,14 +30,13 @@ export const reloadCommand: Command = {
     NODE_FLAG,
     ...CLIENT_FLAGS,
   ],
-  details: "Each worker is replaced by a new one that is ready before the old one ends, member " +
-    "after member. When a new worker fails, the reload stops: the old workers go on, and " +
-    "the exit code is 1. muster logs says why.\n" +
-    "With --config the node at --clusterip (127.0.0.1:8001), which has to be on this " +
-    "machine unless it joined with a --join token, " +
-    "starts, replaces, scales and ends programs as its file now says. Unchanged " +
-    "programs are left alone. A file with a mistake, or a new program that fails, changes " +
-    "nothing.",
+  details: "Replaces the workers one member at a time. Each new worker is ready before the old " +
+    "one stops. If a new worker fails, the reload stops, the old workers keep running, and the " +
+    "exit code is 1; see muster logs.\n" +
+    "With --config, the node at --clusterip (127.0.0.1:8001), which must be on this machine " +
+    "unless it joined with a --join token, starts, replaces, scales and stops programs to match " +
+    "its file. Unchanged programs keep running. An invalid file or a failing new program " +
+    "changes nothing.",
   examples: [
     ["muster reload greet", "after its files have changed"],
     ["muster reload greet --node node2", "on one member, as a canary"],

@@ -82,25 +82,21 @@ export const serveCommand: Command = {
     ),
     CONTEXT_FLAG,
   ],
-  details: "CMD reads calls and writes answers as lines of JSON; the document of the protocol " +
-    "describes the few messages (section Workers). With --plain it needs to know nothing of " +
-    "that: each line of its input is the body of a call, each line of its output the " +
-    "answer. What it writes to standard error is logged. It ends when its input does.\n" +
-    "\n" +
-    "A program that ends is started again, at first after 0.1 s, later after up to 30 s; " +
-    "its calls wait meanwhile. Calls go to the process that has time, and are answered " +
-    "before the program ends at Ctrl-C. muster ps, logs, reload, restart, stop, start and " +
-    "scale reach it from anywhere in the cluster.\n" +
-    "\n" +
-    "The node beside the program is a member that never votes. It waits for a cluster, and " +
-    "binds the address by which it reaches it. To run many programs on one machine, put " +
-    "them into one --config FILE, with one node:\n" +
-    '  {"programs": {"greet": {"command": ["python3", "greet.py"], "workers": "1..4"}}}\n' +
-    "After a change of the file, muster reload --config applies it.\n" +
+  details: "CMD reads calls from stdin and writes replies to stdout as JSON lines; see Workers " +
+    "in the protocol reference. With --plain, each input line is a request body and each output " +
+    "line is its reply. Its stderr is logged, and it should exit when stdin closes.\n\n" +
+    "A worker that exits is restarted with a backoff of 0.1 s to 30 s, while calls queue. Calls " +
+    "go to a free worker, and finish before shutdown on Ctrl-C. muster ps, logs, reload, " +
+    "restart, stop, start and scale work from anywhere in the cluster.\n\n" +
+    "This command also runs a non-voting member, which waits for the cluster and binds the " +
+    "address that reaches it. To run several programs with one member, use --config FILE:\n" +
+    '  {"programs": {"greet": {"command": ["python3", "greet.py"], "workers": ' +
+    '"1..4"}}}\n' +
+    "Apply changes to the file with muster reload --config.\n" +
     "In a secured cluster, give it a join token and --data: the token is used once, and the " +
     "data directory lets it restart. After muster login as an admin it needs neither.\n" +
-    "From the source tree this needs --allow-run=CMD; with --allow-run=CMD,kill signals " +
-    "also reach what CMD started.",
+    "When run from source, this needs --allow-run=CMD, or --allow-run=CMD,kill to signal CMD's " +
+    "children too.",
   examples: [
     ["muster serve greet -- python3 greet.py", "offer the service greet"],
     ["muster serve upper --plain -- jq -c --unbuffered ascii_upcase", "use a filter as a service"],

@@ -7,7 +7,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   watch: "stream membership and leadership events",
   why: "explain a member's state or the last election",
   rtt: "show the round-trip time between two members",
-  kv: "the shared state: get, put, del, cas, list, watch, txn, export, import",
+  kv: "read, write and watch the key-value store",
   lock: "run a program while holding a lock",
   locks: "list locks with their holders and waiters",
   leases: "list leases and their keys",

@@ -59,8 +59,8 @@ const tokenCreateCommand: Command = {
     { name: "note", value: "TEXT", summary: "description to show in muster token list" },
     ...CLIENT_FLAGS,
   ],
-  details: "The token is all that is printed: send it into a file that only its user may read. " +
-    "A token with the role admin or operator is sent only to members that may vote.",
+  details: "Prints only the token: redirect it to a file that only its user can read. Tokens " +
+    "with the admin or operator role are sent only to members that may vote.",
   examples: [
     [
       "muster token create --voter > join.token",

@@ -207,11 +207,11 @@ export class EtcdEngine implements StateEngine {
     const { key, prefix, fromRevision, skip = 0, waitMs, stale } = request;
     const error =
       ((key === undefined) === (prefix === undefined)
-        ? bad("A watch has a key or a prefix")
+        ? bad("A watch needs a key or a prefix")
         : key === undefined
         ? checkKey(prefix, true)
         : checkKey(key)) ??
-        (isInteger(skip) ? undefined : bad("What is skipped is a whole number"));
+        (isInteger(skip) ? undefined : bad("The skip count must be an integer"));
     if (error !== undefined) return this.#unread(error);
     if (fromRevision !== undefined && !isInteger(fromRevision, 1)) {
       return this.#unread(bad("A revision is a whole number from 1"));

@@ -276,7 +276,7 @@ function nameOf({ key, prefix }: Selector, revision: number, skip: number): stri
 export function compacted(revision: number, lowest: number): CommandError {
   return new CommandError(
     "COMPACTED",
-    `Revision ${revision} is gone: read the keys and resume from ${lowest}`,
+    `Revision ${revision} was compacted: read the keys and resume from ${lowest}`,
     { revision: lowest },
   );
 }

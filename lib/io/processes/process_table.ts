@@ -41,7 +41,7 @@ async function outputOf(program: string, args: string[]): Promise<string> {
   const env = { ...withoutSecrets, LC_ALL: "C", TZ: "UTC" };
   const output = await new Deno.Command(program, { args, env, stdin: "null", stderr: "null" })
     .output();
-  if (!output.success) throw new Error(`it knows no ${args[0]}`);
+  if (!output.success) throw new Error(`it does not support ${args[0]}`);
   return new TextDecoder().decode(output.stdout);
 }
 

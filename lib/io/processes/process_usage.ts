@@ -10,7 +10,7 @@ export async function processUsage(leaders: readonly number[]): Promise<UsageOfG
   try {
     return usageOf(await processTable(), leaders);
   } catch (cause) {
-    const message = `Cannot tell how much memory programs take: ${messageOf(cause)}`;
+    const message = `Cannot measure the memory of programs: ${messageOf(cause)}`;
     throw new ClusterError("NOT_PERMITTED", message, { cause });
   }
 }

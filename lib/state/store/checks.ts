@@ -72,7 +72,7 @@ export function checkPut(data: JsonObject): CommandError | undefined {
   const bytes = measureValue(data["value"]);
   if (bytes instanceof CommandError) return bytes;
   const { lease } = data;
-  return lease === undefined || isInteger(lease, 1) ? undefined : bad("A lease is a whole number");
+  return lease === undefined || isInteger(lease, 1) ? undefined : bad("A lease must be an integer");
 }
 
 /** Checks what a delete names. */

@@ -98,14 +98,14 @@ export class KeySpace {
     if (revision < this.#compacted) {
       return new CommandError(
         "COMPACTED",
-        `Revision ${revision} is gone: the lowest left is ${this.#compacted}`,
+        `Revision ${revision} was compacted: the oldest available is ${this.#compacted}`,
         { revision: this.#compacted },
       );
     }
     if (revision <= this.#revision) return undefined;
     return new CommandError(
       "FUTURE_REVISION",
-      `Revision ${revision} is not reached: this replica is at ${this.#revision}`,
+      `Revision ${revision} is in the future: this replica is at ${this.#revision}`,
       { revision: this.#revision },
     );
   }

@@ -31,7 +31,7 @@ const COMMANDS: Readonly<Record<KeyCommand["type"], CommandRule>> = {
     proposedBy: "clients",
     isRepeatable: true,
     parse: ({ revision }) =>
-      isInteger(revision, 1) ? undefined : bad("A revision is a whole number"),
+      isInteger(revision, 1) ? undefined : bad("A revision must be an integer"),
   },
   advance: { isRepeatable: true, parse: checkAdvance },
 };
@@ -159,12 +159,14 @@ function isExpected(expect: CompareAndSet["expect"], version: PutVersion | undef
 }
 
 function checkExpect(expect: unknown): CommandError | undefined {
-  if (!isJsonObject(expect)) return bad("A compare-and-set expects something");
+  if (!isJsonObject(expect)) return bad("A compare-and-set needs an expectation");
   const { revision, value, absent } = expect;
   const given = [revision, value, absent].filter((item) => item !== undefined);
   if (given.length !== 1) return bad("A compare-and-set expects a revision, a value or absence");
-  if (revision !== undefined) return isInteger(revision) ? undefined : bad("A revision is whole");
-  if (absent !== undefined) return absent === true ? undefined : bad('"absent" is true');
+  if (revision !== undefined) {
+    return isInteger(revision) ? undefined : bad("A revision must be an integer");
+  }
+  if (absent !== undefined) return absent === true ? undefined : bad('"absent" must be true');
   const bytes = measureValue(value);
   return bytes instanceof CommandError ? bytes : undefined;
 }
@@ -172,7 +174,7 @@ function checkExpect(expect: unknown): CommandError | undefined {
 function checkAdvance({ revisions }: JsonObject): CommandError | undefined {
   return isInteger(revisions, 1, REGAINED_REVISIONS)
     ? undefined
-    : bad(`An advance is by 1 to ${REGAINED_REVISIONS} revisions`);
+    : bad(`An advance must be by 1 to ${REGAINED_REVISIONS} revisions`);
 }
 
 function sectionOfVersions(type: string, { count, versions }: CapturedVersions): SnapshotSection {

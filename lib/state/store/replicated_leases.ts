@@ -27,7 +27,7 @@ const COMMANDS: Readonly<Record<LeaseCommand["type"], CommandRule>> = {
   "lease-grant": { proposedBy: "clients", drawsId: true, parse: checkGrant },
   "lease-revoke": {
     proposedBy: "clients",
-    parse: ({ lease }) => isInteger(lease, 1) ? undefined : bad("A lease is a whole number"),
+    parse: ({ lease }) => isInteger(lease, 1) ? undefined : bad("A lease must be an integer"),
   },
   "keep-alive": {
     proposedBy: "clients",
@@ -99,7 +99,7 @@ class ReplicatedLeases implements ReplicatedTable {
     const { ttlMs, drawnId: id = executor.index } = command;
     const { leases } = this.#tables;
     if (leases.size >= LEASES) {
-      return new CommandError("TOO_MANY", `There are ${LEASES} leases already`);
+      return new CommandError("TOO_MANY", `There are already ${LEASES} leases`);
     }
     if (leases.get(id) !== undefined) return idTaken("lease", id);
     const { counter } = leases.add(id, ttlMs, 1, executor.principal);
@@ -171,11 +171,11 @@ class ReplicatedLeases implements ReplicatedTable {
 /** Checks a TTL, and the id that may be drawn: of a lease or a session. */
 export function checkGrant({ ttlMs, drawnId }: JsonObject): CommandError | undefined {
   if (!isInteger(ttlMs, LEASE_MIN_MS, LEASE_MAX_MS)) {
-    return bad(`A TTL is a whole number from ${LEASE_MIN_MS} to ${LEASE_MAX_MS} ms`);
+    return bad(`A TTL must be an integer from ${LEASE_MIN_MS} to ${LEASE_MAX_MS} ms`);
   }
   return drawnId === undefined || isInteger(drawnId, 1)
     ? undefined
-    : bad("An id is a whole number");
+    : bad("An id must be an integer");
 }
 
 function checkIds(
@@ -184,7 +184,7 @@ function checkIds(
 ): CommandError | undefined {
   for (const items of [data["leases"] ?? [], data["sessions"] ?? []]) {
     if (!Array.isArray(items) || !items.every(isItem)) {
-      return bad("Leases and sessions are lists of ids");
+      return bad("Leases and sessions must be lists of ids");
     }
     if (items.length > EXPIRE_BATCH) {
       return new CommandError("TOO_LARGE", `At most ${EXPIRE_BATCH} leases or sessions at once`, {

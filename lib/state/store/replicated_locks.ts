@@ -70,7 +70,7 @@ function checkLock({ name, lease, wait }: JsonObject): CommandError | undefined 
       limit: LOCK_NAME_BYTES,
     });
   }
-  if (!isInteger(lease, 1)) return bad("A lease is a whole number");
+  if (!isInteger(lease, 1)) return bad("A lease must be an integer");
   return wait === undefined || typeof wait === "boolean"
     ? undefined
     : bad('"wait" must be a boolean');

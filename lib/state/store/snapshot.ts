@@ -126,7 +126,7 @@ export class SnapshotReader {
   finish(): { index: number; tables: StateTables } {
     const header = this.#header;
     const tables = this.#tables;
-    if (header === undefined || this.#end !== this.#count) throw malformed("it is not whole");
+    if (header === undefined || this.#end !== this.#count) throw malformed("it is incomplete");
     const contents = new SnapshotContents(header, this.#items);
     for (const { table } of tables.all) table.restore(contents);
     return { index: header.index, tables };

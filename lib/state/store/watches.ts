@@ -214,12 +214,14 @@ export class Watches {
   #check(id: string, { key, prefix, fromRevision, skip }: WatchStart): CommandError | undefined {
     if (this.#watches.has(id)) return bad(`Watch "${id}" exists`);
     if (this.#watches.size >= WATCHES) {
-      return new CommandError("TOO_MANY", `There are ${WATCHES} watches already`);
+      return new CommandError("TOO_MANY", `There are already ${WATCHES} watches`);
     }
-    if ((key === undefined) === (prefix === undefined)) return bad("A watch has a key or a prefix");
+    if ((key === undefined) === (prefix === undefined)) {
+      return bad("A watch needs a key or a prefix");
+    }
     const failure = key === undefined ? checkKey(prefix, true) : checkKey(key);
     if (failure === undefined && skip !== undefined && !isInteger(skip)) {
-      return bad("What is skipped is a whole number");
+      return bad("The skip count must be an integer");
     }
     if (failure !== undefined || fromRevision === undefined) return failure;
     if (!isInteger(fromRevision, 1)) return bad("A revision is a whole number from 1");
@@ -306,7 +308,7 @@ function removeFrom(sets: Map<string, Set<Watch>>, name: string, watch: Watch): 
 function compacted(revision: number, lowest: number): CommandError {
   return new CommandError(
     "COMPACTED",
-    `Revision ${revision} is gone: read the keys and resume from ${lowest}`,
+    `Revision ${revision} was compacted: read the keys and resume from ${lowest}`,
     { revision: lowest },
   );
 }

@@ -70,7 +70,7 @@ Deno.test("watch tells what happens until a signal, its time or the member ends 
     }),
   );
   assertEquals([gone.code, linesOf(gone.out), gone.err], [
-    ...[1, said.slice(0, 1), "muster: The link to node0 is over: it died"],
+    ...[1, said.slice(0, 1), "muster: The connection to node0 closed: it died"],
   ]);
 });
 

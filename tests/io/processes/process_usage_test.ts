@@ -28,14 +28,14 @@ Deno.test("memory and time of a group are the sums of its processes", () => {
 
 Deno.test("where ps may not be run, is not there or is another, that is the reason", async () => {
   const told = async () => (await assertRejects(() => processUsage([1]), ClusterError)).message;
-  const cannot = "Cannot tell how much memory programs take: ";
+  const cannot = "Cannot measure the memory of programs: ";
   {
     using _permissions = played(Deno.permissions, { querySync: () => ({ state: "prompt" }) });
     assertEquals(await told(), `${cannot}that needs the permission --allow-run=ps`);
   }
   const outcomes: [output: () => Promise<unknown>, why: string][] = [
     [() => Promise.reject(new Error("no such file")), "no such file"],
-    [() => Promise.resolve({ success: false }), "it knows no -axo"],
+    [() => Promise.resolve({ success: false }), "it does not support -axo"],
   ];
   for (const [output, why] of outcomes) {
     using _system = played(Deno, {

@@ -32,15 +32,15 @@ async function toldWhen(fail: () => ClusterError): Promise<ClusterError> {
 Deno.test("that no master answered says whether a command may have been done", async () => {
   const refused = await toldWhen(() => new ClusterError("NOT_MASTER", "Another leads"));
   assertEquals([refused.code, refused.details?.["outcome"]], ["NO_QUORUM", undefined]);
-  const lost = await toldWhen(() => new ClusterError("UNREACHABLE", "The link broke"));
+  const lost = await toldWhen(() => new ClusterError("UNREACHABLE", "The connection broke"));
   assertEquals([lost.code, lost.details?.["outcome"]], ["NO_QUORUM", "unknown"]);
   // Whoever shows it says that in words.
-  assertEquals(lost.message, "This node cannot reach the master: The link broke");
+  assertEquals(lost.message, "This node cannot reach the master: The connection broke");
   // One try that was lost is enough, whatever the others were answered.
   let tries = 0;
   const once = await toldWhen(() =>
     tries++ === 0
-      ? new ClusterError("UNREACHABLE", "The link broke")
+      ? new ClusterError("UNREACHABLE", "The connection broke")
       : new ClusterError("NOT_MASTER", "Another leads")
   );
   assertEquals([tries > 1, once.code, once.details?.["outcome"]], [true, "NO_QUORUM", "unknown"]);
@@ -103,7 +103,7 @@ const STALE: Json = {
   error: { code: "STALE_SEQUENCE", message: "It is forgotten" },
 };
 const DONE: Json = { ok: true, revision: 7, result: { type: "put", revision: 7, version: 1 } };
-const LOST = new ClusterError("UNREACHABLE", "The link broke");
+const LOST = new ClusterError("UNREACHABLE", "The connection broke");
 
 Deno.test("a session that has ended is opened anew, once, when nothing can have been done yet", async () => {
   const again = await putAnswered(EXPIRED, DONE);
