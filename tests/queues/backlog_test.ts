@@ -1,0 +1,111 @@
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { MEMORY_BLOB_BYTES } from "../../lib/consensus/limits.ts";
+import { MemoryStore } from "../../lib/consensus/mod.ts";
+import { ClusterError, parseAddress, retry, type Store } from "../../lib/core/mod.ts";
+import { openDataFolder } from "../../lib/io/disk/mod.ts";
+import { systemPorts } from "../../lib/io/mod.ts";
+import { type Node, startNode } from "../../lib/node/mod.ts";
+import { proveBacklog } from "../../scripts/prove/backlog.ts";
+import type { Launcher } from "../../scripts/prove/durable_cluster.ts";
+import { run } from "../cli/harness.ts";
+import { eventually } from "../support/eventually.ts";
+import { NO_FULL_DISK, onSmallDisk } from "../support/full_disk.ts";
+import { KillablePorts } from "../support/killable_ports.ts";
+import { KillableStore } from "../support/killable_store.ts";
+
+/** Nodes in this process that take a snapshot every few entries, so that bodies reach the disk. */
+const IN_PROCESS: Launcher = {
+  async start({ name, directory, port, address }, join) {
+    const ports = new KillablePorts();
+    const store = new KillableStore(await openDataFolder(directory), 4);
+    const { clock, network, random, ids } = ports;
+    const where = join === address
+      ? { join: [], makeMasterOnError: true }
+      : { join: [parseAddress(join)] };
+    await startNode({ clock, network, random, ids, store }, {
+      name,
+      port,
+      profile: "local",
+      ...where,
+    });
+    return {
+      pid: Deno.pid,
+      async kill() {
+        store.die();
+        await ports.die();
+      },
+    };
+  },
+  async run(...args) {
+    const { code, err } = await run(args);
+    assertEquals(code, 0, err);
+  },
+};
+
+Deno.test({
+  name: "a backlog survives a restart, a new voter and a restore, and its space is reused",
+  ignore: Deno.build.os !== "linux",
+  async fn() {
+    await proveBacklog(IN_PROCESS, { jobs: 4_000, cycles: 100, slackBytes: 4e6, print: () => {} });
+  },
+});
+
+function start(name: string, store: Store, through?: Node): Promise<Node> {
+  const join = through === undefined ? [] : [parseAddress(through.address)];
+  return startNode({ ...systemPorts(), store }, {
+    name,
+    port: 0,
+    join,
+    makeMasterOnError: !through,
+  });
+}
+
+/** Puts jobs until they are refused, checks that all else works, and drains them. */
+async function fillAndDrain(node: Node, store: Store, refusal: string) {
+  const queue = node.queue("large");
+  await queue.create();
+  const body = "x".repeat(100_000);
+  let accepted = 0;
+  const fill = () =>
+    assertRejects(async () => {
+      for (; accepted < 1_000; accepted++) await queue.put(body);
+    }, ClusterError);
+  await fill();
+  // Moving the bodies out of the log may make some room.
+  await eventually("the bodies are stored", () => [...store.blobs.ids()].length >= accepted);
+  const { code, message } = await fill();
+  assertEquals(code, "NO_SPACE");
+  assertStringIncludes(message, refusal);
+  assert(accepted > 10, `${accepted} jobs fit`);
+  await node.kv.put("keys", "still work");
+  assertEquals((await queue.show()).counts.ready, accepted);
+
+  let intact = 0;
+  await using _worker = queue.work((job) => void (intact += Number(job.body === body)));
+  await eventually("the queue is drained", () => intact === accepted);
+  await eventually("their space is freed", () => [...store.blobs.ids()].length === 0);
+  const { clock } = systemPorts();
+  const again = { pauseMs: 50, giveUpAt: clock.now() + 30_000, mayPass: () => true };
+  await retry(clock, () => queue.put(body), again);
+}
+
+Deno.test({
+  name: `a nearly full disk refuses jobs until they are drained${NO_FULL_DISK}`,
+  ignore: NO_FULL_DISK !== "",
+  fn: () =>
+    onSmallDisk(32e6, async (directory) => {
+      const store = await openDataFolder(directory);
+      await using node = await start("small", store);
+      await fillAndDrain(node, store, "disk of small");
+    }),
+});
+
+Deno.test("the master refuses jobs while another replica's memory is full", async () => {
+  const store = new MemoryStore();
+  const room = store.blobs.room.bind(store.blobs);
+  store.blobs.room = () => room()! - MEMORY_BLOB_BYTES + 3e6;
+  await using master = await start("master-node", new MemoryStore());
+  await using small = await start("small", store, master);
+  await eventually("it is a replica", () => small.statusView()["state"] !== null);
+  await fillAndDrain(small, store, "small keeps jobs in memory");
+});
