@@ -84,3 +84,7 @@ export const SPACE_CHECK_MS = 1_000;
 export const SPACE_CHECK_BYTES = 1_048_576;
 /** Pause between snapshots that free space, in their durations: they take a fifth of the time. */
 export const RECLAIM_PAUSE_FACTOR = 4;
+/** Milliseconds of one event-loop turn that a snapshot may take: well below a heartbeat. */
+export const SNAPSHOT_TURN_MS = 20;
+/** Chunks of a snapshot that are sent without an answer: 2 MiB, to keep up with new writes. */
+export const SNAPSHOT_CHUNKS_IN_FLIGHT = 8;

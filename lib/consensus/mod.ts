@@ -13,8 +13,8 @@
  * leader's own appends go out earlier, for they rest on nothing of that write. A disk that fails
  * ends the node: it counts on what it asked for.
  *
- * **A snapshot** is of one moment and is written over many turns of the event loop, a chunk in
- * each, each synced: links, timers and proposals have theirs in between, so that a master with a
+ * **A snapshot** is of one moment and is written over many turns of the event loop, a little in
+ * each, and synced: links, timers and proposals have theirs in between, so that a master with a
  * large state is heard of all along. Only when the last chunk is on disk does the consensus machine
  * hear of it (`snapshot-taken`, with the index of that moment), names it the latest (`compact`) and
  * lets go of the log that it covers. A crash before, a node that stops, and a leader's snapshot

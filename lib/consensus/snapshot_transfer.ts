@@ -7,7 +7,7 @@ import {
   type NodeId,
   type StoredSnapshot,
 } from "../core/mod.ts";
-import { SNAPSHOT_CHUNKS } from "./limits.ts";
+import { SNAPSHOT_CHUNKS, SNAPSHOT_CHUNKS_IN_FLIGHT } from "./limits.ts";
 import type { MemberCalls } from "../rpc/mod.ts";
 import type { MachineReader } from "./replicated_machine.ts";
 
@@ -18,8 +18,7 @@ export const SNAPSHOT_SERVICE = "muster.snapshot";
 export const CHUNK_TIMEOUT_MS = 10_000;
 
 /**
- * Sends a snapshot: one call a chunk, the next when the last was taken, so that a slow receiver is
- * waited for and never flooded.
+ * Sends a snapshot, one call per chunk and a few at a time, so a slow receiver is never flooded.
  *
  * @throws {ClusterError} when a chunk was not taken; the leader tries again later.
  */
@@ -36,7 +35,16 @@ export async function sendSnapshot(
       body: { term, meta: snapshot.meta, part: part++, chunk, last: isLast },
       timeoutMs: CHUNK_TIMEOUT_MS,
     });
-  for (const chunk of snapshot.chunks) await send(chunk, false);
+  const inFlight: Promise<Json>[] = [];
+  for (const chunk of snapshot.chunks) {
+    const sent = send(chunk, false);
+    // Only the first failure is reported.
+    sent.catch(() => {});
+    inFlight.push(sent);
+    // The first call opens the connection, which then keeps the others in order.
+    if (part === 1 || inFlight.length >= SNAPSHOT_CHUNKS_IN_FLIGHT) await inFlight.shift();
+  }
+  await Promise.all(inFlight);
   await send(null, true);
 }
 

@@ -12,7 +12,12 @@ import {
   type Timer,
 } from "../core/mod.ts";
 import { sendBlobs } from "./blob_transfer.ts";
-import { BLOB_WRITE_BYTES, SNAPSHOT_BYTES, SNAPSHOT_ENTRIES_MOST } from "./limits.ts";
+import {
+  BLOB_WRITE_BYTES,
+  SNAPSHOT_BYTES,
+  SNAPSHOT_ENTRIES_MOST,
+  SNAPSHOT_TURN_MS,
+} from "./limits.ts";
 import type { ConsensusInput, SnapshotMeta } from "./raft/mod.ts";
 import type { MemberCalls } from "../rpc/mod.ts";
 import {
@@ -298,8 +303,9 @@ function stored(snapshot: SnapshotMeta): StoredMeta {
 }
 
 /**
- * Writes a state to disk, one chunk a turn of the event loop: a large one takes seconds, and a node
- * that is not heard of for so long is taken for dead.
+ * Writes a state to disk over many turns of the event loop, so that the node keeps answering. Each
+ * turn writes for about as long as other work took before it: at one chunk a turn, the log of a
+ * busy node would grow far beyond its limit meanwhile.
  *
  * @param index the place in the log that the state is of.
  * @param chunks of the state as of `index`, whatever is applied while they are read.
@@ -308,20 +314,22 @@ function stored(snapshot: SnapshotMeta): StoredMeta {
  * @throws what making or storing a chunk threw.
  */
 export async function writeSnapshot(
-  clock: Pick<Clock, "setTimer">,
+  clock: Pick<Clock, "now" | "setTimer">,
   store: Pick<Store, "saveChunks">,
   index: number,
   chunks: Iterable<Json>,
   signal: AbortSignal,
 ): Promise<boolean> {
-  let part = 0;
-  // The first chunk, too, has a turn of its own.
-  await sleep(clock, 0, signal);
-  if (signal.aborted) return false;
-  for (const chunk of chunks) {
-    store.saveChunks(index, part++, [chunk]);
+  const iterator = chunks[Symbol.iterator]();
+  for (let part = 0;;) {
+    const pausedAt = clock.now();
     await sleep(clock, 0, signal);
     if (signal.aborted) return false;
+    const deadline = clock.now() + Math.min(clock.now() - pausedAt, SNAPSHOT_TURN_MS);
+    do {
+      const { done, value } = iterator.next();
+      if (done) return true;
+      store.saveChunks(index, part++, [value]);
+    } while (clock.now() < deadline);
   }
-  return true;
 }

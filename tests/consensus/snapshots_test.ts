@@ -210,3 +210,15 @@ Deno.test("a disk that fails in the middle ends it", async () => {
   store.isFull = false;
   assertEquals(await turn(), []);
 });
+
+Deno.test("a busy node writes for as long as its other work took, within a bound", async () => {
+  function* chunks(): Generator<Json> {
+    while (true) yield clock.time += 2;
+  }
+  const { clock, turn, abandon } = writing(chunks());
+  for (const [busyMs, written] of [[0, 1], [6, 3], [500, 10]] as const) {
+    clock.time += busyMs;
+    assertEquals((await turn()).length, written);
+  }
+  abandon();
+});

@@ -115,7 +115,7 @@ Deno.test("a transfer follows newer snapshots, and holds the log once its chunks
   await leader.snapshot(1);
   let taken;
   const sent = await leader.sendTo(follower, async ({ offer, part }) => {
-    if (part === 1) taken = await leader.snapshot(3);
+    if (part === 0) taken = await leader.snapshot(3);
     if (String(offer) !== "1") return;
     blobs.drop(1);
     blobs.add("new");

@@ -106,6 +106,7 @@ Deno.test("the master refuses jobs while another replica's memory is full", asyn
   store.blobs.room = () => room()! - MEMORY_BLOB_BYTES + 3e6;
   await using master = await start("master-node", new MemoryStore());
   await using small = await start("small", store, master);
-  await eventually("it is a replica", () => small.statusView()["state"] !== null);
+  await using _third = await start("third", new MemoryStore(), master);
+  await eventually("all vote", () => (master.statusView()["voters"] as string[]).length === 3);
   await fillAndDrain(small, store, "small keeps jobs in memory");
 });

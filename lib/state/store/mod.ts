@@ -103,8 +103,7 @@
  *
  * **Snapshots** are of one moment, and yet copy no values. Versions never change, so a snapshot
  * only gathers references at once; it is written chunk by chunk while later commands are applied.
- * It has the keys, their history since the compaction, leases, sessions and their results. A node
- * writes one chunk in each turn of its event loop.
+ * It has the keys, their history since the compaction, leases, sessions and their results.
  *
  * ## As in etcd v3
  * - one revision for all keys; create revision, mod revision, version and lease of each key;
