@@ -41,6 +41,8 @@ export interface RestoredNode {
   term: number;
   /** Whether the cluster before was secured: the new one is not open without a word. */
   isSecured: boolean;
+  /** Present if the cluster used queues: they and the schedules start paused. */
+  queuesPaused?: true;
 }
 
 /**
@@ -136,7 +138,15 @@ export class Restore {
       restored: { isSecured, ...roles === undefined ? {} : { roles: roles as Json } },
     };
     store.saveIdentity(identity as unknown as Json);
-    return { id, cluster, revision: state.revision, backupRevision, term, isSecured };
+    return {
+      id,
+      cluster,
+      revision: state.revision,
+      backupRevision,
+      term,
+      isSecured,
+      ...state.hasUsed("queues") && { queuesPaused: true },
+    };
   }
 }
 

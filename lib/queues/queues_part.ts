@@ -22,6 +22,7 @@ import {
   type QueueReply,
   type QueueRequest,
 } from "./protocol/mod.ts";
+import { ServiceDispatch } from "./service_dispatch.ts";
 import { QUEUE_TABLE, type QueueTable } from "./table/mod.ts";
 
 /** How long after its deadline a request is abandoned, if the engine has not explained why. */
@@ -72,12 +73,15 @@ export class Queues implements Part, QueueEngine {
         return await handler(job);
       });
     };
+    const dispatch = new ServiceDispatch(node, below.membership, rpc, this.client);
+    this.engine?.onTerm.subscribe((queues, signal) => dispatch.announce(queues, signal));
     this.services = {
       [QUEUE_SERVICE]: {
         from: "anyone",
         needs: (body) => needsOfQueueRequest(parseQueueRequest(body)),
         serve: (body, call) => this.#serve(parseQueueRequest(body), call),
       },
+      ...dispatch.services,
       ...this.engine?.services,
     };
   }

@@ -59,6 +59,7 @@ export class Bulkhead {
     const queue = this.#queue;
     return {
       isQueueing: true,
+      slots: () => queue.concurrency,
       isFree: () => queue.running < queue.concurrency,
       load: () => ({ running: queue.running, waiting: queue.size }),
     };

@@ -41,6 +41,8 @@ export interface QueueingOptions {
   readonly isFree?: (() => boolean) | undefined;
   /** What it has under way: by this it is compared with other members while it is not free. */
   readonly load?: (() => ServiceLoad) | undefined;
+  /** How many calls it can run at once. Default: any number. */
+  readonly slots?: (() => number) | undefined;
   /**
    * Whether the handler is a {@linkcode QueueingHandler}, which says itself when a call starts. By
    * default a call counts as started when its handler is called.

@@ -56,7 +56,7 @@ export * from "./call_tracer.ts";
 export * from "./calls_under_way.ts";
 export * from "./connection_calls.ts";
 export type * from "./handle_options.ts";
-export { endHere } from "./incoming_call.ts";
+export { endHere, IncomingCall } from "./incoming_call.ts";
 export * from "./forward.ts";
 export * from "./outgoing_call.ts";
 export * from "./rpc.ts";

@@ -55,6 +55,8 @@ export class ServedCall implements CallContext {
   traceparent: string | undefined;
   tracestate: string | undefined;
   principal: string | undefined;
+  /** Set for a job: even when abandoned, the call fails only once its worker has stopped. */
+  declare waitsForHandler?: true;
   /**
    * What the program may do that called; `undefined` for members, and where another member has
    * passed the call on.

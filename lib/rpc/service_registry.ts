@@ -155,6 +155,11 @@ export class ServiceRegistry {
     return load === undefined ? 0 : load.running + load.waiting;
   }
 
+  /** How many calls of that service can run here at once; `undefined` if any number. */
+  slotsOf(service: string): number | undefined {
+    return this.#offered.get(service)?.slots?.();
+  }
+
   /** Calls back with the names whenever what programs offer here has changed. */
   onChange(listener: (names: string[]) => void): void {
     this.#listeners.push(listener);

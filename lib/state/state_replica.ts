@@ -108,7 +108,11 @@ export class StateReplica implements ReplicatedMachine {
   }
 
   get bytes(): number {
-    return this.#state.status().bytes;
+    const state = this.#state;
+    return this.tables.reduce(
+      (sum, name) => sum + (state.table(name)?.indexBytes ?? 0),
+      state.status().bytes,
+    );
   }
 
   get blobs(): Blobs {

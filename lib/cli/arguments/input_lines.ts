@@ -4,6 +4,7 @@ import { UsageError } from "../exit_code.ts";
 
 /** Characters of a line: a whole message still fits when every character is escaped. */
 const LINE_CHARACTERS = 6 * FRAME_BYTES;
+const LINE_FEED = 0x0a;
 
 /** A line without its line break. */
 export interface InputLine {
@@ -37,20 +38,30 @@ async function* boundedText(
   name: string,
 ): AsyncGenerator<string> {
   const decoder = new TextDecoder("utf-8", { fatal: true });
+  let line = 1;
   const decode = (chunk?: Uint8Array) => {
     try {
       return decoder.decode(chunk, { stream: chunk !== undefined });
     } catch (cause) {
-      throw new UsageError(`Cannot read ${name}: it is not UTF-8`, { cause });
+      throw new UsageError(`Cannot read ${name}: it is not UTF-8 (line ${line})`, { cause });
     }
   };
   let unfinished = 0;
   for await (const chunk of bytes) {
-    const text = decode(chunk);
+    let text = "";
+    // Line by line, so that an error can name its line.
+    for (let from = 0; from < chunk.length;) {
+      const to = chunk.indexOf(LINE_FEED, from) + 1 || chunk.length;
+      text += decode(chunk.subarray(from, to));
+      if (chunk[to - 1] === LINE_FEED) line++;
+      from = to;
+    }
     const end = text.lastIndexOf("\n");
     unfinished = end < 0 ? unfinished + text.length : text.length - end - 1;
     if (unfinished > LINE_CHARACTERS) {
-      throw new UsageError(`Cannot read ${name}: a line is over ${LINE_CHARACTERS} characters`);
+      throw new UsageError(
+        `Cannot read ${name}: a line is over ${LINE_CHARACTERS} characters (line ${line})`,
+      );
     }
     yield text;
   }

@@ -39,6 +39,10 @@ const TOPICS: Catalog["topics"] = {
     // After kv, so that a bare `get` or `set` suggests the kv command.
     policy: async () => (await import("./policy_command.ts")).policyCommand,
   },
+  "Job queues": {
+    queue: async () => (await import("./queues/mod.ts")).queueCommand,
+    schedule: async () => (await import("./queues/mod.ts")).scheduleCommand,
+  },
   "Supervised programs": {
     serve: async () => (await import("./serve_command.ts")).serveCommand,
     ps: async () => (await import("./ps_command.ts")).psCommand,
@@ -97,6 +101,11 @@ export const ALIASES: Readonly<Record<string, string>> = {
   "policy rm": "policy del",
   "policy delete": "policy del",
   "policy put": "policy set",
+  "queues": "queue list",
+  "queue ls": "queue list",
+  "schedules": "schedule list",
+  "schedule ls": "schedule list",
+  "schedule delete": "schedule remove",
   "kv ls": "kv list",
   "kv rm": "kv del",
   "kv delete": "kv del",

@@ -65,11 +65,15 @@ export const restoreCommand: Command = {
     const flags = isSecured
       ? " --secure --makeMasterOnError, because the original cluster was secured"
       : "";
+    const paused = restored.queuesPaused
+      ? "\nqueues and schedules are paused, because jobs that finished after the backup would " +
+        "run again: check them, then use muster queue resume and muster schedule resume"
+      : "";
     context.output.out(
       args.isOn("json")
         ? jsonLine({ ...restored })
         : `restored revision ${backupRevision} into ${folder}, as revision ${revision}: ` +
-          `start with --data ${folder}${flags}`,
+          `start with --data ${folder}${flags}${paused}`,
     );
     return EXIT.done;
   },

@@ -16,6 +16,8 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   services: "list services with their call rates and latency",
   stats: "show call counts and latency per member",
   policy: "manage a service's timeout, retry and load-balancing policy",
+  queue: "create job queues, and enqueue, run and inspect jobs",
+  schedule: "enqueue jobs by a cron expression or at an interval",
   serve: "run a program as a service",
   ps: "list supervised programs and their workers",
   groups: "list singleton groups and where they run",

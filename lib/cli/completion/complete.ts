@@ -12,6 +12,7 @@ import { commandWords, flagWords, type Word } from "./known_words.ts";
 import { type LastWord, readTyped } from "./typed_words.ts";
 import type { WordKind } from "./usage_places.ts";
 import { isJsonObject, type JsonObject, LIST_ENTRIES } from "../../core/mod.ts";
+import { QUEUE_SERVICE } from "../../queues/protocol/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { askState } from "../../client/mod.ts";
 import { clusterLocks, clusterPrograms } from "../../client/surveys/mod.ts";
@@ -147,6 +148,8 @@ const CLUSTER_WORDS: Partial<Readonly<Record<WordKind, Ask>>> = {
       summary: Array.isArray(allows) ? allows.join(" ") : "",
     }));
   },
+  queues: (access) => queueWords(access, "list", "queues"),
+  schedules: (access) => queueWords(access, "schedule-list", "schedules"),
   locks: async (access, prefix) =>
     (await clusterLocks(access, prefix)).locks.map(({ name, waiters }) => ({
       text: name,
@@ -164,6 +167,16 @@ const CLUSTER_WORDS: Partial<Readonly<Record<WordKind, Ask>>> = {
       .filter(({ text }) => prefix !== "" || !text.startsWith("$"));
   },
 };
+
+async function queueWords(
+  { client, timeoutMs }: ClusterAccess,
+  op: string,
+  field: string,
+): Promise<Word[]> {
+  const reply = await client.call({ service: QUEUE_SERVICE, body: { op }, timeoutMs });
+  const items = (reply as Record<string, { name: string }[]>)[field] ?? [];
+  return items.map(({ name }) => ({ text: name, summary: "" }));
+}
 
 async function membersOf({ ask }: ClusterAccess): Promise<readonly MemberView[]> {
   return readMembersView(await ask({ type: "members" })).members;

@@ -12,6 +12,8 @@ export type WordKind =
   | "members"
   | "programs"
   | "roles"
+  | "queues"
+  | "schedules"
   | "services"
   | "shell commands"
   | "free";
@@ -43,10 +45,13 @@ const KINDS: Readonly<Record<string, WordKind>> = {
   "P": "keys",
   "PREFIX": "keys",
   "PROGRAM": "programs",
+  "QUEUE": "queues",
   "ROLE": "roles",
   "RULE": "free",
+  "SCHEDULE": "schedules",
   "SERVICE": "services",
   "SUBCOMMAND": "free",
+  "TARGET": "queues",
   "TO": "members",
   "VALUE": "free",
 };

@@ -5,6 +5,7 @@ import {
   type Json,
   type Millis,
   retry,
+  Signal,
 } from "../../core/mod.ts";
 import type { SystemServices } from "../../rpc/mod.ts";
 import { Doubt, type LeaderCalls } from "../../state/mod.ts";
@@ -34,6 +35,10 @@ const RETRY_MS = 20;
 export class EmbeddedQueues implements QueueEngine {
   /** What members ask of each other. */
   readonly services: SystemServices;
+  /** This node manages the queues until `signal` is aborted; `queues` lists their definitions. */
+  readonly onTerm: Signal<
+    [queues: () => Pick<QueueInfo, "name" | "options">[], signal: AbortSignal]
+  > = new Signal();
   readonly #context: EngineContext;
   readonly #leaderCalls: LeaderCalls;
   readonly #stopped = new AbortController();
@@ -167,6 +172,10 @@ export class EmbeddedQueues implements QueueEngine {
     await term.clocks.sample();
     term.check();
     new Housekeeping(term);
+    this.onTerm.emit(
+      () => Array.from(term.catalog.queues.values(), ({ record }) => record),
+      signal,
+    );
     return this.#term = term;
   }
 

@@ -18,6 +18,8 @@ import { captureCatalog, CatalogLoader } from "./queue_snapshot.ts";
 import { pauseSchedule } from "./schedules.ts";
 
 const NAME = "queues";
+/** About what a job or a remembered id takes in a snapshot. */
+const SNAPSHOT_ROW_BYTES = 48;
 
 /**
  * Only the master proposes these commands, after it has validated the request. Replicas do not
@@ -48,6 +50,15 @@ export class QueueTable implements ReplicatedTable {
     this.#tables = tables;
     this.catalog = new Catalog(tables.blobs);
     this.#loader = new CatalogLoader(this.catalog);
+  }
+
+  get indexBytes(): number {
+    const { requests, queues } = this.catalog;
+    let rows = requests.rows.size;
+    for (const { jobs, ids } of queues.values()) {
+      rows += jobs.size + jobs.byState.done.size + ids.rows.size;
+    }
+    return rows * SNAPSHOT_ROW_BYTES;
   }
 
   apply(command: { readonly type: string } & Stamp, executor: CommandExecutor): object {

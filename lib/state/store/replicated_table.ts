@@ -68,6 +68,8 @@ export interface ReplicatedTable {
    * @returns the result: JSON whose `type` tells it apart.
    */
   apply(command: { readonly type: string }, executor: CommandExecutor): object | CommandError;
+  /** About what it adds to a snapshot beyond `bytes`, not counting blobs. Default: 0. */
+  readonly indexBytes?: number;
   /** Called by `advance`: a restore or a forced cluster may have lost acknowledged writes. */
   advanced?(): void;
   /**

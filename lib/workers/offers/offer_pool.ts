@@ -1,4 +1,5 @@
 import {
+  CALL_TIMEOUT_MAX_MS,
   type Clock,
   ClusterError,
   type Json,
@@ -72,6 +73,7 @@ export class OfferPool implements Swept {
   get options(): QueueingOptions {
     return {
       isQueueing: true,
+      slots: () => [...this.#offerers].reduce((sum, { concurrency }) => sum + concurrency, 0),
       isFree: () => this.#free() !== undefined,
       load: () => {
         let running = 0;
@@ -127,7 +129,9 @@ export class OfferPool implements Swept {
     if (pipe !== undefined && !connection.supports("streams")) {
       throw unsupported("streams", `The client that offers "${service}"`);
     }
-    const timeoutMs = Math.max(1, Math.ceil(deadline - this.#clock.now()));
+    const leftMs = Math.max(1, Math.ceil(deadline - this.#clock.now()));
+    // A job may have more time than a call can carry.
+    const timeoutMs = pipe === undefined ? Math.min(leftMs, CALL_TIMEOUT_MAX_MS) : leftMs;
     // What a client says of it is dropped: it may have begun.
     fate.isUnstarted = false;
     offerer.running++;

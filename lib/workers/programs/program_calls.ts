@@ -24,6 +24,10 @@ interface UnansweredCall {
   readonly reject: (error: ClusterError) => void;
   /** Who has it; `undefined` while it waits. */
   worker: WorkerNumber | undefined;
+  /** Of a call that `waitsForHandler`: what it fails with once its worker has stopped. */
+  failure?: ClusterError;
+  /** Whether its worker was told to drain, so that its end is no crash. */
+  isDraining?: true;
 }
 
 /**
@@ -116,7 +120,8 @@ export class ProgramCalls {
     const unanswered = this.#unanswered.get(call);
     if (unanswered === undefined || unanswered.worker !== worker) return;
     this.#unanswered.delete(call);
-    if (answer instanceof ClusterError) unanswered.reject(answer);
+    if (unanswered.failure !== undefined) unanswered.reject(unanswered.failure);
+    else if (answer instanceof ClusterError) unanswered.reject(answer);
     else unanswered.resolve(answer);
   }
 
@@ -131,10 +136,33 @@ export class ProgramCalls {
   ): void {
     const unanswered = this.#unanswered.get(call);
     if (unanswered === undefined) return;
-    this.#unanswered.delete(call);
     const message = code === "WORKER_LOST" ? `${reason} (muster logs ${program})` : reason;
-    unanswered.reject(new ClusterError(code, message, isUnstarted ? {} : OUTCOME_UNKNOWN));
+    const details = { ...OUTCOME_UNKNOWN.details, ...unanswered.isDraining && { stopped: true } };
+    this.#reject(call, unanswered, new ClusterError(code, message, isUnstarted ? {} : { details }));
     this.#lookForWaiting();
+  }
+
+  /** A worker was told to finish its calls and exit. */
+  draining(worker: WorkerNumber): void {
+    for (const unanswered of this.#unanswered.values()) {
+      if (unanswered.worker === worker && unanswered.context.waitsForHandler) {
+        unanswered.isDraining = true;
+      }
+    }
+  }
+
+  /** A worker's processes are gone: the calls that waited for that fail now. */
+  ended(worker: WorkerNumber): void {
+    for (const [call, { failure }] of [...this.#unanswered]) {
+      if (failure !== undefined) this.answered(worker, call, failure);
+    }
+  }
+
+  #reject(call: CallNumber, unanswered: UnansweredCall, error: ClusterError): void {
+    unanswered.failure ??= error;
+    if (unanswered.context.waitsForHandler && unanswered.worker !== undefined) return;
+    this.#unanswered.delete(call);
+    unanswered.reject(error);
   }
 
   #abandoned(call: CallNumber, reason: ClusterError): void {
@@ -142,8 +170,7 @@ export class ProgramCalls {
     if (unanswered === undefined) return;
     // The machine enforces deadlines itself, but knows nothing of idle streams.
     if (reason.code === "TIMEOUT" && unanswered.context.pipe === undefined) return;
-    this.#unanswered.delete(call);
-    unanswered.reject(reason);
+    this.#reject(call, unanswered, reason);
     this.#input({ type: "cancel", call });
     this.#lookForWaiting();
   }

@@ -263,6 +263,8 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     this.#lastEnded = this.#workers.get(worker)?.slot;
     // What the machine says of its end names it.
     this.input({ type: "ended", worker, how });
+    // The machine may still be busy with an earlier input.
+    queueMicrotask(() => this.#calls.ended(worker));
     this.#workers.delete(worker);
     if (this.#workers.size > 0) return;
     for (const told of this.#gone) told();
@@ -297,6 +299,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
       case "ping":
         return this.#speechOf(effect.worker)?.ping();
       case "drain":
+        this.#calls.draining(effect.worker);
         return this.#speechOf(effect.worker)?.drain();
       case "end-input":
         return this.#workers.get(effect.worker)?.endInput();
@@ -376,7 +379,13 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
       if (this.#withdrawals.has(service)) continue;
       const { registry, node } = this.#world;
       try {
-        const options = { isQueueing: true, isCopying: true, isFree, load };
+        const options = {
+          isQueueing: true,
+          isCopying: true,
+          isFree,
+          load,
+          slots: () => this.#program.slots,
+        };
         this.#withdrawals.set(service, registry.handle(service, this.#calls.serve, options));
       } catch (error) {
         const message = `${this.plan.name} cannot offer "${service}": ${messageOf(error)}`;

@@ -78,6 +78,16 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     return this.#dispatcher.isFree;
   }
 
+  /** The calls that its ready workers take at once; one more if a waiting call adds a worker. */
+  get slots(): number {
+    const { workers, slots, most } = this.#pool;
+    let count = Number(slots.length < most);
+    for (const { state, concurrency } of workers.values()) {
+      if (state === "ready") count += concurrency;
+    }
+    return count;
+  }
+
   /** How many calls its workers have, and how many wait for one. */
   get load(): { readonly running: number; readonly waiting: number; readonly workers: number } {
     const { workers } = this.#pool;

@@ -1,0 +1,146 @@
+import { LEASE_MIN_MS, type Millis } from "../../../core/mod.ts";
+import {
+  DEFAULT_QUEUE_OPTIONS,
+  MAX_DELAY_MS,
+  MAX_JOBS,
+  MAX_RUN_MS,
+  type QueueOptions,
+} from "../../../queues/protocol/mod.ts";
+import { integerOf } from "../../arguments/flag_values.ts";
+import type { Flag, ParsedArguments } from "../../arguments/flags.ts";
+import { UsageError } from "../../exit_code.ts";
+import { formatBytes, parseDuration } from "../../terminal/mod.ts";
+
+const UNITS = [["d", 86_400_000], ["h", 3_600_000], ["m", 60_000], ["s", 1_000], [
+  "ms",
+  1,
+]] as const;
+
+/** The error for a flag's value. */
+export function invalidFlag(args: ParsedArguments, name: string, expected: string): UsageError {
+  return new UsageError(
+    `Invalid ${args.sourceOf(name)} "${args.text(name)}": expected ${expected}`,
+  );
+}
+
+/** A duration in the largest unit that shows it exactly. */
+export function periodText(durationMs: Millis): string {
+  const [unit, ms] = UNITS.find(([, ms]) => durationMs >= ms && durationMs % ms === 0) ?? ["s", 1];
+  return `${durationMs / ms}${unit}`;
+}
+
+function parsePeriod(text: string): Millis {
+  if (/^0(ms|[smhd])?$/.test(text)) return 0;
+  return parseDuration(text.replace(/^(\d+(?:\.\d+)?)d(?=\d|$)/, (_, days) => `${days * 24}h`));
+}
+
+/** The duration of a flag, which may be zero or in days. */
+export function periodOf(
+  args: ParsedArguments,
+  name: string,
+  least = 0,
+  most: Millis = MAX_DELAY_MS,
+): Millis | undefined {
+  const text = args.text(name);
+  if (text === undefined) return undefined;
+  const durationMs = parsePeriod(text);
+  if (durationMs >= least && durationMs <= most) return durationMs;
+  throw invalidFlag(args, name, `${periodText(least)} to ${periodText(most)}`);
+}
+
+/** How a type of value is typed and shown. */
+interface Format {
+  readonly value?: string;
+  read(args: ParsedArguments, name: string): unknown;
+  show(value: unknown): string;
+}
+
+function count(most: number): Format {
+  return { value: "N", read: (args, name) => integerOf(args, name, 1, most), show: String };
+}
+
+function period(least?: Millis, most?: Millis): Format {
+  return {
+    value: "DURATION",
+    read: (args, name) => periodOf(args, name, least, most),
+    show: periodText,
+  };
+}
+
+const SWITCH: Format = { read: (args, name) => args.isOn(name), show: String };
+const SERVICE: Format = { value: "SERVICE", read: (args, name) => args.text(name), show: String };
+
+const SIZE: Format = {
+  value: "SIZE",
+  read(args, name) {
+    const [, number, unit = ""] =
+      /^(\d+(?:\.\d+)?)(?:([KMGT])i?)?B?$/i.exec(args.text(name) ?? "") ?? [];
+    if (number === undefined) throw invalidFlag(args, name, "a size like 500M or 4G");
+    return Math.round(Number(number) * 1_024 ** " KMGT".indexOf(unit.toUpperCase()));
+  },
+  show: formatBytes,
+};
+
+const RATE: Format = {
+  value: "RATE",
+  read(args, name) {
+    const [, limit, number, unit] =
+      /^([1-9]\d*)\/([1-9]\d*)?(ms|[smhd])$/.exec(args.text(name) ?? "") ?? [];
+    if (limit === undefined) throw invalidFlag(args, name, "a rate like 10/s or 500/15m, or none");
+    return { limit: Number(limit), perMs: parsePeriod(`${number ?? 1}${unit}`) };
+  },
+  show: ({ limit, perMs }: NonNullable<QueueOptions["rate"]>) => `${limit}/${periodText(perMs)}`,
+};
+
+const OPTIONS: Record<keyof QueueOptions, [flag: string, format: Format, summary: string]> = {
+  to: ["to", SERVICE, "call this service with each job"],
+  attempts: ["attempts", count(1_000_000), "failures after which a job is dead"],
+  backoffMs: ["backoff", period(), "wait after the first failure; it doubles each time"],
+  maxBackoffMs: ["max-backoff", period(), "the longest wait between attempts"],
+  concurrency: ["concurrency", count(1_000_000), "jobs running at once, cluster-wide"],
+  rate: ["rate", RATE, "job starts per period, cluster-wide, like 10/s"],
+  runTimeoutMs: ["run-timeout", period(1, MAX_RUN_MS), "the longest run of one attempt"],
+  leaseMs: [
+    "lease",
+    period(LEASE_MIN_MS, MAX_RUN_MS),
+    "silence after which a consumer loses its jobs",
+  ],
+  dedupWindowMs: ["dedup-window", period(), "how long an --id is a duplicate"],
+  unique: ["unique", SWITCH, "an --id is also a duplicate while its job waits or runs"],
+  keepResultsMs: ["keep-results", period(1_000), "how long results are kept"],
+  keepResultsBytes: ["keep-results-bytes", SIZE, "space for results"],
+  maxJobs: ["max-jobs", count(MAX_JOBS), "refuse puts beyond this many jobs"],
+  maxBytes: ["max-bytes", SIZE, "refuse puts beyond this size"],
+  maxIds: ["max-ids", count(MAX_JOBS), "refuse new ids beyond this many remembered ones"],
+};
+const NAMES = Object.keys(OPTIONS) as (keyof QueueOptions)[];
+
+/** A queue's options by their flags, as they are typed. */
+export function optionTexts(options: QueueOptions): Record<string, string> {
+  return Object.fromEntries(NAMES.map((option) => {
+    const [flag, { show }] = OPTIONS[option];
+    return [flag, options[option] === null ? "none" : show(options[option])];
+  }));
+}
+
+/** The flags of `queue create` and `queue alter`. */
+export const OPTION_FLAGS: readonly Flag[] = Object.values(OPTIONS).map((
+  [name, { value }, summary],
+) =>
+  value === undefined
+    ? { name, summary }
+    : { name, value, summary: `${summary} (${optionTexts(DEFAULT_QUEUE_OPTIONS)[name]})` }
+);
+
+/** The options that were given. */
+export function optionsOf(args: ParsedArguments): Partial<QueueOptions> {
+  return Object.fromEntries(NAMES.flatMap((option) => {
+    const [flag, { read }] = OPTIONS[option];
+    const text = args.text(flag);
+    if (text === undefined) return [];
+    return [[
+      option,
+      text === "none" && DEFAULT_QUEUE_OPTIONS[option] === null ? null : read(args, flag),
+    ]];
+  }));
+}

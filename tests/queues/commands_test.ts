@@ -1,0 +1,130 @@
+import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { SimulatedCluster } from "../cli/simulated_cluster.ts";
+
+Deno.test("queue and schedule commands on a secured cluster", async (t) => {
+  const cluster = await SimulatedCluster.of("secured");
+  const ok = (line: string) => cluster.ok(2, ...line.split(" "));
+  const json = (line: string) => cluster.json(2, ...line.split(" "));
+  const as = (token: string, line: string) =>
+    cluster.run([...line.split(" "), "-e", "10.0.0.2", "--token", token]);
+  const refused = async (line: string, code: number, pattern: RegExp) => {
+    const run = await cluster.ask(2, ...line.split(" "));
+    assertMatch(run.err, pattern);
+    assertEquals(run.code, code, line);
+  };
+
+  await t.step("options are set, shown and cleared", async () => {
+    await ok("queue create mail --rate 10/s --max-backoff 2d --max-bytes 1.5G --unique");
+    assertMatch(
+      await ok("queue show mail"),
+      /, durable.*max-backoff +2d.*rate +10\/1s.*unique +true.*1\.5G/s,
+    );
+    const { options } = await json("queue alter mail --rate none --unique=false");
+    assertEquals([options.rate, options.unique, options.maxBackoffMs], [null, false, 172_800_000]);
+    await refused("queue put mial 1", 1, /did you mean "mail"/);
+    await refused("queue alter mail --rate 10", 2, /like 10\/s/);
+    await refused("queue put mail 1 --at 2027-02-30T10:00Z", 2, /Invalid --at/);
+    await refused("schedule set x --queue mail --every 1s --tz UTC", 2, /only to --cron/);
+  });
+
+  await t.step("--lines says how far it got, and can be resumed", async () => {
+    cluster.files.set("jobs", '\ufeff1\r\n\r\n"two"\r\n{oops}\r\n4');
+    await refused(
+      "queue put mail --lines jobs --id f",
+      2,
+      /Line 4 .*Enqueued 2 jobs from lines 1 to 3/s,
+    );
+    cluster.files.set("jobs", '\ufeff1\r\n\r\n"two"\r\n3\r\n4');
+    assertEquals(await json("queue put mail --lines jobs --id f"), {
+      enqueued: 2,
+      duplicates: 2,
+      lastLine: 5,
+    });
+    await ok("queue create small --max-jobs 1");
+    await refused("queue put small --lines jobs", 1, /--max-jobs.*Enqueued 0 jobs/s);
+  });
+
+  await t.step("jobs are inspected, retried, moved, cancelled and purged", async () => {
+    const id = await ok('queue put mail "\\u001b[2J" --delay 1d');
+    assertMatch(await ok("queue peek mail --limit 2"), /"two".*--after/s);
+    assertEquals(await ok("queue retry mail --state delayed"), "retried 1 job");
+    assertEquals(await ok(`queue move mail small ${id}`), "moved 1 job");
+    assertMatch(await ok(`queue job small ${id}`), /state +ready.*body +"\\u001b\[2J"/s);
+    await refused("queue delete small", 1, /has 1 job; --force/);
+    assertEquals(await ok(`queue cancel small ${id}`), `job ${id} is cancelled`);
+    await ok("queue delete small");
+    assertEquals(await ok("queue purge mail"), "purged 4 jobs");
+  });
+
+  await t.step("a role reaches only its queues, its consumers, and its keys", async () => {
+    await ok("role producer enqueue:mail");
+    await ok("role consumer consume:mail write:sent/*");
+    const producer = await ok("token create --role producer");
+    const consumer = await ok("token create --role consumer");
+    const call = async (token: string, request: object) => {
+      const { out, err } = await as(
+        token,
+        `call muster.queue ${JSON.stringify({ queue: "mail", ...request })}`,
+      );
+      return out === "" ? err : JSON.parse(out);
+    };
+    assertEquals((await as(producer, "queue put mail 1")).code, 0);
+    for (const line of ["peek mail", "put other 1", "purge mail", "create x", "list"]) {
+      assertEquals((await as(producer, `queue ${line}`)).code, 4, line);
+    }
+    const opened = await call(consumer, { op: "open" });
+    const { jobs: [{ token, principal }] } = await call(consumer, {
+      op: "take",
+      consumer: opened.consumer,
+      cursor: 0,
+      max: 1,
+    });
+    assertMatch(principal, /^client:/);
+    const complete = (by: string, then: object) => call(by, { op: "complete", token, then });
+    assertMatch(await complete(await ok("token create --role consumer"), {}), /not held/);
+    assertMatch(await complete(consumer, { jobs: [{ queue: "mail", body: 1 }] }), /enqueue mail/);
+    assertMatch(await complete(consumer, { keys: [{ type: "delete", key: "k" }] }), /write k/);
+    assertEquals(await complete(consumer, { keys: [{ type: "put", key: "sent/1", value: 1 }] }), {
+      jobs: [],
+    });
+  });
+
+  await t.step("a schedule and --to stop when their definer's token is revoked", async () => {
+    const join = await ok("token create --join");
+    const server = cluster.start(
+      4,
+      `serve parrot --plain --host 10.0.0.4 -e 10.0.0.1 --token ${join} -- parrot`.split(" "),
+    );
+    await cluster.until(server.line(/ready/));
+    const definer = await json("token create --role admin");
+    await as(definer.token, "queue alter mail --to parrot");
+    await as(definer.token, "schedule set tick --every 1s --queue mail");
+    assertEquals(await ok("queue put mail [7] --wait"), "[7]");
+    await cluster.pass(1_500);
+    assertMatch(await ok("schedule list"), /tick +mail +every 1s +\S+ +[1-9] +0/);
+    await ok(`token revoke ${definer.id}`);
+    await ok("queue put mail 8");
+    await cluster.pass(1_500);
+    assertMatch(await ok("schedule show tick"), /last miss .*enqueue:mail/);
+    assertMatch(await ok("queue list"), /mail +blocked +1 /);
+  });
+
+  await t.step("a restore keeps jobs and roles, pauses everything, and reuses no id", async () => {
+    const { jobs } = await json("queue peek mail");
+    await ok("backup all.backup");
+    const lost = await ok("queue put mail 9");
+    assertMatch(
+      (await cluster.run(["restore", "all.backup", "--data", "/data9"])).out,
+      /are paused/,
+    );
+    await cluster.boot(9, "--secure", "--makeMasterOnError");
+    await cluster.pass(500);
+    cluster.access = ["--token", "@/data9/admin.token"];
+    const restored = (line: string) => cluster.json(9, ...line.split(" "));
+    assertEquals((await restored("queue peek mail")).jobs, jobs);
+    assertEquals((await restored("queue show mail")).paused, true);
+    assertEquals((await restored("schedule show tick")).paused, true);
+    assertNotEquals((await restored("queue put mail 9")).id.split("-")[0], lost.split("-")[0]);
+    assertMatch(await cluster.ok(9, "role"), /enqueue:mail/);
+  });
+});
