@@ -184,6 +184,11 @@ export class Client implements AsyncDisposable {
     return this.#connection.refusalOf(capability);
   }
 
+  /** Whether calls or streams are in flight. */
+  get hasCalls(): boolean {
+    return this.#connection.awaited > 0;
+  }
+
   /** Carries the chunks of a stream that this client serves. */
   lane(): Lane {
     return this.#connection.slot(Outbox).lane();

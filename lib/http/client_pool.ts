@@ -114,7 +114,8 @@ export class ClientPool {
   }
 
   #isBusy({ connected, requests }: PooledClient): boolean {
-    return requests > 0 || (connected !== undefined && this.#isWatched(connected));
+    return requests > 0 ||
+      (connected !== undefined && (connected.hasCalls || this.#isWatched(connected)));
   }
 
   #closeIdle(): void {

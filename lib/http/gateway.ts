@@ -19,7 +19,9 @@ import { booleanField, fieldsFault, taking } from "./query_fields.ts";
 import type { Readiness } from "./readiness.ts";
 import type { RequestGuard } from "./request_guard.ts";
 import { addViewRoutes, type ViewSources } from "./view_routes.ts";
-import { jsonOf, restOf } from "./request_body.ts";
+import { jsonLinesOf, jsonOf, restOf } from "./request_body.ts";
+import { openStream, type Stream } from "../streams/mod.ts";
+import { streamAnswer } from "./call_stream.ts";
 
 /** What the gateway answers from. */
 export interface GatewaySources extends ViewSources {
@@ -216,31 +218,39 @@ const CALL = "/api/v1/call";
 
 /** `POST /api/v1/call/SERVICE`: the body goes in, and the reply's comes out. */
 function addCallRoute(app: Hono<WithCaller>, clock: Clock): void {
-  const fields = taking("node", "key", "timeout", "idempotent");
+  const fields = taking("node", "key", "timeout", "idempotent", "stream", "input", "idle");
   app.post(`${CALL}/*`, fields, async ({ req, var: { caller } }) => {
-    const { node, key, idempotent, timeout } = req.query();
-    const reply = await caller.client.call({
+    const { node, key, idempotent, timeout, stream, input, idle } = req.query();
+    const lines = booleanField("input", input) ? jsonLinesOf(req.raw, clock) : undefined;
+    const isStream = booleanField("stream", stream) || lines !== undefined;
+    if (idle !== undefined && !isStream) {
+      throw new ClusterError("BAD_REQUEST", "?idle needs ?stream=true");
+    }
+    const request = {
       service: restOf(req.url, `${CALL}/`),
-      body: await jsonOf(req.raw, clock) ?? null,
+      body: (lines ? (await lines.next()).value : await jsonOf(req.raw, clock)) ?? null,
       node,
       key,
       idempotent: booleanField("idempotent", idempotent) || undefined,
       traceparent: caller.traceparent,
       tracestate: req.header("tracestate"),
       // Without it the service's policy may say how long a call takes.
-      timeoutMs: timeout === undefined ? undefined : timeoutIn(timeout),
-      signal: req.raw.signal,
-    });
-    return jsonAnswer(reply);
+      timeoutMs: timeout === undefined ? undefined : durationIn("timeout", timeout),
+    };
+    const { client } = caller;
+    if (!isStream) return jsonAnswer(await client.call({ ...request, signal: req.raw.signal }));
+    const idleMs = idle === undefined ? undefined : idle === "0" ? 0 : durationIn("idle", idle);
+    const opened: Stream = openStream({ ...request, idleMs }, (all) => client.call(all));
+    return await streamAnswer(req.raw, opened, lines ?? []);
   });
 }
 
-function timeoutIn(text: string): number {
+function durationIn(field: string, text: string): number {
   try {
     const timeoutMs = parseDuration(text);
     if (timeoutMs <= CALL_TIMEOUT_MAX_MS) return timeoutMs;
     throw new TypeError(`Invalid duration "${text}": expected at most 1h`);
   } catch (error) {
-    throw new ClusterError("BAD_REQUEST", `?timeout: ${messageOf(error)}`, { cause: error });
+    throw new ClusterError("BAD_REQUEST", `?${field}: ${messageOf(error)}`, { cause: error });
   }
 }

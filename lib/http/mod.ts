@@ -16,7 +16,7 @@
  * | `GET /api/v1/members`, `/status`, `/why/NODE`, `/services[/NAME]`, `/programs`, `/locks`, `/events?since=ID` | what the commands print with `--json` |
  * | `GET /api/v1/stream` | `members`, `event` and `numbers`, as they come; `Last-Event-ID` resumes |
  * | `GET`, `PUT`, `DELETE /api/v1/kv/KEY`, `GET /api/v1/kv?prefix=` | the shared state; `If-Match: REVISION`; `?wait=` for a change |
- * | `POST /api/v1/call/SERVICE` | a call: body in, body out |
+ * | `POST /api/v1/call/SERVICE` | a call: body in, body out; with `?stream=true`, chunks |
  *
  * | owns                                                    | file                            |
  * |---------------------------------------------------------|---------------------------------|
@@ -27,6 +27,7 @@
  * | paths and methods that no route takes                   | `known_routes.ts`               |
  * | fields of a query that a route does not know            | `query_fields.ts`               |
  * | bodies, answers, errors and their statuses              | `request_body.ts`, `answers.ts` |
+ * | a stream as NDJSON or server-sent events                | `call_stream.ts`                |
  * | whether the node is of use                              | `readiness.ts`                  |
  * | metrics, asked for once for all who scrape              | `metrics_pages.ts`              |
  * | what happened, and who is told                          | `event_log.ts`, `live_feeds.ts` |

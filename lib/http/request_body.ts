@@ -9,14 +9,58 @@ import { HTTP_BODY_BYTES, HTTP_BODY_MS } from "./limits.ts";
  */
 export async function jsonOf(request: Request, clock: Clock): Promise<Json | undefined> {
   const text = await textOf(request, clock);
-  if (text === "") return undefined;
+  return text === "" ? undefined : parse(text, "body");
+}
+
+/**
+ * The values of an NDJSON body of any length. Only the first has a deadline.
+ *
+ * @throws {ClusterError} as `jsonOf`, for each line.
+ */
+export async function* jsonLinesOf(
+  { body }: Request,
+  clock: Clock,
+): AsyncGenerator<Json, undefined> {
+  if (body === null) return;
+  const reader = body.pipeThrough(new TextDecoderStream("utf-8", { fatal: true })).getReader();
+  const stop = () => void reader.cancel().catch(() => {});
+  let isLate = false;
+  const timer = clock.setTimer(HTTP_BODY_MS, () => {
+    isLate = true;
+    stop();
+  });
+  try {
+    for (let rest = "", number = 0, isOver = false; !isOver;) {
+      const { done, value = "\n" } = await reader.read().catch((cause) => {
+        throw new ClusterError("BAD_REQUEST", `Invalid body: ${messageOf(cause)}`, { cause });
+      });
+      if (isLate) throw new ClusterError("TIMEOUT", `No line within ${HTTP_BODY_MS / 1_000} s`);
+      isOver = done;
+      const lines = value.split("\n");
+      lines[0] = rest + lines[0];
+      rest = lines.pop() as string;
+      if (rest.length > HTTP_BODY_BYTES) throw tooLarge();
+      for (const line of lines) {
+        number++;
+        if (line.trim() === "") continue;
+        timer.cancel();
+        yield parse(line, `line ${number}`);
+      }
+    }
+  } finally {
+    timer.cancel();
+    stop();
+  }
+}
+
+function parse(text: string, what: string): Json {
   try {
     const value = JSON.parse(text) as Json;
     const loss = lossIn(text);
     if (loss === undefined) return value;
     throw new TypeError(loss);
   } catch (error) {
-    throw new ClusterError("BAD_REQUEST", `Invalid body: ${messageOf(error)}`, { cause: error });
+    throw new ClusterError("BAD_REQUEST", `Invalid ${what}: ${messageOf(error)}`, { cause: error });
   }
 }
 

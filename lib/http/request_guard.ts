@@ -61,7 +61,7 @@ export class RequestGuard {
     }
     if (method !== "POST") return undefined;
     const type = headers.get("content-type")?.split(";")[0]?.trim().toLowerCase();
-    if (type === "application/json") return undefined;
+    if (type === "application/json" || type === "application/x-ndjson") return undefined;
     return new ClusterError("BAD_REQUEST", 'POST needs "Content-Type: application/json"');
   }
 }

@@ -88,3 +88,29 @@ export function openStream<Output, Result, Options extends StreamLimits>(
     }),
   };
 }
+
+/** Reads a stream while sending it `input`. An error in the input cancels it, and is thrown. */
+export async function* readFed(
+  stream: Stream,
+  input: AsyncIterable<Json> | Iterable<Json>,
+): AsyncGenerator<Json, void> {
+  let isOver = false;
+  let inputError: unknown;
+  const over = () => isOver = true;
+  stream.result.then(over, over);
+  const feed = async () => {
+    for await (const chunk of input) await stream.send(chunk);
+    stream.end();
+  };
+  feed().catch((error) => {
+    // A handler may finish without reading all of its input.
+    if (isOver) return;
+    inputError = error;
+    stream.cancel();
+  });
+  try {
+    yield* stream;
+  } catch (error) {
+    throw inputError ?? error;
+  }
+}

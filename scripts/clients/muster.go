@@ -13,6 +13,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log"
 	"os"
 	"runtime/debug"
@@ -57,6 +58,8 @@ type message struct {
 	TimeoutMs   int64
 	Traceparent string
 	Tracestate  string
+	Stream      bool
+	Bytes       int64
 	Error
 	raw json.RawMessage
 }
@@ -193,6 +196,152 @@ func connectionLost(cause error) *Error {
 	return &Error{Code: "UNREACHABLE", Message: "Connection lost", Retryable: true, cause: cause}
 }
 
+// The protocol fixes these sizes.
+const (
+	chunkBytes      = 65_536
+	minChunkBytes   = 64
+	windowBytes     = 262_144
+	creditStepBytes = 65_536
+)
+
+// A streamEnd is the caller's or the handler's end of a stream.
+type streamEnd struct {
+	peer                  *peer
+	id                    uint64
+	chunkType, creditType string     // of the messages that this end sends
+	sending               sync.Mutex // keeps chunks in the order in which they took credit
+
+	mutex              sync.Mutex // guards the fields below
+	changed            *sync.Cond
+	chunks             []message
+	sent, sendLimit    int64
+	consumed, reportAt int64
+	inputEnded         bool
+	err                error // why the stream is over; io.EOF if the handler succeeded
+}
+
+func newStreamEnd(p *peer, id uint64, isCaller bool) *streamEnd {
+	s := &streamEnd{peer: p, id: id}
+	s.changed = sync.NewCond(&s.mutex)
+	// Input flows only after the handler's first credit.
+	if isCaller {
+		s.chunkType, s.creditType, s.reportAt = "input", "credit", creditStepBytes
+	} else {
+		s.chunkType, s.creditType, s.sendLimit = "chunk", "input-credit", windowBytes
+	}
+	return s
+}
+
+// put takes a message from the node. s is nil if the stream is over.
+func (s *streamEnd) put(m message) {
+	if s == nil {
+		return
+	}
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	switch m.Type {
+	case "chunk", "input":
+		s.chunks = append(s.chunks, message{Body: m.Body, Bytes: m.Bytes})
+	case "end":
+		s.inputEnded = true
+	default:
+		s.sendLimit = m.Bytes + windowBytes
+	}
+	s.changed.Broadcast()
+}
+
+func (s *streamEnd) finish(err error) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.err = err
+	s.changed.Broadcast()
+}
+
+func encodeChunk(chunk any) (json.RawMessage, error) {
+	line, err := encode(Fields{"": chunk})
+	if err != nil {
+		return nil, err
+	}
+	data := line[len(`{"":`) : len(line)-len("}\n")]
+	if len(data) > chunkBytes {
+		return nil, &Error{Code: "TOO_LARGE",
+			Message: fmt.Sprintf("The chunk has %d bytes; the limit is %d", len(data), chunkBytes)}
+	}
+	return data, nil
+}
+
+// Send sends a chunk, and waits while the other end is behind. It returns the stream's error, or
+// io.EOF if the handler has already succeeded.
+func (s *streamEnd) Send(chunk any) error {
+	data, err := encodeChunk(chunk)
+	if err != nil {
+		return err
+	}
+	cost := int64(len(data))
+	if cost < minChunkBytes {
+		cost = minChunkBytes
+	}
+	s.sending.Lock()
+	defer s.sending.Unlock()
+	if err := s.takeCredit(cost); err != nil {
+		return err
+	}
+	line := fmt.Sprintf(`{"type":%q,"id":%d,"bytes":%d,"body":%s}`+"\n", s.chunkType, s.id, cost, data)
+	return s.peer.write(context.Background(), []byte(line))
+}
+
+func (s *streamEnd) takeCredit(cost int64) error {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	for s.err == nil && s.sent >= s.sendLimit {
+		s.changed.Wait()
+	}
+	s.sent += cost
+	return s.err
+}
+
+// Recv returns the next chunk. The error is io.EOF only if the other end has sent all of them.
+func (s *streamEnd) Recv() (json.RawMessage, error) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	for len(s.chunks) == 0 {
+		if s.err != nil {
+			return nil, s.err
+		}
+		if s.inputEnded {
+			return nil, io.EOF
+		}
+		s.grant(0)
+		s.changed.Wait()
+	}
+	chunk := s.chunks[0]
+	s.chunks = s.chunks[1:]
+	s.grant(chunk.Bytes)
+	return chunk.Body, nil
+}
+
+// grant needs the mutex. Credit is cumulative, so its messages may overtake each other.
+func (s *streamEnd) grant(bytes int64) {
+	if s.consumed += bytes; s.consumed >= s.reportAt && s.err == nil {
+		s.reportAt = s.consumed + creditStepBytes
+		go s.peer.notify(Fields{"type": s.creditType, "id": s.id, "bytes": s.consumed})
+	}
+}
+
+// All iterates over the chunks, and lastly over the error if there is one. From Go 1.23 on:
+//
+//	for chunk, err := range stream.All() { ... }
+func (s *streamEnd) All() func(yield func(json.RawMessage, error) bool) {
+	return func(yield func(json.RawMessage, error) bool) {
+		for {
+			chunk, err := s.Recv()
+			if err == io.EOF || !yield(chunk, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
 // A Handler serves one service: it gets the body of a call and returns the reply. Its context ends
 // when the caller stops waiting.
 type Handler func(ctx context.Context, body json.RawMessage) (any, error)
@@ -225,6 +374,7 @@ type servedCall struct {
 	id          uint64
 	traceparent string
 	tracestate  string
+	stream      *streamEnd // nil for a plain call
 }
 
 // Call calls another service from a handler, with the deadline, cancellation and trace of the call
@@ -234,6 +384,11 @@ func Call(ctx context.Context, service string, body any) (json.RawMessage, error
 	if !ok {
 		return nil, errors.New("muster: Call needs the context of a handler")
 	}
+	m, err := call.peer.ask(ctx, call.nested(service, body))
+	return m.Body, err
+}
+
+func (call servedCall) nested(service string, body any) Fields {
 	request := Fields{"type": "call", "service": service, "body": body, "parent": call.id}
 	if call.traceparent != "" {
 		request["traceparent"] = call.traceparent
@@ -241,20 +396,34 @@ func Call(ctx context.Context, service string, body any) (json.RawMessage, error
 	if call.tracestate != "" {
 		request["tracestate"] = call.tracestate
 	}
-	m, err := call.peer.ask(ctx, request)
-	return m.Body, err
+	return request
 }
+
+type forward struct {
+	service string
+	body    any
+}
+
+// Forward hands the call over to another service: return muster.Forward(service, body).
+func Forward(service string, body any) (any, error) { return forward{service, body}, nil }
 
 func (p *peer) serve(m message) {
 	timeout := time.Duration(m.TimeoutMs) * time.Millisecond
 	if timeout == 0 {
 		timeout = callTimeout
 	}
-	ctx := context.WithValue(context.Background(), callKey{}, servedCall{p, m.ID, m.Traceparent, m.Tracestate})
+	var stream *streamEnd
+	if m.Stream {
+		stream = newStreamEnd(p, m.ID, false)
+	}
+	ctx := context.WithValue(context.Background(), callKey{}, servedCall{p, m.ID, m.Traceparent, m.Tracestate, stream})
 	ctx, cancel := context.WithTimeout(ctx, timeout)
-	p.update(func() { p.serving[m.ID] = cancel })
+	p.update(func() { p.serving[m.ID], p.served[m.ID] = cancel, stream })
 	go func() {
-		defer p.update(func() { delete(p.serving, m.ID) })
+		defer p.update(func() {
+			delete(p.serving, m.ID)
+			delete(p.served, m.ID)
+		})
 		defer cancel()
 		if failure := p.reply(ctx, m); failure != nil {
 			if err := p.fail(m.ID, failure); err != nil {
@@ -273,8 +442,12 @@ func (p *peer) reply(ctx context.Context, m message) (failure *Error) {
 		}
 	}()
 	body, err := p.handlers[m.Service](ctx, m.Body)
+	reply := Fields{"type": "reply", "id": m.ID, "body": body}
+	if to, ok := body.(forward); ok && err == nil {
+		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")
+	}
 	if err == nil {
-		err = p.send(context.Background(), Fields{"type": "reply", "id": m.ID, "body": body})
+		err = p.send(context.Background(), reply)
 	}
 	if err != nil {
 		return handlerError(err)
@@ -302,30 +475,54 @@ func serviceNames(handlers map[string]Handler) []string {
 }
 
 const (
-	callTimeout    = 5 * time.Second // of a call without a deadline
-	maxCallTimeout = time.Hour       // the longest that the protocol allows
+	callTimeout      = 5 * time.Second    // of a call without a deadline
+	maxCallTimeout   = time.Hour          // the longest that the protocol allows
+	maxStreamTimeout = 87_600 * time.Hour // the same for a stream
 )
+
+// capabilities are the protocol extensions that this library supports.
+var capabilities = []string{"streams", "forward"}
 
 // A peer is the node at the other end of a message stream. Either side may call the other.
 type peer struct {
 	// write sends a whole message, or returns an error if the node cannot have received it.
 	write    func(ctx context.Context, data []byte) error
 	handlers map[string]Handler
+	greeting greeting
 	retired  chan struct{} // closed once new requests must go elsewhere
 	drained  chan struct{} // closed once it is retired and nothing is in flight
 	closed   chan struct{} // closed once no answer can arrive
 
-	mutex       sync.Mutex // guards the fields below, and closing the channels above
-	lastID      uint64
-	pending     map[uint64]chan message
-	serving     map[uint64]context.CancelFunc
-	silentSince time.Time // the first request since the last message received, or zero
+	mutex          sync.Mutex // guards the fields below, and closing the channels above
+	lastID         uint64
+	pending        map[uint64]chan message
+	serving        map[uint64]context.CancelFunc
+	opened, served map[uint64]*streamEnd // the streams among pending and serving
+	silentSince    time.Time             // the first request since the last message received, or zero
 }
 
 func newPeer(handlers map[string]Handler, write func(context.Context, []byte) error) *peer {
 	return &peer{write: write, handlers: handlers,
 		retired: make(chan struct{}), drained: make(chan struct{}), closed: make(chan struct{}),
-		pending: map[uint64]chan message{}, serving: map[uint64]context.CancelFunc{}}
+		pending: map[uint64]chan message{}, serving: map[uint64]context.CancelFunc{},
+		opened: map[uint64]*streamEnd{}, served: map[uint64]*streamEnd{}}
+}
+
+// A greeting is a node's welcome, or its hello to a worker.
+type greeting struct {
+	Node         struct{ Name string }
+	Capabilities []string
+}
+
+// require returns NOT_SUPPORTED if the node lacks a protocol extension.
+func (p *peer) require(capability string) error {
+	for _, each := range p.greeting.Capabilities {
+		if each == capability {
+			return nil
+		}
+	}
+	return &Error{Code: "NOT_SUPPORTED", Started: new(bool), Details: map[string]any{"capability": capability},
+		Message: "Member " + p.greeting.Node.Name + " does not support " + capability + ": upgrade it"}
 }
 
 func (p *peer) send(ctx context.Context, fields Fields) error {
@@ -341,31 +538,52 @@ func (p *peer) notify(fields Fields) { _ = p.send(context.Background(), fields) 
 
 // ask sends a request once and waits for its answer.
 func (p *peer) ask(ctx context.Context, request Fields) (message, error) {
-	if ctx.Err() != nil {
-		return message{}, contextError(ctx)
+	id, answer := p.register()
+	defer p.unregister(id)
+	if err := p.sendRequest(ctx, id, request, maxCallTimeout); err != nil {
+		return message{}, err
 	}
-	var id uint64
-	answer := make(chan message, 1)
+	return p.await(ctx, id, answer)
+}
+
+func (p *peer) register() (id uint64, answer chan message) {
+	answer = make(chan message, 1)
 	p.update(func() {
 		p.lastID++
 		id = p.lastID
 		p.pending[id] = answer
+	})
+	return id, answer
+}
+
+func (p *peer) unregister(id uint64) {
+	p.update(func() {
+		delete(p.pending, id)
+		delete(p.opened, id)
+	})
+}
+
+func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longest time.Duration) error {
+	if ctx.Err() != nil {
+		return contextError(ctx)
+	}
+	p.update(func() {
 		if p.silentSince.IsZero() {
 			p.silentSince = time.Now()
 		}
 	})
-	defer p.update(func() { delete(p.pending, id) })
 	if isClosed(p.drained) || isClosed(p.closed) {
-		return message{}, connectionLost(errNotSent)
+		return connectionLost(errNotSent)
 	}
 	request["id"] = id
 	if deadline, ok := ctx.Deadline(); ok {
-		timeout := clamp(time.Until(deadline)+time.Millisecond, time.Millisecond, maxCallTimeout)
+		timeout := clamp(time.Until(deadline)+time.Millisecond, time.Millisecond, longest)
 		request["timeoutMs"] = timeout.Milliseconds()
 	}
-	if err := p.send(ctx, request); err != nil {
-		return message{}, err
-	}
+	return p.send(ctx, request)
+}
+
+func (p *peer) await(ctx context.Context, id uint64, answer chan message) (message, error) {
 	select {
 	case m := <-answer:
 		return m, m.failure()
@@ -385,6 +603,7 @@ func (p *peer) receive(m message) {
 	p.mutex.Lock()
 	p.silentSince = time.Time{}
 	answer, cancel := p.pending[m.ID], p.serving[m.ID]
+	opened, served := p.opened[m.ID], p.served[m.ID]
 	p.mutex.Unlock()
 	switch {
 	case m.Type == "call":
@@ -393,6 +612,10 @@ func (p *peer) receive(m message) {
 		if cancel != nil {
 			cancel()
 		}
+	case m.Type == "chunk" || m.Type == "input-credit":
+		opened.put(m)
+	case m.Type == "input" || m.Type == "end" || m.Type == "credit":
+		served.put(m)
 	case m.Type == "ping":
 		go p.notify(Fields{"type": "pong"})
 	case m.Type == "bye":
@@ -431,6 +654,132 @@ func (p *peer) isSilentFor(duration time.Duration) bool {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	return !p.silentSince.IsZero() && time.Since(p.silentSince) > duration
+}
+
+// A Stream is a call in progress. Goroutines may send and receive at once. Close it when done.
+type Stream struct {
+	*streamEnd
+	cancel  context.CancelFunc
+	done    chan struct{} // closed once the fields below are set
+	result  json.RawMessage
+	failure error
+}
+
+// OpenStream opens a stream from a handler, as Call makes a call. See Client.Stream for options.
+func OpenStream(ctx context.Context, service string, body any, options ...Fields) (*Stream, error) {
+	call, ok := ctx.Value(callKey{}).(servedCall)
+	if !ok {
+		return nil, errors.New("muster: OpenStream needs the context of a handler")
+	}
+	return call.peer.openStream(ctx, call.nested(service, body).with(options...))
+}
+
+func (p *peer) openStream(ctx context.Context, request Fields) (*Stream, error) {
+	if err := p.require("streams"); err != nil {
+		return nil, err
+	}
+	id, answer := p.register()
+	ctx, cancel := context.WithCancel(ctx)
+	s := &Stream{streamEnd: newStreamEnd(p, id, true), cancel: cancel, done: make(chan struct{})}
+	p.update(func() { p.opened[id] = s.streamEnd })
+	if err := p.sendRequest(ctx, id, request.with(Fields{"stream": true}), maxStreamTimeout); err != nil {
+		p.unregister(id)
+		cancel()
+		return nil, err
+	}
+	go func() {
+		defer cancel()
+		m, err := p.await(ctx, id, answer)
+		p.unregister(id)
+		s.result, s.failure = m.Body, err
+		if err == nil {
+			err = io.EOF
+		}
+		s.finish(err)
+		close(s.done)
+	}()
+	return s, nil
+}
+
+// CloseSend ends the handler's input. Its chunks keep coming.
+func (s *Stream) CloseSend() { s.peer.notify(Fields{"type": "end", "id": s.id}) }
+
+// Result waits for what the handler returns. Receive its chunks first.
+func (s *Stream) Result() (json.RawMessage, error) {
+	<-s.done
+	return s.result, s.failure
+}
+
+// Close cancels the handler, unless it has finished.
+func (s *Stream) Close() { s.cancel() }
+
+// A ServerStream is a handler's end of a stream.
+type ServerStream struct {
+	*streamEnd
+	collected []json.RawMessage // not nil if the caller made a plain call
+	bytes     int
+}
+
+// Send sends a chunk, and waits while the caller is behind. Return from the handler if it fails.
+func (s *ServerStream) Send(chunk any) error {
+	if s.peer != nil {
+		return s.streamEnd.Send(chunk)
+	}
+	data, err := encodeChunk(chunk)
+	if err != nil {
+		return err
+	}
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.bytes += len(data) + 1; s.bytes > messageBytes {
+		return tooMuchToCollect()
+	}
+	s.collected = append(s.collected, data)
+	return s.err
+}
+
+func tooMuchToCollect() error {
+	return &Error{Code: "TOO_LARGE",
+		Message: fmt.Sprintf("The service sends over %d bytes: call it as a stream", messageBytes)}
+}
+
+// Streaming makes a Handler that sends and receives chunks. A plain call gets them as an array.
+func Streaming[In any](handle func(context.Context, In, *ServerStream) (any, error)) Handler {
+	return Typed(func(ctx context.Context, in In) (any, error) {
+		call, _ := ctx.Value(callKey{}).(servedCall)
+		s := &ServerStream{streamEnd: call.stream}
+		if call.stream == nil {
+			s.streamEnd, s.collected = newStreamEnd(nil, 0, false), []json.RawMessage{}
+			s.inputEnded = true
+		}
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		go func() {
+			<-ctx.Done()
+			s.finish(contextError(ctx))
+		}()
+		result, err := handle(ctx, in, s)
+		if err == nil && ctx.Err() != nil {
+			err = contextError(ctx) // A handler that was stopped must not look as if it had finished.
+		}
+		if err != nil || call.stream != nil {
+			return result, err
+		}
+		return s.plainReply(result)
+	})
+}
+
+func (s *ServerStream) plainReply(result any) (any, error) {
+	_, isForward := result.(forward)
+	switch {
+	case s.bytes > messageBytes:
+		return nil, tooMuchToCollect()
+	case !isForward:
+		return s.collected, nil
+	case len(s.collected) > 0:
+		return nil, errors.New("muster: a call cannot be forwarded after a chunk")
+	}
+	return result, nil
 }
 
 // A gate is a mutex whose waiters give up with their context.
@@ -546,7 +895,9 @@ func Serve(handlers map[string]Handler) error {
 			return fmt.Errorf("muster: %q is not a message: %w", line, err)
 		}
 		if m.Type == "hello" {
-			node.notify(Fields{"type": "ready", "services": offered(handlers, m.Services), "ping": true})
+			_ = json.Unmarshal(m.raw, &node.greeting)
+			node.notify(Fields{"type": "ready", "services": offered(handlers, m.Services), "ping": true,
+				"capabilities": capabilities})
 		} else {
 			node.receive(m)
 		}

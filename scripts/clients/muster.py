@@ -11,10 +11,13 @@ from __future__ import annotations
 from collections import deque
 from concurrent.futures import Future
 from contextlib import asynccontextmanager
+from contextlib import closing
 from contextlib import contextmanager, suppress
 from contextlib import suppress
 from contextvars import ContextVar
 from typing import Any
+from typing import Any, AsyncGenerator, Generator
+from typing import Any, AsyncIterator, Callable, Iterator
 from typing import Any, Callable
 from typing import Any, Callable, Dict, TypeVar, overload
 from typing import Any, Callable, Iterable, Literal, NamedTuple
@@ -405,7 +408,7 @@ class Deadline:
         try:
             timeout = 0 if self.cancelled else self.remaining
             with suppress(queue.Empty):
-                return inbox.get(timeout=None if timeout == math.inf else timeout)
+                return inbox.get(timeout=None if timeout > threading.TIMEOUT_MAX else timeout)
             return None
         finally:
             for event in self._events:
@@ -494,10 +497,228 @@ class CoroutineRunner:
         return future.result()
 
 
+# Fixed by the protocol.
+CHUNK_BYTES = 65_536
+MIN_CHUNK_BYTES = 64
+WINDOW_BYTES = 262_144
+CREDIT_STEP_BYTES = 65_536
+
+
+def encode_chunk(value: Any) -> bytes:
+    data = encode({"": value})[4:-1]
+    if len(data) > CHUNK_BYTES:
+        reason = f"The chunk has {len(data)} bytes; the limit is {CHUNK_BYTES}"
+        raise ClusterError("TOO_LARGE", reason)
+    return data
+
+
+class StreamEnd:
+    """The caller's or the handler's end of a stream. Threads may send and receive at once."""
+
+    def __init__(
+        self, write: Callable[[bytes], bool], number: int, deadline: Deadline, is_caller: bool
+    ) -> None:
+        self.answer: Message | None = None  # The reply or error that ended the stream.
+        self.on_answer: Callable[[], None] = lambda: None
+        self._write, self._number, self._deadline = write, number, deadline
+        self._is_caller = is_caller
+        self._chunks: deque[Message] = deque()
+        self._waiters: list[queue.SimpleQueue[Any]] = []
+        self._sending, self._receiving = threading.Lock(), threading.Lock()
+        self._sent = self._consumed = 0
+        self._has_input_ended = False
+        # Input flows only after the handler's first credit.
+        self._send_limit = 0 if is_caller else WINDOW_BYTES
+        self._report_at = CREDIT_STEP_BYTES if is_caller else 0
+
+    def put(self, message: Message) -> None:
+        """Takes a message from the node."""
+        kind = message["type"]
+        if self.answer:
+            return
+        if kind in ("chunk", "input"):
+            self._chunks.append(message)
+        elif kind in ("credit", "input-credit"):
+            self._send_limit = message["bytes"] + WINDOW_BYTES
+        elif kind == "end":
+            self._has_input_ended = True
+        else:
+            self.answer = message
+            self.on_answer()
+        for waiter in self._waiters[:]:
+            waiter.put(None)
+
+    def notify(self, kind: str, **fields: Any) -> None:
+        self._write(encode({"type": kind, "id": self._number, **fields}))
+
+    def cancel(self, code: str = "CANCELLED", reason: str = "The stream was cancelled") -> None:
+        if self._is_caller and not self.answer:
+            self.notify("cancel")
+        self.put({"type": "error", "code": code, "message": reason, "details": dict(UNKNOWN)})
+
+    def send(self, value: Any) -> None:
+        data = encode_chunk(value)
+        while not self._try_send(data):
+            self.wait(self._has_credit)
+
+    async def asend(self, value: Any) -> None:
+        import asyncio
+
+        data = encode_chunk(value)
+        await asyncio.sleep(0)  # A sender that always has credit must not starve other tasks.
+        while not self._try_send(data):
+            await in_thread(lambda: self.wait(self._has_credit))
+
+    def __iter__(self) -> StreamEnd:
+        return self
+
+    def __next__(self) -> Any:
+        while not (chunk := self._try_receive(StopIteration)):
+            self.wait(self._is_readable)
+        return chunk.get("body")
+
+    def __aiter__(self) -> StreamEnd:
+        return self
+
+    async def __anext__(self) -> Any:
+        while not (chunk := self._try_receive(StopAsyncIteration)):
+            await in_thread(lambda: self.wait(self._is_readable))
+        return chunk.get("body")
+
+    def wait(self, is_ready: Callable[[], bool]) -> None:
+        """Waits for that or for the end. A cancelled asyncio task leaves the stream intact."""
+        task = task_cancellation.get()
+        deadline = self._deadline.narrow(math.inf, task) if task else self._deadline
+        waiter: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        self._waiters.append(waiter)
+        try:
+            while not (is_ready() or self._is_over()):
+                Deadline(None, task).check()
+                deadline.receive(waiter)
+        finally:
+            self._waiters.remove(waiter)
+
+    def _is_over(self) -> bool:
+        if self._deadline.cancelled:
+            self.cancel()
+        elif not self._deadline.remaining:
+            self.cancel("TIMEOUT", "The stream timed out")
+        return self.answer is not None
+
+    def _has_credit(self) -> bool:
+        return self._sent < self._send_limit
+
+    def _is_readable(self) -> bool:
+        return bool(self._chunks) or self._has_input_ended
+
+    def _try_send(self, data: bytes) -> bool:
+        kind = b"input" if self._is_caller else b"chunk"
+        cost = max(MIN_CHUNK_BYTES, len(data))
+        with self._sending:
+            if self._is_over() and self.answer:
+                unwrap(self.answer)
+                raise ClusterError("CANCELLED", "The stream has already ended")
+            if not self._has_credit():
+                return False
+            self._sent += cost
+            fields = (kind, self._number, cost, data)
+            self._write(b'{"type":"%b","id":%d,"bytes":%d,"body":%b}' % fields)
+        return True
+
+    def _try_receive(self, stop: type[Exception]) -> Message | None:
+        # Read before the queue: a last chunk and the end may arrive at any moment.
+        is_over, has_ended = self._is_over(), self._has_input_ended
+        with self._receiving:
+            chunk = self._chunks.popleft() if self._chunks else None
+            if chunk:
+                self._consumed += chunk["bytes"]
+            elif is_over or has_ended:
+                if self.answer:
+                    unwrap(self.answer)
+                raise stop
+            if self._consumed >= self._report_at and not is_over:
+                self._report_at = self._consumed + CREDIT_STEP_BYTES
+                self.notify("credit" if self._is_caller else "input-credit", bytes=self._consumed)
+        return chunk
+
+
+class Stream:
+    """A call in progress. Iterate its chunks; leaving the loop or a `with` block cancels it."""
+
+    def __init__(self, end: StreamEnd) -> None:
+        self._end = end
+
+    def __enter__(self) -> Stream:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __iter__(self) -> Iterator[Any]:
+        with self:
+            yield from self._end
+
+    def __next__(self) -> Any:
+        return next(self._end)
+
+    def send(self, chunk: Any) -> None:
+        """Sends a chunk to the handler, and waits while that is behind."""
+        self._end.send(chunk)
+
+    def end(self) -> None:
+        """Ends the handler's input. Its chunks keep coming."""
+        self._end.notify("end")
+
+    def result(self) -> Any:
+        """Waits for what the handler returns. Read its chunks first."""
+        while not self._end.answer:
+            self._end.wait(lambda: False)
+        return unwrap(self._end.answer)
+
+    def close(self) -> None:
+        """Cancels the handler, unless it has finished."""
+        self._end.cancel()
+
+
+class AsyncStream:
+    """A `Stream` for `async for`. Cancelling a wait loses no chunk."""
+
+    def __init__(self, stream: Stream) -> None:
+        self._stream = stream
+        self.send = stream._end.asend
+        self.end = stream.end
+        self.close = stream.close
+
+    async def __aenter__(self) -> AsyncStream:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+    def __aiter__(self) -> AsyncIterator[Any]:
+        return self
+
+    async def __anext__(self) -> Any:
+        return await self._stream._end.__anext__()
+
+    async def result(self) -> Any:
+        """See `Stream.result`."""
+        return await in_thread(self._stream.result)
+
+
 MAX_CALL_S = 3_600  # The protocol's longest timeout.
+MAX_STREAM_S = 315_360_000  # The same for a stream, where it stands for no timeout.
+CAPABILITIES = ["streams", "forward"]  # The protocol extensions that this library supports.
 STALL_S = 2  # A member that is silent this long after a request gets no further ones.
 
 _TRACE = ("traceparent", "tracestate")
+
+
+class Forward:
+    """What `Call.forward` returns."""
+
+    def __init__(self, service: str, body: Any) -> None:
+        self.service, self.body = service, body
 
 
 class Call:
@@ -507,17 +728,53 @@ class Call:
         self.message = message  # As received, including fields of later versions.
         self.deadline: float = time.monotonic() + message.get("timeoutMs", 5_000) / 1_000
         self.cancelled = Cancellation()  # Set when the caller stops waiting.
+        self.is_stream: bool = message.get("stream", False)
         self._node = node
+        self._end = self._new_end() if self.is_stream else None
+
+    @property
+    def incoming(self) -> StreamEnd:
+        """The chunks that the caller sends, for `for` or `async for`. A plain call has none."""
+        if self._end is None:
+            self._end = self._new_end()
+            self._end.put({"type": "end"})
+        return self._end
+
+    def _new_end(self) -> StreamEnd:
+        deadline = Deadline(None, self.cancelled)
+        return StreamEnd(self._node._write, self.message["id"], deadline, is_caller=False)
+
+    def forward(self, service: str, body: Any = None) -> Forward:
+        """Hands the call over to another service: `return call.forward(service, body)`."""
+        self._node.require("forward")
+        return Forward(service, body)
+
+    def stream(
+        self, service: str, body: Any = None, timeout: float | None = None, **options: Any
+    ) -> Stream:
+        """Opens a stream on behalf of this call; see `Client.stream`."""
+        deadline = Deadline(timeout, self.cancelled).narrow(self.deadline - time.monotonic())
+        return self._node.stream(self._nested(service, body, options), deadline)
+
+    def astream(
+        self, service: str, body: Any = None, timeout: float | None = None, **options: Any
+    ) -> AsyncStream:
+        """`stream` for async handlers, to be used with `async with`."""
+        return AsyncStream(self.stream(service, body, timeout, **options))
 
     def call(
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
     ) -> Any:
         """Calls another service, with this call's deadline, cancellation and trace."""
+        options = self._nested(service, body, options)
+        timeout = min(timeout, self.deadline - time.monotonic())
+        return self._node.ask(options, Deadline(timeout, self.cancelled, task_cancellation.get()))
+
+    def _nested(self, service: str, body: Any, options: Message) -> Message:
         options.update(type="call", service=service, body=body, parent=self.message["id"])
         if "traceparent" not in options:
             options.update({name: self.message[name] for name in _TRACE if name in self.message})
-        timeout = min(timeout, self.deadline - time.monotonic())
-        return self._node.ask(options, Deadline(timeout, self.cancelled, task_cancellation.get()))
+        return options
 
     async def acall(
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
@@ -535,11 +792,12 @@ class Peer:
     def __init__(self, channel: Channel) -> None:
         self.channel = channel
         self.cluster: str | None = None
+        self.greeting: Message = {}  # The node's welcome, or its hello to a worker.
         self.retired = Cancellation()  # Set once new requests must go elsewhere.
         self.serving: dict[int, Call] = {}
         self.on_members: Callable[[Message], None] | None = None  # For an answer without an id.
         self._handlers: Handlers = {}
-        self._pending: dict[int, queue.SimpleQueue[Any]] = {}
+        self._pending: dict[int, queue.SimpleQueue[Any] | StreamEnd] = {}
         self._ids = iter(range(1, 2**53))
         self._reading, self._writing = threading.Lock(), threading.Lock()
         self._silent_since = math.inf
@@ -568,7 +826,8 @@ class Peer:
         number, answer = next(self._ids), None
         timeout_ms = max(1, int(min(deadline.remaining, MAX_CALL_S) * 1_000))
         data = encode({**message, "id": number, "timeoutMs": timeout_ms})
-        inbox = self._pending[number] = queue.SimpleQueue()
+        inbox: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        self._pending[number] = inbox
         self._silent_since = min(self._silent_since, time.monotonic())
         try:
             if self._is_closed or not self._write(data):
@@ -584,6 +843,36 @@ class Peer:
             if answer is None:
                 self.send({"type": "cancel", "id": number})
             self._close_if_drained()
+
+    def require(self, capability: str) -> None:
+        """Raises NOT_SUPPORTED if the node lacks a protocol extension."""
+        if capability not in self.greeting.get("capabilities", ()):
+            name = self.greeting["node"]["name"]
+            reason = f"Member {name} does not support {capability}: upgrade it"
+            raise ClusterError("NOT_SUPPORTED", reason, False, {"capability": capability}, False)
+
+    def stream(self, message: Message, deadline: Deadline) -> Stream:
+        """Sends a call as a stream."""
+        self.require("streams")
+        deadline.check()
+        number = next(self._ids)
+        timeout_ms = max(1, int(min(deadline.remaining, MAX_STREAM_S) * 1_000))
+        message = {**message, "id": number, "stream": True, "timeoutMs": timeout_ms}
+        if "idle" in message:
+            message["idleMs"] = math.ceil((message.pop("idle") or 0) * 1_000)
+        data = encode(message)
+
+        def forget() -> None:
+            self._pending.pop(number, None)
+            self._close_if_drained()
+
+        end = StreamEnd(self._write, number, deadline, is_caller=True)
+        end.on_answer = forget
+        self._pending[number] = end
+        if self._is_closed or not self._write(data):
+            forget()
+            raise NotSentError("UNREACHABLE", "The connection is closed", True, started=False)
+        return Stream(end)
 
     def retire(self) -> None:
         """Closes the connection once nothing is in flight."""
@@ -633,6 +922,9 @@ class Peer:
         if kind == "cancel":
             if call := self.serving.get(number):
                 call.cancelled.set()
+        elif kind in ("input", "end", "credit"):
+            if call := self.serving.get(number):
+                call.incoming.put(message)
         elif kind == "ping":
             self.send({"type": "pong"})
         elif kind == "bye":
@@ -658,7 +950,12 @@ class Peer:
         number = call.message["id"]
         try:
             body = self._handlers[call.message["service"]](call.message.get("body"), call)
-            self.send({"type": "reply", "id": number, "body": body})
+            if call.is_stream:  # A handler that was stopped must not look as if it had finished.
+                Deadline(None, call.cancelled).check()
+            reply = {"type": "reply", "id": number, "body": body}
+            if isinstance(body, Forward):
+                reply.update(forward=body.service, body=body.body)
+            self.send(reply)
         except BaseException as error:
             self._fail(number, error)
         del self.serving[number]
@@ -800,6 +1097,12 @@ class Connector:
                     peer.retire()
                 raise
 
+    def stream(self, message: Message, deadline: Deadline) -> Stream:
+        """Opens a stream on the shared connection."""
+        while True:
+            with suppress(NotSentError):
+                return self._shared(deadline).stream(message, deadline)
+
     def dial(self, deadline: Deadline, *requests: Message) -> Peer:
         """Connects to the next member that accepts the hello and the requests."""
         failures: list[str] = []
@@ -869,7 +1172,7 @@ class Connector:
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             return connection
 
-        hello = {"type": "hello", "protocol": 1, "role": "client"}
+        hello = {"type": "hello", "protocol": 1, "role": "client", "capabilities": CAPABILITIES}
         if address not in self._addresses:
             hello["cluster"] = self._cluster  # Another cluster may have the address by now.
         if self._credentials:
@@ -880,7 +1183,8 @@ class Connector:
         peer = Peer(channel)
         try:
             peer.send(hello)
-            peer.cluster = unwrap(peer.read()).get("cluster")
+            peer.greeting = unwrap(peer.read())
+            peer.cluster = peer.greeting.get("cluster")
             for request in requests:
                 peer.send(request)
                 unwrap(peer.read())
@@ -1466,6 +1770,55 @@ def _await_change(session: Session, key: str, revision: int, deadline: Deadline)
             raise
 
 
+class Collector:
+    """Gathers the chunks for a caller that made a plain call."""
+
+    def __init__(self, call: Call) -> None:
+        self._deadline = Deadline(None, call.cancelled)
+        self._chunks: list[Any] = []
+        self._bytes = 0
+
+    def send(self, value: Any) -> None:
+        self._deadline.check()
+        data = encode_chunk(value)
+        self._bytes += len(data) + 1
+        if self._bytes > MESSAGE_BYTES:
+            reason = f"The service yields over {MESSAGE_BYTES} bytes: call it as a stream"
+            raise ClusterError("TOO_LARGE", reason)
+        self._chunks.append(json.loads(data))
+
+    async def asend(self, value: Any) -> None:
+        self.send(value)
+
+    def reply(self, result: Any) -> Any:
+        self._deadline.check()
+        if not isinstance(result, Forward):
+            return self._chunks
+        if self._chunks:
+            raise ClusterError("HANDLER_FAILED", "A call cannot be forwarded after a chunk")
+        return result
+
+
+def run_generator(generator: Generator[Any, None, Any], call: Call) -> Any:
+    output: StreamEnd | Collector = call.incoming if call.is_stream else Collector(call)
+    with closing(generator):
+        try:
+            while True:
+                output.send(next(generator))
+        except StopIteration as stop:
+            return output.reply(stop.value) if isinstance(output, Collector) else stop.value
+
+
+async def run_async_generator(generator: AsyncGenerator[Any, None], call: Call) -> Any:
+    output: StreamEnd | Collector = call.incoming if call.is_stream else Collector(call)
+    try:
+        async for value in generator:
+            await output.asend(value)
+    finally:
+        await generator.aclose()
+    return output.reply(None) if isinstance(output, Collector) else None
+
+
 EXIT_GRACE_S = 0.5  # For handlers that still run when the input ends.
 BY_HAND = "This program waits for calls, as lines of JSON: run it with muster serve NAME -- CMD"
 
@@ -1502,10 +1855,14 @@ class Services(Dict[str, Callable[[Any, Call], Any]]):
 
 
 def blocking_handlers(handlers: Handlers, runner: CoroutineRunner) -> Handlers:
-    """Returns handlers that wait for the result of those that are async."""
+    """Returns handlers that wait for the result of those that are async or yield."""
 
     def handle(body: Any, call: Call) -> Any:
         result = handlers[call.message["service"]](body, call)
+        if inspect.isgenerator(result):
+            return run_generator(result, call)
+        if inspect.isasyncgen(result):
+            result = run_async_generator(result, call)
         return runner.run(result, call.cancelled) if inspect.iscoroutine(result) else result
 
     return dict.fromkeys(handlers, handle)
@@ -1520,12 +1877,12 @@ def serve(handlers: Handlers) -> None:
         print(BY_HAND, file=sys.stderr)
     node = Peer(StdioChannel())
     try:
-        hello = node.read()
+        hello = node.greeting = node.read()
     except OSError:
         return
     # If no name matches, the node rejects ours and reports both lists.
     services = [name for name in hello["services"] if name in handlers] or list(handlers)
-    node.send({"type": "ready", "services": services, "ping": True})
+    node.send({"type": "ready", "services": services, "ping": True, "capabilities": CAPABILITIES})
     node.start(blocking_handlers(handlers, CoroutineRunner()), hello["concurrency"])
     node.retired.wait()
     exit_at = time.monotonic() + EXIT_GRACE_S
@@ -1581,6 +1938,19 @@ class Client:
         cancelled = options.pop("cancelled", None)
         message = {"type": "call", "service": service, "body": body, **options}
         return self.ask(message, timeout, cancelled)
+
+    def stream(
+        self, service: str, body: Any = None, timeout: float | None = None, **options: Any
+    ) -> Stream:
+        """Calls a service as a stream.
+
+        Takes the options of `call`, and `idle`: the seconds without a chunk after which the stream
+        fails (default 30; 0 for no limit).
+        """
+        session = self._session()
+        deadline = session.deadline(timeout, options.pop("cancelled", None))
+        message = {"type": "call", "service": service, "body": body, **options}
+        return session.connector.stream(message, deadline)
 
     def ask(
         self, message: Message, timeout: float = 5, cancelled: Cancellation | None = None
@@ -1784,6 +2154,16 @@ class AsyncClient:
         await in_thread(self._client.close)
 
     @asynccontextmanager
+    async def stream(
+        self, service: str, body: Any = None, timeout: float | None = None, **options: Any
+    ) -> AsyncIterator[AsyncStream]:
+        """Keeps a stream open for the block; see `Client.stream`."""
+        with await in_thread(
+            lambda: self._client.stream(service, body, timeout, **options), Stream.close
+        ) as stream:
+            yield AsyncStream(stream)
+
+    @asynccontextmanager
     async def lease(self, ttl: float = LEASE_TTL_S) -> AsyncIterator[AsyncLease]:
         """Holds a lease for the block; see `Client.lease`."""
         lease = await in_thread(lambda: self._client.lease(ttl), Lease.revoke)
@@ -1829,6 +2209,7 @@ __all__ = [
     "AsyncKV",
     "AsyncLease",
     "AsyncLock",
+    "AsyncStream",
     "AsyncWatch",
     "Call",
     "Cancellation",
@@ -1841,6 +2222,7 @@ __all__ = [
     "Lock",
     "Op",
     "Services",
+    "Stream",
     "TransactionResult",
     "Watch",
     "serve",

@@ -147,6 +147,23 @@ func (c *Client) Call(
 	return m.Body, err
 }
 
+// Stream calls a service as a stream, which ends with ctx at the latest. It takes the options of
+// Call, and "idleMs": the time without a chunk after which it fails (default 30,000; 0 for no limit).
+func (c *Client) Stream(
+	ctx context.Context, service string, body any, options ...Fields,
+) (*Stream, error) {
+	request := Fields{"type": "call", "service": service, "body": body}.with(options...)
+	for session := c.session(); ; {
+		member, err := session.shared(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if stream, err := member.openStream(ctx, request); !errors.Is(err, errNotSent) {
+			return stream, err
+		}
+	}
+}
+
 func (c *Client) ask(ctx context.Context, request Fields) (message, error) {
 	ctx, cancel := orTimeout(ctx, callTimeout)
 	defer cancel()
@@ -286,7 +303,7 @@ func openConnection(
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	c := &connection{frames: make(chan outgoingFrame)}
-	hello := Fields{"type": "hello", "protocol": 1, "role": "client"}
+	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "capabilities": capabilities}
 	if to.cluster != "" {
 		hello["cluster"] = to.cluster
 	}
@@ -323,6 +340,7 @@ func (c *connection) greet(hello Fields) error {
 		return err
 	}
 	c.cluster = welcome.Cluster
+	_ = json.Unmarshal(welcome.raw, &c.greeting)
 	return welcome.failure()
 }
 

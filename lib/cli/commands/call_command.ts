@@ -7,6 +7,8 @@ import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../arguments/flag_values.
 import { isMeantAsJson, parseBody } from "../arguments/json_body.ts";
 import { jsonLine, jsonLines } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";
+import { openStream, type Stream } from "../../streams/mod.ts";
+import { idleOf, printStream } from "./call_stream.ts";
 
 /** What a person wants called. */
 export interface CallRequest {
@@ -26,6 +28,13 @@ export const callCommand: Command = {
     { name: "any", summary: "call any member that offers the service; omit NODE" },
     { name: "key", value: "TEXT", summary: "calls with the same key go to the same member" },
     { name: "idempotent", summary: "the call is safe to repeat: retry it even if it may have run" },
+    { name: "stream", summary: "print each chunk as a line of JSON, then the result unless null" },
+    { name: "input", summary: "send each JSON line of stdin as a chunk; implies --stream" },
+    {
+      name: "idle",
+      value: "DURATION",
+      summary: "fail a stream that is idle this long; 0: never (30s)",
+    },
     CLUSTER_FLAG,
     { ...JSON_FLAG, summary: "print only the reply body, on one line" },
     { ...TIMEOUT_FLAG, summary: "how long to wait for the reply, like 500ms or 1m (5s)" },
@@ -36,16 +45,24 @@ export const callCommand: Command = {
     "SERVICE. The default body is null, and a dash reads it from stdin. Put a body like -5 " +
     "after --. Every node offers the services echo and info.\n" +
     "A call that never started is retried on other members. One that may have run is retried " +
-    "only with --idempotent or an idempotent policy. With NODE, no other member is tried.",
+    "only with --idempotent or an idempotent policy. With NODE, no other member is tried.\n" +
+    'A stream has no timeout by default. With --json its lines are {"chunk":…} and {"result":…}.',
   examples: [
     [`muster call greet '{"name":"Ada"}'`, "any member that offers greet"],
     ["muster call 127.0.0.1:8002 info", "that member, without a body"],
     ["muster call node3 echo - < body.json", "the body from a file"],
     ["muster call cart --key ada", "route all of ada's calls to the same member"],
+    ["muster call sum --input < numbers.jsonl", "stream a file to a service"],
   ],
   arguments: [1, 3],
   async run(args, context) {
     const { node, service, body } = readCallRequest(args.positionals, args.isOn("any"));
+    const isStream = args.isOn("stream") || args.isOn("input");
+    const idleMs = idleOf(args);
+    if (idleMs !== undefined && !isStream) throw new UsageError("--idle needs --stream");
+    if (body === "-" && args.isOn("input")) {
+      throw new UsageError("--input reads chunks from stdin: pass the body as an argument");
+    }
     const value = await bodyOf(body, context);
     const key = args.text("key");
     if (node !== undefined && key !== undefined) {
@@ -58,7 +75,9 @@ export const callCommand: Command = {
       const timeoutMs = isLimited ? access.timeoutMs : undefined;
       try {
         const request = { node, service, body: value, key, idempotent, timeoutMs };
-        return await access.client.call(request);
+        if (!isStream) return await access.client.call(request);
+        const stream: Stream = openStream({ ...request, idleMs }, (all) => access.client.call(all));
+        return await printStream(stream, args, context);
       } catch (error) {
         if (!(error instanceof ClusterError)) throw error;
         const { code } = error;
@@ -69,6 +88,7 @@ export const callCommand: Command = {
         throw isOdd ? withoutMember(error, node, service) : error;
       }
     });
+    if (reply === undefined) return EXIT.done;
     const { output } = context;
     output.out(args.isOn("json") ? jsonLine(reply) : jsonLines(reply, output.isTerminal));
     return EXIT.done;

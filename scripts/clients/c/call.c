@@ -48,6 +48,7 @@ static muster_error *send_answer(muster_call *call, cJSON *body) {
         if (error->details) muster_put(answer, "details", cJSON_Duplicate(error->details, true));
         cJSON_Delete(body);
     } else {
+        if (call->forward) muster_put(answer, "forward", cJSON_CreateString(call->forward));
         muster_put(answer, "body", body);
     }
     return muster_send(call->worker, answer);
@@ -59,7 +60,7 @@ void muster_answer(muster_call *call) {
     if (!body && !call->error) {
         muster_fail(call, "HANDLER_FAILED", "The handler returned NULL without muster_fail");
     }
-    muster_error *unsent = send_answer(call, body);
+    muster_error *unsent = send_answer(call, muster_final_body(call, body));
     if (!unsent) return;
     bool is_too_large = strcmp(unsent->code, "TOO_LARGE") == 0;
     muster_fail(call, is_too_large ? "TOO_LARGE" : "HANDLER_FAILED", "%.200s", unsent->message);

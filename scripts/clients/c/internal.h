@@ -25,6 +25,7 @@ typedef struct muster_worker {
     const muster_service *services;
     size_t service_count;
     FILE *input, *output;
+    const cJSON *hello;
 
     pthread_mutex_t mutex; /* guards the fields below and the items of both lists */
     pthread_cond_t call_arrived, call_finished;
@@ -40,7 +41,10 @@ struct muster_call {
     double id;
     cJSON *message;
     muster_error *error;
-    pthread_cond_t changed; /* it was cancelled, or one of its requests was answered */
+    pthread_cond_t changed; /* it was cancelled, got credit, or had a request answered */
+    double sent, consumed;  /* bytes of chunks */
+    cJSON *collected;       /* the chunks for a plain call */
+    char *forward;          /* the service that takes the call over */
     bool is_lossy, is_running, is_cancelled;
 };
 
@@ -68,6 +72,16 @@ double muster_number_at(const cJSON *object, const char *name);
 
 /* Runs the handler and sends its answer. */
 void muster_answer(muster_call *call);
+
+/* stream.c */
+
+/* Takes what the handler returned, and returns the body of the reply. */
+cJSON *muster_final_body(muster_call *call, cJSON *body);
+
+/* worker.c */
+
+/* Returns NOT_SUPPORTED if the node lacks a protocol extension, and otherwise NULL. */
+muster_error *muster_require(const muster_worker *worker, const char *capability);
 
 /* clock.c */
 

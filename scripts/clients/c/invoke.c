@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+enum { MAX_CALL_MS = 3600000 }; /* only a stream may take longer */
+
 static cJSON *call_message(const muster_call *parent, const char *service, const cJSON *body,
                            int timeout_ms) {
     static const char *const inherited[] = {"traceparent", "tracestate"};
@@ -13,6 +15,7 @@ static cJSON *call_message(const muster_call *parent, const char *service, const
     /* The node shortens the timeout to what the parent has left, and always answers. */
     double timeout = muster_number_at(parent->message, "timeoutMs");
     if (timeout_ms > 0 && (timeout == 0 || timeout_ms < timeout)) timeout = timeout_ms;
+    if (timeout > MAX_CALL_MS) timeout = MAX_CALL_MS;
     if (timeout > 0) muster_put(message, "timeoutMs", cJSON_CreateNumber(timeout));
     for (size_t i = 0; i < sizeof inherited / sizeof *inherited; i++) {
         const char *value = muster_string_at(parent->message, inherited[i]);

@@ -49,6 +49,18 @@ int muster_serve(const muster_service *services, size_t count);
 cJSON *muster_invoke(muster_call *call, const char *service, const cJSON *body, int timeout_ms,
                      muster_error **error);
 
+/* Sends and frees one chunk of a streamed reply, and waits while the caller is behind. If it returns
+ * false, the call has failed or was cancelled: return NULL. Call it from the handler's thread. */
+bool muster_yield(muster_call *call, cJSON *chunk);
+
+/* Ends a streamed reply: `return muster_end(call, NULL);`. Takes ownership of `result`, which may
+ * be NULL. A caller that made a plain call gets the array of chunks instead. */
+cJSON *muster_end(muster_call *call, cJSON *result);
+
+/* Hands the call over to another service: `return muster_forward(call, "ship", body);`.
+ * Borrows `body`; NULL is sent as null. */
+cJSON *muster_forward(muster_call *call, const char *service, const cJSON *body);
+
 /* Fails the call and returns NULL: `return muster_fail(call, "SOLD_OUT", "No %s", item);` */
 cJSON *muster_fail(muster_call *call, const char *code, const char *format, ...) MUSTER_PRINTF(3);
 

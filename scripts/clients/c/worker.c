@@ -53,6 +53,16 @@ static cJSON *service_names(const muster_worker *worker, const cJSON *wanted) {
     return names;
 }
 
+muster_error *muster_require(const muster_worker *worker, const char *capability) {
+    const cJSON *known = cJSON_GetObjectItem(worker->hello, "capabilities");
+    for (const cJSON *each = known ? known->child : NULL; each; each = each->next) {
+        if (cJSON_IsString(each) && strcmp(each->valuestring, capability) == 0) return NULL;
+    }
+    const char *name = muster_string_at(cJSON_GetObjectItem(worker->hello, "node"), "name");
+    return muster_error_new("NOT_SUPPORTED", "Member %s does not support %s: upgrade it", name,
+                            capability);
+}
+
 static void send_ready(muster_worker *worker, const cJSON *hello) {
     cJSON *names = service_names(worker, cJSON_GetObjectItem(hello, "services"));
     if (!names->child) { /* The node rejects our names and reports why. */
@@ -62,6 +72,7 @@ static void send_ready(muster_worker *worker, const cJSON *hello) {
     cJSON *ready = muster_new_message("ready");
     muster_put(ready, "services", names);
     muster_put(ready, "ping", cJSON_CreateTrue());
+    muster_put(ready, "capabilities", cJSON_Parse("[\"streams\",\"forward\"]"));
     muster_error_free(muster_send(worker, ready));
 }
 
@@ -83,6 +94,7 @@ static void remove_call(muster_worker *worker, muster_call *call) {
     pthread_cond_destroy(&call->changed);
     muster_error_free(call->error);
     cJSON_Delete(call->message);
+    free(call->forward);
     free(call);
     pthread_cond_signal(&worker->call_finished);
 }
@@ -125,6 +137,12 @@ static void dispatch(muster_worker *worker, cJSON *message, bool is_lossy) {
     if (strcmp(type, "cancel") == 0) {
         for (muster_call *call = worker->calls; call; call = call->next) {
             if (call->id == id) cancel_call(call);
+        }
+    } else if (strcmp(type, "credit") == 0) {
+        for (muster_call *call = worker->calls; call; call = call->next) {
+            if (call->id != id) continue;
+            call->consumed = muster_number_at(message, "bytes");
+            pthread_cond_broadcast(&call->changed);
         }
     } else if (strcmp(type, "reply") == 0 || strcmp(type, "error") == 0) {
         for (muster_request *request = worker->requests; request; request = request->next) {
@@ -199,6 +217,7 @@ int muster_serve(const muster_service *services, size_t count) {
     if (take_stdio(&worker)) {
         bool is_lossy;
         cJSON *hello = read_message(&worker, &is_lossy);
+        worker.hello = hello;
         if (hello) run_pool(&worker, hello);
         cJSON_Delete(hello);
         if (feof(worker.input)) status = EXIT_SUCCESS;

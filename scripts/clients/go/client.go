@@ -3,6 +3,7 @@ package muster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"sync"
 )
 
@@ -59,6 +60,23 @@ func (c *Client) Call(
 ) (json.RawMessage, error) {
 	m, err := c.ask(ctx, Fields{"type": "call", "service": service, "body": body}.with(options...))
 	return m.Body, err
+}
+
+// Stream calls a service as a stream, which ends with ctx at the latest. It takes the options of
+// Call, and "idleMs": the time without a chunk after which it fails (default 30,000; 0 for no limit).
+func (c *Client) Stream(
+	ctx context.Context, service string, body any, options ...Fields,
+) (*Stream, error) {
+	request := Fields{"type": "call", "service": service, "body": body}.with(options...)
+	for session := c.session(); ; {
+		member, err := session.shared(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if stream, err := member.openStream(ctx, request); !errors.Is(err, errNotSent) {
+			return stream, err
+		}
+	}
 }
 
 func (c *Client) ask(ctx context.Context, request Fields) (message, error) {

@@ -41,6 +41,8 @@ type message struct {
 	TimeoutMs   int64
 	Traceparent string
 	Tracestate  string
+	Stream      bool
+	Bytes       int64
 	Error
 	raw json.RawMessage
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"io"
 	"net"
@@ -36,7 +37,7 @@ func openConnection(
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	c := &connection{frames: make(chan outgoingFrame)}
-	hello := Fields{"type": "hello", "protocol": 1, "role": "client"}
+	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "capabilities": capabilities}
 	if to.cluster != "" {
 		hello["cluster"] = to.cluster
 	}
@@ -73,6 +74,7 @@ func (c *connection) greet(hello Fields) error {
 		return err
 	}
 	c.cluster = welcome.Cluster
+	_ = json.Unmarshal(welcome.raw, &c.greeting)
 	return welcome.failure()
 }
 

@@ -42,6 +42,7 @@ type servedCall struct {
 	id          uint64
 	traceparent string
 	tracestate  string
+	stream      *streamEnd // nil for a plain call
 }
 
 // Call calls another service from a handler, with the deadline, cancellation and trace of the call
@@ -51,6 +52,11 @@ func Call(ctx context.Context, service string, body any) (json.RawMessage, error
 	if !ok {
 		return nil, errors.New("muster: Call needs the context of a handler")
 	}
+	m, err := call.peer.ask(ctx, call.nested(service, body))
+	return m.Body, err
+}
+
+func (call servedCall) nested(service string, body any) Fields {
 	request := Fields{"type": "call", "service": service, "body": body, "parent": call.id}
 	if call.traceparent != "" {
 		request["traceparent"] = call.traceparent
@@ -58,20 +64,34 @@ func Call(ctx context.Context, service string, body any) (json.RawMessage, error
 	if call.tracestate != "" {
 		request["tracestate"] = call.tracestate
 	}
-	m, err := call.peer.ask(ctx, request)
-	return m.Body, err
+	return request
 }
+
+type forward struct {
+	service string
+	body    any
+}
+
+// Forward hands the call over to another service: return muster.Forward(service, body).
+func Forward(service string, body any) (any, error) { return forward{service, body}, nil }
 
 func (p *peer) serve(m message) {
 	timeout := time.Duration(m.TimeoutMs) * time.Millisecond
 	if timeout == 0 {
 		timeout = callTimeout
 	}
-	ctx := context.WithValue(context.Background(), callKey{}, servedCall{p, m.ID, m.Traceparent, m.Tracestate})
+	var stream *streamEnd
+	if m.Stream {
+		stream = newStreamEnd(p, m.ID, false)
+	}
+	ctx := context.WithValue(context.Background(), callKey{}, servedCall{p, m.ID, m.Traceparent, m.Tracestate, stream})
 	ctx, cancel := context.WithTimeout(ctx, timeout)
-	p.update(func() { p.serving[m.ID] = cancel })
+	p.update(func() { p.serving[m.ID], p.served[m.ID] = cancel, stream })
 	go func() {
-		defer p.update(func() { delete(p.serving, m.ID) })
+		defer p.update(func() {
+			delete(p.serving, m.ID)
+			delete(p.served, m.ID)
+		})
 		defer cancel()
 		if failure := p.reply(ctx, m); failure != nil {
 			if err := p.fail(m.ID, failure); err != nil {
@@ -90,8 +110,12 @@ func (p *peer) reply(ctx context.Context, m message) (failure *Error) {
 		}
 	}()
 	body, err := p.handlers[m.Service](ctx, m.Body)
+	reply := Fields{"type": "reply", "id": m.ID, "body": body}
+	if to, ok := body.(forward); ok && err == nil {
+		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")
+	}
 	if err == nil {
-		err = p.send(context.Background(), Fields{"type": "reply", "id": m.ID, "body": body})
+		err = p.send(context.Background(), reply)
 	}
 	if err != nil {
 		return handlerError(err)

@@ -8,30 +8,54 @@ import (
 )
 
 const (
-	callTimeout    = 5 * time.Second // of a call without a deadline
-	maxCallTimeout = time.Hour       // the longest that the protocol allows
+	callTimeout      = 5 * time.Second    // of a call without a deadline
+	maxCallTimeout   = time.Hour          // the longest that the protocol allows
+	maxStreamTimeout = 87_600 * time.Hour // the same for a stream
 )
+
+// capabilities are the protocol extensions that this library supports.
+var capabilities = []string{"streams", "forward"}
 
 // A peer is the node at the other end of a message stream. Either side may call the other.
 type peer struct {
 	// write sends a whole message, or returns an error if the node cannot have received it.
 	write    func(ctx context.Context, data []byte) error
 	handlers map[string]Handler
+	greeting greeting
 	retired  chan struct{} // closed once new requests must go elsewhere
 	drained  chan struct{} // closed once it is retired and nothing is in flight
 	closed   chan struct{} // closed once no answer can arrive
 
-	mutex       sync.Mutex // guards the fields below, and closing the channels above
-	lastID      uint64
-	pending     map[uint64]chan message
-	serving     map[uint64]context.CancelFunc
-	silentSince time.Time // the first request since the last message received, or zero
+	mutex          sync.Mutex // guards the fields below, and closing the channels above
+	lastID         uint64
+	pending        map[uint64]chan message
+	serving        map[uint64]context.CancelFunc
+	opened, served map[uint64]*streamEnd // the streams among pending and serving
+	silentSince    time.Time             // the first request since the last message received, or zero
 }
 
 func newPeer(handlers map[string]Handler, write func(context.Context, []byte) error) *peer {
 	return &peer{write: write, handlers: handlers,
 		retired: make(chan struct{}), drained: make(chan struct{}), closed: make(chan struct{}),
-		pending: map[uint64]chan message{}, serving: map[uint64]context.CancelFunc{}}
+		pending: map[uint64]chan message{}, serving: map[uint64]context.CancelFunc{},
+		opened: map[uint64]*streamEnd{}, served: map[uint64]*streamEnd{}}
+}
+
+// A greeting is a node's welcome, or its hello to a worker.
+type greeting struct {
+	Node         struct{ Name string }
+	Capabilities []string
+}
+
+// require returns NOT_SUPPORTED if the node lacks a protocol extension.
+func (p *peer) require(capability string) error {
+	for _, each := range p.greeting.Capabilities {
+		if each == capability {
+			return nil
+		}
+	}
+	return &Error{Code: "NOT_SUPPORTED", Started: new(bool), Details: map[string]any{"capability": capability},
+		Message: "Member " + p.greeting.Node.Name + " does not support " + capability + ": upgrade it"}
 }
 
 func (p *peer) send(ctx context.Context, fields Fields) error {
@@ -47,31 +71,52 @@ func (p *peer) notify(fields Fields) { _ = p.send(context.Background(), fields) 
 
 // ask sends a request once and waits for its answer.
 func (p *peer) ask(ctx context.Context, request Fields) (message, error) {
-	if ctx.Err() != nil {
-		return message{}, contextError(ctx)
+	id, answer := p.register()
+	defer p.unregister(id)
+	if err := p.sendRequest(ctx, id, request, maxCallTimeout); err != nil {
+		return message{}, err
 	}
-	var id uint64
-	answer := make(chan message, 1)
+	return p.await(ctx, id, answer)
+}
+
+func (p *peer) register() (id uint64, answer chan message) {
+	answer = make(chan message, 1)
 	p.update(func() {
 		p.lastID++
 		id = p.lastID
 		p.pending[id] = answer
+	})
+	return id, answer
+}
+
+func (p *peer) unregister(id uint64) {
+	p.update(func() {
+		delete(p.pending, id)
+		delete(p.opened, id)
+	})
+}
+
+func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longest time.Duration) error {
+	if ctx.Err() != nil {
+		return contextError(ctx)
+	}
+	p.update(func() {
 		if p.silentSince.IsZero() {
 			p.silentSince = time.Now()
 		}
 	})
-	defer p.update(func() { delete(p.pending, id) })
 	if isClosed(p.drained) || isClosed(p.closed) {
-		return message{}, connectionLost(errNotSent)
+		return connectionLost(errNotSent)
 	}
 	request["id"] = id
 	if deadline, ok := ctx.Deadline(); ok {
-		timeout := clamp(time.Until(deadline)+time.Millisecond, time.Millisecond, maxCallTimeout)
+		timeout := clamp(time.Until(deadline)+time.Millisecond, time.Millisecond, longest)
 		request["timeoutMs"] = timeout.Milliseconds()
 	}
-	if err := p.send(ctx, request); err != nil {
-		return message{}, err
-	}
+	return p.send(ctx, request)
+}
+
+func (p *peer) await(ctx context.Context, id uint64, answer chan message) (message, error) {
 	select {
 	case m := <-answer:
 		return m, m.failure()
@@ -91,6 +136,7 @@ func (p *peer) receive(m message) {
 	p.mutex.Lock()
 	p.silentSince = time.Time{}
 	answer, cancel := p.pending[m.ID], p.serving[m.ID]
+	opened, served := p.opened[m.ID], p.served[m.ID]
 	p.mutex.Unlock()
 	switch {
 	case m.Type == "call":
@@ -99,6 +145,10 @@ func (p *peer) receive(m message) {
 		if cancel != nil {
 			cancel()
 		}
+	case m.Type == "chunk" || m.Type == "input-credit":
+		opened.put(m)
+	case m.Type == "input" || m.Type == "end" || m.Type == "credit":
+		served.put(m)
 	case m.Type == "ping":
 		go p.notify(Fields{"type": "pong"})
 	case m.Type == "bye":

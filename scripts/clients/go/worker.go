@@ -3,6 +3,7 @@ package muster
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"time"
@@ -44,7 +45,9 @@ func Serve(handlers map[string]Handler) error {
 			return fmt.Errorf("muster: %q is not a message: %w", line, err)
 		}
 		if m.Type == "hello" {
-			node.notify(Fields{"type": "ready", "services": offered(handlers, m.Services), "ping": true})
+			_ = json.Unmarshal(m.raw, &node.greeting)
+			node.notify(Fields{"type": "ready", "services": offered(handlers, m.Services), "ping": true,
+				"capabilities": capabilities})
 		} else {
 			node.receive(m)
 		}

@@ -15,6 +15,7 @@ from ._kv import KV, Compare, Entry, Op, TransactionResult
 from ._lease import Lease
 from ._lock import Lock
 from ._peer import Call
+from ._stream import AsyncStream, Stream
 from ._watch import Change, Watch
 from ._worker import Services, serve
 
@@ -27,6 +28,7 @@ __all__ = [
     "AsyncKV",
     "AsyncLease",
     "AsyncLock",
+    "AsyncStream",
     "AsyncWatch",
     "Call",
     "Cancellation",
@@ -39,6 +41,7 @@ __all__ = [
     "Lock",
     "Op",
     "Services",
+    "Stream",
     "TransactionResult",
     "Watch",
     "serve",

@@ -12,6 +12,7 @@ from ._kv import KV
 from ._lease import LEASE_TTL_S, Lease
 from ._lock import Lock
 from ._peer import Handlers
+from ._stream import AsyncStream, Stream
 from ._threads import CoroutineRunner, T, in_thread
 from ._watch import Change, Watch
 from ._worker import blocking_handlers
@@ -135,6 +136,16 @@ class AsyncClient:
     async def close(self) -> None:
         """See `Client.close`."""
         await in_thread(self._client.close)
+
+    @asynccontextmanager
+    async def stream(
+        self, service: str, body: Any = None, timeout: float | None = None, **options: Any
+    ) -> AsyncIterator[AsyncStream]:
+        """Keeps a stream open for the block; see `Client.stream`."""
+        with await in_thread(
+            lambda: self._client.stream(service, body, timeout, **options), Stream.close
+        ) as stream:
+            yield AsyncStream(stream)
 
     @asynccontextmanager
     async def lease(self, ttl: float = LEASE_TTL_S) -> AsyncIterator[AsyncLease]:

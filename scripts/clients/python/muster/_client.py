@@ -17,6 +17,7 @@ from ._lease import LEASE_TTL_S, Lease
 from ._lock import Lock, acquire_lock
 from ._peer import MAX_CALL_S, Handlers
 from ._session import STATE_TIMEOUT_S, Session
+from ._stream import Stream
 from ._threads import CoroutineRunner
 from ._tls import Credentials
 from ._worker import blocking_handlers
@@ -69,6 +70,19 @@ class Client:
         cancelled = options.pop("cancelled", None)
         message = {"type": "call", "service": service, "body": body, **options}
         return self.ask(message, timeout, cancelled)
+
+    def stream(
+        self, service: str, body: Any = None, timeout: float | None = None, **options: Any
+    ) -> Stream:
+        """Calls a service as a stream.
+
+        Takes the options of `call`, and `idle`: the seconds without a chunk after which the stream
+        fails (default 30; 0 for no limit).
+        """
+        session = self._session()
+        deadline = session.deadline(timeout, options.pop("cancelled", None))
+        message = {"type": "call", "service": service, "body": body, **options}
+        return session.connector.stream(message, deadline)
 
     def ask(
         self, message: Message, timeout: float = 5, cancelled: Cancellation | None = None

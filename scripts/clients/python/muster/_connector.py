@@ -5,6 +5,7 @@ from __future__ import annotations
 import socket
 import threading
 import time
+from contextlib import suppress
 from typing import Any, Callable
 
 from ._channel import SocketChannel
@@ -12,7 +13,8 @@ from ._codec import Message
 from ._config import Address, parse_address
 from ._deadline import Deadline
 from ._errors import ClusterError, NotSentError, unwrap
-from ._peer import Handlers, Peer
+from ._peer import CAPABILITIES, Handlers, Peer
+from ._stream import Stream
 from ._tls import Credentials
 
 DIAL_S = 2  # For each address.
@@ -49,6 +51,12 @@ class Connector:
                 if peer.is_stalled:
                     peer.retire()
                 raise
+
+    def stream(self, message: Message, deadline: Deadline) -> Stream:
+        """Opens a stream on the shared connection."""
+        while True:
+            with suppress(NotSentError):
+                return self._shared(deadline).stream(message, deadline)
 
     def dial(self, deadline: Deadline, *requests: Message) -> Peer:
         """Connects to the next member that accepts the hello and the requests."""
@@ -119,7 +127,7 @@ class Connector:
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             return connection
 
-        hello = {"type": "hello", "protocol": 1, "role": "client"}
+        hello = {"type": "hello", "protocol": 1, "role": "client", "capabilities": CAPABILITIES}
         if address not in self._addresses:
             hello["cluster"] = self._cluster  # Another cluster may have the address by now.
         if self._credentials:
@@ -130,7 +138,8 @@ class Connector:
         peer = Peer(channel)
         try:
             peer.send(hello)
-            peer.cluster = unwrap(peer.read()).get("cluster")
+            peer.greeting = unwrap(peer.read())
+            peer.cluster = peer.greeting.get("cluster")
             for request in requests:
                 peer.send(request)
                 unwrap(peer.read())

@@ -68,7 +68,7 @@ class Deadline:
         try:
             timeout = 0 if self.cancelled else self.remaining
             with suppress(queue.Empty):
-                return inbox.get(timeout=None if timeout == math.inf else timeout)
+                return inbox.get(timeout=None if timeout > threading.TIMEOUT_MAX else timeout)
             return None
         finally:
             for event in self._events:

@@ -14,12 +14,22 @@ from ._channel import Channel
 from ._codec import Message, decode, encode
 from ._deadline import Cancellation, Deadline, task_cancellation
 from ._errors import UNKNOWN, ClusterError, NotSentError, unwrap
+from ._stream import AsyncStream, Stream, StreamEnd
 from ._threads import in_thread, spawn
 
 MAX_CALL_S = 3_600  # The protocol's longest timeout.
+MAX_STREAM_S = 315_360_000  # The same for a stream, where it stands for no timeout.
+CAPABILITIES = ["streams", "forward"]  # The protocol extensions that this library supports.
 STALL_S = 2  # A member that is silent this long after a request gets no further ones.
 
 _TRACE = ("traceparent", "tracestate")
+
+
+class Forward:
+    """What `Call.forward` returns."""
+
+    def __init__(self, service: str, body: Any) -> None:
+        self.service, self.body = service, body
 
 
 class Call:
@@ -29,17 +39,53 @@ class Call:
         self.message = message  # As received, including fields of later versions.
         self.deadline: float = time.monotonic() + message.get("timeoutMs", 5_000) / 1_000
         self.cancelled = Cancellation()  # Set when the caller stops waiting.
+        self.is_stream: bool = message.get("stream", False)
         self._node = node
+        self._end = self._new_end() if self.is_stream else None
+
+    @property
+    def incoming(self) -> StreamEnd:
+        """The chunks that the caller sends, for `for` or `async for`. A plain call has none."""
+        if self._end is None:
+            self._end = self._new_end()
+            self._end.put({"type": "end"})
+        return self._end
+
+    def _new_end(self) -> StreamEnd:
+        deadline = Deadline(None, self.cancelled)
+        return StreamEnd(self._node._write, self.message["id"], deadline, is_caller=False)
+
+    def forward(self, service: str, body: Any = None) -> Forward:
+        """Hands the call over to another service: `return call.forward(service, body)`."""
+        self._node.require("forward")
+        return Forward(service, body)
+
+    def stream(
+        self, service: str, body: Any = None, timeout: float | None = None, **options: Any
+    ) -> Stream:
+        """Opens a stream on behalf of this call; see `Client.stream`."""
+        deadline = Deadline(timeout, self.cancelled).narrow(self.deadline - time.monotonic())
+        return self._node.stream(self._nested(service, body, options), deadline)
+
+    def astream(
+        self, service: str, body: Any = None, timeout: float | None = None, **options: Any
+    ) -> AsyncStream:
+        """`stream` for async handlers, to be used with `async with`."""
+        return AsyncStream(self.stream(service, body, timeout, **options))
 
     def call(
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
     ) -> Any:
         """Calls another service, with this call's deadline, cancellation and trace."""
+        options = self._nested(service, body, options)
+        timeout = min(timeout, self.deadline - time.monotonic())
+        return self._node.ask(options, Deadline(timeout, self.cancelled, task_cancellation.get()))
+
+    def _nested(self, service: str, body: Any, options: Message) -> Message:
         options.update(type="call", service=service, body=body, parent=self.message["id"])
         if "traceparent" not in options:
             options.update({name: self.message[name] for name in _TRACE if name in self.message})
-        timeout = min(timeout, self.deadline - time.monotonic())
-        return self._node.ask(options, Deadline(timeout, self.cancelled, task_cancellation.get()))
+        return options
 
     async def acall(
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
@@ -57,11 +103,12 @@ class Peer:
     def __init__(self, channel: Channel) -> None:
         self.channel = channel
         self.cluster: str | None = None
+        self.greeting: Message = {}  # The node's welcome, or its hello to a worker.
         self.retired = Cancellation()  # Set once new requests must go elsewhere.
         self.serving: dict[int, Call] = {}
         self.on_members: Callable[[Message], None] | None = None  # For an answer without an id.
         self._handlers: Handlers = {}
-        self._pending: dict[int, queue.SimpleQueue[Any]] = {}
+        self._pending: dict[int, queue.SimpleQueue[Any] | StreamEnd] = {}
         self._ids = iter(range(1, 2**53))
         self._reading, self._writing = threading.Lock(), threading.Lock()
         self._silent_since = math.inf
@@ -90,7 +137,8 @@ class Peer:
         number, answer = next(self._ids), None
         timeout_ms = max(1, int(min(deadline.remaining, MAX_CALL_S) * 1_000))
         data = encode({**message, "id": number, "timeoutMs": timeout_ms})
-        inbox = self._pending[number] = queue.SimpleQueue()
+        inbox: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        self._pending[number] = inbox
         self._silent_since = min(self._silent_since, time.monotonic())
         try:
             if self._is_closed or not self._write(data):
@@ -106,6 +154,36 @@ class Peer:
             if answer is None:
                 self.send({"type": "cancel", "id": number})
             self._close_if_drained()
+
+    def require(self, capability: str) -> None:
+        """Raises NOT_SUPPORTED if the node lacks a protocol extension."""
+        if capability not in self.greeting.get("capabilities", ()):
+            name = self.greeting["node"]["name"]
+            reason = f"Member {name} does not support {capability}: upgrade it"
+            raise ClusterError("NOT_SUPPORTED", reason, False, {"capability": capability}, False)
+
+    def stream(self, message: Message, deadline: Deadline) -> Stream:
+        """Sends a call as a stream."""
+        self.require("streams")
+        deadline.check()
+        number = next(self._ids)
+        timeout_ms = max(1, int(min(deadline.remaining, MAX_STREAM_S) * 1_000))
+        message = {**message, "id": number, "stream": True, "timeoutMs": timeout_ms}
+        if "idle" in message:
+            message["idleMs"] = math.ceil((message.pop("idle") or 0) * 1_000)
+        data = encode(message)
+
+        def forget() -> None:
+            self._pending.pop(number, None)
+            self._close_if_drained()
+
+        end = StreamEnd(self._write, number, deadline, is_caller=True)
+        end.on_answer = forget
+        self._pending[number] = end
+        if self._is_closed or not self._write(data):
+            forget()
+            raise NotSentError("UNREACHABLE", "The connection is closed", True, started=False)
+        return Stream(end)
 
     def retire(self) -> None:
         """Closes the connection once nothing is in flight."""
@@ -155,6 +233,9 @@ class Peer:
         if kind == "cancel":
             if call := self.serving.get(number):
                 call.cancelled.set()
+        elif kind in ("input", "end", "credit"):
+            if call := self.serving.get(number):
+                call.incoming.put(message)
         elif kind == "ping":
             self.send({"type": "pong"})
         elif kind == "bye":
@@ -180,7 +261,12 @@ class Peer:
         number = call.message["id"]
         try:
             body = self._handlers[call.message["service"]](call.message.get("body"), call)
-            self.send({"type": "reply", "id": number, "body": body})
+            if call.is_stream:  # A handler that was stopped must not look as if it had finished.
+                Deadline(None, call.cancelled).check()
+            reply = {"type": "reply", "id": number, "body": body}
+            if isinstance(body, Forward):
+                reply.update(forward=body.service, body=body.body)
+            self.send(reply)
         except BaseException as error:
             self._fail(number, error)
         del self.serving[number]

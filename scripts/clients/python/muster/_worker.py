@@ -9,7 +9,8 @@ import time
 from typing import Any, Callable, Dict, TypeVar, overload
 
 from ._channel import StdioChannel
-from ._peer import Call, Handlers, Peer
+from ._generators import run_async_generator, run_generator
+from ._peer import CAPABILITIES, Call, Handlers, Peer
 from ._threads import CoroutineRunner
 
 EXIT_GRACE_S = 0.5  # For handlers that still run when the input ends.
@@ -48,10 +49,14 @@ class Services(Dict[str, Callable[[Any, Call], Any]]):
 
 
 def blocking_handlers(handlers: Handlers, runner: CoroutineRunner) -> Handlers:
-    """Returns handlers that wait for the result of those that are async."""
+    """Returns handlers that wait for the result of those that are async or yield."""
 
     def handle(body: Any, call: Call) -> Any:
         result = handlers[call.message["service"]](body, call)
+        if inspect.isgenerator(result):
+            return run_generator(result, call)
+        if inspect.isasyncgen(result):
+            result = run_async_generator(result, call)
         return runner.run(result, call.cancelled) if inspect.iscoroutine(result) else result
 
     return dict.fromkeys(handlers, handle)
@@ -66,12 +71,12 @@ def serve(handlers: Handlers) -> None:
         print(BY_HAND, file=sys.stderr)
     node = Peer(StdioChannel())
     try:
-        hello = node.read()
+        hello = node.greeting = node.read()
     except OSError:
         return
     # If no name matches, the node rejects ours and reports both lists.
     services = [name for name in hello["services"] if name in handlers] or list(handlers)
-    node.send({"type": "ready", "services": services, "ping": True})
+    node.send({"type": "ready", "services": services, "ping": True, "capabilities": CAPABILITIES})
     node.start(blocking_handlers(handlers, CoroutineRunner()), hello["concurrency"])
     node.retired.wait()
     exit_at = time.monotonic() + EXIT_GRACE_S
