@@ -250,13 +250,13 @@ const SQLITE_FULL = 13;
 /** What the system's codes mean for a user who named a file or a folder. */
 const DISK_MESSAGES: ReadonlyMap<unknown, string> = new Map([
   ["ENOSPC", "the disk is full: free some space on it, and try again"],
-  ["EDQUOT", "you may use no more of that disk: remove something of yours first"],
-  ["EROFS", "nothing can be written on that disk: it is mounted read-only"],
-  ["EACCES", "this user may not use it"],
-  ["ELOOP", "it is a link that leads back to itself"],
-  ["EISDIR", "it is a folder, not a file"],
-  ["ENOTDIR", "it is not a folder, or its parent is not one"],
-  ["EEXIST", "there is something else already"],
+  ["EDQUOT", "disk quota exceeded: free some space first"],
+  ["EROFS", "the disk is mounted read-only"],
+  ["EACCES", "permission denied for this user"],
+  ["ELOOP", "too many levels of symbolic links"],
+  ["EISDIR", "it is a directory, not a file"],
+  ["ENOTDIR", "it is not a directory, or its parent is not one"],
+  ["EEXIST", "the path already exists"],
 ]);
 
 /**

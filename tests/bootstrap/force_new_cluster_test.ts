@@ -51,15 +51,19 @@ Deno.test("a forced node goes on behind the last entry that it has, as the only 
   }
 });
 
-Deno.test("what leaves no room is refused, and the last revision and term that do are not", () => {
+Deno.test("what too large to advance is refused, and the last revision and term that do are not", () => {
   const last = HIGHEST_REVISION - REGAINED_REVISIONS;
   const entries = [configOf(1, "a", "b"), put(2), put(3, "advance")];
   const before = last - entries.length - REGAINED_REVISIONS;
   assertEquals(forced({ term: 3, entries }, before).written.length, 1);
-  assertThrows(() => forced({ term: 3, entries }, before + 1), ClusterError, "leaves no room");
+  assertThrows(
+    () => forced({ term: 3, entries }, before + 1),
+    ClusterError,
+    "too large to advance",
+  );
   checkRegainable(last);
-  assertThrows(() => checkRegainable(last + 1), ClusterError, "leaves no room");
+  assertThrows(() => checkRegainable(last + 1), ClusterError, "too large to advance");
   const term = Number.MAX_SAFE_INTEGER - 2 * REGAINED_TERMS;
   assertEquals(regainedTerm(term), term + REGAINED_TERMS);
-  assertThrows(() => regainedTerm(term + 1), ClusterError, "leaves no room");
+  assertThrows(() => regainedTerm(term + 1), ClusterError, "too large to advance");
 });

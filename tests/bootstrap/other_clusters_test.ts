@@ -63,13 +63,16 @@ Deno.test("a node of another cluster where a member was is noted until a member 
   const { warnings, members, others } = meeting();
   others.answered(idOf(7) as never, "10.0.0.7:8001", undefined);
   const [told = ""] = warnings;
-  assertStringIncludes(told, "At 10.0.0.7:8001, where eve was, a node of another cluster listens");
+  assertStringIncludes(
+    told,
+    "At 10.0.0.7:8001, where eve was, a node of another cluster is listening",
+  );
   assertStringIncludes(told, "muster --myport 8001 --clusterip 10.0.0.1:8001");
   assertEquals(others.notes(), [told]);
   members.push({ id: idOf(8), name: "bob", address: "10.0.0.7:8001", state: "alive" });
   assertEquals(others.notes(), []);
   others.answered(idOf(9) as never, "10.0.0.9:8001", idOf(3) as ClusterId);
-  assertStringIncludes(warnings[1] ?? "", `a node of another cluster, ${idOf(3)}, listens`);
+  assertStringIncludes(warnings[1] ?? "", `a node of another cluster, ${idOf(3)}, is listening`);
 });
 
 Deno.test("the command that rejoins starts the node as it was, but for its way into a cluster", () => {
@@ -77,7 +80,11 @@ Deno.test("the command that rejoins starts the node as it was, but for its way i
   const table: [startedAs: object, isDurable: boolean, flags: string][] = [
     [{}, false, "muster --myport 8001 --clusterip"],
     [{ host: "0.0.0.0", insecure: true }, false, "--myport 8001 --host 0.0.0.0 --insecure --cl"],
-    [{ advertise, name: "ada" }, true, "--advertise 10.0.0.1:8001 --name ada --data AN_EMPTY_F"],
+    [
+      { advertise, name: "ada" },
+      true,
+      "--advertise 10.0.0.1:8001 --name ada --data EMPTY_DIRECTORY",
+    ],
   ];
   for (const [startedAs, isDurable, flags] of table) {
     const { warnings, dialledBy } = meeting(startedAs, isDurable);

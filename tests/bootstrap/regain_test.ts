@@ -185,7 +185,7 @@ Deno.test("a backup that does not say its term is restored above all that can ha
   for (const node of [first, second, third]) await node.end();
 });
 
-Deno.test("what leaves no room for another restore is refused in words", async () => {
+Deno.test("what too large to advance for another restore is refused in words", async () => {
   const folder = Deno.makeTempDirSync();
   const store = await openDataFolder(folder);
   const at = (revision: number) => [
@@ -198,7 +198,7 @@ Deno.test("what leaves no room for another restore is refused in words", async (
   for (const backup of [full, late]) {
     const error = await failureOf((async () => await restoreState(store, ports, backup))());
     assertEquals(error.code, "BAD_REQUEST");
-    assertStringIncludes(error.message, "leaves no room");
+    assertStringIncludes(error.message, "too large to advance");
   }
   // Nothing was written meanwhile.
   assertEquals([store.identity(), store.load()], [undefined, undefined]);
@@ -207,7 +207,7 @@ Deno.test("what leaves no room for another restore is refused in words", async (
     snapshot: { index: 0, term: 0, config: { voters: ["a", "b"], learners: [] } },
   });
   const error = await failureOf((async () => await forceNewCluster(store, "a"))());
-  assertStringIncludes(error.message, "leaves no room");
+  assertStringIncludes(error.message, "too large to advance");
   store.close();
   Deno.removeSync(folder, { recursive: true });
 });

@@ -42,7 +42,7 @@ Deno.test("without a cluster a node exits with 3", async () => {
   assertEquals(code, 3);
   assertMatch(
     err,
-    /^muster: No cluster answered at 127\.0\.0\.1:1 \(.*--makeMasterOnError; MUSTER_MAKE_MASTER_ON_ERROR is not looked at .*\n$/,
+    /^muster: No cluster answered at 127\.0\.0\.1:1 \(.*--makeMasterOnError; MUSTER_MAKE_MASTER_ON_ERROR is ignored .*\n$/,
   );
 });
 

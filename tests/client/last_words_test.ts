@@ -58,7 +58,11 @@ Deno.test("among several addresses' answers, the one that says most about the me
   const table: [houses: House[], code: string, words: string][] = [
     [[refused, says("TOKEN_INVALID")], "TOKEN_INVALID", "10.0.0.1:8001: said TOKEN_INVALID"],
     [[says("TOKEN_INVALID"), says("NOT_A_MEMBER")], "NOT_A_MEMBER", "said NOT_A_MEMBER"],
-    [[says("NOT_A_MEMBER"), says("OTHER_CLUSTER")], "OTHER_CLUSTER", "At 10.0.0.1:8001 there is"],
+    [
+      [says("NOT_A_MEMBER"), says("OTHER_CLUSTER")],
+      "OTHER_CLUSTER",
+      "The cluster at 10.0.0.1:8001",
+    ],
     [[says("REMOVED"), refused], "NO_CLUSTER", "10.0.0.0:8001 (said REMOVED), 10.0.0.1:8001"],
   ];
   for (const [houses, code, words] of table) {

@@ -40,7 +40,7 @@ Deno.test("leave --restart hands over leadership and keeps the vote; leave gives
   await cluster.ok(1, "leave", "--restart");
   await cluster.until(cluster.nodes.get(1)!.done);
   cluster.kill(1);
-  assertStringIncludes(await cluster.ok(2, "why", "master"), "hands over");
+  assertStringIncludes(await cluster.ok(2, "why", "master"), "transferring leadership");
   await cluster.pass(5_000);
   assertEquals((await cluster.json(2, "status")).voters.length, 3);
   await cluster.boot(1);

@@ -38,7 +38,7 @@ export const BROKEN: readonly Attack[] = [
     "100,000 levels that are never closed",
     frame(`{"type":"call","body":${"[".repeat(100_000)}`),
     "BAD_MESSAGE",
-    "not JSON",
+    "nested deeper",
   ),
   attack(
     "__proto__",

@@ -115,7 +115,7 @@ Deno.test("a leave while another voter hangs waits until that one is out, and wr
   await put(a, 1, 5);
   const { code, err } = await leave;
   assertEquals(code, 0, err);
-  assertStringIncludes(err, "waits for c");
+  assertStringIncludes(err, "waiting for c");
   await put(a, 5, 10);
   assertEquals((await status(a))["voters"], ["a"]);
   c.signal("SIGCONT");

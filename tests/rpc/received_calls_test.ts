@@ -47,7 +47,7 @@ Deno.test("a program that asks for what only later versions have hears of which 
   assertEquals(answer?.["code"], "UNKNOWN_SERVICE");
   assertStringIncludes(
     String(answer?.["message"]),
-    `of version ${VERSION}, has no service "muster.later"`,
+    `running version ${VERSION}, has no service "muster.later"`,
   );
 });
 

@@ -214,7 +214,7 @@ export class EtcdEngine implements StateEngine {
         (isInteger(skip) ? undefined : bad("The skip count must be an integer"));
     if (error !== undefined) return this.#unread(error);
     if (fromRevision !== undefined && !isInteger(fromRevision, 1)) {
-      return this.#unread(bad("A revision is a whole number from 1"));
+      return this.#unread(bad("A revision must be an integer from 1"));
     }
     const caller = new CallerDeadline(this.clock, options);
     const from = fromRevision ?? await this.#prefix.revision(caller, stale) + 1;

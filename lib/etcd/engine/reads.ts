@@ -54,7 +54,7 @@ export class KeyReads {
     const { prefix, after, limit = LIST_ENTRIES, revision, stale: serializable } = request;
     const error = checkKey(prefix, true) ?? checkRevision(request) ??
       (after === undefined ? undefined : checkKey(after, true)) ??
-      (isInteger(limit, 1) ? undefined : bad("A limit is a number from 1"));
+      (isInteger(limit, 1) ? undefined : bad("A limit must be a number from 1"));
     if (error !== undefined) return this.#failed(error);
     const range = after === undefined
       ? this.#names.under(prefix)
@@ -100,5 +100,5 @@ export class KeyReads {
 function checkRevision({ revision }: ReadRequest): CommandError | undefined {
   return revision === undefined || isInteger(revision, 1)
     ? undefined
-    : bad("A revision is a whole number from 1");
+    : bad("A revision must be an integer from 1");
 }

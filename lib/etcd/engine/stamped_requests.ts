@@ -162,6 +162,6 @@ export function doneAndTooLarge(cause: unknown): ClusterError {
 
 /** The error for a command of a session that there is not. */
 export function sessionExpired(session: number): CommandError {
-  const text = `Session ${session} expired, was closed, or never was`;
+  const text = `Session ${session} expired, was closed, or never existed`;
   return new CommandError("SESSION_EXPIRED", text, { session });
 }

@@ -72,7 +72,7 @@ export class CommandExecutor {
     if (lease.keys.size < LEASE_KEYS || (key !== undefined && lease.keys.has(key))) {
       return undefined;
     }
-    return new CommandError("TOO_MANY", `Lease ${id} has ${LEASE_KEYS} keys already`);
+    return new CommandError("TOO_MANY", `Lease ${id} already has ${LEASE_KEYS} keys`);
   }
 
   /** Checks that there is room for the changes and for the result. */
@@ -113,14 +113,14 @@ export class CommandExecutor {
 
 /** The error for a lease that does not exist, or has ended. */
 export function leaseNotFound(id: number): CommandError {
-  return new CommandError("LEASE_NOT_FOUND", `Lease ${id} expired, was revoked, or never was`, {
+  return new CommandError("LEASE_NOT_FOUND", `Lease ${id} expired, was revoked, or never existed`, {
     lease: id,
   });
 }
 
 /** The error for a random id that is in use: the leader draws another one. */
 export function idTaken(kind: "lease" | "session", id: number): CommandError {
-  return new CommandError("ID_TAKEN", `There is a ${kind} ${id} already: its id is drawn anew`);
+  return new CommandError("ID_TAKEN", `There is already a ${kind} ${id}: retry with a new id`);
 }
 
 /** The first four tables, as the commands of other tables see them. */

@@ -145,7 +145,7 @@ export class State {
     // Earlier versions of a plain cluster do not look at it either.
     const principal = this.#tables.hasSecrets ? command.principal : undefined;
     if (principal !== undefined && !isNonEmptyString(principal, OWNER_CHARACTERS)) {
-      return this.#failed(bad("Who is behind a command has a short name"));
+      return this.#failed(bad("A command's owner must be a short string"));
     }
     return command.sequence === undefined
       ? this.#execute(known, command, principal).applied
@@ -189,7 +189,9 @@ export class State {
     const { revision, after, limit } = options;
     const failure = checkKey(prefix, true) ?? this.#checkRevision(revision) ??
       (after === undefined ? undefined : checkKey(after, true)) ??
-      (limit === undefined || isInteger(limit, 1) ? undefined : bad("A limit is a number from 1"));
+      (limit === undefined || isInteger(limit, 1)
+        ? undefined
+        : bad("A limit must be a number from 1"));
     if (failure !== undefined) return this.#unread(failure);
     const { page } = pageOf(this.#tables.keys.scan(prefix, revision, after), limit);
     return { ok: true, revision: this.revision, result: page };
@@ -351,7 +353,7 @@ export class State {
       session.owner !== principal;
     if (session === undefined || isOthers) {
       return this.#failed(
-        new CommandError("SESSION_EXPIRED", `Session ${id} expired, was closed, or never was`, {
+        new CommandError("SESSION_EXPIRED", `Session ${id} expired, was closed, or never existed`, {
           session: id,
         }),
       );
@@ -366,7 +368,7 @@ export class State {
     if (sequence <= session.floor) {
       const failure = new CommandError(
         "STALE_SEQUENCE",
-        `The result of command ${sequence} is forgotten`,
+        `The result of command ${sequence} is no longer available`,
       );
       return { ...this.#failed(failure), expiry: [alive] };
     }
@@ -421,7 +423,7 @@ export class State {
 
   #checkRevision(revision: number | undefined): CommandError | undefined {
     if (revision === undefined) return undefined;
-    if (!isInteger(revision, 1)) return bad("A revision is a whole number from 1");
+    if (!isInteger(revision, 1)) return bad("A revision must be an integer from 1");
     return this.#tables.keys.checkRevision(revision);
   }
 }

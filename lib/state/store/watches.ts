@@ -224,7 +224,7 @@ export class Watches {
       return bad("The skip count must be an integer");
     }
     if (failure !== undefined || fromRevision === undefined) return failure;
-    if (!isInteger(fromRevision, 1)) return bad("A revision is a whole number from 1");
+    if (!isInteger(fromRevision, 1)) return bad("A revision must be an integer from 1");
     const { compactedRevision } = this.#source;
     return fromRevision < compactedRevision
       ? compacted(fromRevision, compactedRevision)

@@ -133,7 +133,7 @@ Deno.test("a folder in which something else has the database's name says that, a
     const { message } = await assertRejects(() => openDataFolder(folder), ClusterError);
     assertEquals(
       message,
-      `Cannot use the data directory ${folder}: muster.db: it is a folder, not a file`,
+      `Cannot use the data directory ${folder}: muster.db: it is a directory, not a file`,
     );
     assertEquals(namesIn(folder), ["muster.db"]);
   });

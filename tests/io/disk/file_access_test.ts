@@ -24,13 +24,13 @@ Deno.test("what cannot be a file, or a folder, is refused with what it is", asyn
     const table: [use: () => Promise<unknown>, code: string, message: string][] = [
       [() => readFile(""), "BAD_REQUEST", nothing],
       [() => replaceFileBy("", "text"), "BAD_REQUEST", nothing],
-      [() => readFile(folder), "NOT_PERMITTED", "it is a folder, not a file"],
+      [() => readFile(folder), "NOT_PERMITTED", "it is a directory, not a file"],
       [
         () => readFile(`${file}/x`),
         "NOT_PERMITTED",
-        "it is not a folder, or its parent is not one",
+        "it is not a directory, or its parent is not one",
       ],
-      [() => openDataFolder(file), "STORE_FAILED", "there is something else already"],
+      [() => openDataFolder(file), "STORE_FAILED", "the path already exists"],
       // What the system says to a file in it is told as well, whichever that is.
       [
         () => openDataFolder(data),

@@ -71,7 +71,11 @@ Deno.test({
         "state",
       ]]);
       Deno.symlinkSync("circle", `${folder}/circle`);
-      await assertRejects(() => replaceFile(`${folder}/circle`), ClusterError, "back to itself");
+      await assertRejects(
+        () => replaceFile(`${folder}/circle`),
+        ClusterError,
+        "too many levels of symbolic links",
+      );
     });
   },
 });
