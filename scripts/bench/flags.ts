@@ -2,7 +2,17 @@ import { readArguments } from "../read_arguments.ts";
 
 /** What the benchmark can measure, in the order in which it does. */
 export const SECTIONS = [
-  ...["calls", "workers", "programs", "secured", "start", "idle", "writes", "engines"] as const,
+  ...[
+    "calls",
+    "streams",
+    "workers",
+    "programs",
+    "secured",
+    "start",
+    "idle",
+    "writes",
+    "engines",
+  ] as const,
 ] as const;
 
 /** What it can measure of two versions. */
@@ -37,6 +47,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
        deno task bench --against REV [the same]
 
   calls    calls between two processes, beside the best of two bare framers
+  streams  chunks of one stream, beside calls at 64 in flight
   workers  calls through one worker in Python, Node and Go, beside the same program on a bare pipe
   programs what programs that serve cost, and how soon a killed one is back, beside supervisord
   secured  calls between members of a secured cluster, beside a plain one

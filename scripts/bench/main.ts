@@ -25,6 +25,7 @@ import {
 } from "./table.ts";
 import { measureWorkers } from "./workers.ts";
 import { measureWrites } from "./writes.ts";
+import { measureStreams, streamTable } from "./streams.ts";
 
 /** Takes what came of a section, and how a person reads it. */
 type Report = <T>(section: string, result: T, table: (result: T) => string) => void;
@@ -49,6 +50,9 @@ async function measure(flags: BenchFlags): Promise<void> {
 async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<void> {
   const { sections, seconds, rounds } = flags;
   if (sections.has("calls")) report("calls", await measureCalls(seconds, rounds), callTable);
+  if (sections.has("streams")) {
+    report("streams", await measureStreams(seconds, rounds), streamTable);
+  }
   if (sections.has("workers")) {
     report("workers", await measureWorkers(seconds, rounds), workerTable);
   }

@@ -9,14 +9,17 @@ import { handleAll, outcomeOf } from "./stream_cases.ts";
 
 Deno.test("waiting for credit is not idleness", () => {
   const clock = new ManualClock();
+  const runUntil = (ms: number) => {
+    while (clock.now() < ms) clock.advance(clock.now() + 1);
+  };
   const pipe = new Pipe(100);
   pipe.watchIdle(clock, "tail");
   while (pipe.output.hasCredit) pipe.output.push(chunkOf("x".repeat(60_000)));
-  clock.advance(1_000);
+  runUntil(1_000);
   pipe.output.credit(pipe.output.sent);
-  clock.advance(1_099);
+  runUntil(1_099);
   assertEquals(pipe.closedBy, undefined);
-  clock.advance(1_125);
+  runUntil(1_125);
   assertEquals(pipe.closedBy?.code, "TIMEOUT");
 });
 
