@@ -1,6 +1,6 @@
 /**
  * Streams from a Python worker through a relaying member to a slow client, plain and secured, while
- * calls share the connections. Then sends both ways at full speed, and kills each party. Linux only.
+ * calls share the connections. Then sends both ways at full speed, and kills each party.
  *
  *     deno run -A scripts/prove/streams.ts [--megabytes 1024] [--megabytes-per-second 25]
  *
