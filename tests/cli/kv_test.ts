@@ -201,7 +201,7 @@ Deno.test("what is printed and what is typed is exact", async (t) => {
         assertEquals(code, 2, typed.join(" "));
         assertMatch(
           err,
-          /The number (9007199254740993 would become 9007199254740992|1e400 is larger)/,
+          /The number (9007199254740993 would become 9007199254740992|1e400 is out of range)/,
         );
       }
       for (const typed of [["kv", "put", "big"], ["call", "echo"]]) {
