@@ -206,7 +206,7 @@ Deno.test("what is printed and what is typed is exact", async (t) => {
       }
       for (const typed of [["kv", "put", "big"], ["call", "echo"]]) {
         const { code, err } = await run([...typed, '{"a":1,"a":2}', ...at]);
-        assertEquals([code, err.includes('The key "a" stands twice')], [2, true], err);
+        assertEquals([code, err.includes('The key "a" appears twice')], [2, true], err);
       }
       assertEquals((await kv("get", "big", "--json")).out, "null");
       assertEquals((await run(["call", "echo", `"${lossy}"`, ...at])).out, `"${lossy}"`);
