@@ -120,10 +120,11 @@ export interface Link {
   /**
    * Queues a message. What one turn of the event loop queues goes out in one write.
    *
+   * @param json the message as JSON, if the sender has that already.
    * @returns `false` when the queue is at its high-water mark (the message is queued all the same,
    * up to a hard limit at which the link breaks): wait for `drained` before sending more.
    */
-  send(message: Message): boolean;
+  send(message: Message, json?: string): boolean;
   /** Writes what is queued now, for work comes that holds this turn up: a sync of the disk. */
   flush(): void;
   /** What it has carried; absent where nobody counts it. */

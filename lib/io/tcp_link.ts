@@ -145,9 +145,9 @@ export class TcpLink implements Link {
     if (isFirst) this.#readAll();
   }
 
-  send(message: Message): boolean {
+  send(message: Message, json?: string): boolean {
     if (this.#state !== "open") return false;
-    this.#encoder.add(message);
+    this.#encoder.add(message, json);
     const queueBytes = this.isStranger ? STRANGER_QUEUE_BYTES : this.#limits.queueBytes;
     if (this.#queuedBytes > queueBytes) {
       const message = `The other side is not reading: ${queueBytes} bytes are queued for it`;

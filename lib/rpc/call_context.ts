@@ -51,10 +51,8 @@ async function runGenerator(
   source: ChunkSource,
   context: CallContext & Pick<InternalCallOptions, "pipe">,
 ): Promise<unknown> {
-  if (context.pipe !== undefined) return await streamChunks(source, context.pipe);
+  if (context.pipe !== undefined) return await streamChunks(source, context.pipe, context.signal);
   const { chunks, result } = await collectChunks(source, context);
-  // A generator that stopped on the signal has not yielded everything.
-  context.signal.throwIfAborted();
   if (!(result instanceof Forward)) return chunks;
   if (chunks.length > 0) throw lateForward(context.service);
   return result;

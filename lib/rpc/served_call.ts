@@ -130,7 +130,10 @@ export class ServedCall implements CallContext {
     body?: unknown,
     options: StreamOptions = {},
   ): Stream<Output, Result> {
-    return openStream(options, (all) => this.call(service, body, all));
+    return openStream(options, (all) => {
+      this.pipe?.adopt(all.pipe);
+      return this.call(service, body, all);
+    });
   }
 
   get incoming(): AsyncIterable<Json> {

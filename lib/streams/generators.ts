@@ -1,4 +1,4 @@
-import { ClusterError, FRAME_BYTES, type Json, utf8Bytes } from "../core/mod.ts";
+import { ClusterError, FRAME_BYTES, type Json, onAbort, utf8Bytes } from "../core/mod.ts";
 import { ChunkWriter } from "./endpoints.ts";
 import { chunkOf } from "./flow.ts";
 import type { Pipe } from "./pipe.ts";
@@ -14,9 +14,13 @@ export function isChunkSource(result: unknown): result is ChunkSource {
 }
 
 /** Sends what a handler yields, and resolves to what it returns. */
-export function streamChunks(source: ChunkSource, pipe: Pipe): Promise<unknown> {
+export function streamChunks(
+  source: ChunkSource,
+  pipe: Pipe,
+  signal: AbortSignal,
+): Promise<unknown> {
   const writer = new ChunkWriter(pipe, pipe.output);
-  return iterate(source, (value) => writer.write(value));
+  return iterate(source, signal, (value) => writer.write(value));
 }
 
 /** Collects what a handler yields, for a caller that made a plain call. */
@@ -26,8 +30,7 @@ export async function collectChunks(
 ): Promise<{ chunks: Json[]; result: unknown }> {
   const chunks: Json[] = [];
   let bytes = 0;
-  const result = await iterate(source, (value) => {
-    call.signal.throwIfAborted();
+  const result = await iterate(source, call.signal, (value) => {
     const { text } = chunkOf(value);
     bytes += utf8Bytes(text) + 1;
     if (bytes > FRAME_BYTES) {
@@ -39,21 +42,31 @@ export async function collectChunks(
   return { chunks, result };
 }
 
-/** Like `for await`, but keeps the return value. */
+/** Like `for await`, but keeps the return value, and also ends a source that is waiting. */
 async function iterate(
   source: ChunkSource,
+  signal: AbortSignal,
   take: (value: unknown) => Promise<void> | void,
 ): Promise<unknown> {
   const iterator = Symbol.asyncIterator in source ? source[Symbol.asyncIterator]() : source;
-  while (true) {
-    const { done, value } = await iterator.next();
-    if (done === true) return value;
-    try {
+  let closing: Promise<unknown> | undefined;
+  // The call has failed already, so an error of the cleanup has nowhere to go.
+  const close = () =>
+    closing ??= Promise.resolve().then(() => iterator.return?.(null)).catch(() => {});
+  const stopListening = onAbort(signal, close);
+  try {
+    while (true) {
+      const { done, value } = await iterator.next();
+      // A source that stopped on the signal has not yielded everything.
+      signal.throwIfAborted();
+      if (done === true) return value;
       const waiting = take(value);
       if (waiting !== undefined) await waiting;
-    } catch (error) {
-      await iterator.return?.(undefined);
-      throw error;
     }
+  } catch (error) {
+    await close();
+    throw error;
+  } finally {
+    stopListening();
   }
 }

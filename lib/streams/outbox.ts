@@ -1,5 +1,5 @@
 import type { Link, Message } from "../core/mod.ts";
-import { detached } from "./flow.ts";
+import { type Chunk, detached } from "./flow.ts";
 import { OUTBOX_BYTES } from "./limits.ts";
 import type { Lane } from "./pipe.ts";
 
@@ -30,7 +30,9 @@ export class Outbox {
     return {
       send: (message) => void this.#link.send(message),
       enqueue: (message, chunk) => {
-        if (this.#waiting.size === 0 && this.#hasRoom) return void this.#link.send(message);
+        if (this.#waiting.size === 0 && this.#hasRoom) {
+          return void this.#link.send(message, jsonOf(message, chunk));
+        }
         if (chunk !== undefined) message["body"] = detached(chunk).body;
         backlog.messages.push(message);
         this.#waiting.add(backlog);
@@ -68,4 +70,9 @@ export class Outbox {
     }
     this.#schedule();
   }
+}
+
+/** Reuses the JSON by which a chunk was measured. */
+function jsonOf({ type, id }: Message, chunk: Chunk | undefined): string | undefined {
+  return chunk?.text && `{"type":"${type}","id":${id},"bytes":${chunk.bytes},"body":${chunk.text}}`;
 }

@@ -46,7 +46,7 @@ export class Pipe {
   closedBy: ClusterError | undefined;
   /** Ends the call with an error, and cancels its handler. */
   onFailure: ((error: ClusterError) => void) | undefined;
-  readonly #onClose: Array<(reason: ClusterError) => void> = [];
+  readonly #onClose = new Set<(reason: ClusterError) => void>();
 
   /** Throws `BAD_REQUEST` for an invalid `idleMs`. */
   constructor(idleMs: unknown = STREAM_IDLE_MS) {
@@ -127,8 +127,15 @@ export class Pipe {
 
   /** Calls back when the pipe closes, or now if it has. */
   onClose(callback: (reason: ClusterError) => void): void {
-    if (this.closedBy === undefined) this.#onClose.push(callback);
+    if (this.closedBy === undefined) this.#onClose.add(callback);
     else callback(this.closedBy);
+  }
+
+  /** A stream that this one's handler has opened has no deadline either, so it ends with this. */
+  adopt(nested: Pipe): void {
+    const end = (reason: ClusterError) => nested.fail(reason);
+    this.onClose(end);
+    nested.onClose(() => this.#onClose.delete(end));
   }
 
   /** Ends the whole call with an error, whatever its handler still returns. */
@@ -142,7 +149,8 @@ export class Pipe {
   close(reason?: ClusterError): void {
     if (this.closedBy !== undefined) return;
     this.closedBy = reason ?? new ClusterError("CANCELLED", "The stream has already ended");
-    for (const callback of this.#onClose.splice(0)) callback(this.closedBy);
+    for (const callback of this.#onClose) callback(this.closedBy);
+    this.#onClose.clear();
   }
 }
 

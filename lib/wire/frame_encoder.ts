@@ -81,8 +81,8 @@ export class FrameEncoder {
    *
    * @throws {ClusterError} `TOO_LARGE` when it is over the frame limit; nothing is queued then.
    */
-  add(message: Message): void {
-    const text = JSON.stringify(message) + (message.type === "hello" ? END_OF_REQUEST : "");
+  add(message: Message, json: string = JSON.stringify(message)): void {
+    const text = json + (message.type === "hello" ? END_OF_REQUEST : "");
     if (text.length * BYTES_PER_UNIT > this.#frameBytes) this.#checkSize(text, message.type);
     this.#texts.push(text);
     this.#waitingCharacters += text.length;

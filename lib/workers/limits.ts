@@ -59,3 +59,5 @@ export const GROUP_TTL_MS = 5_000;
 export const GROUP_MARGIN_MS = 1_000;
 /** Milliseconds before a lock is asked for again that could not be: an election takes hundreds. */
 export const GROUP_RETRY_MS = 500;
+/** Milliseconds for the streams of a withdrawn offer to finish: as for a program's drain. */
+export const WITHDRAWN_STREAM_MS = 30_000;

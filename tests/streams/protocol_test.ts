@@ -6,6 +6,10 @@ import { RunningCalls } from "../../lib/workers/supervision/running_calls.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 import { handleAll, outcomeOf } from "./stream_cases.ts";
+import { ConnectionCalls, ServedCall } from "../../lib/rpc/mod.ts";
+import { Connection } from "../../lib/transport/mod.ts";
+import { OfferPool } from "../../lib/workers/offers/offer_pool.ts";
+import { FakeLink } from "../support/fake_link.ts";
 
 Deno.test("waiting for credit is not idleness", () => {
   const clock = new ManualClock();
@@ -88,4 +92,26 @@ Deno.test("a worker's unreadable chunk fails the stream, and an old worker is re
   const { message } = await failureOf(node.stream("old").result);
   assert(message.startsWith("Program old does not support streams"), message);
   assertEquals(await node.call("old", 7), 7);
+});
+
+Deno.test("an endless stream holds up a withdrawal for 30 s only", () => {
+  const clock = new ManualClock();
+  const peer = {
+    role: "client",
+    node: undefined,
+    channel: "data",
+    capabilities: ["streams"],
+  } as const;
+  const connection = new Connection(new FakeLink(), peer, { message() {}, closed() {} });
+  const offerer = { connection, concurrency: 1, running: 0, settled: new Set<() => void>() };
+  const pool = new OfferPool("tail", clock, new ConnectionCalls(clock));
+  const context = new ServedCall("tail", undefined, 1e11, null);
+  const pipe = context.pipe = new Pipe();
+  pool.add(offerer);
+  void pool.serve(null, context, { isUnstarted: true });
+  pool.remove(offerer);
+  clock.advance(29_999);
+  assertEquals(pipe.closedBy, undefined);
+  clock.advance(30_000);
+  assertEquals(pipe.closedBy?.code, "SHUTTING_DOWN");
 });

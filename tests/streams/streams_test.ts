@@ -1,3 +1,4 @@
+import { EventEmitter, on } from "node:events";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { ClusterError, connect, type Node } from "../../lib/mod.ts";
 import { foundSecured } from "../clients/secured_node.ts";
@@ -5,7 +6,14 @@ import { eventually } from "../support/eventually.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
-import { handleAll, INPUT_CASES, outcomeOf, OUTPUT_CASES, streamServices } from "./stream_cases.ts";
+import {
+  handleAll,
+  INPUT_CASES,
+  outcomeOf,
+  OUTPUT_CASES,
+  progressWhen,
+  streamServices,
+} from "./stream_cases.ts";
 
 const CASES = Object.entries({ ...OUTPUT_CASES, ...INPUT_CASES });
 
@@ -179,3 +187,19 @@ Deno.test(
     await Promise.all([viaOld.close(), processes.leave(old)]);
   },
 );
+
+Deno.test("the end of a stream releases its source and the streams that it opened", async () => {
+  await using cluster = new LocalCluster();
+  const node = await cluster.found();
+  const emitter = new EventEmitter();
+  handleAll(node);
+  node.handle("ticks", () => on(emitter, "tick"));
+  const stream = node.stream("ticks");
+  await eventually("it listens", () => emitter.listenerCount("tick") === 1);
+  stream.cancel();
+  await eventually("it has stopped", () => emitter.listenerCount("tick") === 0);
+
+  node.handle("peek", (_, context) => context.stream("endless")[Symbol.asyncIterator]().next());
+  await node.stream("peek").result;
+  await progressWhen(node, ({ running }) => !running);
+});

@@ -13,6 +13,7 @@ import { FakeLink } from "../support/fake_link.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { CallingNode, settle } from "../services/calling_node.ts";
+import { openStream } from "../../lib/streams/mod.ts";
 
 const GIVEN = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
@@ -312,4 +313,24 @@ Deno.test("a caller that follows a call hears of its tries, traced or not", asyn
   traced.answered(5);
   await traced.failed({ ...request, traceparent: GIVEN }, failure);
   assertEquals([heard, ended], [[5, request], [undefined, "TIMEOUT"]]);
+});
+
+Deno.test("a forwarded stream continues its trace and deadline, and counts its chunks", async () => {
+  const { node, spans } = tracingNode(0);
+  const { registry } = node.rpc;
+  registry.handle("front", (_, context) => {
+    node.clock.time = 30;
+    return context.forward("back");
+  });
+  registry.handle("back", function* (_: Json, { deadline }: CallContext) {
+    yield deadline;
+  } as never);
+  const options = { traceparent: GIVEN, timeoutMs: 100 };
+  const stream = openStream(options, (all) => node.services.call("front", null, all));
+  assertEquals(await Array.fromAsync(stream), [100]);
+  const { name, traceId, attributes } = spans.at(-1) as Span;
+  assertEquals(
+    [name, traceId, attributes["muster.forwards"], attributes["muster.stream.output_chunks"]],
+    ["call back", GIVEN.split("-")[1], 1, 1],
+  );
 });

@@ -17,7 +17,8 @@ import {
   type Swept,
 } from "../../rpc/mod.ts";
 import type { Connection } from "../../transport/mod.ts";
-import { OFFERED_CALLS_WAITING } from "../limits.ts";
+import { OFFERED_CALLS_WAITING, WITHDRAWN_STREAM_MS } from "../limits.ts";
+import type { Pipe } from "../../streams/mod.ts";
 
 /** A client that serves calls over its connection. */
 export interface Offerer {
@@ -49,6 +50,7 @@ export class OfferPool implements Swept {
   readonly #calls: ConnectionCalls;
   readonly #offerers = new Set<Offerer>();
   readonly #waiting = new Set<WaitingCall>();
+  readonly #streams = new Map<Pipe, Offerer>();
   readonly #sweep: DeadlineSweep<OfferPool>;
 
   /** Nobody offers it yet. */
@@ -93,9 +95,21 @@ export class OfferPool implements Swept {
   remove(offerer: Offerer): void {
     this.#offerers.delete(offerer);
     offerer.settled.delete(this.#next);
+    for (const [pipe, servedBy] of this.#streams) if (servedBy === offerer) this.#drain(pipe);
     if (!this.isEmpty) return;
     this.#sweep.stop();
     this.#refuseAll("UNAVAILABLE", `Nobody offers "${this.service}" here any more`);
+  }
+
+  /** A client that withdraws waits for its calls, and a stream may never end by itself. */
+  #drain(pipe: Pipe): void {
+    const offerer = this.#streams.get(pipe);
+    const timer = this.#clock.setTimer(WITHDRAWN_STREAM_MS, () => {
+      if (this.#streams.get(pipe) !== offerer) return;
+      const reason = `The client that offered "${this.service}" has withdrawn it`;
+      pipe.fail(new ClusterError("SHUTTING_DOWN", reason, OUTCOME_UNKNOWN));
+    });
+    pipe.onClose(() => timer.cancel());
   }
 
   /** Serves a call by one of them, as soon as one has time. */
@@ -135,6 +149,7 @@ export class OfferPool implements Swept {
     // What a client says of it is dropped: it may have begun.
     fate.isUnstarted = false;
     offerer.running++;
+    if (pipe !== undefined) this.#streams.set(pipe, offerer);
     try {
       return await this.#calls.call(connection, {
         service,
@@ -153,6 +168,7 @@ export class OfferPool implements Swept {
       throw new ClusterError("WORKER_LOST", reason, { ...OUTCOME_UNKNOWN, cause: error });
     } finally {
       offerer.running--;
+      if (pipe !== undefined) this.#streams.delete(pipe);
       for (const settled of offerer.settled) settled();
     }
   }

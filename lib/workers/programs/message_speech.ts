@@ -131,9 +131,12 @@ export class MessageSpeech implements Speech {
         if (fault !== undefined) this.#listener.log(text);
         else this.#log(message);
         break;
-      case "call":
+      case "call": {
         this.#own.call(message, this.#isReady, fault);
+        const nested = this.#own.pipeOf(id);
+        if (nested !== undefined) this.#pipes.get(message["parent"])?.adopt(nested);
         break;
+      }
       case "cancel":
         this.#own.cancel(message);
         break;
