@@ -7,7 +7,7 @@ import {
   sleep,
   type Timer,
 } from "../../core/mod.ts";
-import { expiryTime, type ScheduleRecord, type Stamp, type StoredQueue } from "../table/mod.ts";
+import type { ScheduleRecord, Stamp, StoredQueue } from "../table/mod.ts";
 import { planRuns, timetableOf } from "../timetable.ts";
 import type { MasterTerm } from "./master_term.ts";
 
@@ -74,7 +74,7 @@ export class Housekeeping {
     }
     const { requests, deleted } = catalog;
     if (
-      deleted.length > 0 || (requests.rows.size > 0 && requests.lastExpiry <= expiryTime(stamp))
+      deleted.length > 0 || (requests.rows.size > 0 && requests.lastExpiry <= stamp.uptime)
     ) {
       this.#start(catalog, () => term.propose("tick", {}));
     }

@@ -51,7 +51,7 @@ export class MasterTerm {
     this.context = context;
     this.catalog = table.copy.catalog;
     this.signal = signal;
-    this.clocks = new VoterClocks(node, consensus, rpc, this.catalog.record.time);
+    this.clocks = new VoterClocks(node, consensus, rpc, this.catalog.record);
   }
 
   /** Throws `NOT_MASTER` once the term has ended, even if this node leads again. */

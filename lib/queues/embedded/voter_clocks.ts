@@ -2,7 +2,7 @@ import { type Millis, type NodeId, randomId } from "../../core/mod.ts";
 import type { Leadership } from "../../consensus/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { MemberCalls } from "../../rpc/mod.ts";
-import type { Stamp } from "../table/mod.ts";
+import type { CatalogRecord, Stamp } from "../table/mod.ts";
 import { CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS, ClusterTime } from "./cluster_time.ts";
 
 /** The system service by which a member tells its wall clock. */
@@ -25,23 +25,27 @@ export class VoterClocks {
   readonly #consensus: Pick<Leadership, "view">;
   readonly #rpc: MemberCalls;
   readonly #time: ClusterTime;
+  #uptime: Millis;
+  #stampedAt: Millis;
   #sampledAt: Millis = -Infinity;
 
-  /** Starts from `trusted`, the last trusted time in the log. */
+  /** Continues from the last times in the log. */
   constructor(
     node: NodeContext,
     consensus: Pick<Leadership, "view">,
     rpc: MemberCalls,
-    trusted: Millis,
+    { time, uptime }: CatalogRecord,
   ) {
     this.#node = node;
     this.#consensus = consensus;
     this.#rpc = rpc;
-    this.#time = new ClusterTime(trusted);
+    this.#time = new ClusterTime(time);
+    this.#uptime = uptime;
+    this.#stampedAt = node.ports.clock.now();
   }
 
   /** The stamp for a command that is proposed now. */
-  stamp(): Stamp {
+  stamp(): Stamp & { uptime: Millis } {
     const { ports: { clock, random }, events } = this.#node;
     const before = this.#time.problem;
     const reading = this.#time.read(
@@ -53,7 +57,11 @@ export class VoterClocks {
     if (problem !== undefined && problem !== before) {
       events.emit({ event: "warning", code: "CLOCK_SKEW", message: WARNINGS[problem] });
     }
-    return { seed: randomId(random), ...reading };
+    const now = clock.now();
+    // A stall of this node does not count.
+    this.#uptime += Math.min(now - this.#stampedAt, 2 * SAMPLE_MS);
+    this.#stampedAt = now;
+    return { seed: randomId(random), uptime: Math.floor(this.#uptime), ...reading };
   }
 
   /** Samples the clocks if it is time. Resolves once a majority agrees, or all have been tried. */

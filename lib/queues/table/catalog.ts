@@ -47,6 +47,8 @@ export interface CatalogRecord {
   salt: number;
   /** The expiry time of the last command. */
   time: Millis;
+  /** The highest `uptime` of a command. */
+  uptime: Millis;
   /** Each cluster epoch, with the first serial issued in it. Jobs keep their ids in later ones. */
   epochs: readonly (readonly [epoch: string, from: number])[];
 }
@@ -73,7 +75,7 @@ interface Demand {
 /** All queues and schedules, the ids that they share, and the changes that span queues. */
 export class Catalog {
   /** The counters. */
-  record: CatalogRecord = { next: 1, salt: 0, time: 0, epochs: [] };
+  record: CatalogRecord = { next: 1, salt: 0, time: 0, uptime: 0, epochs: [] };
   /** The queues, by name. */
   readonly queues: Map<string, StoredQueue> = new Map();
   /** Deleted queues whose jobs are still being discarded, a batch at a time. */
@@ -125,7 +127,7 @@ export class Catalog {
   /** Whether a put has been applied before, and so needs no room. */
   isRepeated(put: RequestKey): boolean {
     const request = this.#digestOfRequest(put);
-    return request !== undefined && this.requests.find(request, this.record.time) !== undefined;
+    return request !== undefined && this.requests.find(request, this.record.uptime) !== undefined;
   }
 
   /** Enqueues jobs, once for each request id. */
@@ -133,8 +135,7 @@ export class Catalog {
     const { queue: name } = command;
     const queue = this.queue(name);
     if (queue instanceof CommandError) return queue;
-    const { salt, next } = this.record;
-    const now = expiryTime(command);
+    const { salt, next, uptime: now } = this.record;
     const request = this.#digestOfRequest(command);
     const first = request && this.requests.find(request, now);
     if (first !== undefined) {
@@ -150,7 +151,7 @@ export class Catalog {
     const commit = this.prepare(command, command, undefined, name);
     if (commit instanceof CommandError) return commit;
     if (request !== undefined) {
-      this.requests.add(request, next, command.now + REQUEST_WINDOW_MS, now);
+      this.requests.add(request, next, now + REQUEST_WINDOW_MS, now);
     }
     return commit();
   }

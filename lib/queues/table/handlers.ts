@@ -15,7 +15,7 @@ import {
   type QueueOptions,
 } from "../protocol/mod.ts";
 import { type Catalog, checkRoom, StoredQueue } from "./catalog.ts";
-import { expiryTime, type QueueCommands, type Stamped } from "./commands.ts";
+import type { QueueCommands, Stamped } from "./commands.ts";
 import { consumerNotFound } from "./deliveries.ts";
 import { isActive, type JobRecord } from "./job_index.ts";
 import {
@@ -207,7 +207,7 @@ function tick(catalog: Catalog, command: Stamped<"tick">): object {
     return {};
   }
   const { requests, deleted: [queue] } = catalog;
-  if (requests.lastExpiry <= expiryTime(command)) requests.rows.clear();
+  if (requests.lastExpiry <= catalog.record.uptime) requests.rows.clear();
   if (queue === undefined) return {};
   const index = Object.values(queue.jobs.byState).find(({ size }) => size > 0);
   if (index === undefined) catalog.deleted.shift();

@@ -107,6 +107,7 @@ export class QueueTable implements ReplicatedTable {
       record.epochs = [...record.epochs, [epoch, record.next]];
     }
     record.time = expiryTime(stamp);
+    record.uptime = Math.max(record.uptime, stamp.uptime ?? 0);
     return undefined;
   }
 }
