@@ -4,6 +4,7 @@ import { CALLING_SCENARIOS, playCalling } from "./calling_scenarios.ts";
 import { GROUP_SCENARIOS, playGroup } from "./group_scenarios.ts";
 import { MACHINE_SCENARIOS, playMachines } from "./machine_scenarios.ts";
 import { playPolicies, POLICY_SCENARIOS } from "./policy_scenarios.ts";
+import { playQueues, QUEUE_SCENARIOS } from "./queue_scenarios.ts";
 import { play, SCENARIOS } from "./scenarios.ts";
 import { playServing, SERVING_SCENARIOS } from "./serving_scenarios.ts";
 
@@ -52,6 +53,11 @@ export const GROUPS: readonly Group[] = [
     title: "Callers and handlers, on three to five nodes",
     names: Object.keys(CALLING_SCENARIOS),
     play: async ({ name, seed }) => (await playCalling(name, seed)).cluster.world.now,
+  },
+  {
+    title: "Queues and schedules, on three durable nodes",
+    names: Object.keys(QUEUE_SCENARIOS),
+    play: ({ name, seed }) => playQueues(name, seed),
   },
   {
     title: "Who is to be refused, on a secured cluster of five",
