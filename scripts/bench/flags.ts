@@ -12,6 +12,7 @@ export const SECTIONS = [
     "idle",
     "writes",
     "engines",
+    "queues",
   ] as const,
 ] as const;
 
@@ -55,6 +56,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   idle     memory of a node that has nothing to do, beside the same
   writes   durable writes of 1, 64 and 1,000 clients to three members, beside etcd where it is installed
   engines  writes, watches and rest of a node whose state is on an etcd, beside that etcd alone
+  queues   jobs put and worked on one and three durable members, beside BullMQ where Redis is installed
 
   --only SECTION  only these; several with commas, or several times (default: all)
   --seconds N     how long each measurement counts (default: 1)

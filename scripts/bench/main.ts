@@ -13,6 +13,7 @@ import { measureEngines } from "./engines.ts";
 import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts";
 import { measureIdle, measureStarts } from "./idle.ts";
 import { measurePrograms } from "./programs/mod.ts";
+import { measureQueues, queueTable } from "./queues.ts";
 import {
   callTable,
   comparedTable,
@@ -67,6 +68,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("idle")) report("idleBytes", await measureIdle(), idleTable);
   if (sections.has("writes")) report("writes", await measureWrites(flags), writeTable);
   if (sections.has("engines")) report("engines", await measureEngines(flags), engineTable);
+  if (sections.has("queues")) report("queues", await measureQueues(flags), queueTable);
 }
 
 if (import.meta.main) {

@@ -7,7 +7,7 @@ import type { Pair } from "./idle.ts";
 import type { ProgramFigure } from "./programs/mod.ts";
 
 /** Lays out cells in columns, aligned to the right. */
-function layOut(rows: readonly (readonly string[])[]): string {
+export function layOut(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) =>
     Math.max(...rows.map((row) => row[column]?.length ?? 0))
   );
@@ -16,7 +16,8 @@ function layOut(rows: readonly (readonly string[])[]): string {
   ).join("\n");
 }
 
-function whole(value: number): string {
+/** A rounded number with thousands separators. */
+export function whole(value: number): string {
   return Math.round(value).toLocaleString("en-US");
 }
 
