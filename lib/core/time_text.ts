@@ -32,6 +32,12 @@ export function parseDuration(text: string): Millis {
   return totalMs;
 }
 
+/** Like `parseDuration`, but it also accepts zero, and days: `0`, `1d12h`. */
+export function parsePeriod(text: string): Millis {
+  if (/^0(ms|[smhd])?$/.test(text)) return 0;
+  return parseDuration(text.replace(/^(\d+(?:\.\d+)?)d(?=\d|$)/, (_, days) => `${days * 24}h`));
+}
+
 /**
  * A duration for a person, in two units while the smaller means something: `12s`, `3m20s`, `59m`,
  * `5h10m`, `9d`.

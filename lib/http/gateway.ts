@@ -16,6 +16,7 @@ import { HTTP_REQUESTS, LIVE_LAG_MS } from "./limits.ts";
 import { MetricsPages } from "./metrics_pages.ts";
 import { pageAnswer, pageFile } from "./page_files.ts";
 import { booleanField, fieldsFault, taking } from "./query_fields.ts";
+import { addQueueRoutes } from "./queue_routes.ts";
 import type { Readiness } from "./readiness.ts";
 import type { RequestGuard } from "./request_guard.ts";
 import { addViewRoutes, type ViewSources } from "./view_routes.ts";
@@ -72,6 +73,7 @@ export class Gateway {
     });
     addViewRoutes(app, sources);
     addKeyRoutes(app, sources.clock);
+    addQueueRoutes(app, sources.clock);
     addCallRoute(app, sources.clock);
     app.notFound(({ req }) => unroutedAnswer(app, req.raw));
     app.onError((error) =>

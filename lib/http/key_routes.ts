@@ -3,7 +3,6 @@ import { askState, entryView } from "../client/mod.ts";
 import {
   type Clock,
   ClusterError,
-  isInteger,
   type Json,
   type JsonObject,
   messageOf,
@@ -22,7 +21,7 @@ import {
 } from "../state/access/mod.ts";
 import { answer, jsonAnswer } from "./answers.ts";
 import type { Caller } from "./client_pool.ts";
-import { booleanField, taking } from "./query_fields.ts";
+import { booleanField, integerField, taking } from "./query_fields.ts";
 import { jsonOf, restOf } from "./request_body.ts";
 
 /** Whose a request is: a route finds it in its context. */
@@ -45,7 +44,7 @@ export function addKeyRoutes(app: Hono<WithCaller>, clock: Clock): void {
         prefix,
         ...readingOf(req.query()),
         ...(after === undefined ? {} : { after }),
-        ...(limit === undefined ? {} : { limit: numberOf("limit", limit) }),
+        ...(limit === undefined ? {} : { limit: integerField("limit", limit) }),
       });
       return jsonAnswer({ revision, entries: result.entries.map(entryView), more: result.more });
     },
@@ -157,7 +156,7 @@ function keyOf(url: string): string {
 /** `?revision=` and `?stale`, as fields of a request. */
 function readingOf({ revision, stale }: Readonly<Record<string, string | undefined>>): ReadRequest {
   return {
-    ...(revision === undefined ? {} : { revision: numberOf("revision", revision) }),
+    ...(revision === undefined ? {} : { revision: integerField("revision", revision) }),
     ...(booleanField("stale", stale) ? { stale: true } : {}),
   };
 }
@@ -179,7 +178,7 @@ function expectedBy(headers: Headers): { revision: number } | { absent: true } |
 /** The revision of an `ETag`; a proxy that compresses answers has made a weak one of it. */
 function revisionIn(tag: string | null | undefined): number | undefined {
   const [, revision] = /^(?:W\/)?"?(\d{1,16})"?$/.exec(tag ?? "") ?? [];
-  return revision === undefined ? undefined : numberOf("revision", revision);
+  return revision === undefined ? undefined : integerField("revision", revision);
 }
 
 /** How long `?wait=` says that a change may take to come; 0: nobody waits. */
@@ -203,13 +202,4 @@ async function changeOf(
   const body: Json = { op: "watch", key, fromRevision, waitMs };
   const wait = { service: KEY_VALUE_SERVICE, body, timeoutMs: timeoutMs + waitMs, signal };
   await client.call(wait);
-}
-
-function numberOf(name: string, text: string): number {
-  const number = /^\d{1,16}$/.test(text) ? Number(text) : NaN;
-  if (isInteger(number, 0)) return number;
-  throw new ClusterError(
-    "BAD_REQUEST",
-    `Invalid ${name} "${text.slice(0, 40)}": expected a number`,
-  );
 }

@@ -32,7 +32,10 @@ export function unroutedAnswer({ routes }: Hono<WithCaller>, request: Request): 
 }
 
 function isAt(pattern: string, path: string): boolean {
-  return pattern.endsWith("/*") ? path.startsWith(pattern.slice(0, -1)) : path === pattern;
+  if (pattern.endsWith("/*")) return path.startsWith(pattern.slice(0, -1));
+  const [wanted, given] = [pattern.split("/"), path.split("/")];
+  return wanted.length === given.length &&
+    wanted.every((part, at) => part.startsWith(":") ? given[at] !== "" : part === given[at]);
 }
 
 function refused(status: number, message: string, headers?: Readonly<Record<string, string>>) {

@@ -16,12 +16,13 @@
  * | `GET /api/v1/members`, `/status`, `/why/NODE`, `/services[/NAME]`, `/programs`, `/locks`, `/events?since=ID` | what the commands print with `--json` |
  * | `GET /api/v1/stream` | `members`, `event` and `numbers`, as they come; `Last-Event-ID` resumes |
  * | `GET`, `PUT`, `DELETE /api/v1/kv/KEY`, `GET /api/v1/kv?prefix=` | the shared state; `If-Match: REVISION`; `?wait=` for a change |
+ * | `/api/v1/queues/…`, `/schedules/…` | queues, jobs and schedules |
  * | `POST /api/v1/call/SERVICE` | a call: body in, body out; with `?stream=true`, chunks |
  *
  * | owns                                                    | file                            |
  * |---------------------------------------------------------|---------------------------------|
  * | the part of a node, and where it listens                | `http_part.ts`                  |
- * | the routes                                              | `gateway.ts`, `view_routes.ts`, `key_routes.ts` |
+ * | the routes                                              | `gateway.ts`, `view_routes.ts`, `key_routes.ts`, `queue_routes.ts` |
  * | which requests other sites made                         | `request_guard.ts`              |
  * | who asks, and the link to the node that has the rights of that | `client_pool.ts`                |
  * | paths and methods that no route takes                   | `known_routes.ts`               |

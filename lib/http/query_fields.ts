@@ -1,5 +1,5 @@
 import type { MiddlewareHandler } from "npm:hono@5.0.3";
-import { ClusterError, nearestOf } from "../core/mod.ts";
+import { ClusterError, isInteger, nearestOf } from "../core/mod.ts";
 import { quoted } from "./request_guard.ts";
 
 /** Characters of a field's name that are compared with the known ones. */
@@ -40,6 +40,20 @@ export function booleanField(name: string, value: string | undefined): boolean {
   if (value === undefined || /^(?:false|0|no|off)$/i.test(value)) return false;
   if (/^(?:true|1|yes|on|)$/i.test(value)) return true;
   throw new ClusterError("BAD_REQUEST", `?${name} is true or false, not ${quoted(value)}`);
+}
+
+/**
+ * Reads an integer that is not negative.
+ *
+ * @throws {ClusterError} `BAD_REQUEST` for anything else.
+ */
+export function integerField(name: string, text: string): number {
+  const number = /^\d{1,16}$/.test(text) ? Number(text) : NaN;
+  if (isInteger(number, 0)) return number;
+  throw new ClusterError(
+    "BAD_REQUEST",
+    `Invalid ${name} "${text.slice(0, 40)}": expected a number`,
+  );
 }
 
 /** What is wrong with the fields of a query, where those are known. */

@@ -1,4 +1,4 @@
-import { LEASE_MIN_MS, type Millis } from "../../../core/mod.ts";
+import { LEASE_MIN_MS, messageOf, type Millis, parsePeriod as parse } from "../../../core/mod.ts";
 import {
   DEFAULT_QUEUE_OPTIONS,
   MAX_DELAY_MS,
@@ -9,7 +9,7 @@ import {
 import { integerOf } from "../../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../../arguments/flags.ts";
 import { UsageError } from "../../exit_code.ts";
-import { formatBytes, parseDuration } from "../../terminal/mod.ts";
+import { formatBytes } from "../../terminal/mod.ts";
 
 const UNITS = [["d", 86_400_000], ["h", 3_600_000], ["m", 60_000], ["s", 1_000], [
   "ms",
@@ -30,8 +30,11 @@ export function periodText(durationMs: Millis): string {
 }
 
 function parsePeriod(text: string): Millis {
-  if (/^0(ms|[smhd])?$/.test(text)) return 0;
-  return parseDuration(text.replace(/^(\d+(?:\.\d+)?)d(?=\d|$)/, (_, days) => `${days * 24}h`));
+  try {
+    return parse(text);
+  } catch (error) {
+    throw new UsageError(messageOf(error));
+  }
 }
 
 /** The duration of a flag, which may be zero or in days. */

@@ -1,0 +1,94 @@
+import { assertEquals, assertMatch } from "@std/assert";
+import { tokenFor } from "../clients/secured_node.ts";
+import { LocalCluster } from "../support/local_cluster.ts";
+
+Deno.test("queues, jobs and schedules work over HTTP", async (t) => {
+  let url = "";
+  await using cluster = new LocalCluster();
+  const node = await cluster.found({
+    secure: true,
+    http: 0,
+    onTokens() {},
+    onEvent(event) {
+      if (event.event === "page") url = event.url;
+    },
+  });
+  const admin = await tokenFor(node, "admin");
+  const traceparent = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`;
+
+  async function send(status: number, line: string, body?: unknown, token = admin) {
+    const [method = "", path] = line.split(" ");
+    const response = await fetch(`${url}api/v1/${path}`, {
+      method,
+      headers: {
+        authorization: `Bearer ${token}`,
+        "content-type": "application/json",
+        traceparent,
+      },
+      body: JSON.stringify(body),
+    });
+    const text = await response.text();
+    assertEquals(response.status, status, `${line}: ${text}`);
+    return JSON.parse(text);
+  }
+
+  await t.step("a job is enqueued once, consumed, and its result awaited", async () => {
+    await send(200, "PUT queues/mail");
+    const { id } = await send(201, "POST queues/mail/jobs?id=a%2Fb&key=k&priority=3&ttl=1d", [1]);
+    assertEquals(await send(200, "POST queues/mail/jobs?id=a/b", 2), { id, duplicate: true });
+    const job = await send(200, `GET queues/mail/jobs/${id}`);
+    assertEquals([job.body, job.key, job.priority, job.traceparent], [[1], "k", 3, traceparent]);
+    const finished = send(200, `GET queues/mail/jobs/${id}/result?wait=1m`);
+    const { consumer } = await send(200, "POST queues/mail/open");
+    const { jobs } = await send(200, "POST queues/mail/take", { consumer, cursor: 0, max: 1 });
+    const settle = [{ token: jobs[0].token, action: "done", result: "sent" }];
+    assertEquals(await send(200, "POST queues/mail/settle", { settle }), { refused: {} });
+    assertEquals((await finished).result, "sent");
+  });
+
+  await t.step("jobs are paged, cancelled, retried and moved", async () => {
+    await send(200, "POST queues/mail/put", { jobs: [{ body: 1 }, { body: 2 }] });
+    const { next } = await send(200, "GET queues/mail/jobs?limit=1");
+    const { jobs: [{ id, body }] } = await send(200, `GET queues/mail/jobs?after=${next}`);
+    assertEquals([body, (await send(200, `DELETE queues/mail/jobs/${id}`)).state], [
+      2,
+      "cancelled",
+    ]);
+    await send(201, "POST queues/mail/jobs?delay=90d", null);
+    assertEquals((await send(200, "POST queues/mail/retry", { state: "delayed" })).count, 1);
+    await send(200, "PUT queues/a%3Ab", { attempts: 1 });
+    await send(200, "POST queues/mail/move", { state: "ready", to: "a:b" });
+    assertEquals((await send(200, "PATCH queues/a:b", { attempts: 2 })).options.attempts, 2);
+    await send(409, "DELETE queues/a:b?force=false");
+    assertEquals(await send(200, "DELETE queues/a:b?force"), { count: 2 });
+  });
+
+  await t.step("bad requests and missing rights change nothing", async () => {
+    for (
+      const query of ["dealy=1s", "delay=soon", "priority=10", "priority=", "id=", "at=1&delay=1s"]
+    ) {
+      await send(400, `POST queues/mail/jobs?${query}`, 1);
+    }
+    await send(400, "POST queues/mail/jobs");
+    await send(413, "POST queues/mail/jobs", "x".repeat(600_000));
+    for (const body of [{ op: "delete" }, { queue: "other" }, []]) {
+      await send(400, "POST queues/mail/pause", body);
+    }
+    assertMatch((await send(404, "POST queues/mial/jobs", 1)).message, /"mail"/);
+    assertMatch((await send(405, "GET queues/mail/pause")).message, /takes POST/);
+    await send(401, "GET queues", undefined, "");
+    await send(403, "POST queues/mail/pause", {}, await tokenFor(node));
+    const { queues: [mail] } = await send(200, "GET queues");
+    assertEquals([mail.paused, mail.counts.ready], [false, 0]);
+  });
+
+  await t.step("a schedule is set, run and removed", async () => {
+    await send(200, "PUT schedules/daily", { queue: "mail", everyMs: 86_400_000, body: 7 });
+    const { id } = await send(200, "POST schedules/daily/run");
+    assertEquals((await send(200, `GET queues/mail/jobs/${id}`)).body, 7);
+    await send(200, "POST schedules/daily/pause");
+    assertEquals((await send(200, "GET schedules")).schedules[0].paused, true);
+    await send(200, "DELETE schedules/daily");
+    await send(404, "GET schedules/daily");
+  });
+});
