@@ -1,6 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { ClusterError, connect, type Job, type Json, type QueueOptions } from "../../lib/mod.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { OtelCollector } from "../tracing/otel_collector.ts";
 
 const aborted = ({ signal }: Job) =>
   new Promise<void>((resolve) => signal.aborted ? resolve() : signal.onabort = () => resolve());
@@ -127,3 +128,19 @@ for (const where of ["node", "client"]) {
     });
   });
 }
+
+Deno.test("one trace leads from a put to the service that runs the job", async () => {
+  await using collector = new OtelCollector();
+  await using cluster = new LocalCluster();
+  const node = await cluster.found({ trace: `${collector.url},1` });
+  node.handle("send", (_body, { trace }) => trace);
+  const queue = node.queue("mail");
+  await queue.create({ to: "send" });
+  const { id } = await queue.put(null);
+  assertEquals(await queue.result(id), id);
+  await node.leave();
+  const [put, run, serve] = ["enqueue mail", "run mail", "serve send"].map((name) =>
+    collector.named(name)[0]!
+  );
+  assertEquals([run!.parentSpanId, serve!.parentSpanId], [put!.spanId, run!.spanId]);
+});
