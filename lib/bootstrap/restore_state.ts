@@ -94,7 +94,7 @@ export class Restore {
       const lowest = timely(this.#ports.clock.wallTime(), RESTORED_REVISIONS_PER_S);
       this.#reader.take({ ...chunk, revision: Math.max(this.#backupRevision, lowest) });
     } else this.#reader.take(chunk);
-    const blobs = this.#reader.blobs.unsaved();
+    const blobs = [...this.#reader.blobs.unsaved()];
     if (blobs.length > 0) this.#store.blobs.put(blobs);
     this.#reader.blobs.markSaved(blobs);
   }

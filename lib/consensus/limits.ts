@@ -88,3 +88,8 @@ export const RECLAIM_PAUSE_FACTOR = 4;
 export const SNAPSHOT_TURN_MS = 20;
 /** Chunks of a snapshot that are sent without an answer: 2 MiB, to keep up with new writes. */
 export const SNAPSHOT_CHUNKS_IN_FLIGHT = 8;
+/**
+ * Bytes of new blobs, and of the log that holds them too, that a durable node keeps in memory: most
+ * jobs finish within it, and the garbage collector lets the heap grow to four times what is live.
+ */
+export const RECENT_BLOB_BYTES = 8_388_608;

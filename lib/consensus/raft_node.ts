@@ -25,6 +25,7 @@ import {
   type Entry,
   type Proposal,
   type Restored,
+  type SnapshotMeta,
   TRAILING_ENTRIES,
 } from "./raft/mod.ts";
 import type { MachineReader, ReplicatedMachine } from "./replicated_machine.ts";
@@ -34,7 +35,7 @@ import { checkCommandFits } from "./command_fit.ts";
 import type { LeaderInfo, LeaderReason } from "./leader_info.ts";
 import type { ReceivedSnapshot } from "./snapshot_transfer.ts";
 import { receiveBlobs } from "./blob_transfer.ts";
-import { RECLAIM_PAUSE_FACTOR, SPACE_CHECK_BYTES } from "./limits.ts";
+import { RECENT_BLOB_BYTES, RECLAIM_PAUSE_FACTOR, SPACE_CHECK_BYTES } from "./limits.ts";
 import { Readiness } from "./readiness.ts";
 import { Snapshots } from "./snapshots.ts";
 
@@ -77,7 +78,8 @@ export class RaftNode {
   /** Messages of this turn, in the order in which they came. */
   #messages: Extract<ConsensusInput, { type: "message" }>[] = [];
   #applied = 0;
-  #isTakingSnapshot = false;
+  /** The index of the snapshot that is being taken. */
+  #taking: number | undefined;
   /** A snapshot that only frees space needs a later index and time than these. */
   #reclaimAfter = { index: 0, time: 0 };
   #wasLeader = false;
@@ -296,7 +298,7 @@ export class RaftNode {
   /** Takes a snapshot early, so that the log and dropped blobs can be deleted. */
   reclaimSpace(): void {
     const { index, time } = this.#reclaimAfter;
-    if (this.#isStopped || this.#isTakingSnapshot || this.#applied <= index) return;
+    if (this.#isStopped || this.#taking !== undefined || this.#applied <= index) return;
     const { entries = 0, bytes = 0 } = this.#running?.consensus.sinceSnapshot ?? {};
     const hasGarbage = bytes >= SPACE_CHECK_BYTES ||
       this.#snapshots.blobs.count > (this.machine.blobs?.savedCount ?? 0);
@@ -364,7 +366,7 @@ export class RaftNode {
       case "compact":
         return this.#snapshots.accept(effect.snapshot);
       case "send-snapshot":
-        return void this.#stepAfter(this.#snapshots.send(effect.to, effect.term, effect.snapshot));
+        return void this.#stepAfter(this.#sendSnapshot(effect.to, effect.term, effect.snapshot));
       case "role":
         return this.#roleChanged(effect.term, effect.leader, effect.reason);
       case "config": {
@@ -408,21 +410,43 @@ export class RaftNode {
   #housekeep(isReconfigured: boolean): void {
     if (this.#isStopped) return;
     const since = this.#running?.consensus.sinceSnapshot;
-    const isDue = since !== undefined && !this.#isTakingSnapshot &&
+    const isDue = since !== undefined && this.#taking === undefined &&
       this.#snapshots.isDue(since, this.machine);
     if (isDue) void this.#takeSnapshot();
     this.onApplied.emit();
     if (isReconfigured) this.onReconfigured.emit();
+    this.#limitMemory();
+  }
+
+  /** Keeps a growing backlog out of memory between snapshots, which cost as much as its index. */
+  #limitMemory(): void {
+    const { blobs } = this.machine;
+    if (blobs === undefined || blobs.unsavedBytes <= RECENT_BLOB_BYTES) return;
+    if (this.#isStopped || !this.#context.store.isDurable) return;
+    try {
+      this.#snapshots.spill(blobs);
+    } catch (error) {
+      return this.#failed(error);
+    }
+    this.step({ type: "trim-log", keepBytes: RECENT_BLOB_BYTES, taking: this.#taking });
+  }
+
+  #sendSnapshot(to: NodeId, term: number, snapshot: SnapshotMeta): Promise<ConsensusInput> {
+    const isContinued = snapshot.index >= this.status().firstIndex - 1;
+    if (isContinued) return this.#snapshots.send(to, term, snapshot);
+    // The log was trimmed past it. The leader asks again, and trims no more while the node lags.
+    if (this.#taking === undefined) void this.#takeSnapshot();
+    return Promise.resolve({ type: "snapshot-failed", to });
   }
 
   async #takeSnapshot(): Promise<void> {
     const { clock } = this.#context.ports;
     const [index, startedAt] = [this.#applied, clock.now()];
-    this.#isTakingSnapshot = true;
+    this.#taking = index;
     await this.#stepAfter(this.#snapshots.take(index, this.machine));
     const time = clock.now() + RECLAIM_PAUSE_FACTOR * (clock.now() - startedAt);
     this.#reclaimAfter = { index, time };
-    this.#isTakingSnapshot = false;
+    this.#taking = undefined;
   }
 
   /** Hands the consensus machine what comes of the disk; one that fails ends the node. */

@@ -73,8 +73,8 @@ export interface MachineBlobs {
   source: { read(id: number): string } | undefined;
   /** The ids that exist now. */
   live(): BlobSet;
-  /** Those in memory. */
-  unsaved(): StoredBlob[];
+  /** Those in memory, oldest first. */
+  unsaved(): Iterable<StoredBlob>;
   /** Frees the memory of blobs that `source` has now. */
   markSaved(blobs: readonly StoredBlob[]): void;
 }

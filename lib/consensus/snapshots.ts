@@ -26,7 +26,7 @@ import {
   sendSnapshot,
   SNAPSHOT_SERVICE,
 } from "./snapshot_transfer.ts";
-import type { MachineReader, ReplicatedMachine } from "./replicated_machine.ts";
+import type { MachineBlobs, MachineReader, ReplicatedMachine } from "./replicated_machine.ts";
 import { batches, lostBlob, StoredBlobs, writeCost } from "./stored_blobs.ts";
 
 /** The snapshots of what a node applied: taken, adopted, sent to others and received from them. */
@@ -153,7 +153,7 @@ export class Snapshots {
     const chunks = machine.snapshot();
     const live = blobs?.live();
     // The log that this snapshot replaces is the only durable copy of these blobs.
-    for (const batch of batches(blobs?.unsaved() ?? [], BLOB_WRITE_BYTES, writeCost)) {
+    for (const batch of batches([...blobs?.unsaved() ?? []], BLOB_WRITE_BYTES, writeCost)) {
       await sleep(this.#clock, 0, signal);
       if (signal.aborted) return undefined;
       this.blobs.put(batch);
@@ -163,6 +163,13 @@ export class Snapshots {
     this.#written = live;
     // Whatever was applied meanwhile: the index says which state is on disk.
     return { type: "snapshot-taken", index, sending: [...this.#sending.values()] };
+  }
+
+  /** Moves the oldest blobs from memory to the store, ahead of the next snapshot. */
+  spill(blobs: MachineBlobs): void {
+    const [batch = []] = batches(blobs.unsaved(), BLOB_WRITE_BYTES, writeCost);
+    this.blobs.put(batch);
+    blobs.markSaved(batch);
   }
 
   /**

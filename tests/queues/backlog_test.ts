@@ -6,18 +6,18 @@ import { openDataFolder } from "../../lib/io/disk/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { type Node, startNode } from "../../lib/node/mod.ts";
 import { proveBacklog } from "../../scripts/prove/backlog.ts";
-import type { Launcher } from "../../scripts/prove/durable_cluster.ts";
+import { DurableCluster, type Launcher } from "../../scripts/prove/durable_cluster.ts";
 import { run } from "../cli/harness.ts";
 import { eventually } from "../support/eventually.ts";
 import { NO_FULL_DISK, onSmallDisk } from "../support/full_disk.ts";
 import { KillablePorts } from "../support/killable_ports.ts";
 import { KillableStore } from "../support/killable_store.ts";
 
-/** Nodes in this process that take a snapshot every few entries, so that bodies reach the disk. */
-const IN_PROCESS: Launcher = {
+/** Nodes in this process, which take a snapshot after so many entries. */
+const inProcess = (snapshotEntries: number): Launcher => ({
   async start({ name, directory, port, address }, join) {
     const ports = new KillablePorts();
-    const store = new KillableStore(await openDataFolder(directory), 4);
+    const store = new KillableStore(await openDataFolder(directory), snapshotEntries);
     const { clock, network, random, ids } = ports;
     const where = join === address
       ? { join: [], makeMasterOnError: true }
@@ -40,14 +40,47 @@ const IN_PROCESS: Launcher = {
     const { code, err } = await run(args);
     assertEquals(code, 0, err);
   },
-};
+});
 
 Deno.test({
   name: "a backlog survives a restart, a new voter and a restore, and its space is reused",
   ignore: Deno.build.os !== "linux",
   async fn() {
-    await proveBacklog(IN_PROCESS, { jobs: 4_000, cycles: 100, slackBytes: 4e6, print: () => {} });
+    await proveBacklog(inProcess(4), {
+      jobs: 4_000,
+      cycles: 100,
+      slackBytes: 4e6,
+      print: () => {},
+    });
   },
+});
+
+Deno.test("bodies that left memory before any snapshot survive a crash and reach new voters", async () => {
+  await using cluster = new DurableCluster(inProcess(Infinity));
+  const first = cluster.place("first");
+  const bodies = Array.from({ length: 30 }, (_, at) => `${at}`.padEnd(400_000));
+  const ids = [];
+  for (const some of [bodies.slice(0, 25), bodies.slice(25)]) {
+    await cluster.kill(first);
+    await cluster.start(first);
+    await using client = await cluster.connect();
+    await client.queue("large").create();
+    for (const body of some) ids.push((await client.queue("large").put(body)).id);
+  }
+  for (const name of ["second", "third"]) await cluster.start(cluster.place(name));
+  await cluster.allVote();
+  await using client = await cluster.connect(cluster.places.slice(1));
+  // Commits the new configuration, before the first node goes.
+  await client.kv.put("barrier", 0);
+  await cluster.kill(first);
+  for (const [at, id] of ids.entries()) {
+    assert((await client.queue("large").job(id)).body === bodies[at]);
+  }
+
+  const store = await openDataFolder(first.directory);
+  const hasSnapshot = store.latestSnapshot() !== undefined;
+  store.close();
+  assert(hasSnapshot, "the trimmed log called for a snapshot");
 });
 
 function start(name: string, store: Store, through?: Node): Promise<Node> {

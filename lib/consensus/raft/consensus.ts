@@ -146,6 +146,10 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
           ...input.sending ?? [],
           ...leadership?.followerPositions() ?? [],
         ]);
+      case "trim-log": {
+        const matches = Object.values(leadership?.progress ?? {}).map(({ match }) => match);
+        return this.#replica.trim(input.keepBytes, matches, input.taking);
+      }
       case "snapshot-sent":
         return leadership?.snapshotSent(input.to, input.index);
       case "snapshot-failed":

@@ -71,6 +71,13 @@ export type ConsensusInput =
     /** The indexes of older snapshots in transit: their receivers need the log from there. */
     sending?: readonly Index[];
   }
+  /**
+   * Frees applied entries that no follower needs from memory, but for the last `keepBytes`. The
+   * disk keeps them. The log may then start after the snapshot, which is of no use to a follower:
+   * the shell answers `send-snapshot` with `snapshot-failed` until it has taken a newer one.
+   * `taking` is the index of a snapshot in progress.
+   */
+  | { type: "trim-log"; keepBytes: number; taking?: Index | undefined }
   /** The whole snapshot that `send-snapshot` asked for, or a later one, is over there. */
   | { type: "snapshot-sent"; to: NodeId; index: Index }
   /** It could not be sent. */

@@ -29,6 +29,13 @@ import { RULES, type Rules } from "./rules.ts";
  */
 const EVEN_JITTER = 0.2;
 
+/** Where a snapshot stands in the log, and how much of `appliedBytes` it covers. */
+interface SnapshotPoint {
+  readonly index: Index;
+  readonly term: Term | undefined;
+  readonly bytes: number;
+}
+
 const NO_ENTRIES: Entry[] = [];
 
 /**
@@ -105,6 +112,8 @@ export class Replica {
   #isBaseDirty = false;
   /** The last entry that the disk has as the log has it, counting the effects of earlier turns. */
   #durableIndex: Index;
+  /** What the snapshot in progress needs to know of entries that may be trimmed meanwhile. */
+  #taking: SnapshotPoint | undefined;
   #truncateFrom: Index | undefined;
   /** What was told of the role last. */
   #shown: { role: Role; term: Term; leader: NodeId | undefined } | undefined;
@@ -296,12 +305,12 @@ export class Replica {
    * within bounds, or under load they would need one snapshot after another.
    */
   compact(index: Index, positions: readonly Index[] = []): void {
-    const term = this.log.termAt(index);
+    const { term, bytes } = this.#snapshotPoint(index);
     if (index > this.commitIndex || index <= (this.snapshot?.index ?? 0) || term === undefined) {
       return;
     }
     this.snapshot = { index, term, config: this.configs.at(index).config };
-    this.appliedBytes = this.log.bytesBetween(index + 1, this.commitIndex);
+    this.appliedBytes -= bytes;
     const bounds = { entries: this.#trailingEntries, bytes: TRAILING_BYTES };
     const catchUp = { entries: CATCH_UP_ENTRIES, bytes: CATCH_UP_BYTES };
     const oldest = this.log.startOfTail(index, catchUp) - 1;
@@ -312,6 +321,20 @@ export class Replica {
     this.log.compactThrough(through);
     this.configs.compactThrough(through);
     this.emit({ type: "compact", through, snapshot: this.snapshot });
+  }
+
+  /** Frees applied, durable entries from memory, up to the followers' positions at most. */
+  trim(keepBytes: number, positions: readonly Index[], taking?: Index): void {
+    if (taking !== undefined) this.#taking = this.#snapshotPoint(taking);
+    const last = Math.min(this.commitIndex, this.#durableIndex);
+    const tail = this.log.startOfTail(last, { entries: Infinity, bytes: keepBytes });
+    this.log.compactThrough(Math.min(tail - 1, ...positions));
+  }
+
+  #snapshotPoint(index: Index): SnapshotPoint {
+    if (this.#taking?.index === index) return this.#taking;
+    const bytes = this.appliedBytes - this.log.bytesBetween(index + 1, this.commitIndex);
+    return { index, term: this.log.termAt(index), bytes };
   }
 
   /** Starts again behind a leader's snapshot. */

@@ -21,8 +21,8 @@ import {
  * Immutable strings, such as job bodies, that a table refers to by id.
  *
  * The replicated state is only which ids exist. A new blob stays in memory, and is durable because
- * its command is in the log. Before a snapshot replaces that log, the node moves the blobs that
- * still exist to its store: one that was dropped by then is never written there.
+ * its command is in the log. The node moves it to its store when many have piled up, and before a
+ * snapshot replaces that log. One that is dropped sooner is never written there.
  */
 export class Blobs {
   readonly #live = new IdSet();
@@ -85,10 +85,8 @@ export class Blobs {
   }
 
   /** The blobs that are held here, by ascending id. */
-  unsaved(): StoredBlob[] {
-    const blobs: StoredBlob[] = [];
-    this.#unsaved.forEach((text, id) => blobs.push([id, text]));
-    return blobs;
+  unsaved(): Iterable<StoredBlob> {
+    return this.#unsaved.entries();
   }
 
   /** Frees the memory of blobs that `source` has now. */
@@ -111,7 +109,7 @@ export class Blobs {
       { type: "blob-ids", count: pages.length, items: pageItems(pages) },
     ];
     if (!hasTexts) return sections;
-    return [...sections, { type: "blobs", count, items: this.#items(live, this.unsaved()) }];
+    return [...sections, { type: "blobs", count, items: this.#items(live, [...this.#unsaved]) }];
   }
 
   /** Loads items of a snapshot. Returns false if their section is not about blobs. */

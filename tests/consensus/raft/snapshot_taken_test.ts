@@ -137,3 +137,27 @@ Deno.test("the log is kept for a snapshot in transit and for a follower that is 
   write(cluster, leader, 8);
   assertEquals(taken(cluster, leader, status().appliedIndex)?.through, index);
 });
+
+Deno.test("a leader trims no entry that a follower lacks, however long that is away", () => {
+  const { cluster, leader } = working();
+  const { appliedIndex: index } = leader.machine.status();
+  cluster.isolate(THREE.find((id) => id !== leader.id) as string);
+  write(cluster, leader, 8);
+  cluster.run(5_000);
+  cluster.give(leader.id, { type: "trim-log", keepBytes: 0 });
+  assertEquals(leader.machine.status().firstIndex, index + 1);
+});
+
+Deno.test("trimming past a snapshot in progress does not change that snapshot", () => {
+  const [plain, trimmed] = [Infinity, 0].map((keepBytes) => {
+    const { cluster, leader } = working();
+    const { appliedIndex: taking } = leader.machine.status();
+    for (let round = 0; round < 2; round++) {
+      write(cluster, leader, 8);
+      cluster.give(leader.id, { type: "trim-log", keepBytes, taking });
+    }
+    assertEquals(leader.machine.status().firstIndex > taking + 8, keepBytes === 0);
+    return [taken(cluster, leader, taking)!.snapshot, leader.machine.sinceSnapshot];
+  });
+  assertEquals(trimmed, plain);
+});
