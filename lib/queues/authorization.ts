@@ -39,7 +39,7 @@ export function needsOfQueueRequest(request: QueueRequest): readonly Need[] {
     case "alter": {
       const to = request.options?.to;
       return typeof to === "string"
-        ? [...OPERATE_NEEDS, { action: "call", name: to }]
+        ? [...OPERATE_NEEDS, consume, { action: "call", name: to }]
         : OPERATE_NEEDS;
     }
     case "move":

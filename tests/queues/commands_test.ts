@@ -89,6 +89,17 @@ Deno.test("queue and schedule commands on a secured cluster", async (t) => {
     });
   });
 
+  await t.step("--to gives a queue's jobs only to a definer that may consume them", async () => {
+    await ok("role router call:mine");
+    const router = await ok("token create --role operator --role router");
+    assertMatch((await as(router, "queue alter mail --to mine")).err, /consume mail/);
+    await ok("role router call:mine consume:mail");
+    await cluster.pass(1_500);
+    assertEquals((await as(router, "queue alter mail --to mine")).code, 0);
+    await ok("role router call:mine");
+    assertMatch((await json("queue show mail")).problem, /consume:mail/);
+  });
+
   await t.step("a schedule and --to stop when their definer's token is revoked", async () => {
     const join = await ok("token create --join");
     const server = cluster.start(

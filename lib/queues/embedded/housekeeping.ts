@@ -25,6 +25,8 @@ export class Housekeeping {
   readonly #term: MasterTerm;
   /** The queues, consumers and schedules that have a command in flight, or pause after one. */
   readonly #busy = new Set<object>();
+  /** The latest task of each subject that waits its turn, in order of arrival: none starves. */
+  readonly #waiting = new Map<object, () => Promise<unknown>>();
   #tasks = 0;
   #timer: Timer | undefined;
   #reviewAt: Millis = Infinity;
@@ -120,11 +122,26 @@ export class Housekeeping {
 
   /** Runs a task unless its subject has one. A later review repeats one that failed. */
   #start(subject: object, task: () => Promise<unknown>): void {
-    if (this.#busy.has(subject) || this.#tasks >= MAX_TASKS) return;
+    if (!this.#busy.has(subject)) this.#waiting.set(subject, task);
+    this.#runWaiting();
+  }
+
+  #runWaiting(): void {
+    for (const [subject, task] of this.#waiting) {
+      if (this.#tasks >= MAX_TASKS || this.#term.signal.aborted) return;
+      this.#waiting.delete(subject);
+      this.#run(subject, task);
+    }
+  }
+
+  #run(subject: object, task: () => Promise<unknown>): void {
     const { signal, context: { node } } = this.#term;
     this.#busy.add(subject);
     this.#tasks++;
-    task().finally(() => this.#tasks--).catch(async (error) => {
+    task().finally(() => {
+      this.#tasks--;
+      this.#runWaiting();
+    }).catch(async (error) => {
       if (error instanceof ClusterError && (error.retryable || error.code === "QUEUE_NOT_FOUND")) {
         return;
       }

@@ -115,7 +115,7 @@ export async function executeOnMaster(
 export function describeQueue(term: MasterTerm, queue: StoredQueue): QueueInfo {
   const { counts } = term.context.consensus;
   const info = queueInfo(queue, term.clocks.stamp().now, (counts?.disks ?? 0) > 0);
-  const problem = term.objection(queue.record.definer, "call", queue.record.options.to);
+  const problem = term.serviceObjection(queue, queue.record.options.to);
   return problem === undefined ? info : { ...info, problem };
 }
 
@@ -182,11 +182,9 @@ async function take(
   const { cursor, settle = [] } = request;
   if (!catalog.queues.has(request.queue)) await term.confirm();
   const queue = orThrow(catalog.queue(request.queue));
-  const { definer, options: { runTimeoutMs } } = queue.record;
+  const { runTimeoutMs } = queue.record.options;
   const consumer = queue.deliveries.consumer(request.consumer, caller.principal);
-  const max = term.objection(definer, "call", consumer?.service ?? null) === undefined
-    ? request.max
-    : 0;
+  const max = term.serviceObjection(queue, consumer?.service) === undefined ? request.max : 0;
   const polls = term.pollsOf(queue);
   if (settle.length > 0 || consumer === undefined) polls.claimed += max;
   else {
@@ -201,8 +199,7 @@ async function take(
   }
   try {
     // The right may have been revoked during the wait.
-    const isAllowed =
-      term.objection(queue.record.definer, "call", consumer?.service ?? null) === undefined;
+    const isAllowed = term.serviceObjection(queue, consumer?.service) === undefined;
     const fields = {
       queue: request.queue,
       consumer: request.consumer,

@@ -88,10 +88,17 @@ export class MasterTerm {
     return this.polls.get(queue) as LongPolls;
   }
 
+  /** Why a queue may not feed a service now; `undefined` if it may, or there is no service. */
+  serviceObjection({ record }: StoredQueue, service: string | null = null): string | undefined {
+    if (service === null) return undefined;
+    return this.objection(record.definer, "call", service) ??
+      this.objection(record.definer, "consume", record.name);
+  }
+
   /** Why work that a principal defined may not run now; `undefined` if it may. */
   objection(
     definer: string | null,
-    action: "enqueue" | "call",
+    action: Need["action"],
     name: string | null,
   ): string | undefined {
     if (definer === null || name === null || this.context.allows(definer, { action, name })) {

@@ -5,6 +5,9 @@ import type { Catalog, ScheduleRecord } from "./catalog.ts";
 import type { Stamp, Stamped } from "./commands.ts";
 import { isActive } from "./job_index.ts";
 
+/** A last run further ahead than this came from a wrong clock, not from skew between masters. */
+const MAX_SKEW_MS = 60_000;
+
 /** Creates or replaces a schedule. It keeps its history, and `next` unless its timing changes. */
 export function setSchedule(catalog: Catalog, command: Stamped<"schedule-set">): object {
   const { name, options, principal: definer = null } = command;
@@ -43,15 +46,19 @@ export function pauseSchedule(catalog: Catalog, { name }: { name: string }): obj
 /** Restarts a schedule at the occurrence that the master computed for its revision. */
 export function resumeSchedule(
   catalog: Catalog,
-  { name, revision, next }: Stamped<"schedule-resume">,
+  { name, revision, next: computed, now }: Stamped<"schedule-resume">,
 ): object {
   const schedule = catalog.schedule(name);
   if (schedule instanceof CommandError) return schedule;
   if (schedule.revision !== revision) {
     return new CommandError("UNAVAILABLE", `Schedule "${name}" has just changed; try again`);
   }
+  const { paused, next: due, lastRun: { at: ranAt } = { at: -Infinity } } = schedule.info;
+  // That occurrence may have fired since it was computed, or by a clock that was slightly ahead.
+  const next = computed !== null && computed <= ranAt && ranAt <= now + MAX_SKEW_MS
+    ? due
+    : computed;
   // A running schedule is only ever brought forward, so that it loses no run that is due.
-  const { paused, next: due } = schedule.info;
   if (!paused && due !== null && due <= (next ?? Infinity)) return schedule.info;
   return update(catalog, { ...schedule, revision: catalog.record.next++ }, { paused: false, next });
 }
@@ -79,9 +86,10 @@ export function fireSchedule(catalog: Catalog, command: Stamped<"schedule-fire">
     update(catalog, current(), { misses: current().info.misses + count, lastMiss: { at, reason } });
   };
   if (missed > 0) miss(missed, due, reason);
-  const isBlocked = schedule.info.overlap === "skip" && hasActiveJob(catalog, schedule.info);
   for (const at of runs) {
-    const job = isBlocked
+    // With `missed: "all"`, the runs that catch up do not block each other.
+    const { info } = schedule.info.missed === "all" ? schedule : current();
+    const job = info.overlap === "skip" && hasActiveJob(catalog, info)
       ? bad("The previous job has not finished")
       : enqueue(catalog, current(), at, command);
     if (job instanceof CommandError) miss(1, at, job.error.message);
