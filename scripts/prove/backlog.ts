@@ -174,6 +174,10 @@ export async function proveBacklog(
   const backup = `${cluster.directory}/backup`;
   await step("Back up", () => launcher.run("backup", backup, "--clusterip", newcomer.address));
   assertEquals((Deno.statSync(backup).mode ?? 0) & 0o777, 0o600);
+  for await (const start of Deno.openSync(backup).readable) {
+    assert(new TextDecoder().decode(start).startsWith('{"type":"muster-backup","format":2,'));
+    break;
+  }
 
   const size = (): number => Deno.statSync(`${master.directory}/muster.db`).size;
   const before = size();

@@ -33,6 +33,7 @@ export function processLauncher(
   main = new URL("../../main.ts", import.meta.url).pathname,
 ): Launcher & AsyncDisposable {
   const processes = new ProcessCluster(main);
+  processes.readyMs = STEP_MS;
   return {
     async start({ name, directory, port, address }, join) {
       const flags = ["--myport", String(port), "--data", directory];

@@ -163,6 +163,8 @@ class ProcessLog {
 
 /** Nodes in processes of their own, on loopback, with the network permission alone. */
 export class ProcessCluster implements AsyncDisposable {
+  /** How long a node may take to start. */
+  readyMs = 60_000;
   readonly #main: string;
   readonly #nodes = new Set<ProcessNode>();
   readonly #children = new Map<Deno.ChildProcess, ProcessLog>();
@@ -198,7 +200,7 @@ export class ProcessCluster implements AsyncDisposable {
     const ready = await log.find(
       `${name} is ready`,
       ({ event }) => event["event"] === "ready",
-      60_000,
+      this.readyMs,
     );
     const node = new ProcessNode(child, log, ready);
     this.#nodes.add(node);
