@@ -53,6 +53,7 @@ import {
   RunningNode,
   startNode,
   startSecuredNode,
+  type TransactionalOptions,
 } from "./node/mod.ts";
 import type { EventListener } from "./wire/mod.ts";
 import type { CommandBody, KeyValue, RequestId } from "./state/access/mod.ts";
@@ -143,6 +144,16 @@ export type {
   ScheduleInfo,
   ScheduleOptions,
 } from "./queues/protocol/mod.ts";
+
+// Distributed transactions.
+export type {
+  DistributedTransaction,
+  TransactionAccess,
+  TransactOptions,
+  TransactResult,
+} from "./transactions/client/mod.ts";
+export type { ParticipantHooks, TransactionalOptions } from "./node/mod.ts";
+export type { SqlResult, SqlSession } from "./core/mod.ts";
 
 // What fails, and how it says so.
 export { ClusterError, CODES };
@@ -269,6 +280,13 @@ export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {
   http?: number | string;
   /** Names under which a proxy may ask for `http`, as `HOST[:PORT]`; others are refused. */
   httpName?: readonly string[];
+  /**
+   * The databases in which this node finishes transactions, and which its handlers can `enlist`:
+   * `postgres://…`, `mysql://…` or `env:VARIABLE`, by name. PostgreSQL needs `--allow-env=PG*`.
+   */
+  resources?: Readonly<Record<string, string>>;
+  /** For development: allows transactions although voters have no `data`. Default: false. */
+  volatileTransactions?: boolean;
   /** Called with every event from the beginning. */
   onEvent?: EventListener;
 }
@@ -290,7 +308,8 @@ export async function join(options: JoinOptions = {}): Promise<Node> {
     );
   }
   const { clusterip, advertise, onEvent, data, secure, token, onTokens, ...others } = options;
-  const { trace, http, httpName = [], state, ...rest } = others;
+  const { trace, http, httpName = [], state, resources, volatileTransactions = false, ...rest } =
+    others;
   const nodeOptions: NodeOptions = { ...rest };
   if (clusterip !== undefined) nodeOptions.join = addressesOf(clusterip);
   if (advertise !== undefined) {
@@ -302,6 +321,9 @@ export async function join(options: JoinOptions = {}): Promise<Node> {
   const further = {
     more: [
       ...trace === undefined ? [] : await tracingOf(trace),
+      ...resources === undefined && !volatileTransactions
+        ? []
+        : [await resourcesOf(resources ?? {}, volatileTransactions)],
       ...http === undefined ? [] : [await httpOf(String(http), httpName)],
     ],
     startEngine: state === undefined ? undefined : await engineFor(state),
@@ -386,6 +408,18 @@ async function tracingOf(text: string): Promise<FurtherPart[]> {
   return tracingParts(plan, read, postJson);
 }
 
+/** What gives a node its databases; loaded only for one that has some. */
+async function resourcesOf(urls: unknown, allowsVolatile: boolean): Promise<FurtherPart> {
+  const { resourcesPart } = await import("./transactions/resources/mod.ts");
+  const { openSqlPool } = await import("./io/databases/mod.ts");
+  const { hideFromPrograms } = await import("./io/processes/mod.ts");
+  const readSecret = (variable: string): string | undefined => {
+    hideFromPrograms(variable);
+    return environmentVariable(variable);
+  };
+  return await resourcesPart(urls, allowsVolatile, readSecret, openSqlPool);
+}
+
 /** What makes a node speak HTTP; loaded only for one that does. */
 async function httpOf(text: string, names: readonly string[]): Promise<FurtherPart> {
   const { HttpPart, readHttpPlan } = await import("./http/mod.ts");
@@ -441,9 +475,9 @@ export async function connect(options: string | ConnectOptions = {}): Promise<Cl
  * @returns resolves when the node stops the worker; the process exits within 500 ms of that.
  * @throws {TypeError} when a handler is not a function, or `serve` was called before.
  */
-export async function serve(handlers: Handlers): Promise<void> {
+export async function serve(handlers: Handlers, options?: TransactionalOptions): Promise<void> {
   const { WorkerStreams } = await import("./io/nodejs/mod.ts");
-  await runWorker(new SystemClock(), new WorkerStreams(), handlers);
+  await runWorker(new SystemClock(), new WorkerStreams(), handlers, options);
 }
 
 /** Reads the members to go through. */

@@ -34,6 +34,8 @@ export interface LeaveParts {
   readonly workers: LeavingWorkers;
   /** The jobs that it runs. */
   readonly queues?: { finishJobs(timeoutMs: Millis): Promise<unknown> | undefined };
+  /** The transactions that its handlers and workers are in. */
+  readonly transactions?: { drain(): Promise<void> | undefined };
   /** The leases and locks that it holds. */
   readonly state: { readonly leases: HeldLeases };
   /** Its vote. */
@@ -128,6 +130,8 @@ export class Leave {
       if (draining !== undefined) await this.#until(boundAt, draining);
     }
     const jobs = this.#below.queues?.finishJobs(this.#boundMs / 2);
+    const branches = this.#below.transactions?.drain();
+    if (branches !== undefined) await this.#until(this.#startedAt + this.#boundMs / 2, branches);
     const underWay = rpc.withdraw();
     const hasCalls = underWay.size > 0;
     connections.sendBye(this.reason, true);

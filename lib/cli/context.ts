@@ -1,4 +1,4 @@
-import type { ChildProgram, FolderWait, Millis, Ports, Store } from "../core/mod.ts";
+import type { ChildProgram, FolderWait, Millis, OpenSqlPool, Ports, Store } from "../core/mod.ts";
 import type { HttpWorld } from "../http/mod.ts";
 import type { SecuredPorts } from "../node/mod.ts";
 import type { ConnectEtcd } from "../etcd/mod.ts";
@@ -61,6 +61,8 @@ export interface CommandContext {
   securedPorts(): Promise<SecuredPorts>;
   /** What asks an etcd; loaded when it is asked for. */
   connectEtcd(): Promise<ConnectEtcd>;
+  /** Opens a database; absent where there are none. */
+  readonly openSqlPool?: OpenSqlPool;
   /** What sends a text to a server that speaks HTTP; loaded when it is asked for. */
   postJson(): Promise<PostJson>;
   /**

@@ -35,6 +35,14 @@ import { FailoverClient } from "./failover_client.ts";
 import { ClientEngine } from "./client_engine.ts";
 import { type Handlers, type Offer, type OfferOptions, StandingOffer } from "./serving/mod.ts";
 import { openStream, type Stream } from "../streams/mod.ts";
+import {
+  type DistributedTransaction,
+  Initiator,
+  type TransactionAccess,
+  type TransactOptions,
+  type TransactResult,
+} from "../transactions/client/mod.ts";
+import { remoteTransactions } from "./remote_transactions.ts";
 
 /** Milliseconds for which one member may be silent before another is asked. */
 const TRY_MS: Millis = 1_000;
@@ -65,7 +73,7 @@ export type ClusterEvent =
  * link, to the master. Reads and writes of that state are repeated until they are answered, each
  * write is done once; a call that may have been started is never repeated.
  */
-export interface ClusterClient extends AsyncDisposable, QueueAccess {
+export interface ClusterClient extends AsyncDisposable, QueueAccess, TransactionAccess {
   /** The cluster. */
   readonly cluster: ClusterId;
   /** The name of the member that it is connected to; `undefined` while it switches to another. */
@@ -144,6 +152,7 @@ class MemberlessClient implements ClusterClient {
   readonly #client: FailoverClient;
   readonly #leases: HeldLeases;
   readonly #queues: QueueClient;
+  readonly #initiator: Initiator;
   readonly #turns: SharedTurns;
   readonly #ports: Ports;
   readonly #offers = new Set<Offer>();
@@ -160,6 +169,10 @@ class MemberlessClient implements ClusterClient {
     this.kv = kvClientOf(this.#engine);
     this.#leases = new HeldLeases(engine, CLOSED);
     this.#queues = new QueueClient(ports, remoteQueues(client));
+    this.#initiator = new Initiator({
+      ask: remoteTransactions(client),
+      call: (service, body, options) => this.call(service, body, options),
+    });
     this.#turns = new SharedTurns(ports.clock);
   }
 
@@ -192,6 +205,13 @@ class MemberlessClient implements ClusterClient {
     void offer.ended.then(() => this.#offers.delete(offer));
     await offer.accepted;
     return offer;
+  }
+
+  transact<Value>(
+    work: (tx: DistributedTransaction) => Value | Promise<Value>,
+    options?: TransactOptions,
+  ): Promise<TransactResult<Value>> {
+    return this.#initiator.transact(work, options);
   }
 
   queue<Body = Json>(name: string): Queue<Body> {

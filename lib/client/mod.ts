@@ -32,3 +32,4 @@ export * from "./connect_options.ts";
 export * from "./saved_clusters.ts";
 export * from "./state_answers.ts";
 export { remoteQueues } from "./remote_queues.ts";
+export { remoteTransactions } from "./remote_transactions.ts";

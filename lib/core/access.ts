@@ -15,6 +15,7 @@ export type Action =
   | "offer"
   | "enqueue"
   | "consume"
+  | "transact"
   | "operate"
   | "admin";
 

@@ -147,6 +147,10 @@ export const CODES = {
   COMPARE_FAILED: false,
   /** Thrown by a handler: the job can never succeed, and is dead at once. */
   REJECT: false,
+  /** The transaction did not commit, and never will; `details.reason` has the cause's code. */
+  TX_ABORTED: false,
+  /** The transaction may or may not have committed. */
+  TX_UNKNOWN: false,
   /** As many leases, sessions, waiters or watches as there may be. */
   TOO_MANY: true,
 } as const;

@@ -65,3 +65,4 @@ export * from "./signal.ts";
 export * from "./text.ts";
 export * from "./time_text.ts";
 export * from "./version.ts";
+export type * from "./sql.ts";

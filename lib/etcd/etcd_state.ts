@@ -22,6 +22,7 @@ import {
 import type { EtcdEngine, TableCopy } from "./engine/mod.ts";
 import type { OwnedLease, ReplicatedTable, TableKind } from "../state/store/mod.ts";
 import type { EtcdLockReport } from "./etcd_lock_report.ts";
+import type { TransactionBackend } from "../transactions/mod.ts";
 
 /** The shared state that an etcd keeps: any member asks it, and none has a copy. */
 export class EtcdState implements SharedState {
@@ -29,6 +30,7 @@ export class EtcdState implements SharedState {
   readonly kv: KvClient;
   readonly leases: HeldLeases;
   readonly leaderCalls: LeaderCalls;
+  readonly transactions: TransactionBackend;
   readonly services: SystemServices;
   readonly #engine: EtcdEngine;
   readonly #asked: TracedEngine;
@@ -52,6 +54,7 @@ export class EtcdState implements SharedState {
     stopped: () => void,
   ) {
     this.#engine = engine;
+    this.transactions = engine.transactions();
     this.#asked = new TracedEngine(engine);
     this.#tables = new Set(tables);
     this.#leadership = leadership;

@@ -122,6 +122,8 @@ const STATUS: Readonly<Record<ErrorCode, number>> = {
   NOT_HELD: 409,
   COMPARE_FAILED: 409,
   REJECT: 422,
+  TX_ABORTED: 409,
+  TX_UNKNOWN: 504,
 };
 
 /** The status of an error; a code of a program's own, or of a later version, is a failure of it. */

@@ -34,6 +34,7 @@ import {
 import { Tutorial } from "../tutorial/mod.ts";
 import { Workers } from "../workers/mod.ts";
 import type { Lifecycle } from "./lifecycle.ts";
+import { TRANSACTION_TABLE, Transactions } from "../transactions/mod.ts";
 
 /** The replicated tables that every node has beyond the first four. */
 export const OWN_TABLES: readonly TableKind[] = [
@@ -41,6 +42,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   ROLE_ACTIONS_GATE,
   EPOCH_TABLE,
   QUEUE_TABLE,
+  TRANSACTION_TABLE,
 ];
 
 /** The parts that every node has. */
@@ -73,6 +75,8 @@ export interface OwnParts {
   readonly workers: Workers;
   /** Job queues and schedules. */
   readonly queues: Queues;
+  /** Distributed transactions. */
+  readonly transactions: Transactions;
   /** The members as people see them. */
   readonly members: MembersReport;
   /** Who leads and votes, as people see it. */
@@ -144,6 +148,7 @@ export function compose(
     nodeInfo(node, registry),
     parts.workers,
     parts.queues,
+    parts.transactions,
     relayedRequests(target, node.options.certified?.kind, () => parts.workers.applyConfig()),
     new MetricsService(node.ports, () => all),
     ...added,
@@ -180,6 +185,7 @@ function composeParts(
   const services = new ServiceCalls(node, membership, peers, rpc);
   const policies = new Policies(node, membership, consensus, state);
   const workers = new Workers(node, rpc, services, state.leases);
+  const queues = new Queues(node, { membership, consensus, state, rpc });
   const members = new MembersReport(node, membership, consensus);
   const leader = new LeaderReport(node, membership, consensus, members, rpc);
   const admin = new AdminApi(target, consensus);
@@ -225,7 +231,8 @@ function composeParts(
     services,
     policies,
     workers,
-    queues: new Queues(node, { membership, consensus, state, rpc }),
+    queues,
+    transactions: new Transactions(node, { membership, consensus, state, rpc, services, queues }),
     members,
     leader,
     admin,

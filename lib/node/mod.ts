@@ -52,3 +52,4 @@ export type { FoundedSecurity, SecuredPorts } from "../security/mod.ts";
 export type { ProgramOptions, ServedProgram, WorkerProtocol } from "../workers/mod.ts";
 export type { ProgramView, WorkerState, WorkerView } from "../wire/mod.ts";
 export { identityIn } from "../bootstrap/mod.ts";
+export type { ParticipantHooks, TransactionalOptions } from "../rpc/mod.ts";

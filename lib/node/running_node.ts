@@ -31,6 +31,11 @@ import type { NodeOptions } from "./options.ts";
 import type { LeaveOptions, Node, Stopped } from "./node.ts";
 import type { EventListener, MembersView, MemberView, NodeEvent } from "../wire/mod.ts";
 import { openStream, type Stream } from "../streams/mod.ts";
+import type {
+  DistributedTransaction,
+  TransactOptions,
+  TransactResult,
+} from "../transactions/client/mod.ts";
 
 /** What a node has beside the parts of every node. */
 export interface FurtherParts extends Omit<Composition, "target" | "engine"> {
@@ -152,11 +157,7 @@ export class RunningNode implements Node {
     handler: (body: Body, context: CallContext) => unknown,
     options: HandleOptions = {},
   ): () => void {
-    const { concurrency, queue } = options;
-    return this.parts.rpc.registry.handle(service, handler as ServiceHandler, {
-      concurrency,
-      queue,
-    });
+    return this.parts.transactions.handle(service, handler as ServiceHandler, options);
   }
 
   serve(name: string, options: ProgramOptions): Promise<ServedProgram> {
@@ -181,6 +182,13 @@ export class RunningNode implements Node {
 
   get kv(): KvClient {
     return this.parts.state.kv;
+  }
+
+  transact<Value>(
+    work: (tx: DistributedTransaction) => Value | Promise<Value>,
+    options?: TransactOptions,
+  ): Promise<TransactResult<Value>> {
+    return this.parts.transactions.transact(work, options);
   }
 
   queue<Body = Json>(name: string): Queue<Body> {

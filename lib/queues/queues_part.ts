@@ -46,6 +46,8 @@ export class Queues implements Part, QueueEngine {
   readonly services: SystemServices;
   /** The API for the node's own program. */
   readonly client: QueueClient;
+  /** Runs the jobs of queues that call a service. */
+  readonly dispatch: ServiceDispatch;
   /** Where the queues are stored; absent with the etcd backend. */
   readonly engine: EmbeddedQueues | undefined;
   readonly #node: NodeContext;
@@ -73,7 +75,7 @@ export class Queues implements Part, QueueEngine {
         return await handler(job);
       });
     };
-    const dispatch = new ServiceDispatch(node, below.membership, rpc, this.client);
+    const dispatch = this.dispatch = new ServiceDispatch(node, below.membership, rpc, this.client);
     this.engine?.onTerm.subscribe((queues, signal) => dispatch.announce(queues, signal));
     this.services = {
       [QUEUE_SERVICE]: {

@@ -13,7 +13,7 @@ import type { NodeContext } from "../part/mod.ts";
 import type { Rpc, SystemServices } from "../rpc/mod.ts";
 import type { JobWorker, QueueClient } from "./client/mod.ts";
 import { MAX_QUEUES, type QueueInfo } from "./protocol/mod.ts";
-import { ServiceRunner } from "./service_runner.ts";
+import { ServiceRunner, type TransactJob } from "./service_runner.ts";
 
 /** The system service by which the master tells a member which queues feed its services. */
 const BINDINGS_SERVICE = "muster.queue-bindings";
@@ -32,6 +32,8 @@ export class ServiceDispatch {
   readonly services: SystemServices = {
     [BINDINGS_SERVICE]: { from: "voter", serve: (body) => this.#follow(parseBindings(body)) },
   };
+  /** Runs the jobs of transactional queues. The transactions part sets it. */
+  transact!: TransactJob;
   readonly #node: NodeContext;
   readonly #membership: MembershipService;
   readonly #rpc: Rpc;
@@ -85,7 +87,7 @@ export class ServiceDispatch {
       const runner = [...this.#workers.values()].find(({ runner }) =>
         runner.service === service
       )?.runner ??
-        new ServiceRunner(this.#node, registry, service);
+        new ServiceRunner(this.#node, registry, service, this.transact);
       const worker = this.#client.startWorker({
         queue,
         service,

@@ -12,12 +12,19 @@ const DIRECT_MEMORY_MS = 60_000;
 /** The delay of a job that no worker could start, so that it does not spin. */
 const UNSTARTED_DELAY_MS = 250;
 
+/** Runs a call in a transaction that marks a job done with its result. */
+export type TransactJob = (
+  job: HeldJob,
+  call: (tx: string) => Promise<Json | void>,
+) => Promise<void>;
+
 /** Runs jobs, from any number of queues, as calls of one service of this member. */
 export class ServiceRunner {
   /** The service's name. */
   readonly service: string;
   readonly #node: NodeContext;
   readonly #registry: ServiceRegistry;
+  readonly #transact: TransactJob;
   /** The jobs that run or wait here; each promise resolves when its job has ended. */
   readonly #jobs = new Map<HeldJob, Promise<void>>();
   /** Resolves when the last suspect has ended. */
@@ -26,7 +33,13 @@ export class ServiceRunner {
   #directUntil: Millis = -Infinity;
 
   /** Runs nothing yet. */
-  constructor(node: NodeContext, registry: ServiceRegistry, service: string) {
+  constructor(
+    node: NodeContext,
+    registry: ServiceRegistry,
+    service: string,
+    transact: TransactJob,
+  ) {
+    this.#transact = transact;
     this.service = service;
     this.#node = node;
     this.#registry = registry;
@@ -57,10 +70,14 @@ export class ServiceRunner {
     try {
       await turn;
       job.signal.throwIfAborted();
-      return await this.#call(job, call);
+      if (!job.transactional) return await this.#call(job, call);
+      return await this.#transact(job, (tx) => this.#call(job, call, tx));
     } catch (error) {
       const code = error instanceof ClusterError ? error.code : undefined;
-      if (call.isUnstarted) return await job.release({ delayMs: UNSTARTED_DELAY_MS });
+      // A setting that rules out transactions must show as a failure.
+      if (call.isUnstarted && code !== "NOT_SUPPORTED") {
+        return await job.release({ delayMs: UNSTARTED_DELAY_MS });
+      }
       if (job.signal.aborted || code !== "WORKER_LOST") throw error;
       if ((error as ClusterError).details?.["stopped"] === true) return await job.release();
       const isAlone = job.suspect || (cameAlone && arrival === this.#arrivals);
@@ -77,7 +94,7 @@ export class ServiceRunner {
     }
   }
 
-  async #call(job: HeldJob, call: IncomingCall): Promise<Json | void> {
+  async #call(job: HeldJob, call: IncomingCall, tx?: string): Promise<Json | void> {
     const { id, ports: { clock } } = this.#node;
     const { body, signal } = job;
     const context = new ServedCall(
@@ -91,6 +108,7 @@ export class ServiceRunner {
     context.principal = job.principal;
     context.traceparent = job.traceparent;
     context.waitsForHandler = true;
+    context.tx = tx;
     call.context = context;
     const stopListening = onAbort(signal, () => context.abandon(signal.reason));
     try {

@@ -66,7 +66,15 @@ export class Bulkhead {
   }
 
   /** Serves a call, now or when its turn comes. */
-  readonly serve: QueueingHandler = (body, context, fate) => {
+  readonly serve: QueueingHandler = (body, context, fate) =>
+    this.#inTurn(context, () => this.#run(body, context, fate));
+
+  /** Waits for a slot as a call would, and returns the function that frees it. */
+  async occupy(context: ServedCall): Promise<() => void> {
+    return await this.#inTurn(context, () => () => this.#leave());
+  }
+
+  #inTurn<T>(context: ServedCall, run: () => T | Promise<T>): T | Promise<T> {
     const cameAt = this.#clock.now();
     const turn = Promise.withResolvers<void>();
     const call: WaitingCall = {
@@ -75,16 +83,16 @@ export class Bulkhead {
       refuse: turn.reject,
     };
     const entry = this.#queue.enter(call);
-    if (entry === "runs") return this.#run(body, context, fate);
+    if (entry === "runs") return run();
     if (entry === "full") throw this.#full();
     context.onAbandoned = (reason) => this.#queue.remove(call) && call.refuse(reason);
     this.#sweep.watch(this.#queue, call.deadline);
     return turn.promise.then(() => {
-      if (!context.isAbandoned) return this.#run(body, context, fate);
+      if (!context.isAbandoned) return run();
       this.#leave();
       throw context.signal.reason;
     });
-  };
+  }
 
   /** Sets no more timers. */
   stop(): void {

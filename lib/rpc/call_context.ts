@@ -12,6 +12,7 @@ import {
   type Millis,
   nestingFault,
   type NodeId,
+  type SqlSession,
   TRACE_CHARACTERS,
 } from "../core/mod.ts";
 import type { ServiceCounts } from "./service_counts.ts";
@@ -121,6 +122,20 @@ export interface CallContext {
     body?: Body,
     options?: CallOptions,
   ): Promise<NoInfer<Reply>>;
+  /** In a distributed transaction: the id of this participant's branch, as its hooks get it. */
+  readonly branch?: string | undefined;
+  /**
+   * Returns this transaction's connection to one of the node's `resources`. Muster begins, prepares
+   * and finishes the database transaction.
+   *
+   * @throws {ClusterError} `BAD_REQUEST` if the call is not in a transaction.
+   */
+  enlist(resource: string): Promise<SqlSession>;
+  /** The same with a connection of `pg` or `mysql2/promise`, which Muster also releases. */
+  enlist<Connection>(
+    resource: string,
+    connect: () => Connection | Promise<Connection>,
+  ): Promise<Connection>;
   /** Opens a stream on behalf of this call, as `call` makes a call. */
   stream<Output = Json, Result = Json>(
     service: string,
@@ -151,6 +166,8 @@ export function isClusterService(service: string): boolean {
 
 /** How a call is made. */
 export interface CallOptions {
+  /** `null` keeps the call out of its caller's transaction. Muster sets it to the token of that. */
+  tx?: string | null | undefined;
   /**
    * The member that is to serve it, by name, address or id. Default: any that offers the service.
    */
@@ -208,8 +225,11 @@ export function longestTimeoutMs(isStream: boolean): Millis {
  */
 export function checkCall(
   service: string,
-  { node, timeoutMs, signal, key, trace, pipe }: InternalCallOptions,
+  { node, timeoutMs, signal, key, trace, pipe, tx }: InternalCallOptions,
 ): void {
+  if (tx !== undefined && tx !== null && typeof tx !== "string") {
+    throw new TypeError("Invalid tx: use tx.call() in a transaction, or null to stay out of it");
+  }
   if (typeof service !== "string") throw new TypeError("Invalid service: expected a name");
   if (node !== undefined && typeof node !== "string") {
     throw new TypeError("Invalid node: expected the name, address or id of a member");

@@ -73,6 +73,12 @@ export interface CallTracer {
     traceparent: string | undefined,
     run: (traceparent: string | undefined) => Promise<Result>,
   ): Promise<Result>;
+  /** Records a transaction, or one of its steps. `run` gets the new span's trace context. */
+  transaction<Result>(
+    step: string,
+    given: string | undefined,
+    run: (traceparent: string | undefined) => Promise<Result>,
+  ): Promise<Result>;
   /** Records an operation of the shared state: `put`, for one. */
   operate<Answer extends object>(
     operation: string,

@@ -156,7 +156,7 @@ export class ConnectionCalls implements MessageHandler {
   /** Why a call is not sent over that connection, if it is not. */
   #objectionTo(
     { connection, sent }: OutgoingCalls,
-    { service, signal, requires, pipe }: OutgoingRequest,
+    { service, signal, requires, pipe, tx }: OutgoingRequest,
   ): ClusterError | undefined {
     if (connection.isOver || connection.isClosing) {
       return new ClusterError(
@@ -170,6 +170,7 @@ export class ConnectionCalls implements MessageHandler {
     if (pipe !== undefined && !connection.supports("streams")) {
       return connection.refusalOf("streams");
     }
+    if (tx && !connection.supports("transactions")) return connection.refusalOf("transactions");
     if (sent.size >= CALLS_PER_LINK) {
       return new ClusterError(
         "OVERLOADED",
@@ -297,6 +298,8 @@ function callMessage(id: number, request: OutgoingRequest, timeoutMs: Millis): M
   if (trace !== undefined) message["trace"] = trace;
   if (traceparent !== undefined) message["traceparent"] = traceparent;
   if (request.tracestate !== undefined) message["tracestate"] = request.tracestate;
+  if (typeof request.tx === "string") message["tx"] = request.tx;
+  if (request.branch !== undefined) message["branch"] = request.branch;
   if (principal !== undefined) message["principal"] = principal;
   // The follower of a call has already chosen its member by these.
   if (isFollowed(request)) return message;

@@ -1,9 +1,31 @@
 import type { Json } from "../core/mod.ts";
 import type { CallFate, ServiceHandler } from "./call_context.ts";
 import type { ServedCall } from "./served_call.ts";
+import type { ParticipantPool } from "./participation.ts";
+
+/**
+ * Two-phase commit for state that is not in an SQL database. Each hook gets a `context.branch`.
+ * `commit` and `abort` may be repeated, and must succeed for a branch that they do not know.
+ */
+export interface ParticipantHooks {
+  /** Stores the work durably, so that it can still commit after a crash. Throwing aborts. */
+  prepare(branch: string): unknown;
+  /** Applies prepared work. It is called until it succeeds. */
+  commit(branch: string): unknown;
+  /** Discards the work, prepared or not. */
+  abort(branch: string): unknown;
+  /** At the start: lists the branches that are prepared and not finished. */
+  recover(): Iterable<string> | Promise<Iterable<string>>;
+}
+
+/** Whether handlers take part in distributed transactions. */
+export interface TransactionalOptions {
+  /** `true` for handlers that `enlist` databases, or hooks for other state. Default: false. */
+  readonly transactional?: boolean | ParticipantHooks | undefined;
+}
 
 /** How many calls of a service may be under way at once, over all callers. */
-export interface HandleOptions {
+export interface HandleOptions extends TransactionalOptions {
   /** Calls that run at once; further ones wait. Default: no bound. */
   readonly concurrency?: number | undefined;
   /** Calls that wait; further ones are refused with `OVERLOADED`. Default 256. */
@@ -34,6 +56,8 @@ export interface ServiceLoad {
 
 /** What a part says of a service that it serves by more than one function. */
 export interface QueueingOptions {
+  /** Who serves its calls in transactions; absent if nobody can. */
+  readonly participants?: ParticipantPool | undefined;
   /**
    * Whether a call would be started here at once: then callers of this node go nowhere else. By
    * default it always would, as by any handler in this process.

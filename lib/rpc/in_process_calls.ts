@@ -88,6 +88,7 @@ export class InProcessCalls implements Swept {
       context.traceparent = request.traceparent;
       context.tracestate = request.tracestate;
       context.pipe = request.pipe;
+      context.tx = request.tx ?? undefined;
       call.context = context;
       if (signal !== undefined) this.#onAbort(call, context, signal);
       this.#running.set(context, call);

@@ -23,6 +23,7 @@
  * | those that wait for an answer, or for room           | `pending_calls.ts`, `queued_call.ts`   |
  * | calls to a member, be it this node itself            | `rpc_client.ts`, `in_process_calls.ts` |
  * | calls of others, served                              | `rpc_server.ts`, `reply_queue.ts`                        |
+ * | calls in distributed transactions                    | `participation.ts`, `call_tracker.ts`  |
  * | system calls forwarded by a third member             | `relay.ts`                             |
  * | which services a node has, and who may call them     | `service_registry.ts`                  |
  * | how a call is made, and what its handler knows of it | `call_context.ts`, `served_call.ts`    |
@@ -70,3 +71,5 @@ export { type PendingCall, PendingCalls } from "./pending_calls.ts";
 export { QueuedCall } from "./queued_call.ts";
 export type { ReplyBudget, ReplyQueue } from "./reply_queue.ts";
 export { relayedTo } from "./relay.ts";
+export * from "./participation.ts";
+export { CallTracker } from "./call_tracker.ts";

@@ -79,6 +79,10 @@ export interface OutgoingRequest {
   pipe?: Pipe | undefined;
   /** How often the call has been forwarded. */
   forwards?: number | undefined;
+  /** The token of the transaction that it is in. */
+  tx?: string | null | undefined;
+  /** To a participant: its branch in that transaction. */
+  branch?: string | undefined;
   /** Which try of the call it is. Default: the first. */
   attempt?: number | undefined;
   /** For whom a member passes it on: see {@linkcode CallContext}. */

@@ -53,6 +53,7 @@ import {
   STREAMS_PER_MEMBER,
 } from "../streams/mod.ts";
 import { Forward } from "./forward.ts";
+import { TX_CHARACTERS } from "./participation.ts";
 
 /** The calls of the other side of one connection. */
 export class IncomingCalls implements SlotState, Swept {
@@ -157,9 +158,10 @@ export class RpcServer implements MessageHandler {
     }
     const calls = connection.slot(IncomingCalls);
     const call = new IncomingCall(id, service, characters, timeoutMs);
+    const tx = message["tx"] ?? undefined;
     // Before anything is started: an overloaded call may be tried elsewhere.
     const objection = objectionTo(calls, id, characters) ??
-      objectionToText("trace", trace, TRACE_CHARACTERS);
+      objectionToText("trace", trace, TRACE_CHARACTERS) ?? objectionToText("tx", tx, TX_CHARACTERS);
     if (objection !== undefined) return this.#fail(calls, call, objection);
     const body = (message["body"] ?? null) as Json;
     const context = new ServedCall(
@@ -171,6 +173,7 @@ export class RpcServer implements MessageHandler {
       this.#registry.chooser,
     );
     context.principal = principalOf(connection, message);
+    context.tx = tx as string | undefined;
     call.context = context;
     let result: ReturnType<ServiceHandler>;
     try {

@@ -1,5 +1,5 @@
 import {
-  type ClusterError,
+  ClusterError,
   invariant,
   isInteger,
   isJsonObject,
@@ -21,6 +21,7 @@ import {
 } from "./call_context.ts";
 import { ChunkReader, openStream, type Pipe, type Stream } from "../streams/mod.ts";
 import { Forward } from "./forward.ts";
+import type { CallTracker } from "./call_tracker.ts";
 
 /** Chooses who serves calls that name no member; set by the part that does. */
 export interface ServiceChooser {
@@ -72,6 +73,11 @@ export class ServedCall implements CallContext {
   onAbandoned: ((reason: ClusterError) => void) | undefined;
   /** Present if the call is a stream. */
   pipe: Pipe | undefined;
+  /** The token of the transaction that it is in. */
+  tx: string | undefined;
+  declare branch?: string | undefined;
+  /** Follows the calls that its handler makes in that transaction. */
+  declare nestedCalls?: CallTracker;
   #incoming: ChunkReader | undefined;
   #abort: AbortController | undefined;
   #reason: ClusterError | undefined;
@@ -122,7 +128,20 @@ export class ServedCall implements CallContext {
     options?: CallOptions,
   ): Promise<Reply> {
     invariant(this.#chooser !== undefined, "a node that serves calls can make them");
+    if (this.nestedCalls !== undefined && options?.tx === undefined) {
+      return this.nestedCalls.track(
+        service,
+        () => this.call<Reply>(service, body, { ...options, tx: this.tx ?? null }),
+      );
+    }
     return this.#chooser.callWithin(this, service, body as Json, options) as Promise<Reply>;
+  }
+
+  /** In a transaction, its participant replaces this method. */
+  enlist(resource: string, _connect?: () => unknown): Promise<never> {
+    const reason =
+      `"${this.service}" needs a transaction to enlist "${resource}": call it in transact()`;
+    return Promise.reject(new ClusterError("BAD_REQUEST", reason));
   }
 
   stream<Output = Json, Result = Json>(

@@ -31,6 +31,7 @@ import { SERVICES_COUNTED } from "./limits.ts";
 import type { ServedCall, ServiceChooser } from "./served_call.ts";
 import { ServiceCounts } from "./service_counts.ts";
 import { StreamCounts } from "../streams/mod.ts";
+import { notTransactional, type ParticipantPool, type TransactionHost } from "./participation.ts";
 
 /** A service of the cluster itself, which every member has without offering it. */
 export interface SystemService {
@@ -76,6 +77,7 @@ export interface OfferingNode {
 interface OfferedService extends QueueingOptions {
   readonly handler: QueueingHandler;
   readonly counts: ServiceCounts;
+  readonly bulkhead?: Bulkhead;
 }
 
 /** Whether every node has that service, under that name. */
@@ -94,6 +96,8 @@ export class ServiceRegistry {
   allows: (principal: string, need: Need) => boolean = () => true;
   /** Records traces of calls, where the node does. */
   tracer: CallTracer | undefined;
+  /** Serves the calls that are in a transaction. */
+  transactions: TransactionHost | undefined;
   /** Counts the streams that pass through this node. */
   readonly streams: StreamCounts = new StreamCounts();
   readonly #node: OfferingNode;
@@ -160,6 +164,16 @@ export class ServiceRegistry {
     return this.#offered.get(service)?.slots?.();
   }
 
+  /** Who serves that service's calls in transactions. */
+  participantsOf(service: string): ParticipantPool | undefined {
+    return this.#offered.get(service)?.participants;
+  }
+
+  /** Takes a slot of an in-process handler, and returns the function that frees it. */
+  occupy(service: string, context: ServedCall): Promise<() => void> {
+    return this.#offered.get(service)?.bulkhead?.occupy(context) ?? Promise.resolve(() => {});
+  }
+
   /** Calls back with the names whenever what programs offer here has changed. */
   onChange(listener: (names: string[]) => void): void {
     this.#listeners.push(listener);
@@ -223,7 +237,7 @@ export class ServiceRegistry {
     const counts = this.#countsOf(service);
     const offered: OfferedService = bulkhead === undefined
       ? { ...options, handler, counts }
-      : { ...bulkhead.options, handler: bulkhead.serve, counts };
+      : { ...options, ...bulkhead.options, bulkhead, handler: bulkhead.serve, counts };
     this.#offered.set(service, offered);
     this.#changed();
     return () => {
@@ -332,6 +346,11 @@ export class ServiceRegistry {
   #serve(body: Json, context: ServedCall, fate: CallFate): ReturnType<ServiceHandler> {
     const { service } = context;
     const offered = this.#offered.get(service);
+    if (context.tx !== undefined && !isSystemService(service)) {
+      if (this.transactions === undefined) throw notTransactional(service);
+      fate.counts = offered?.counts;
+      return this.transactions.serve(body, context, fate);
+    }
     if (offered === undefined) return this.#serveSystem(body, context, fate);
     fate.counts = offered.counts;
     if (offered.isQueueing === true) return offered.handler(body, context, fate);

@@ -88,7 +88,8 @@ export class ServiceCalls implements ServiceChooser {
     options: InternalCallOptions,
     traceparent: string | undefined,
   ): Promise<Json> {
-    const { node, timeoutMs, signal, key, idempotent, trace } = options;
+    const { tx, node = this.#fallback(service, tx), timeoutMs, signal, key, idempotent, trace } =
+      options;
     const { pipe, forwards, principal } = options;
     const tracestate = tracestateOf(options.traceparent, options.tracestate);
     try {
@@ -109,6 +110,7 @@ export class ServiceCalls implements ServiceChooser {
           traceparent,
           tracestate,
           pipe,
+          tx,
         };
         return this.#sender.sendTo(member, timed);
       }
@@ -130,6 +132,7 @@ export class ServiceCalls implements ServiceChooser {
         pipe,
         forwards,
         principal,
+        tx,
       };
       return member === undefined
         ? this.#whenOffered(called, request)
@@ -200,9 +203,9 @@ export class ServiceCalls implements ServiceChooser {
     fate: CallFate,
     wish: ClientWish,
   ): ReturnType<ServiceHandler> {
-    const { service, trace, principal, pipe } = context;
+    const { service, trace, principal, pipe, tx } = context;
     pipe?.watchIdle(this.#node.ports.clock, service);
-    const { node, key, idempotent, hasTimeout } = wish;
+    const { node = this.#fallback(service, tx), key, idempotent, hasTimeout } = wish;
     const leftMs = Math.max(1, Math.ceil(context.deadline - this.#node.ports.clock.now()));
     if (node !== undefined) {
       const member = this.#membership.directory.find(node).id;
@@ -212,6 +215,7 @@ export class ServiceCalls implements ServiceChooser {
         tracestate: context.tracestate,
         fate,
         pipe,
+        tx,
       });
       if (member !== this.#node.id) {
         return this.#pass(context, () => this.#sender.passOn(member, named()));
@@ -232,6 +236,7 @@ export class ServiceCalls implements ServiceChooser {
       tracestate: context.tracestate,
       fate,
       pipe,
+      tx,
       follower: member === undefined ? undefined : called.at(member),
     });
     if (member === undefined) {
@@ -252,6 +257,11 @@ export class ServiceCalls implements ServiceChooser {
       retriesLeft: Math.floor(budget.tokens),
       breakers: breakers.views(now),
     }));
+  }
+
+  /** A withdrawn service still serves its open transactions, and any node can look up where. */
+  #fallback(service: string, tx: CallOptions["tx"]): string | undefined {
+    return tx && this.#members.offering(service).length === 0 ? this.#node.id : undefined;
   }
 
   /** Passes a client's call on, perhaps to this node itself. */
@@ -323,12 +333,12 @@ export class ServiceCalls implements ServiceChooser {
 
   #repeated(
     service: CalledService,
-    { idempotent }: OutgoingRequest,
+    { idempotent, tx }: OutgoingRequest,
     deadline: Millis,
   ): RepeatedCall {
     const { policy, budget } = service;
     const { clock, random } = this.#node.ports;
-    const isIdempotent = idempotent ?? policy.idempotent ?? false;
+    const isIdempotent = !tx && (idempotent ?? policy.idempotent ?? false);
     const retry = new Retry({ isIdempotent, repeats: policy.retries ?? REPEATS }, budget, random);
     return new RepeatedCall(clock, this.#members, this.#sender, service, retry, deadline);
   }

@@ -124,6 +124,17 @@ export class Tracer implements CallTracer {
     return endWith(span, run(span.traceparent), () => undefined);
   }
 
+  transaction<Result>(
+    step: string,
+    given: string | undefined,
+    run: (traceparent: string | undefined) => Promise<Result>,
+  ): Promise<Result> {
+    const traceparent = this.#traceOf(given);
+    if (!isSampled(traceparent)) return run(traceparent);
+    const span = this.#open("client", "tx", step, traceparent);
+    return endWith(span, run(span.traceparent), () => undefined);
+  }
+
   operate<Answer extends object>(
     operation: string,
     given: string | undefined,

@@ -60,6 +60,14 @@ export const ALERT_RULES: readonly AlertRule[] = [
     advice: "Automatic renewal is failing. `muster status` on that node shows why",
   },
   {
+    name: "MusterTransactionInDoubt",
+    expr: `${metric("muster_transaction_oldest_age_seconds")}{state!="active"} > 60`,
+    lasts: "1m",
+    severity: "critical",
+    summary: "A transaction is stuck in state {{ $labels.state }}, and may hold row locks",
+    advice: "`muster tx list` names it, and `muster tx show ID` says what to do",
+  },
+  {
     name: "MusterLoopLag",
     expr: `${metric("muster_loop_lag_seconds")} > 0.5`,
     lasts: "1m",

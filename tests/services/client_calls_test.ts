@@ -125,6 +125,7 @@ Deno.test("a client's call that is traced is a span of its own where it is passe
   const spans: string[] = [];
   node.rpc.registry.tracer = {
     begin: () => undefined,
+    transaction: (_step, traceparent, run) => run(traceparent),
     job: (_how, _queue, traceparent, run) => run(traceparent),
     send: (_, request) => request,
     takes: ({ trace }) => trace === "wanted",

@@ -7,7 +7,7 @@ import {
 } from "../../lib/core/mod.ts";
 import { HANDOVER_MS } from "../../lib/consensus/limits.ts";
 import type { MemberState, ProfileName } from "../../lib/membership/swim/mod.ts";
-import { type Node, startNode } from "../../lib/node/mod.ts";
+import { type FurtherPart, type Node, startNode } from "../../lib/node/mod.ts";
 import type { NodeEvent } from "../../lib/wire/mod.ts";
 import {
   type Conditions,
@@ -78,6 +78,8 @@ export interface SimClusterOptions extends RunOptions {
   misadvertised?: readonly number[];
   /** Programs that each machine can run. */
   scripts?: Scripts;
+  /** Further parts for each node. */
+  more?: (process: HostProcess) => FurtherPart[];
 }
 
 /** How a node is started, where it is not like the others. */
@@ -129,6 +131,7 @@ export class SimCluster {
   readonly #snapshotEntries: number;
   readonly #misadvertised: ReadonlySet<number>;
   readonly #scripts: Scripts | undefined;
+  readonly #more: SimClusterOptions["more"];
   readonly #processes = new Map<string, HostProcess>();
   readonly #owners = new Map<string, SimMember>();
   readonly #starting = new Map<string, number>();
@@ -144,6 +147,7 @@ export class SimCluster {
     this.#snapshotEntries = options.snapshotEntries ?? SNAPSHOT_ENTRIES;
     this.#misadvertised = new Set(options.misadvertised);
     this.#scripts = options.scripts;
+    this.#more = options.more;
     this.floor = new FloorWatch({
       hasFolders: isDurable,
       holds: (id, index, term) => this.#diskOf(id)?.holds(index, term) === true,
@@ -199,19 +203,25 @@ export class SimCluster {
     const process = this.world.boot(number);
     const node = await this.#run(
       process,
-      startNode(this.#ports(process), {
-        host: this.#isWildcard ? "0.0.0.0" : hostOf(number),
-        ...(this.#misadvertised.has(number) || as.isMisadvertised === true
-          ? { advertise: { host: hostOf(number), port: CLOSED_PORT } }
-          : {}),
-        port: PORT,
-        name: as.name ?? `n${number}`,
-        join: through,
-        makeMasterOnError: through.length === 0 || as.founds === true,
-        profile: this.#profile,
-        insecure: true,
-        forceNewCluster: as.isForced ?? false,
-      }, (event) => this.#heed(number, event)),
+      startNode(
+        this.#ports(process),
+        {
+          host: this.#isWildcard ? "0.0.0.0" : hostOf(number),
+          ...(this.#misadvertised.has(number) || as.isMisadvertised === true
+            ? { advertise: { host: hostOf(number), port: CLOSED_PORT } }
+            : {}),
+          port: PORT,
+          name: as.name ?? `n${number}`,
+          join: through,
+          makeMasterOnError: through.length === 0 || as.founds === true,
+          profile: this.#profile,
+          insecure: true,
+          forceNewCluster: as.isForced ?? false,
+        },
+        (event) => this.#heed(number, event),
+        undefined,
+        { more: this.#more?.(process) ?? [] },
+      ),
     );
     const member: SimMember = { number, process, node, hasLeft: false };
     this.members.set(number, member);

@@ -84,7 +84,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   membership: [...MEMBERSHIP, "membership/swim"],
   consensus: [...CONSENSUS, "consensus/raft"],
   state: [...STATE, "state/store"],
-  etcd: [...SERVICES, "etcd/protocol"],
+  etcd: [...SERVICES, "transactions", "etcd/protocol"],
   services: [...SERVICES, "services/routing"],
   security: [...SERVICES, "security/rules"],
   workers: [...CAPABILITY, "workers/supervision"],
@@ -92,7 +92,16 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   queues: [...CAPABILITY, "workers", "pubsub"],
   transactions: [...CAPABILITY, "queues"],
   bootstrap: [...SERVICES, "security"],
-  client: [...RPC, "rpc", "queues", "state", "state/store", "security", "security/rules"],
+  client: [
+    ...RPC,
+    "rpc",
+    "transactions",
+    "queues",
+    "state",
+    "state/store",
+    "security",
+    "security/rules",
+  ],
   admin: ADMIN,
   metrics: ["core", "wire", "part"],
   // A client of its own node: that judges what each request may do.
@@ -109,11 +118,13 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "streams",
     "tracing",
     "queues",
+    "transactions",
     "security/rules",
     "state/store",
   ],
   door: [
     "core",
+    "transactions",
     "queues",
     "wire",
     "state",
@@ -141,6 +152,7 @@ export function layerOf(path: string): string | undefined {
 /** Whether a file may touch no IO, time, randomness or event loop. */
 export function isPure(path: string): boolean {
   return PURE_LAYERS.has(layerOf(path) ?? "") || PURE_FILES.has(path) ||
+    /^lib\/transactions\/(?:protocol|coordinator)\//.test(path) ||
     /^lib\/queues\/table\//.test(path);
 }
 

@@ -38,6 +38,7 @@ const TOPICS: Catalog["topics"] = {
     stats: async () => (await import("./stats_command.ts")).statsCommand,
     // After kv, so that a bare `get` or `set` suggests the kv command.
     policy: async () => (await import("./policy_command.ts")).policyCommand,
+    tx: async () => (await import("./tx_command.ts")).txCommand,
   },
   "Job queues": {
     queue: async () => (await import("./queues/mod.ts")).queueCommand,

@@ -82,6 +82,8 @@ export const NODE_FLAGS: readonly Flag[] = [
     value: "FILE",
     summary: "run the programs in this services.json",
   },
+  { name: "resources", value: "FILE", summary: "JSON file of the databases that transactions use" },
+  { name: "volatile-transactions", summary: "for development: allow transactions without --data" },
   { name: "profile", value: PROFILES.join("|"), summary: "timing (lan)" },
   { name: "log", value: LOG_MODES.join("|"), summary: "log format (pretty)" },
   {
@@ -177,6 +179,7 @@ async function runNode(args: ParsedArguments, context: CommandContext): Promise<
   const services = args.text("services");
   // First, so that it ends last of these.
   const more: FurtherPart[] = await tracingOf(args, context);
+  more.push(...await resourceParts(args, context));
   if (services !== undefined) more.push(await programsIn(services, context));
   more.push(...await httpParts(args, context));
   return await untilStopped(context, {
@@ -197,6 +200,18 @@ export async function engineOf(
   if (!STATE_FLAGS.some(({ name }) => args.text(name) !== undefined)) return undefined;
   const { stateOf } = await import("../startup/state_choice.ts");
   return await stateOf(args, context);
+}
+
+/** What gives a node its databases; loaded only where it is wanted. */
+export async function resourceParts(
+  args: ParsedArguments,
+  context: CommandContext,
+): Promise<FurtherPart[]> {
+  const path = args.text("resources");
+  const allowsVolatile = args.isOn("volatile-transactions");
+  if (path === undefined && !allowsVolatile) return [];
+  const { resourcesIn } = await import("../startup/resources_file.ts");
+  return [await resourcesIn(path, allowsVolatile, context)];
 }
 
 /** What speaks HTTP; loaded only where it is wanted. */

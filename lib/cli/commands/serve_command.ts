@@ -12,7 +12,13 @@ import { sanitize } from "../terminal/mod.ts";
 import { tracingOf } from "../startup/trace_flag.ts";
 import { untilStopped } from "../startup/until_stopped.ts";
 import { UsageError } from "../exit_code.ts";
-import { checkOptions, engineOf, NODE_FLAGS, nodeOptionsOf } from "./node_command.ts";
+import {
+  checkOptions,
+  engineOf,
+  NODE_FLAGS,
+  nodeOptionsOf,
+  resourceParts,
+} from "./node_command.ts";
 import { CONTEXT_FLAG } from "../access/cluster_access.ts";
 import { firstJoin, loginToServeWith } from "../startup/first_join.ts";
 
@@ -66,7 +72,7 @@ const FLAG_OF: Readonly<Record<string, string>> = {
 /** Flags of a node that make no sense for one that only serves. */
 const NOT_OURS: ReadonlySet<string> = new Set([
   ...["makeMasterOnError", "expect", "force-new-cluster", "services", "observer"],
-  ...["secure", "version"],
+  ...["secure", "version", "volatile-transactions"],
 ]);
 
 /** `muster serve NAME -- CMD…`: a program that serves, on a member that never votes. */
@@ -118,7 +124,7 @@ export const serveCommand: Command = {
     return await untilStopped(context, {
       options,
       mode: choiceOf(args, "log", LOG_MODES) ?? "pretty",
-      more: [...await tracingOf(args, context), programs],
+      more: [...await tracingOf(args, context), ...await resourceParts(args, context), programs],
       security,
       folder,
       engine: await engineOf(args, context),

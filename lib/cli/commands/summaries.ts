@@ -16,6 +16,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   services: "list services with their call rates and latency",
   stats: "show call counts and latency per member",
   policy: "manage a service's timeout, retry and load-balancing policy",
+  tx: "inspect and resolve distributed transactions",
   queue: "create job queues, and enqueue, run and inspect jobs",
   schedule: "enqueue jobs by a cron expression or at an interval",
   serve: "run a program as a service",

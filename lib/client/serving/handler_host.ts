@@ -18,12 +18,15 @@ import {
   checkCall,
   Forward,
   inheritedTracestate,
+  notTransactional,
   type OutgoingRequest,
   resultOfHandler,
   ServedCall,
 } from "../../rpc/mod.ts";
 import { errorMessage, failureOf } from "../../wire/mod.ts";
 import { CALLER_MESSAGES, type Lane, Pipe } from "../../streams/mod.ts";
+import type { Participant } from "../../transactions/client/mod.ts";
+import { BRANCH_SERVICE } from "../../transactions/protocol/mod.ts";
 
 /**
  * Serves one call: the caller gets its result, or the error that it throws. Annotate `body` with
@@ -36,6 +39,8 @@ export type Handlers = Readonly<Record<string, Handler>>;
 
 /** How a host reaches the node that sends it calls. */
 export interface HostChannel {
+  /** Runs the calls that are in transactions; absent if the handlers take part in none. */
+  readonly participant?: Participant | undefined;
   /** Sends an answer; throws if it cannot be encoded. */
   send(message: Message): void;
   /** Carries the chunks of one stream. */
@@ -58,6 +63,8 @@ interface CallMessage extends Message {
   trace?: string;
   traceparent?: string;
   tracestate?: string;
+  tx?: string;
+  branch?: string;
   /** Workers get the principal as `client`. */
   client?: string;
   principal?: string;
@@ -109,6 +116,7 @@ export class HandlerHost {
   end(): void {
     const reason = new ClusterError("UNREACHABLE", "The connection to the node is closed");
     for (const context of this.#running.values()) context.abandon(reason);
+    this.#channel.participant?.end();
   }
 
   /** A cancelled call is answered too: it occupies a worker's slot until then. */
@@ -120,11 +128,14 @@ export class HandlerHost {
     context.traceparent = message.traceparent;
     context.tracestate = message.tracestate;
     context.principal = message.client ?? message.principal;
+    context.tx = message.tx;
+    context.branch = message.branch;
     // Handlers may destructure it.
+    context.enlist = context.enlist.bind(context);
     context.call = context.call.bind(context);
     this.#running.set(id, context);
     try {
-      if (!Object.hasOwn(this.#handlers, service)) {
+      if (service !== BRANCH_SERVICE && !Object.hasOwn(this.#handlers, service)) {
         throw new ClusterError("UNKNOWN_SERVICE", `This program has no handler for "${service}"`);
       }
       const reply = await (message["stream"] === true
@@ -148,6 +159,16 @@ export class HandlerHost {
   }
 
   #run(body: Json, context: ServedCall): unknown {
+    const { service, branch } = context;
+    const { participant } = this.#channel;
+    if (branch === undefined && service !== BRANCH_SERVICE) return this.#handle(body, context);
+    if (participant === undefined) throw notTransactional(service);
+    return branch === undefined
+      ? participant.control(body)
+      : participant.run(context, () => this.#handle(body, context));
+  }
+
+  #handle(body: Json, context: ServedCall): unknown {
     return resultOfHandler(this.#handlers[context.service]?.(body, context) as Json, context);
   }
 

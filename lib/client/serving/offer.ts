@@ -11,9 +11,11 @@ import type { Client } from "../client.ts";
 import type { FailoverClient } from "../failover_client.ts";
 import { OFFER_CONCURRENCY, OFFER_LONGEST_RETRY_MS, OFFER_RETRY_MS } from "../limits.ts";
 import { HandlerHost, type Handlers, servicesOf } from "./handler_host.ts";
+import { Participant } from "../../transactions/client/mod.ts";
+import type { TransactionalOptions } from "../../rpc/mod.ts";
 
 /** How a client offers services. */
-export interface OfferOptions {
+export interface OfferOptions extends TransactionalOptions {
   /** How many calls run at once, over all services of the offer. Default: 64. */
   concurrency?: number | undefined;
 }
@@ -48,6 +50,7 @@ export class StandingOffer implements Offer {
   readonly #cluster: FailoverClient;
   readonly #handlers: Handlers;
   readonly #message: Message;
+  readonly #transactional: OfferOptions["transactional"];
   readonly #withdrawn = new AbortController();
   /** Connections that take no more calls and still answer some. */
   readonly #draining = new Set<Promise<unknown>>();
@@ -58,6 +61,7 @@ export class StandingOffer implements Offer {
     this.#ports = ports;
     this.#cluster = cluster;
     this.#handlers = handlers;
+    this.#transactional = options.transactional;
     this.#message = { type: "offer", services: servicesOf(handlers), concurrency };
     const first = this.accepted = this.#register(ports.clock.now() + CALL_TIMEOUT_MS);
     this.ended = this.#maintain(first);
@@ -102,10 +106,13 @@ export class StandingOffer implements Offer {
 
   async #registerOnce(): Promise<Registration> {
     const { signal } = this.#withdrawn;
+    const participant = this.#transactional ? new Participant(this.#transactional) : undefined;
+    const branches = participant && { transactional: true, prepared: await participant.recover() };
     const client = await this.#cluster.openConnection(signal);
     const lost = Promise.withResolvers<ClusterError | undefined>();
     const lose = () => lost.resolve(undefined);
     const host = new HandlerHost(this.#ports.clock, this.#handlers, {
+      participant,
       send: (message) => client.send(message),
       lane: () => client.lane(),
       refusalOf: (capability) => client.refusalOf(capability),
@@ -126,7 +133,7 @@ export class StandingOffer implements Offer {
       lose();
     });
     try {
-      await client.request(this.#message, CALL_TIMEOUT_MS);
+      await client.request({ ...this.#message, ...branches }, CALL_TIMEOUT_MS);
     } catch (error) {
       await client.close();
       throw error;

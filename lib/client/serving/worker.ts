@@ -10,9 +10,16 @@ import {
   parseCapabilities,
   unsupported,
 } from "../../core/mod.ts";
-import { cancelled, checkBody, type OutgoingRequest, unsendable } from "../../rpc/mod.ts";
+import {
+  cancelled,
+  checkBody,
+  type OutgoingRequest,
+  type TransactionalOptions,
+  unsendable,
+} from "../../rpc/mod.ts";
 import { HandlerHost, type Handlers, servicesOf } from "./handler_host.ts";
 import { HANDLER_MESSAGES, type Pipe } from "../../streams/mod.ts";
+import { Participant } from "../../transactions/client/mod.ts";
 
 /** The messages between a worker and the node that runs it. */
 export interface WorkerChannel {
@@ -27,10 +34,14 @@ export async function runWorker(
   clock: Clock,
   channel: WorkerChannel,
   handlers: Handlers,
+  { transactional }: TransactionalOptions = {},
 ): Promise<void> {
   const names = servicesOf(handlers);
   const calls = new CallsThroughNode(channel);
+  const participant = transactional ? new Participant(transactional) : undefined;
+  const prepared = participant && await participant.recover();
   const host = new HandlerHost(clock, handlers, {
+    participant,
     send: (message) => channel.send(message),
     call: (request, parent) => calls.call(request, parent),
     lane: () => channel,
@@ -51,7 +62,8 @@ export async function runWorker(
         type: "ready",
         services: wanted.length > 0 ? wanted : names,
         ping: true,
-        capabilities: CAPABILITIES,
+        capabilities: CAPABILITIES.filter((name) => name !== "transactions" || participant),
+        prepared,
       });
     }
   });
@@ -80,7 +92,7 @@ class CallsThroughNode {
   async call({ signal, pipe, ...request }: OutgoingRequest, parent: number): Promise<Json> {
     const { service, body } = request;
     if (signal?.aborted === true) throw cancelled(service, signal, false);
-    const refusal = pipe && this.refusalOf("streams");
+    const refusal = request.tx ? this.refusalOf("transactions") : pipe && this.refusalOf("streams");
     if (refusal !== undefined) throw refusal;
     const id = ++this.#lastId;
     try {

@@ -58,6 +58,8 @@ import { LeaderKey, type LeaderKeyOptions } from "./leader_key.ts";
 import { TableCopy } from "./table_copy.ts";
 import { WatchStream } from "./watch_stream.ts";
 import { EtcdWatches } from "./watches.ts";
+import { etcdTransactions } from "./transaction_store.ts";
+import type { TransactionBackend } from "../../transactions/mod.ts";
 
 /** What the state on etcd is made of. */
 export interface EtcdEngineOptions {
@@ -163,6 +165,11 @@ export class EtcdEngine implements StateEngine {
   copyOf(kind: TableKind): TableCopy {
     const draw = () => randomId(this.#random);
     return new TableCopy(kind, { ...this.#aside(), clock: this.clock, draw });
+  }
+
+  /** Where distributed transactions are stored. */
+  transactions(): TransactionBackend {
+    return etcdTransactions(this.#names, this.#requests, this.clock, this.#random);
   }
 
   /** The leases that programs with tokens were granted. */

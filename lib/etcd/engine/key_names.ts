@@ -24,6 +24,8 @@ export interface KeyRange {
  *     PREFIX l/LEASE                the program whose lease or session that is, with that lease
  *     PREFIX s/SESSION/SLOT         the latest command of a slot, with the session's lease
  *     PREFIX t/TABLE                counts the changes of a table that lives in keys
+ *     PREFIX tx                     the epoch of distributed transactions; each master rewrites it
+ *     PREFIX tx/ID                  a distributed transaction
  */
 export class KeyNames {
   /** What everything begins with. */

@@ -76,6 +76,7 @@
  * | leases and sessions                                  | `leases.ts`, `lease_owners.ts`, `keep_alive_stream.ts` |
  * | locks                                                | `locks.ts`                               |
  * | further tables: whose contents are keys, and others  | `key_table.ts`, `table_copy.ts`          |
+ * | distributed transactions                             | `transaction_store.ts`                   |
  * | watches: what one has heard, all of them, the stream | `watch_feed.ts`, `watches.ts`, `watch_stream.ts` |
  * | who leads: what a node does about it, and does it    | `election.ts`, `leader_key.ts`           |
  * | bounds                                               | `limits.ts`                              |

@@ -242,6 +242,8 @@ export interface EtcdStatusResponse extends EtcdBareResponse {
   readonly dbSize: number;
   /** The member that leads; `"0"` if none does. */
   readonly leader: string;
+  /** The index of its last committed log entry. */
+  readonly raftIndex: number;
   /** The term of that leader. */
   readonly raftTerm: number;
   /** What is wrong, for people: an alarm, no leader. */

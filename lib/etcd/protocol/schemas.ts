@@ -231,6 +231,7 @@ export const METHODS: Readonly<Record<keyof EtcdCalls | keyof EtcdStreams, Metho
       version: one(2, "text"),
       dbSize: one(3, "whole"),
       leader: one(4, "id"),
+      raftIndex: one(5, "whole"),
       raftTerm: one(6, "whole"),
       errors: many(8, "text"),
       dbSizeInUse: one(9, "whole"),

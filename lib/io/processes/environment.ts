@@ -4,10 +4,15 @@ import type { ProgramStart } from "../../core/mod.ts";
  * Our secrets, emptied for every child: removing a variable would need `--allow-env`. Secrets in
  * variables that the user names are removed as they are read, by `CommandContext.takeSecret`.
  */
-export const withoutSecrets: Readonly<Record<string, string>> = {
+export const withoutSecrets: Record<string, string> = {
   MUSTER_TOKEN: "",
   MUSTER_STATE_PASSWORD: "",
 };
+
+/** Adds a secret that must stay in the environment, because the application owns this process. */
+export function hideFromPrograms(variable: string): void {
+  withoutSecrets[variable] = "";
+}
 
 /** The directory and variables of a program, as a shell would have them after `cd`. */
 export function environmentOf(

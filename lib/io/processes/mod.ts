@@ -25,3 +25,4 @@
 export { startChildProgram } from "./child_program.ts";
 export { checkMayRun } from "./may_run.ts";
 export { SystemProcesses } from "./system_processes.ts";
+export { hideFromPrograms } from "./environment.ts";

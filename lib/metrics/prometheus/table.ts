@@ -250,6 +250,30 @@ export const METRICS: readonly MetricKind[] = [
     help: "Seconds since the master last confirmed the access policy; normally at most five",
   },
   {
+    name: "muster_transactions",
+    type: "gauge",
+    help: "Unfinished distributed transactions; only the master reports them",
+    labels: ["state"],
+  },
+  {
+    name: "muster_transaction_oldest_age_seconds",
+    type: "gauge",
+    help: "Age of the oldest transaction in each state",
+    labels: ["state"],
+  },
+  {
+    name: "muster_transaction_decisions_total",
+    type: "counter",
+    help: "Transactions that this node decided as the master",
+    labels: ["decision"],
+  },
+  {
+    name: "muster_resource_up",
+    type: "gauge",
+    help: "Whether this node's last recovery sweep could read the database",
+    labels: ["resource"],
+  },
+  {
     name: "muster_loop_lag_seconds",
     type: "gauge",
     help: "Maximum event loop lag in the last ten seconds",

@@ -33,6 +33,7 @@ export class HeldJob implements Job {
   declare readonly body: Json;
   declare readonly principal?: string;
   declare readonly suspect?: true;
+  declare readonly transactional?: true;
   declare traceparent?: string;
   declare checkpoint?: Json;
   readonly queue: string;

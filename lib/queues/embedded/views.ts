@@ -118,6 +118,7 @@ export function deliveriesOf(catalog: Catalog, queue: StoredQueue, { jobs }: Tak
     delivery.id = catalog.idOf(job.serial);
     delivery.token = tokenOf(hold);
     delivery.attempt = 1;
+    if (queue.record.options.transactional) delivery.transactional = true;
     const history = job.history && queue.jobs.get(job.serial)?.history;
     if (history === undefined) return delivery;
     delivery.attempt += history.failures + history.crashes + history.losses;

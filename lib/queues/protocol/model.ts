@@ -27,6 +27,8 @@ export interface QueueOptions {
   rate: { limit: number; perMs: Millis } | null;
   /** A service that is called with each job's body. Default `null`: none. */
   to: string | null;
+  /** Whether each call of `to` is a transaction that also marks its job done. Default false. */
+  transactional: boolean;
   /** Waiting, running and dead jobs at which puts are refused. Default 2 million. */
   maxJobs: number;
   /** Bytes of those jobs at which puts are refused. Default 4 GiB. */
@@ -107,6 +109,8 @@ export interface Delivery extends JobPayload {
   attempt: number;
   /** Present if it may have killed a worker. Its consumer has no other job meanwhile. */
   suspect?: true;
+  /** Set if the queue is transactional. */
+  transactional?: true;
   /** What an earlier attempt saved last. */
   checkpoint?: Json;
 }

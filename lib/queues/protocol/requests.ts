@@ -42,13 +42,14 @@ export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {
   concurrency: null,
   rate: null,
   to: null,
+  transactional: false,
   maxJobs: 2_000_000,
   maxBytes: 2 ** 32,
   maxIds: 4_000_000,
 };
 
 /** Throws if the value of a field is invalid. */
-type Check = (value: unknown, field: string) => void;
+export type Check = (value: unknown, field: string) => void;
 
 function invalid(message: string): ClusterError {
   return new ClusterError("BAD_REQUEST", message);
@@ -180,6 +181,7 @@ const options = object(
     concurrency: nullable(integer(1, 1_000_000)),
     rate: nullable(object({ limit: integer(1, 1e9), perMs: integer(1, MAX_DELAY_MS) })),
     to: nullable(service),
+    transactional: boolean,
     maxJobs: integer(1, MAX_JOBS),
     maxBytes: integer(1),
     maxIds: integer(1, MAX_JOBS),
@@ -205,15 +207,26 @@ const settle = array(tagged("action", {
   crash: object({ token }, { error: string, alone: boolean }),
 }));
 
-// The key-value store checks the rest when it stages these.
-const then = object({}, {
+/** The checks of `JobEffects`. The key-value store does the rest when it stages them. */
+export const EFFECT_FIELDS: Record<string, Check> = {
   if: array(object({ key: string, target: string, operator: string, operand: body })),
   keys: array(tagged("type", {
     put: object({ key: string, value: body }, { lease: integer(1) }),
     delete: object({ key: string }),
   })),
   jobs: array(job({ queue, body })),
-});
+};
+const then = object({}, EFFECT_FIELDS);
+
+/** Checks that the requests of distributed transactions share. */
+export const SHAPES: Record<"boolean" | "string" | "name" | "id" | "result", Check> & {
+  array(item: Check): Check;
+  expect(description: string, isValid: (value: unknown) => boolean): Check;
+  integer(low: number, high?: number): Check;
+  object(required: Record<string, Check>, optional?: Record<string, Check>): Check;
+  oneOf(...choices: string[]): Check;
+  tagged(tag: string, shapes: Record<string, Check>): Check;
+} = { array, boolean, expect, id, integer, name, object, oneOf, result, string, tagged };
 
 const schedule = either(
   "cron",

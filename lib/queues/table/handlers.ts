@@ -29,6 +29,7 @@ import {
 
 /** Open consumers in all queues: the master times each one's lease. */
 const MAX_CONSUMERS = 10_000;
+const NEEDS_SERVICE = "A transactional queue needs a service to call (--to)";
 
 /** Applies a command. It returns a result, or a `CommandError` after changing nothing. */
 export type Handler<Command> = (
@@ -50,8 +51,11 @@ function inQueue<Command extends { queue: string }>(
 export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped<Name>> } = {
   create,
   alter: inQueue(({ record }, { options, principal }) => {
-    record.options = { ...record.options, ...options };
+    const changed = { ...record.options, ...options };
+    if (changed.transactional && changed.to === null) return bad(NEEDS_SERVICE);
+    record.options = changed;
     if (options.to !== undefined) record.definer = principal ?? null;
+    return {};
   }),
   pause: inQueue(({ record }) => void (record.paused = true)),
   resume: inQueue(({ record }) => void (record.paused = false)),
@@ -152,6 +156,7 @@ function create(catalog: Catalog, command: Stamped<"create">): object {
   }
   if (catalog.queues.size >= MAX_QUEUES) return bad(`There are ${MAX_QUEUES} queues already`);
   const options = { ...DEFAULT_QUEUE_OPTIONS, ...given };
+  if (options.transactional && options.to === null) return bad(NEEDS_SERVICE);
   const totals = { put: 0, done: 0, failures: 0, crashes: 0, losses: 0, cancelled: 0 };
   catalog.queues.set(
     name,

@@ -13,7 +13,7 @@ const FIRST_ACTIONS: ReadonlySet<string> = new Set<Action>([
   "admin",
 ]);
 /** Later actions: add new ones here. On a version without one, its rules allow nothing. */
-const LATER_ACTIONS: readonly Action[] = ["enqueue", "consume"];
+const LATER_ACTIONS: readonly Action[] = ["enqueue", "consume", "transact"];
 const ACTIONS: ReadonlySet<string> = new Set([...FIRST_ACTIONS, ...LATER_ACTIONS]);
 
 /** Which actions a rule may have: this version's, those of 0.1.0, or any. */

@@ -23,13 +23,17 @@ class Offered {
 /** Services that programs offer over the connection that they have as clients. */
 export class ClientOffers {
   readonly #clock: Clock;
-  readonly #registry: Pick<ServiceRegistry, "handle">;
+  readonly #registry: Pick<ServiceRegistry, "handle" | "transactions">;
   readonly #calls: ConnectionCalls;
   /** By the service, with what withdraws it. */
   readonly #pools = new Map<string, { readonly pool: OfferPool; readonly withdraw: () => void }>();
 
   /** Nobody offers anything yet. */
-  constructor(clock: Clock, registry: Pick<ServiceRegistry, "handle">, calls: ConnectionCalls) {
+  constructor(
+    clock: Clock,
+    registry: Pick<ServiceRegistry, "handle" | "transactions">,
+    calls: ConnectionCalls,
+  ) {
     this.#clock = clock;
     this.#registry = registry;
     this.#calls = calls;
@@ -45,6 +49,8 @@ export class ClientOffers {
       const offered = connection.slot(Offered);
       const offerer = this.#offererOf(connection, offered, message);
       this.#add(offered, offerer, services);
+      const channel = this.#poolOf(services[0] as string).channelTo(offerer);
+      this.#registry.transactions?.recover(channel, services, message["prepared"]);
       connection.send({ type: "offer", ...numberOf(message) });
       // Calls that have waited follow the answer.
       for (const settled of offerer.settled) settled();
@@ -75,7 +81,8 @@ export class ClientOffers {
     answer();
   }
 
-  #offererOf(connection: Connection, offered: Offered, { concurrency }: Message): Offerer {
+  #offererOf(connection: Connection, offered: Offered, message: Message): Offerer {
+    const { concurrency } = message;
     if (offered.offerer !== undefined) {
       if (concurrency === undefined || concurrency === offered.offerer.concurrency) {
         return offered.offerer;
@@ -86,7 +93,14 @@ export class ClientOffers {
     if (!isInteger(most, 1, CALLS_PER_WORKER)) {
       throw bad(`"concurrency" must be 1 to ${CALLS_PER_WORKER} calls at once`);
     }
-    offered.offerer = { connection, concurrency: most, running: 0, settled: new Set() };
+    const transactional = message["transactional"] === true ? offered.services : undefined;
+    offered.offerer = {
+      connection,
+      transactional,
+      concurrency: most,
+      running: 0,
+      settled: new Set(),
+    };
     connection.onClosed.push(() => {
       for (const service of offered.services) this.#remove(offered, service);
     });

@@ -11,6 +11,9 @@ import {
   type CallFate,
   type ConnectionCalls,
   DeadlineSweep,
+  notTransactional,
+  type ParticipantChannel,
+  type ParticipantSlot,
   type QueueingHandler,
   type QueueingOptions,
   type ServedCall,
@@ -24,6 +27,8 @@ import type { Pipe } from "../../streams/mod.ts";
 export interface Offerer {
   /** Where calls go. */
   readonly connection: Connection;
+  /** If it takes part in transactions: the services that it offers. */
+  readonly transactional?: ReadonlySet<string> | undefined;
   /** Calls that it takes at once, of all services that it offered together. */
   readonly concurrency: number;
   /** Calls that it has, of all services. */
@@ -73,7 +78,16 @@ export class OfferPool implements Swept {
 
   /** What the registry is told of it. */
   get options(): QueueingOptions {
+    const offerers = this.#offerers;
     return {
+      participants: {
+        get services(): string[] {
+          const [first = [], ...others] = Array.from(offerers, (each) => each.transactional);
+          return [...first].filter((name) => others.every((each) => each?.has(name)));
+        },
+        isLocal: false,
+        reserve: (context) => this.#inTurn(context, (offerer) => this.#reserve(offerer)),
+      },
       isQueueing: true,
       slots: () => [...this.#offerers].reduce((sum, { concurrency }) => sum + concurrency, 0),
       isFree: () => this.#free() !== undefined,
@@ -113,10 +127,32 @@ export class OfferPool implements Swept {
   }
 
   /** Serves a call by one of them, as soon as one has time. */
-  readonly serve: QueueingHandler = (body, context, fate) => {
+  readonly serve: QueueingHandler = (body, context, fate) =>
+    this.#inTurn(context, (offerer) => this.#send(offerer, body, context, fate));
+
+  /** Reaches one client, past the queue. */
+  channelTo(offerer: Offerer): ParticipantChannel {
+    return { call: (body, context, fate) => this.#send(offerer, body, context, fate, 0) };
+  }
+
+  #reserve(offerer: Offerer): Promise<ParticipantSlot> {
+    if (offerer.transactional === undefined) return Promise.reject(notTransactional(this.service));
+    offerer.running++;
+    const release = (): void => {
+      offerer.running--;
+      for (const settled of offerer.settled) settled();
+    };
+    return Promise.resolve({
+      ...this.channelTo(offerer),
+      concurrency: offerer.concurrency,
+      release,
+    });
+  }
+
+  #inTurn<T>(context: ServedCall, run: (offerer: Offerer) => Promise<T>): Promise<T> {
     // While any call waits nobody is free: what has waited goes first.
     const free = this.#free();
-    if (free !== undefined) return this.#send(free, body, context, fate);
+    if (free !== undefined) return run(free);
     if (this.#waiting.size >= OFFERED_CALLS_WAITING) {
       const reason = `${OFFERED_CALLS_WAITING} calls to "${this.service}" are already queued here`;
       throw new ClusterError("OVERLOADED", reason);
@@ -124,21 +160,23 @@ export class OfferPool implements Swept {
     return new Promise((resolve, reject) => {
       const call: WaitingCall = {
         deadline: context.deadline,
-        start: (offerer) => resolve(this.#send(offerer, body, context, fate)),
+        start: (offerer) => resolve(run(offerer)),
         refuse: reject,
       };
       this.#waiting.add(call);
       this.#sweep.watch(this, call.deadline);
       context.onAbandoned = (reason) => this.#waiting.delete(call) && reject(reason);
     });
-  };
+  }
 
   async #send(
     offerer: Offerer,
     body: Json,
-    { service, deadline, signal, principal, trace, traceparent, tracestate, pipe }: ServedCall,
+    context: ServedCall,
     fate: CallFate,
+    slots = 1,
   ): Promise<Json> {
+    const { service, deadline, signal, principal, trace, traceparent, tracestate, pipe } = context;
     const { connection } = offerer;
     if (pipe !== undefined && !connection.supports("streams")) {
       throw unsupported("streams", `The client that offers "${service}"`);
@@ -148,7 +186,7 @@ export class OfferPool implements Swept {
     const timeoutMs = pipe === undefined ? Math.min(leftMs, CALL_TIMEOUT_MAX_MS) : leftMs;
     // What a client says of it is dropped: it may have begun.
     fate.isUnstarted = false;
-    offerer.running++;
+    offerer.running += slots;
     if (pipe !== undefined) this.#streams.set(pipe, offerer);
     try {
       return await this.#calls.call(connection, {
@@ -161,13 +199,15 @@ export class OfferPool implements Swept {
         traceparent,
         tracestate,
         pipe,
+        tx: context.tx,
+        branch: context.branch,
       });
     } catch (error) {
       if (!connection.isOver) throw error;
       const reason = `The program that served "${service}" closed its connection`;
       throw new ClusterError("WORKER_LOST", reason, { ...OUTCOME_UNKNOWN, cause: error });
     } finally {
-      offerer.running--;
+      offerer.running -= slots;
       if (pipe !== undefined) this.#streams.delete(pipe);
       for (const settled of offerer.settled) settled();
     }

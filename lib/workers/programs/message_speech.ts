@@ -197,6 +197,7 @@ export class MessageSpeech implements Speech {
     this.capabilities = parseCapabilities(message["capabilities"]);
     this.#listener.ready({
       isPinged: ping === true,
+      ...(message["prepared"] === undefined ? {} : { prepared: message["prepared"] }),
       about: { version: textOf(message["version"]), description: textOf(message["description"]) },
       ...(services === undefined ? {} : { services: services as string[] }),
       ...(concurrency === undefined ? {} : { concurrency }),

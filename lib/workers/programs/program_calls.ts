@@ -9,7 +9,13 @@ import {
   RenewedMap,
   utf8Bytes,
 } from "../../core/mod.ts";
-import type { CallFate, QueueingHandler, ServedCall } from "../../rpc/mod.ts";
+import type {
+  CallFate,
+  ParticipantChannel,
+  ParticipantSlot,
+  QueueingHandler,
+  ServedCall,
+} from "../../rpc/mod.ts";
 import type { CallNumber, ProgramEffect, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 import type { WorkerCall } from "./speech.ts";
 import type { ParentCall } from "./worker_calls.ts";
@@ -28,6 +34,8 @@ interface UnansweredCall {
   failure?: ClusterError;
   /** Whether its worker was told to drain, so that its end is no crash. */
   isDraining?: true;
+  /** Set if it only reserves a slot, and is never sent. */
+  readonly onSlot?: (worker: WorkerNumber, concurrency: number) => void;
 }
 
 /**
@@ -53,15 +61,53 @@ export class ProgramCalls {
   }
 
   /** Gives a call to a worker, as soon as one has time. */
-  readonly serve: QueueingHandler = (body, context, fate) => {
+  readonly serve: QueueingHandler = (body, context, fate) => this.#serve(body, context, fate);
+
+  /** Reaches one worker, past the queue. */
+  channelTo(worker: WorkerNumber): ParticipantChannel {
+    return { call: (body, context, fate) => this.#serve(body, context, fate, worker) };
+  }
+
+  /** See `ParticipantPool.reserve`. */
+  reserve(context: ServedCall, until: Millis): Promise<ParticipantSlot> {
+    const call = ++this.#last;
+    return new Promise((resolve, reject) => {
+      const onSlot = (worker: WorkerNumber, concurrency: number): void => {
+        const release = (): void => this.#input({ type: "answered", worker, call });
+        this.#input({ type: "hold", worker, call, until });
+        resolve({ ...this.channelTo(worker), concurrency, release });
+      };
+      const unsent = { body: "", fate: { isUnstarted: true }, resolve() {}, worker: undefined };
+      this.#unanswered.set(call, { ...unsent, context, reject, onSlot });
+      context.onAbandoned = (reason) => this.#abandoned(call, reason);
+      this.#input({ type: "call", call, deadline: context.deadline });
+    });
+  }
+
+  /** Grants a slot if that call is a reservation, and returns whether it is. */
+  grant(worker: WorkerNumber, call: CallNumber, concurrency: number): boolean {
+    const onSlot = this.#unanswered.get(call)?.onSlot;
+    if (onSlot === undefined) return false;
+    this.#unanswered.delete(call);
+    onSlot(worker, concurrency);
+    this.#lookForWaiting();
+    return true;
+  }
+
+  #serve(body: Json, context: ServedCall, fate: CallFate, worker?: WorkerNumber): Promise<Json> {
+    const { deadline } = context;
     const call = ++this.#last;
     const text = textOf(context.service, body);
     return new Promise((resolve, reject) => {
       this.#unanswered.set(call, { body: text, context, fate, resolve, reject, worker: undefined });
       context.onAbandoned = (reason) => this.#abandoned(call, reason);
-      this.#input({ type: "call", call, deadline: context.deadline });
+      this.#input(
+        worker === undefined
+          ? { type: "call", call, deadline }
+          : { type: "pinned", worker, call, deadline },
+      );
     });
-  };
+  }
 
   /** Resolves when no call waits for a worker any more; to be asked once. */
   handedOut(): Promise<void> {
@@ -80,6 +126,8 @@ export class ProgramCalls {
   missingFor(call: CallNumber, capabilities?: readonly Capability[]): Capability | undefined {
     const context = this.#unanswered.get(call)?.context;
     if (context?.pipe !== undefined && !capabilities?.includes("streams")) return "streams";
+    const isReservation = this.#unanswered.get(call)?.onSlot !== undefined;
+    if (isReservation && !capabilities?.includes("transactions")) return "transactions";
     return undefined;
   }
 
@@ -100,15 +148,35 @@ export class ProgramCalls {
     fate.isUnstarted = false;
     this.#lookForWaiting();
     const timeoutMs = this.#leftMs(context.deadline);
-    return { service, body, timeoutMs, from, client, trace, traceparent, tracestate, pipe };
+    const { tx, branch } = context;
+    return {
+      service,
+      body,
+      timeoutMs,
+      from,
+      client,
+      trace,
+      traceparent,
+      tracestate,
+      pipe,
+      tx,
+      branch,
+    };
   }
 
   /** What a worker's own calls have of one that it serves; `undefined` when nobody waits for it. */
   servedBy(worker: WorkerNumber, call: CallNumber): ParentCall | undefined {
     const unanswered = this.#unanswered.get(call);
     if (unanswered === undefined || unanswered.worker !== worker) return undefined;
-    const { deadline, trace, traceparent, tracestate } = unanswered.context;
-    return { timeoutMs: this.#leftMs(deadline), trace, traceparent: traceparent ?? "", tracestate };
+    const { deadline, trace, traceparent, tracestate, tx, nestedCalls } = unanswered.context;
+    return {
+      timeoutMs: this.#leftMs(deadline),
+      trace,
+      traceparent: traceparent ?? "",
+      tracestate,
+      tx,
+      nestedCalls,
+    };
   }
 
   #leftMs(deadline: Millis): Millis {

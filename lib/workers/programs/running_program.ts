@@ -9,7 +9,7 @@ import {
   type UsageOfGroups,
 } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
-import type { ServiceRegistry } from "../../rpc/mod.ts";
+import { notTransactional, type ParticipantPool, type ServiceRegistry } from "../../rpc/mod.ts";
 import { workerRange, WORKERS_RULE } from "../configuration/mod.ts";
 import type { ProgramPlan, ServedProgram } from "../program_options.ts";
 import type { ProgramView } from "../../wire/mod.ts";
@@ -41,7 +41,7 @@ export interface ProgramWorld {
   /** Programs of this machine. */
   readonly processes: Processes;
   /** Where services are offered. */
-  readonly registry: Pick<ServiceRegistry, "handle" | "has">;
+  readonly registry: Pick<ServiceRegistry, "handle" | "has" | "transactions">;
   /** Calls a service for a worker. */
   readonly call: CallForWorker;
   /** What workers write. */
@@ -242,6 +242,14 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     this.#offer();
   }
 
+  holds(worker: WorkerNumber, prepared: unknown): void {
+    this.#world.registry.transactions?.recover(
+      this.#calls.channelTo(worker),
+      this.#served,
+      prepared,
+    );
+  }
+
   answered(worker: WorkerNumber, call: CallNumber, answer: Json | ClusterError): void {
     this.#calls.answered(worker, call, answer);
     this.input({ type: "answered", worker, call });
@@ -319,9 +327,16 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     const speech = this.#speechOf(worker);
     const missing = this.#calls.missingFor(call, speech?.capabilities);
     if (missing !== undefined) {
-      this.#calls.refuse(call, unsupported(missing, `Program ${this.plan.name}`));
+      this.#calls.refuse(
+        call,
+        missing === "transactions"
+          ? notTransactional(this.plan.name)
+          : unsupported(missing, `Program ${this.plan.name}`),
+      );
       return this.input({ type: "answered", worker, call });
     }
+    const concurrency = this.#workers.get(worker)?.concurrency ?? this.plan.supervision.concurrency;
+    if (this.#calls.grant(worker, call, concurrency)) return;
     const what = this.#calls.dispatch(worker, call);
     if (what !== undefined) speech?.call(call, what);
   }
@@ -375,6 +390,11 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     }
     const isFree = () => this.#program.isFree;
     const load = () => this.#program.load;
+    const participants: ParticipantPool = {
+      services: this.#served,
+      isLocal: true,
+      reserve: (context, until) => this.#calls.reserve(context, until),
+    };
     for (const service of wanted) {
       if (this.#withdrawals.has(service)) continue;
       const { registry, node } = this.#world;
@@ -382,6 +402,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
         const options = {
           isQueueing: true,
           isCopying: true,
+          participants,
           isFree,
           load,
           slots: () => this.#program.slots,

@@ -4,6 +4,10 @@ import type { Pipe } from "../../streams/mod.ts";
 
 /** A call, as a worker is told of it. */
 export interface WorkerCall {
+  /** The token of the transaction that it is in. */
+  readonly tx?: string | undefined;
+  /** The worker's branch in that transaction. */
+  readonly branch?: string | undefined;
   /** What is called. */
   readonly service: string;
   /** What it is given, as JSON. */
@@ -34,6 +38,8 @@ export interface WorkerAbout {
 
 /** What a worker said of itself when it was ready. */
 export interface ReadyWorker {
+  /** The transaction branches that it holds prepared; not validated. */
+  readonly prepared?: unknown;
   /** Those of its program's services that it serves; absent: all. */
   readonly services?: readonly string[];
   /** Calls that it takes at once; absent: what it was told. */

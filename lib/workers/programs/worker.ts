@@ -15,6 +15,8 @@ export interface WorkerHandler {
   input(input: ProgramInput): void;
   /** It serves these of the program's services from now on. */
   serves(services: readonly string[] | undefined): void;
+  /** It holds those transaction branches prepared. */
+  holds?(worker: WorkerNumber, prepared: unknown): void;
   /** It answered a call, even if nobody waits for the answer. */
   answered(worker: WorkerNumber, call: CallNumber, answer: Json | ClusterError): void;
   /** It rejected a call without an answer. */
@@ -43,6 +45,8 @@ export class Worker implements ProcessHandler, Listener {
   #isStalled = false;
   /** What it said of itself; `undefined` until it is ready. */
   about: WorkerAbout | undefined;
+  /** The calls that it takes at once, if fewer than its program allows. */
+  concurrency: number | undefined;
 
   /** It has no process yet. */
   constructor(worker: WorkerNumber, slot: number, handler: WorkerHandler) {
@@ -124,9 +128,11 @@ export class Worker implements ProcessHandler, Listener {
 
   // What it says:
 
-  ready({ services, concurrency, isPinged, about }: ReadyWorker): void {
+  ready({ services, concurrency, isPinged, about, prepared }: ReadyWorker): void {
     this.about = about;
+    this.concurrency = concurrency;
     this.#handler.serves(services);
+    this.#handler.holds?.(this.worker, prepared);
     this.#handler.input({
       type: "ready",
       worker: this.worker,

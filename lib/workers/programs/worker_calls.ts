@@ -12,6 +12,7 @@ import {
 } from "../../core/mod.ts";
 import {
   type CallOptions,
+  type CallTracker,
   inheritedTracestate,
   type InternalCallOptions,
   isTraceparent,
@@ -34,6 +35,10 @@ export type CallForWorker = (service: string, body: Json, options: CallOptions) 
 
 /** A call that a worker serves, as those have it that it makes for it. */
 export interface ParentCall {
+  /** The token of its transaction, which those inherit. */
+  readonly tx?: string | undefined;
+  /** Follows those that do. */
+  readonly nestedCalls?: CallTracker | undefined;
   /** Milliseconds for which somebody waits on. */
   readonly timeoutMs: Millis;
   /** What its caller gave it to pass on. */
@@ -116,7 +121,9 @@ export class WorkerCalls {
     const giveUp = new AbortController();
     const own: OwnCall = { parent: parent as number | undefined, giveUp };
     this.#under.set(id, own);
+    const { tx = served?.tx } = message;
     const options: CallOptions = {
+      ...(tx === undefined ? {} : { tx: tx as string | null }),
       timeoutMs: Math.min(timeoutMs as number, served?.timeoutMs as number),
       signal: giveUp.signal,
       traceparent: isTraceparent(traceparent) ? traceparent : served?.traceparent,
@@ -133,7 +140,8 @@ export class WorkerCalls {
       this.#make(service as string, (body ?? null) as Json, all);
     const answer = isStream
       ? this.#stream(id, own, message["idleMs"], (pipe) => make({ ...options, pipe }))
-      : make(options);
+      : (tx === served?.tx && served?.nestedCalls?.track(service as string, () => make(options))) ||
+        make(options);
     answer.then(
       (reply) => this.#finish(id, own, { type: "reply", id, body: reply }),
       (error) =>

@@ -49,6 +49,16 @@ export class Dispatcher {
     this.refuse(call, "OVERLOADED", `${this.queue.size} calls are already waiting for a worker`);
   }
 
+  /** Hands a call to the worker that holds its transaction. */
+  pin(number: number, call: CallNumber, deadline: Millis): void {
+    const worker = this.#workers.get(number);
+    if (worker === undefined || worker.state === "stopping") {
+      return this.refuse(call, "WORKER_LOST", "The worker of this transaction has stopped");
+    }
+    worker.pinned.add(call);
+    this.#give(worker, call, deadline);
+  }
+
   /** Nobody waits for a call any more. */
   cancel(call: CallNumber): void {
     if (this.queue.remove(call)) return;

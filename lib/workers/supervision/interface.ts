@@ -90,6 +90,10 @@ export type ProgramInput =
   | { type: "tick" }
   /** A call has come. */
   | { type: "call"; call: CallNumber; deadline: Millis }
+  /** A dispatched call keeps its slot for a transaction, until it is `answered`. */
+  | { type: "hold"; worker: WorkerNumber; call: CallNumber; until: Millis }
+  /** A call of that transaction: it runs in the held slot, also while the worker drains. */
+  | { type: "pinned"; worker: WorkerNumber; call: CallNumber; deadline: Millis }
   /** Nobody waits for its answer any more. */
   | { type: "cancel"; call: CallNumber }
   | OperatorInput

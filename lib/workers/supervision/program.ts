@@ -25,7 +25,7 @@ const TOLERANCE = 1.5;
 const UNREADY = "No worker of the program is ready";
 /** Inputs that change nothing but calls: there are many of them, and after most nothing is due. */
 const ROUTINE: ReadonlySet<ProgramInput["type"]> = new Set(
-  ["call", "cancel", "answered", "heard", "spawned"] as const,
+  ["call", "hold", "pinned", "cancel", "answered", "heard", "spawned"] as const,
 );
 
 /** Keeps the workers of one program running, and hands them calls (`mod.ts` says how). */
@@ -92,7 +92,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
   get load(): { readonly running: number; readonly waiting: number; readonly workers: number } {
     const { workers } = this.#pool;
     let running = 0;
-    for (const { calls } of workers.values()) running += calls.size;
+    for (const { busy } of workers.values()) running += busy;
     return { running, waiting: this.#dispatcher.queue.size, workers: workers.size };
   }
 
@@ -118,6 +118,11 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         return;
       case "call":
         return this.#call(input.call, input.deadline);
+      case "hold":
+        return this.#pool.workers.get(input.worker)?.calls.add(input.call, input.until);
+      case "pinned":
+        this.#dueAt = Math.min(this.#dueAt, input.deadline);
+        return this.#dispatcher.pin(input.worker, input.call, input.deadline);
       case "cancel":
         return this.#dispatcher.cancel(input.call);
       case "start":

@@ -24,6 +24,8 @@ export class WorkerProcess {
   /** How often one of its slot was started again after a crash. */
   readonly restarts: number;
   readonly calls: RunningCalls;
+  /** Those of its calls that run in a slot which another holds. */
+  readonly pinned = new Set<CallNumber>();
   readonly silence = new Silence();
   readonly #context: Context;
   pid: number | null = null;
@@ -66,9 +68,14 @@ export class WorkerProcess {
     return this.#since;
   }
 
+  /** The slots in use. */
+  get busy(): number {
+    return this.calls.size - this.pinned.size;
+  }
+
   /** Whether it takes another call. */
   get isFree(): boolean {
-    return this.#state === "ready" && this.calls.size < this.concurrency &&
+    return this.#state === "ready" && this.busy < this.concurrency &&
       !this.silence.isStalled;
   }
 
@@ -90,7 +97,7 @@ export class WorkerProcess {
   answer(call: CallNumber): void {
     this.silence.answered(this.#context.now);
     this.abandonedAt = Infinity;
-    if (this.calls.remove(call)) this.answered++;
+    if (this.calls.remove(call) && !this.pinned.delete(call)) this.answered++;
   }
 
   /** Takes calls from now on. */
@@ -125,6 +132,7 @@ export class WorkerProcess {
 
   /** Fails the calls that it had: whether any of them was done nobody knows. */
   loseCalls(reason: string): void {
+    this.pinned.clear();
     for (const call of this.calls.takeAll()) {
       const error = { code: "WORKER_LOST", reason, isUnstarted: false } as const;
       this.#context.emit({ type: "fail", call, ...error });
@@ -140,7 +148,7 @@ export class WorkerProcess {
       pid: this.pid,
       restarts: this.restarts,
       sinceMs: this.#context.now - this.#since,
-      busy: this.calls.size,
+      busy: this.busy,
       concurrency: this.concurrency,
       calls: this.answered,
     };

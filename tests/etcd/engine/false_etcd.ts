@@ -225,6 +225,7 @@ export class FalseEtcd implements Disposable {
       leader: this.#hasLeader ? MEMBER : "0",
       raftTerm: this.#raftTerm,
       errors: this.#hasLeader ? [] : ["etcdserver: no leader"],
+      raftIndex: 0,
       dbSizeInUse: 16_384,
       isLearner: false,
     }),

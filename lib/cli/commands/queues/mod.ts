@@ -52,3 +52,4 @@ export const scheduleCommand: Command = {
   examples: [["muster schedule set tick --every 30s --queue ticks", "twice a minute"]],
   ...group(SCHEDULE_COMMANDS),
 };
+export { fieldsOf, tableOf } from "./queue_access.ts";

@@ -97,6 +97,7 @@ const RATE: Format = {
 
 const OPTIONS: Record<keyof QueueOptions, [flag: string, format: Format, summary: string]> = {
   to: ["to", SERVICE, "call this service with each job"],
+  transactional: ["transactional", SWITCH, "commit each job together with its database changes"],
   attempts: ["attempts", count(1_000_000), "failures after which a job is dead"],
   backoffMs: ["backoff", period(), "wait after the first failure; it doubles each time"],
   maxBackoffMs: ["max-backoff", period(), "the longest wait between attempts"],

@@ -1,0 +1,41 @@
+import { messageOf, type OpenSqlPool } from "../../core/mod.ts";
+import type { FurtherPart } from "../../node/mod.ts";
+import { resourcesPart } from "../../transactions/resources/mod.ts";
+import type { CommandContext } from "../context.ts";
+import { UsageError } from "../exit_code.ts";
+
+/**
+ * The part for `--resources` and `--volatile-transactions`.
+ *
+ * @throws {UsageError} that never quotes the file, since it holds passwords.
+ */
+export async function resourcesIn(
+  path: string | undefined,
+  allowsVolatile: boolean,
+  context: CommandContext,
+): Promise<FurtherPart> {
+  if (path?.includes("://")) throw new UsageError("--resources takes a JSON file, not a URL");
+  const text = path === undefined ? "{}" : await context.readFile(path);
+  const readSecret = (variable: string): string | undefined => context.takeSecret?.(variable);
+  try {
+    const open = context.openSqlPool as OpenSqlPool;
+    return await resourcesPart(parseResources(text), allowsVolatile, readSecret, open);
+  } catch (error) {
+    throw new UsageError(`${path}: ${messageOf(error)}`);
+  }
+}
+
+function parseResources(text: string): unknown {
+  let urls: unknown;
+  try {
+    urls = JSON.parse(text.replace(/^\uFEFF/, ""));
+  } catch {
+    throw new TypeError('Invalid JSON: expected an object like {"orders": "postgres://…"}');
+  }
+  const values = Object.values(urls ?? {});
+  const strings = text.match(/"(?:[^"\\]|\\.)*"/g) ?? [];
+  if (values.every((value) => typeof value === "string") && strings.length > 2 * values.length) {
+    throw new TypeError("A resource is named twice");
+  }
+  return urls;
+}

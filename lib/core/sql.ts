@@ -1,0 +1,48 @@
+/** The SQL dialects that Muster speaks. `mysql` includes MariaDB. */
+export type SqlDialect = "postgres" | "mysql";
+
+/** What a statement returned. */
+export interface SqlResult<Row = Record<string, unknown>> {
+  /** Its rows. */
+  readonly rows: Row[];
+  /** The number of rows returned or changed. */
+  readonly rowCount: number;
+}
+
+/** Runs SQL. */
+export interface SqlSession {
+  /** Runs one statement. Parameters are `$1`, `$2` in PostgreSQL and `?` in MySQL. */
+  query<Row = Record<string, unknown>>(
+    text: string,
+    parameters?: readonly unknown[],
+  ): Promise<SqlResult<Row>>;
+}
+
+/** One connection. It never reconnects, since that would silently end its transaction. */
+export interface SqlConnection extends SqlSession {
+  /** What the server speaks. */
+  readonly dialect: SqlDialect;
+  /** Returns the connection to its pool, or closes it. It takes no more statements. */
+  release(shouldClose: boolean): void;
+}
+
+/** The connections to one database. Errors never contain its URL. */
+export interface SqlPool {
+  /** What the server speaks. */
+  readonly dialect: SqlDialect;
+  /**
+   * Takes an idle connection or opens one.
+   *
+   * @throws {ClusterError} `UNAVAILABLE` if the server is down, `NOT_PERMITTED` if it refuses.
+   */
+  connect(): Promise<SqlConnection>;
+  /** Closes all connections, including those in use. */
+  close(): Promise<void>;
+}
+
+/**
+ * Makes a pool, without connecting yet.
+ *
+ * @throws {TypeError} if the URL is malformed.
+ */
+export type OpenSqlPool = (url: string) => Promise<SqlPool>;

@@ -1,0 +1,13 @@
+import type { SqlSession } from "../../core/mod.ts";
+
+/** Milliseconds to open a connection: a node's start waits this long for a silent server. */
+export const CONNECT_MS = 5_000;
+
+/** One connection of a driver. */
+export interface DriverConnection extends SqlSession {
+  /** Closes it without waiting for statements. */
+  close(): Promise<void>;
+}
+
+/** Opens a connection. `onClosed` reports that the server has closed it. */
+export type Connect = (url: string, onClosed: () => void) => Promise<DriverConnection>;

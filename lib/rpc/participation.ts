@@ -1,0 +1,47 @@
+import { ClusterError, type Json, type Millis } from "../core/mod.ts";
+import type { CallFate } from "./call_context.ts";
+import type { ServedCall } from "./served_call.ts";
+
+/** Characters of a call's `tx`: an id, a secret, and the participants that the call came through. */
+export const TX_CHARACTERS = 256;
+
+/** One worker, offering client or in-process handler, as its node reaches it. */
+export interface ParticipantChannel {
+  /** Sends a call to exactly this participant, even if it is busy or draining. */
+  call(body: Json, context: ServedCall, fate: CallFate): Promise<Json>;
+}
+
+/** One of a participant's concurrency slots, reserved for a transaction. */
+export interface ParticipantSlot extends ParticipantChannel {
+  /** The number of calls that the participant can run at once. */
+  readonly concurrency: number;
+  /** Frees the slot. Call it once. */
+  release(): void;
+}
+
+/** The participants that serve a service on this node. */
+export interface ParticipantPool {
+  /** The services that every one of them serves. */
+  readonly services: readonly string[];
+  /** Whether they run on this machine, so that one can finish what another has prepared. */
+  readonly isLocal: boolean;
+  /** Waits for a slot as `context` would, and keeps it until `until` at the latest. */
+  reserve(context: ServedCall, until: Millis): Promise<ParticipantSlot>;
+}
+
+/** The part of a node that runs calls inside their transactions. */
+export interface TransactionHost {
+  /** Serves a call that has a `tx`. */
+  serve(body: Json, context: ServedCall, fate: CallFate): Promise<Json>;
+  /** A participant has started, and lists the branches that it still holds prepared. */
+  recover(channel: ParticipantChannel, services: readonly string[], prepared: unknown): void;
+}
+
+/** The error for a call in a transaction to a service that cannot take part. */
+export function notTransactional(service: string): ClusterError {
+  return new ClusterError(
+    "NOT_SUPPORTED",
+    `"${service}" is not transactional: serve it with { transactional: true }, or call it ` +
+      "outside the transaction with { tx: null }",
+  );
+}

@@ -1,0 +1,278 @@
+import { ClusterError, type Json, type NodeId, type Timer } from "../core/mod.ts";
+import type { NodeContext } from "../part/mod.ts";
+import {
+  type CallFate,
+  notTransactional,
+  type ParticipantChannel,
+  type ParticipantPool,
+  type Rpc,
+  type ServedCall,
+  type TransactionHost,
+} from "../rpc/mod.ts";
+import type { Verdict } from "./coordinator/mod.ts";
+import { control, controlCall, HostedBranch } from "./hosted_branch.ts";
+import type { AskMaster, Enlisted } from "./members.ts";
+import {
+  branchId,
+  type Decision,
+  OPEN_TRANSACTIONS,
+  parseGid,
+  parseTxToken,
+  type PreparedBranch,
+  RECOVERY_MS,
+  tailOf,
+  TX_BATCH,
+  TX_STEP_MS,
+  txAborted,
+} from "./protocol/mod.ts";
+
+/** A branch that a participant's own hooks hold prepared, outside any slot. */
+interface Parked {
+  readonly channel: ParticipantChannel;
+  readonly services: readonly string[];
+}
+
+/** The branches of the participants on one node. */
+export class BranchHost implements TransactionHost {
+  readonly #node: NodeContext;
+  readonly #rpc: Rpc;
+  readonly #askMaster: AskMaster;
+  /** Where the calls of a transaction to a service go: to a branch here, or to another member. */
+  readonly #routes = new Map<string, Promise<HostedBranch | NodeId>>();
+  readonly #branches = new Map<string, { branch: HostedBranch; unroute: () => void }>();
+  readonly #parked = new Map<string, Parked>();
+  /** The branches that are being ended, so that hooks get one request at a time. */
+  readonly #ending = new Set<string>();
+  /** The latest branches that hooks have finished, for a new master that asks again. */
+  readonly #confirmed = new Set<string>();
+  #onIdle: (() => void) | undefined;
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(node: NodeContext, rpc: Rpc, askMaster: AskMaster) {
+    this.#node = node;
+    this.#rpc = rpc;
+    this.#askMaster = askMaster;
+  }
+
+  async serve(body: Json, context: ServedCall, fate: CallFate): Promise<Json> {
+    const { service, tx = "" } = context;
+    const token = parseTxToken(tx);
+    if (token === undefined) throw new ClusterError("BAD_REQUEST", 'The call\'s "tx" is malformed');
+    if (context.pipe !== undefined) {
+      throw new ClusterError(
+        "NOT_SUPPORTED",
+        "A stream cannot be in a transaction: pass { tx: null }",
+      );
+    }
+    const { id, secret, callers } = token;
+    const route = await (this.#routes.get(`${id}.${secret} ${service}`) ??
+      this.#route(id, secret, service));
+    if (route instanceof HostedBranch) return await route.call(body, context, fate, callers);
+    const { deadline, signal, principal, trace, traceparent, tracestate } = context;
+    const timeoutMs = Math.max(1, Math.ceil(deadline - this.#node.ports.clock.now()));
+    const origin = { principal, trace, traceparent, tracestate };
+    return await this.#rpc.client.call(route, {
+      service,
+      body,
+      tx,
+      timeoutMs,
+      signal,
+      fate,
+      ...origin,
+    });
+  }
+
+  recover(channel: ParticipantChannel, services: readonly string[], prepared: unknown): void {
+    for (const gid of Array.isArray(prepared) ? prepared : []) {
+      const isBranch = typeof gid === "string" && parseGid(gid)?.branch === gid;
+      if (isBranch) this.#park(gid, { channel, services });
+    }
+  }
+
+  /** A branch's vote. */
+  prepare(gid: string): Promise<PreparedBranch[]> {
+    const hosted = this.#branches.get(gid);
+    if (hosted !== undefined) return hosted.branch.prepare();
+    throw new ClusterError("TX_ABORTED", "it has timed out or restarted");
+  }
+
+  /** Resolves when the branch's participant, or else one of `service`, has confirmed a decision. */
+  async tell(gid: string, decision: Decision, service?: string): Promise<void> {
+    if (this.#branches.has(gid)) return await this.#end(gid, decision);
+    if (this.#confirmed.has(gid)) return;
+    await this.#exclusively(gid, async () => {
+      const { clock } = this.#node.ports;
+      const pool = service === undefined ? undefined : this.#rpc.registry.participantsOf(service);
+      if (pool?.isLocal !== true) {
+        throw new ClusterError("UNAVAILABLE", "its participant has not confirmed it");
+      }
+      const slot = await pool.reserve(controlCall(clock), clock.now() + 3 * TX_STEP_MS);
+      await control(clock, slot, { op: decision, branch: gid }).finally(() => slot.release());
+      this.#confirm(gid);
+    });
+  }
+
+  /** Resolves when no branch is open here; `undefined` if none is. */
+  drain(): Promise<void> | undefined {
+    return this.#routes.size === 0 ? undefined : new Promise((resolve) => this.#onIdle = resolve);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    for (const { branch } of this.#branches.values()) this.#giveUp(branch);
+  }
+
+  #route(id: string, secret: string, service: string): Promise<HostedBranch | NodeId> {
+    const pool = this.#node.phase === "member"
+      ? this.#rpc.registry.participantsOf(service)
+      : undefined;
+    const services = [...new Set([service, ...pool?.services ?? []])]
+      .filter((name) => !this.#routes.has(`${id}.${secret} ${name}`));
+    const keys = services.map((name) => `${id}.${secret} ${name}`);
+    const unroute = (): void => {
+      for (const key of keys) this.#routes.delete(key);
+      if (this.#routes.size === 0) this.#onIdle?.();
+    };
+    const route = this.#enlist({ id, secret }, services, pool, unroute);
+    for (const key of keys) this.#routes.set(key, route);
+    route.then((found) => found instanceof HostedBranch || unroute(), unroute);
+    return route;
+  }
+
+  async #enlist(
+    token: { id: string; secret: string },
+    services: string[],
+    pool: ParticipantPool | undefined,
+    unroute: () => void,
+  ): Promise<HostedBranch | NodeId> {
+    const { id: node, ports: { clock, ids } } = this.#node;
+    const [service = ""] = services;
+    const nonce = tailOf(ids.next(), 12);
+    const participant = pool && { node, services, nonce, isLocal: pool.isLocal };
+    const found = await this.#askMaster<Enlisted | null>({
+      op: "enlist",
+      ...token,
+      service,
+      participant,
+    });
+    if (found === null) throw this.#refusal(service);
+    if (found.node !== node) return found.node;
+    if (found.nonce !== nonce || pool === undefined) {
+      throw txAborted(token.id, {
+        code: "VOTED_NO",
+        message: `"${service}" lost its earlier work`,
+      });
+    }
+    const branch = new HostedBranch(
+      clock,
+      branchId(token.id, found.participant),
+      pool,
+      found.leftMs,
+    );
+    this.#branches.set(branch.id, { branch, unroute });
+    this.#scheduleReview();
+    return branch;
+  }
+
+  #refusal(service: string): ClusterError {
+    const { phase, self: { name } } = this.#node;
+    if (phase !== "member") {
+      return new ClusterError("SHUTTING_DOWN", `${name} is leaving the cluster`);
+    }
+    return this.#rpc.registry.has(service)
+      ? notTransactional(service)
+      : new ClusterError("UNKNOWN_SERVICE", `${name} offers no service "${service}"`);
+  }
+
+  /** Work that has not voted may be rolled back alone; prepared work must wait for the decision. */
+  #giveUp({ id, prepared }: HostedBranch): void {
+    this.#end(id, prepared === undefined ? "abort" : "release").catch(() => {});
+  }
+
+  async #end(gid: string, op: Decision | "release"): Promise<void> {
+    const hosted = this.#branches.get(gid);
+    if (hosted === undefined) return;
+    const { branch, unroute } = hosted;
+    this.#branches.delete(gid);
+    const { prepared, slot, pool: { services } } = branch;
+    const hasHooks = prepared?.some(({ resource }) => resource === null) === true;
+    if (hasHooks && slot && !this.#parked.has(gid)) this.#park(gid, { channel: slot, services });
+    await this.#exclusively(gid, async () => {
+      await branch.end(op).finally(unroute);
+      if (hasHooks && op !== "release") this.#confirm(gid);
+    });
+  }
+
+  async #exclusively(gid: string, request: () => Promise<void>): Promise<void> {
+    if (this.#ending.has(gid)) throw new ClusterError("UNAVAILABLE", "its participant is at work");
+    this.#ending.add(gid);
+    await request().finally(() => this.#ending.delete(gid));
+  }
+
+  #park(gid: string, parked: Parked): void {
+    if (this.#parked.size < OPEN_TRANSACTIONS) this.#parked.set(gid, parked);
+    this.#scheduleReview();
+  }
+
+  #confirm(gid: string): void {
+    this.#parked.delete(gid);
+    this.#confirmed.add(gid);
+    const [oldest = ""] = this.#confirmed;
+    if (this.#confirmed.size > OPEN_TRANSACTIONS) this.#confirmed.delete(oldest);
+  }
+
+  #scheduleReview(): void {
+    if (this.#isStopped || this.#branches.size + this.#parked.size === 0) return;
+    this.#timer ??= this.#node.ports.clock.setTimer(RECOVERY_MS, () => {
+      this.#timer = undefined;
+      this.#review();
+      this.#scheduleReview();
+    });
+  }
+
+  /** Asks for decisions that the master could not deliver. */
+  #review(): void {
+    const now = this.#node.ports.clock.now();
+    const waiting: string[] = [];
+    for (const { branch } of this.#branches.values()) {
+      if (now >= branch.giveUpAt) this.#giveUp(branch);
+      else if (now >= branch.startedAt + RECOVERY_MS) waiting.push(branch.id);
+    }
+    this.#judge(waiting, false, (gid, decision) => this.#end(gid, decision));
+    this.#judge([...this.#parked.keys()], true, (gid, decision) => this.#unpark(gid, decision));
+  }
+
+  #judge(
+    gids: string[],
+    isPrepared: boolean,
+    act: (gid: string, decision: Decision) => Promise<void>,
+  ): void {
+    while (gids.length > 0) {
+      const branches = gids.splice(0, TX_BATCH).map((gid) => ({ gid, resource: null }));
+      this.#askMaster<Verdict[]>({ op: "judge", branches, isPrepared }).then((verdicts) => {
+        for (const [index, { gid }] of branches.entries()) {
+          const verdict = verdicts[index];
+          if (verdict === "commit" || verdict === "abort") act(gid, verdict).catch(() => {});
+          else if (verdict === "foreign") this.#parked.delete(gid);
+        }
+      }, () => {});
+    }
+  }
+
+  async #unpark(gid: string, op: Decision): Promise<void> {
+    const parked = this.#parked.get(gid);
+    if (parked === undefined || this.#branches.has(gid)) return;
+    await this.#exclusively(gid, async () => {
+      try {
+        await control(this.#node.ports.clock, parked.channel, { op, branch: gid });
+        await this.#askMaster({ op: "confirm", gid, services: parked.services });
+      } catch (error) {
+        // A lost participant lists the branch again when it restarts.
+        if (ClusterError.from(error).code !== "WORKER_LOST") return;
+      }
+      if (this.#parked.get(gid) === parked) this.#parked.delete(gid);
+    });
+  }
+}

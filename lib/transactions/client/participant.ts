@@ -1,0 +1,148 @@
+import {
+  checkCallback,
+  ClusterError,
+  type Json,
+  type SqlConnection,
+  type SqlSession,
+} from "../../core/mod.ts";
+import { CallTracker, type ParticipantHooks, type ServedCall } from "../../rpc/mod.ts";
+import { type BranchRequest, DATABASES_PER_PARTICIPANT, isResourceName } from "../protocol/mod.ts";
+import { adaptConnection, SqlBranch } from "./sql_branch.ts";
+
+/** What a participant holds of one transaction. */
+class Branch {
+  readonly calls = new CallTracker();
+  /** What handlers get from `enlist`, by resource. */
+  readonly enlisted = new Map<string, Promise<unknown>>();
+  readonly databases = new Map<string, SqlBranch>();
+  /** Settles when the handlers and the vote that have started are over. */
+  idle: Promise<unknown> = Promise.resolve();
+  isOpen = true;
+
+  run<T>(what: string, work: () => T | Promise<T>): Promise<T> {
+    const result = this.calls.track(what, work, () => false);
+    this.idle = Promise.allSettled([this.idle, result]).then(() => {});
+    return result;
+  }
+
+  disconnect(): void {
+    this.isOpen = false;
+    for (const database of this.databases.values()) database.release(true);
+  }
+}
+
+/** Runs handlers in transactions, and prepares and finishes their work when its node asks. */
+export class Participant {
+  readonly #hooks: ParticipantHooks | undefined;
+  readonly #connect: (resource: string) => Promise<SqlConnection> | undefined;
+  readonly #branches = new Map<string, Branch>();
+
+  /** `connect` reaches the node's own resources, for handlers in its process. */
+  constructor(
+    transactional: true | ParticipantHooks,
+    connect: (resource: string) => Promise<SqlConnection> | undefined = () => undefined,
+  ) {
+    this.#connect = connect;
+    if (transactional === true) return;
+    for (const hook of ["prepare", "commit", "abort", "recover"] as const) {
+      checkCallback(`transactional.${hook}`, transactional[hook]);
+    }
+    this.#hooks = transactional;
+  }
+
+  /** The branches that its hooks hold prepared. */
+  async recover(): Promise<string[]> {
+    return [...await this.#hooks?.recover() ?? []];
+  }
+
+  /** Runs a handler for a call that has a `branch`. */
+  run(context: ServedCall, handler: () => unknown): Promise<unknown> {
+    const id = context.branch as string;
+    const branch = this.#branches.get(id) ?? new Branch();
+    this.#branches.set(id, branch);
+    context.nestedCalls = branch.calls;
+    context.enlist = (resource: string, connect?: () => unknown) => {
+      const gid = `${id}_${branch.enlisted.size}`;
+      const connection = branch.enlisted.get(resource) ??
+        branch.run(resource, () => this.#enlist(branch, gid, resource, connect));
+      branch.enlisted.set(resource, connection);
+      return connection as Promise<never>;
+    };
+    return branch.run(context.service, handler);
+  }
+
+  /** Serves a request of its node. An error in `prepare` is a vote against the transaction. */
+  async control(request: Json): Promise<Json> {
+    const { op, branch: id } = request as unknown as BranchRequest;
+    const branch = this.#branches.get(id);
+    if (op === "prepare") return await this.#prepare(id, branch);
+    this.#branches.delete(id);
+    // After a plain rollback, a running handler's next statement would commit on its own.
+    if (op === "release" || branch?.calls.running !== 0) branch?.disconnect();
+    else {
+      branch.isOpen = false;
+      await Promise.all(Array.from(branch.databases.values(), (each) => each.finish(op)));
+    }
+    if (op !== "release" && this.#hooks !== undefined) {
+      await branch?.idle;
+      await this.#hooks[op](id);
+    }
+    return null;
+  }
+
+  /** Its node is gone: work that has not voted is aborted, and the rest is left prepared. */
+  end(): void {
+    for (const [branch, { isOpen }] of this.#branches) {
+      this.control({ op: isOpen ? "abort" : "release", branch }).catch(() => {});
+    }
+  }
+
+  async #prepare(id: string, branch: Branch | undefined): Promise<Json> {
+    if (branch?.isOpen !== true) throw ended();
+    const { objection } = branch.calls;
+    if (objection !== undefined) throw new ClusterError("TX_ABORTED", objection);
+    branch.isOpen = false;
+    return await branch.run("prepare", async () => {
+      const databases = [...branch.databases];
+      for (const [, database] of databases) await database.prepare();
+      await this.#hooks?.prepare(id);
+      const own = this.#hooks === undefined ? [] : [{ gid: id, resource: null }];
+      return [...databases.map(([resource, { gid }]) => ({ gid, resource })), ...own];
+    });
+  }
+
+  async #enlist(
+    branch: Branch,
+    gid: string,
+    resource: string,
+    connect: (() => unknown) | undefined,
+  ): Promise<unknown> {
+    if (!isResourceName(resource)) throw new TypeError("enlist needs the name of a resource");
+    if (branch.enlisted.size >= DATABASES_PER_PARTICIPANT) {
+      throw new RangeError(`A handler can enlist at most ${DATABASES_PER_PARTICIPANT} resources`);
+    }
+    const driver = await connect?.();
+    const connection = connect ? adaptConnection(driver) : await this.#connect(resource);
+    if (connection === undefined) {
+      throw new TypeError(
+        `This process has no URL for "${resource}": pass a connection, as in ` +
+          `enlist("${resource}", () => pool.connect())`,
+      );
+    }
+    if (!branch.isOpen) {
+      connection.release(false);
+      throw ended();
+    }
+    const database = new SqlBranch(gid, connection);
+    branch.databases.set(resource, database);
+    await database.begin();
+    return driver ?? {
+      query: (text, parameters) =>
+        branch.isOpen ? connection.query(text, parameters) : Promise.reject(ended()),
+    } satisfies SqlSession;
+  }
+}
+
+function ended(): ClusterError {
+  return new ClusterError("TX_ABORTED", "The transaction has ended at this participant");
+}

@@ -1,0 +1,100 @@
+import {
+  isId,
+  isJsonObject,
+  type Json,
+  type Need,
+  NO_NEEDS,
+  OPERATE_NEEDS,
+  SEE_NEEDS,
+} from "../core/mod.ts";
+import { needsOfEffects } from "../queues/mod.ts";
+import { SHAPES } from "../queues/protocol/mod.ts";
+import type { TxCaller } from "./master_requests.ts";
+import { type HostRequest, MEMBER_SERVICE, type MemberRequest } from "./members.ts";
+import {
+  isResourceName,
+  isTransactionId,
+  parseGid,
+  parseTxRequest,
+  type TxRequest,
+} from "./protocol/mod.ts";
+
+/** The system service that takes a {@linkcode MasterEnvelope}. */
+export const MASTER_SERVICE = "muster.tx-master";
+
+/** A request on its way from a member to the master. */
+export interface MasterEnvelope extends TxCaller {
+  /** The request of a client, or of the member itself. */
+  readonly request: TxRequest | HostRequest;
+}
+
+const { array, boolean, expect, id: name, object, oneOf, string, tagged } = SHAPES;
+const gid = expect("a branch id", (value) => parseGid(value) !== undefined);
+const resource = expect("a resource name", (value) => value === null || isResourceName(value));
+const decision = oneOf("commit", "abort");
+const services = array(name);
+
+const HOST_REQUESTS = {
+  enlist: object({ id: expect("a transaction id", isTransactionId), secret: name, service: name }, {
+    participant: object({
+      node: expect("a node id", isId),
+      services,
+      nonce: name,
+      isLocal: boolean,
+    }),
+  }),
+  judge: object({ branches: array(object({ gid, resource })), isPrepared: boolean }),
+  confirm: object({ gid, services }),
+  obsolete: object({ gids: array(string) }),
+};
+const hostRequest = tagged("op", HOST_REQUESTS);
+
+const envelope = object({
+  request: (value, field) =>
+    isJsonObject(value) && Object.keys(HOST_REQUESTS).includes(value["op"] as string)
+      ? hostRequest(value, field)
+      : parseTxRequest(value),
+}, { principal: name, isOperator: boolean });
+
+const memberRequest = tagged("op", {
+  prepare: object({ gid }),
+  tell: object({ gid, decision }, { service: name }),
+  verify: object({ gid, resource }),
+  committed: object({ gid, resource }),
+  finish: object({ gid, resource, decision }),
+});
+
+/** Validates what a member sends to the master. */
+export function parseMasterEnvelope(body: Json): MasterEnvelope {
+  envelope(body, MASTER_SERVICE);
+  return body as unknown as MasterEnvelope;
+}
+
+/** Validates what the master sends to a member. */
+export function parseMemberRequest(body: Json): MemberRequest {
+  memberRequest(body, MEMBER_SERVICE);
+  return body as MemberRequest;
+}
+
+/** The rights that a request takes in a secured cluster. */
+export function needsOfTxRequest({ request, isOperator }: MasterEnvelope): readonly Need[] {
+  switch (request.op) {
+    case "begin":
+      return [{ action: "transact" }];
+    case "commit": {
+      const { effects = {} } = request;
+      const done = effects.done?.map(({ queue }): Need => ({ action: "consume", name: queue }));
+      return [{ action: "transact" }, ...needsOfEffects(effects), ...done ?? []];
+    }
+    case "abort":
+      return isOperator ? OPERATE_NEEDS : [{ action: "transact", or: { action: "operate" } }];
+    case "list":
+    case "show":
+      return SEE_NEEDS;
+    case "resolve":
+    case "forget":
+      return OPERATE_NEEDS;
+    default:
+      return NO_NEEDS;
+  }
+}

@@ -1,0 +1,153 @@
+import { type Clock, ClusterError, isJsonObject, type Json, type Millis } from "../core/mod.ts";
+import {
+  type CallFate,
+  CallTracker,
+  Forward,
+  type ParticipantChannel,
+  type ParticipantPool,
+  type ParticipantSlot,
+  ServedCall,
+} from "../rpc/mod.ts";
+import {
+  BRANCH_SERVICE,
+  type BranchRequest,
+  DATABASES_PER_PARTICIPANT,
+  isResourceName,
+  parseGid,
+  type PreparedBranch,
+  TX_STEP_MS,
+} from "./protocol/mod.ts";
+
+/** How long a slot may outlast its transaction's timeout: a vote, a wait and a last request. */
+const SLOT_GRACE_MS = 4 * TX_STEP_MS;
+
+/** The context of a request to a participant. */
+export function controlCall(clock: Clock): ServedCall {
+  return new ServedCall(BRANCH_SERVICE, undefined, clock.now() + TX_STEP_MS, null);
+}
+
+/** Sends a request to a participant. */
+export function control(
+  clock: Clock,
+  channel: ParticipantChannel,
+  { op, branch }: BranchRequest,
+): Promise<Json> {
+  return channel.call({ op, branch }, controlCall(clock), { isUnstarted: true });
+}
+
+/**
+ * One participant's part in one transaction, on the node that hosts it. The rules for calls and
+ * votes are enforced here, so that participant libraries need not be trusted with them.
+ */
+export class HostedBranch {
+  readonly id: string;
+  readonly pool: ParticipantPool;
+  readonly startedAt: Millis;
+  /** When it stops waiting for the master, so that its slot serves others again. */
+  giveUpAt: Millis;
+  /** The participant, once it has been called. */
+  slot: ParticipantSlot | undefined;
+  /** What it has prepared; set once it has voted to commit. */
+  prepared: PreparedBranch[] | undefined;
+  readonly #clock: Clock;
+  readonly #number: number;
+  readonly #calls = new CallTracker();
+  /** Calls share a database connection, so they take turns. */
+  #turn: Promise<unknown> = Promise.resolve();
+  #vote: Promise<PreparedBranch[]> | undefined;
+  #hasEnded = false;
+
+  constructor(clock: Clock, id: string, pool: ParticipantPool, leftMs: Millis) {
+    this.id = id;
+    this.pool = pool;
+    this.startedAt = clock.now();
+    this.giveUpAt = this.startedAt + leftMs;
+    this.#clock = clock;
+    this.#number = parseGid(id)?.participant as number;
+  }
+
+  /** Serves a call that has come through the participants `callers`. */
+  call(body: Json, context: ServedCall, fate: CallFate, callers: number[]): Promise<Json> {
+    const isReentrant = callers.includes(this.#number);
+    if (isReentrant && (this.slot?.concurrency ?? 1) === 1) {
+      throw new ClusterError(
+        "BAD_REQUEST",
+        `Deadlock: "${context.service}" has a concurrency of 1, and is waiting for this call`,
+      );
+    }
+    const run = () => this.#run(body, context, fate);
+    const result = this.#calls.track(
+      context.service,
+      isReentrant ? run : () => this.#turn.then(run),
+      () => fate.isUnstarted,
+    );
+    if (!isReentrant) this.#turn = result.catch(() => {});
+    return result;
+  }
+
+  /** Asks the participant once, however many masters ask. */
+  prepare(): Promise<PreparedBranch[]> {
+    return this.#vote ??= this.#prepare();
+  }
+
+  /** Sends the participant its last request, and frees the slot. */
+  async end(op: Exclude<BranchRequest["op"], "prepare">): Promise<void> {
+    const { slot } = this;
+    this.#hasEnded = true;
+    if (slot === undefined) return;
+    await this.#vote?.catch(() => {});
+    await control(this.#clock, slot, { op, branch: this.id }).finally(() => slot.release());
+  }
+
+  async #run(body: Json, context: ServedCall, fate: CallFate): Promise<Json> {
+    this.#checkCall(context);
+    if (this.slot === undefined) {
+      const slot = await this.pool.reserve(context, this.giveUpAt + SLOT_GRACE_MS);
+      try {
+        this.#checkCall(context);
+      } catch (error) {
+        slot.release();
+        throw error;
+      }
+      this.slot = slot;
+    }
+    context.tx = `${context.tx}/${this.#number}`;
+    context.branch = this.id;
+    context.nestedCalls = this.#calls;
+    const reply = await this.slot.call(body, context, fate);
+    if (context.isAbandoned) throw context.signal.reason;
+    if (reply instanceof Forward) {
+      throw new ClusterError("HANDLER_FAILED", "A call in a transaction cannot be forwarded");
+    }
+    return reply;
+  }
+
+  #checkCall(context: ServedCall): void {
+    if (context.isAbandoned) throw context.signal.reason;
+    const reason = this.#vote || this.#hasEnded ? "it has ended" : this.#calls.failure;
+    if (reason !== undefined) {
+      throw new ClusterError("TX_ABORTED", `The transaction takes no more calls: ${reason}`);
+    }
+  }
+
+  async #prepare(): Promise<PreparedBranch[]> {
+    const objection = this.#hasEnded ? "it has already rolled back" : this.#calls.objection;
+    if (objection !== undefined) throw new ClusterError("TX_ABORTED", objection);
+    const request = { op: "prepare", branch: this.id } as const;
+    const vote = this.slot ? await control(this.#clock, this.slot, request) : [];
+    // The abort is waiting behind this vote.
+    if (this.#hasEnded) throw new ClusterError("TX_ABORTED", "it timed out");
+    if (!Array.isArray(vote) || vote.length > DATABASES_PER_PARTICIPANT + 1) throw malformedVote();
+    this.giveUpAt = this.#clock.now() + TX_STEP_MS;
+    return this.prepared = vote.map((item) => {
+      if (!isJsonObject(item) || parseGid(item["gid"])?.branch !== this.id) throw malformedVote();
+      const { gid, resource } = item;
+      if (gid === this.id ? resource !== null : !isResourceName(resource)) throw malformedVote();
+      return { gid, resource } as PreparedBranch;
+    });
+  }
+}
+
+function malformedVote(): ClusterError {
+  return new ClusterError("BAD_MESSAGE", 'A vote must be an array of its own {"gid", "resource"}');
+}

@@ -1,0 +1,226 @@
+import { ClusterError, MachineRunner, messageOf, type Millis, Signal } from "../core/mod.ts";
+import type { NodeContext } from "../part/mod.ts";
+import {
+  Coordinator,
+  type CoordinatorEffect,
+  type CoordinatorInput,
+  decisionOf,
+  type Enlistment,
+  isFinished,
+  type TxCommand,
+  type TxRecord,
+} from "./coordinator/mod.ts";
+import type { Members } from "./members.ts";
+import {
+  branchId,
+  parseGid,
+  PHASE_TWO_MS,
+  type PreparedBranch,
+  type TxEffects,
+  type TxOutcome,
+} from "./protocol/mod.ts";
+import type { TransactionStore } from "./store.ts";
+
+/** What a master needs of its node. */
+export interface MasterContext {
+  /** The node. */
+  readonly node: NodeContext;
+  /** The other members. */
+  readonly members: Members;
+  /** The cluster's part of a transaction id. */
+  readonly cluster: string;
+  /** Decisions made on this node since it started. */
+  readonly decisions: { commit: number; abort: number };
+}
+
+/** Runs the coordinator for one term, and performs its effects. */
+export class Master {
+  readonly context: MasterContext;
+  readonly store: TransactionStore;
+  readonly coordinator: Coordinator = new Coordinator();
+  readonly #runner: MachineRunner<CoordinatorInput, CoordinatorEffect>;
+  /** The state of each unfinished transaction as last seen, and who waits for it to change. */
+  readonly #watched = new Map<string, { record: TxRecord; onChange: Signal }>();
+  #isOver = false;
+
+  /** Resumes whatever earlier masters left unfinished. */
+  constructor(context: MasterContext, store: TransactionStore) {
+    this.context = context;
+    this.store = store;
+    this.#runner = new MachineRunner<CoordinatorInput, CoordinatorEffect>(
+      context.node.ports.clock,
+      this.coordinator,
+      { type: "tick" },
+      // The coordinator repeats what must not fail.
+      (effect) => void this.#perform(effect).catch(() => {}),
+    );
+    for (const id of store.ledger.records.keys()) this.#observe(id);
+  }
+
+  input(input: CoordinatorInput): void {
+    this.#runner.input(input);
+  }
+
+  /** The time since a transaction began. A wrong clock can only abort it early or late. */
+  ageOf({ startedAt }: TxRecord): Millis {
+    return Math.max(0, Math.round(this.context.node.ports.clock.wallTime() - startedAt));
+  }
+
+  /** Confirms that the ledger is current. */
+  async confirm(): Promise<void> {
+    await this.store.confirm();
+    if (this.#isOver) throw notMaster();
+  }
+
+  /** Stores a change, and acts on the result. */
+  async apply(command: TxCommand, effects?: TxEffects): Promise<TxRecord> {
+    if (this.#isOver) throw notMaster();
+    try {
+      return await this.store.apply(command, effects);
+    } finally {
+      this.#observe(command.id);
+    }
+  }
+
+  /** Waits for the decision, and then briefly for phase two. */
+  async outcome(id: string): Promise<TxOutcome> {
+    const watched = this.#watched.get(id);
+    const isComplete = (record: TxRecord) => isFinished(record) || this.coordinator.isComplete(id);
+    if (watched !== undefined) {
+      await this.#until(watched.onChange, () => watched.record.state !== "active");
+      if (decisionOf(watched.record) !== undefined) {
+        await this.#until(watched.onChange, () => isComplete(watched.record), PHASE_TWO_MS);
+      }
+    }
+    const record = watched?.record ?? this.store.ledger.records.get(id);
+    const decision = record && decisionOf(record);
+    if (record === undefined || decision === undefined) {
+      await this.confirm();
+      return { outcome: "unknown", finished: false };
+    }
+    const outcome = decision === "commit" ? "committed" : "aborted";
+    return { outcome, finished: isComplete(record), reason: record.reason };
+  }
+
+  stop(): void {
+    this.#isOver = true;
+    this.#runner.stop();
+    for (const { onChange } of this.#watched.values()) onChange.emit();
+  }
+
+  async #until(onChange: Signal, holds: () => boolean, withinMs?: Millis): Promise<void> {
+    if (this.#isOver || holds()) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = withinMs ? this.context.node.ports.clock.setTimer(withinMs, resolve) : undefined;
+    const unsubscribe = onChange.subscribe(() => (this.#isOver || holds()) && resolve());
+    await promise;
+    timer?.cancel();
+    unsubscribe();
+  }
+
+  #observe(id: string): void {
+    const record = this.store.ledger.records.get(id);
+    if (record === undefined || this.#isOver) return;
+    const before = this.#watched.get(id)?.record;
+    const watched = this.#watched.get(id) ?? { record, onChange: new Signal() };
+    watched.record = record;
+    if (isFinished(record)) this.#watched.delete(id);
+    else this.#watched.set(id, watched);
+    const decision = decisionOf(record);
+    if (decision && before && !decisionOf(before)) this.context.decisions[decision]++;
+    if (record.state !== before?.state && needsOperator(record)) {
+      const message = `Transaction ${id} is in state ${record.state}: see muster tx show ${id}`;
+      this.context.node.events.emit({ event: "warning", code: "TX_UNKNOWN", message });
+    }
+    this.input({ type: "stored", record, ageMs: this.ageOf(record) });
+    watched.onChange.emit();
+  }
+
+  async #perform(effect: CoordinatorEffect): Promise<void> {
+    const { members } = this.context;
+    switch (effect.type) {
+      case "prepare":
+        return await this.#prepare(effect.record, effect.participant);
+      case "verify":
+        return await this.#verify(effect.id, effect.participant, effect.branches);
+      case "propose":
+        return await this.#propose(effect.command, effect.effects);
+      case "tell": {
+        const { record: { id, participants }, participant, decision } = effect;
+        const { node } = participants[participant] as Enlistment;
+        const request = { op: "tell", gid: branchId(id, participant), decision } as const;
+        // A member that misses this asks for the decision itself.
+        await members.ask(node, request, PHASE_TWO_MS).catch(() => {});
+        return this.input({ type: "told", id, participant });
+      }
+      case "finish": {
+        const { record: { id, participants }, branch, decision } = effect;
+        const participant = participants[parseGid(branch.gid)?.participant ?? 0];
+        const result = await members.finish(branch, decision, participant)
+          .catch((error) => ({ status: "retry" as const, detail: messageOf(error) }));
+        return this.input({ type: "tried", id, gid: branch.gid, result });
+      }
+      case "drop":
+        return await this.store.drop(effect.ids)
+          .catch(() => effect.ids.forEach((id) => this.#observe(id)));
+    }
+  }
+
+  async #prepare({ id, participants }: TxRecord, participant: number): Promise<void> {
+    const { members } = this.context;
+    const { node, services: [service] } = participants[participant] as Enlistment;
+    try {
+      const vote: unknown = await members.ask(node, {
+        op: "prepare",
+        gid: branchId(id, participant),
+      });
+      this.input({ type: "voted", id, participant, branches: vote as PreparedBranch[] });
+    } catch (error) {
+      const who = `"${service}" on ${members.nameOf(node)}`;
+      this.#refuse(id, "VOTED_NO", `${who} did not prepare: ${messageOf(error)}`);
+    }
+  }
+
+  async #verify(
+    id: string,
+    participant: number,
+    branches: readonly PreparedBranch[],
+  ): Promise<void> {
+    try {
+      for (const { gid, resource } of branches) {
+        if (resource !== null) {
+          await this.context.members.askFinisher({ op: "verify", gid, resource });
+        }
+      }
+      this.input({ type: "verified", id, participant });
+    } catch (error) {
+      this.#refuse(id, "NOT_PREPARED", messageOf(error));
+    }
+  }
+
+  async #propose(command: TxCommand, effects: TxEffects | undefined): Promise<void> {
+    // The caller need not wait until the end is stored.
+    if (command.op === "finish") this.#watched.get(command.id)?.onChange.emit();
+    try {
+      await this.apply(command, effects);
+    } catch (error) {
+      // If the commit was stored after all, the abort changes nothing.
+      const { code, message } = ClusterError.from(error);
+      if (command.op === "commit") this.#refuse(command.id, code, message);
+    }
+  }
+
+  #refuse(id: string, code: string, message: string): void {
+    this.input({ type: "refused", id, reason: { code, message } });
+  }
+}
+
+/** Whether a transaction may stay unfinished until an operator acts. */
+export function needsOperator({ state }: TxRecord): boolean {
+  return state === "in-doubt" || state === "hazard";
+}
+
+/** The error that makes a member ask the next master. */
+export function notMaster(): ClusterError {
+  return new ClusterError("NOT_MASTER", "This node is not the master");
+}

@@ -1,0 +1,201 @@
+import { ClusterError } from "../core/mod.ts";
+import {
+  decisionOf,
+  type Enlistment,
+  isFinished,
+  type TxRecord,
+  type Verdict,
+} from "./coordinator/mod.ts";
+import type { Master } from "./master.ts";
+import type { Enlisted, HostRequest } from "./members.ts";
+import {
+  parseGid,
+  type PreparedBranch,
+  tailOf,
+  TX_TIMEOUT_MS,
+  txAborted,
+  type TxOutcome,
+  type TxReply,
+  type TxRequest,
+} from "./protocol/mod.ts";
+import { describe, evidenceOf, listTransactions } from "./reports.ts";
+
+/** Who is behind a request. */
+export interface TxCaller {
+  /** The client in a secured cluster; absent for members. */
+  readonly principal?: string | undefined;
+  /** Whether it may abort the transactions of others. */
+  readonly isOperator?: boolean | undefined;
+}
+
+type Request<Op> = Extract<TxRequest | HostRequest, { op: Op }>;
+
+/** Executes a validated request on the master. */
+export async function executeOnMaster(
+  master: Master,
+  request: TxRequest | HostRequest,
+  caller: TxCaller,
+): Promise<unknown> {
+  const { ledger } = master.store;
+  switch (request.op) {
+    case "begin":
+      return await begin(master, request, caller);
+    case "enlist":
+      return await enlist(master, request);
+    case "commit":
+      checkOwner(ledger.records.get(request.id), caller);
+      master.input({ type: "commit", id: request.id, effects: request.effects });
+      return await master.outcome(request.id);
+    case "abort": {
+      const { id, reason: message = "it was cancelled" } = request;
+      if (caller.isOperator !== true) checkOwner(ledger.records.get(id), caller);
+      master.input({ type: "refused", id, reason: { code: "CANCELLED", message } });
+      return await master.outcome(id);
+    }
+    case "list":
+      await master.confirm();
+      return listTransactions(master, request);
+    case "show":
+      return await describe(master, await read(master, request.id));
+    case "resolve":
+      return await resolve(master, request);
+    case "forget": {
+      const record = await read(master, request.id);
+      if (decisionOf(record) === undefined) throw wrongState(record, "abort or resolve it first");
+      await master.apply({ op: "finish", id: record.id });
+      return await master.outcome(record.id);
+    }
+    case "judge":
+      await master.confirm();
+      return await Promise.all(
+        request.branches.map((branch) => judge(master, branch, request.isPrepared)),
+      );
+    case "confirm": {
+      const { gid, services } = request;
+      const { id = "", participant = 0, branch } = parseGid(gid) ?? {};
+      const [service] = ledger.records.get(id)?.participants[participant]?.services ?? [];
+      if (gid === branch && (service === undefined || services.includes(service))) {
+        master.input({ type: "tried", id, gid, result: { status: "done", detail: "confirmed" } });
+      }
+      return null;
+    }
+    case "obsolete":
+      await master.confirm();
+      return request.gids.filter((gid) => {
+        const id = parseGid(gid)?.id ?? "";
+        return !ledger.open.has(id) && verdictOf(master, id) !== "foreign";
+      });
+  }
+}
+
+async function begin(
+  master: Master,
+  request: Request<"begin">,
+  { principal: owner }: TxCaller,
+): Promise<TxReply<Request<"begin">>> {
+  const { store, context: { cluster, node: { ports: { clock, ids } } } } = master;
+  const { timeoutMs = TX_TIMEOUT_MS, idempotencyId, acknowledged = [] } = request;
+  for (const id of acknowledged) {
+    const record = store.ledger.records.get(id);
+    if (record === undefined || record.owner !== owner) continue;
+    if (store.ledger.holderOf(record.key) !== record) master.input({ type: "acknowledged", id });
+  }
+  const key = idempotencyId && `${owner ?? ""} ${idempotencyId}`;
+  const id = `${cluster}-${await store.beginEpoch()}-${tailOf(ids.next(), 12)}`;
+  const secret = tailOf(ids.next(), 16);
+  const startedAt = Math.round(clock.wallTime());
+  const fields = { secret, startedAt, timeoutMs, ...owner && { owner }, ...key && { key } };
+  const record = await master.apply({ op: "begin", id, fields });
+  if (record.id === id) return { id, tx: `${id}.${secret}`, finished: false };
+  if (decisionOf(record) === "commit") {
+    return { id: record.id, tx: null, finished: isFinished(record) };
+  }
+  if (record.state === "in-doubt") {
+    throw new ClusterError(
+      "TX_UNKNOWN",
+      `An earlier attempt is in doubt: muster tx show ${record.id}`,
+    );
+  }
+  const reason = { code: "CANCELLED", message: "a later attempt has the same idempotency id" };
+  await master.apply({ op: "abort", id: record.id, reason });
+  return await begin(master, request, { principal: owner });
+}
+
+async function enlist(master: Master, request: Request<"enlist">): Promise<Enlisted | null> {
+  const { id, secret, service, participant: wanted } = request;
+  const indexIn = ({ participants }: TxRecord): number =>
+    participants.findIndex(({ services }) => services.includes(service));
+  let record = master.store.ledger.records.get(id) ?? await read(master, id);
+  if (record.secret !== secret) {
+    throw new ClusterError("FORBIDDEN", 'The call\'s "tx" is not valid');
+  }
+  if (record.state === "active" && indexIn(record) < 0) {
+    if (wanted === undefined) return null;
+    record = await master.apply({ op: "enlist", id, participant: wanted });
+  }
+  if (record.state !== "active") {
+    throw record.reason ? txAborted(id, record.reason) : wrongState(record, "it takes no calls");
+  }
+  const participant = indexIn(record);
+  const { node, nonce } = record.participants[participant] as Enlistment;
+  return { node, nonce, participant, leftMs: record.timeoutMs - master.ageOf(record) };
+}
+
+async function resolve(master: Master, { id, decision }: Request<"resolve">): Promise<TxOutcome> {
+  let record = await read(master, id);
+  if (record.state === "in-doubt") {
+    const [committed] = decision === "abort" ? (await evidenceOf(master, id)).committed : [];
+    if (committed !== undefined) {
+      throw wrongState(
+        record,
+        `its branch in "${committed.resource}" has committed, so it must commit`,
+      );
+    }
+    record = await master.apply({ op: "resolve", id, decision });
+  }
+  if (decisionOf(record) !== decision) throw wrongState(record, "it is not in doubt");
+  return await master.outcome(id);
+}
+
+async function judge(
+  master: Master,
+  branch: PreparedBranch,
+  isPrepared: boolean,
+): Promise<Verdict> {
+  const id = parseGid(branch.gid)?.id ?? "";
+  const verdict = verdictOf(master, id);
+  const isListed = master.store.ledger.records.get(id)?.branches
+    .some(({ gid }) => gid === branch.gid);
+  if (verdict === "in-doubt" && isPrepared && !isListed) {
+    const now = Math.round(master.context.node.ports.clock.wallTime());
+    await master.apply({ op: "adopt", id, branch, now }).catch(() => {});
+  }
+  if (isPrepared) master.input({ type: "found", id });
+  // A sweep would only race with the coordinator.
+  const isInHand = branch.resource !== null && master.coordinator.obstacle(id, branch.gid);
+  return isInHand ? "wait" : verdict;
+}
+
+function verdictOf({ store, context: { cluster } }: Master, id: string): Verdict {
+  return store.ledger.verdict(id, { cluster, epoch: store.epoch });
+}
+
+async function read(master: Master, id: string): Promise<TxRecord> {
+  await master.confirm();
+  const record = master.store.ledger.records.get(id);
+  if (record !== undefined) return record;
+  throw new ClusterError(
+    "TX_UNKNOWN",
+    `Transaction ${id} is not known: an outcome is kept until its initiator has acknowledged it, ` +
+      "or for 10 minutes",
+  );
+}
+
+function checkOwner(record: TxRecord | undefined, { principal }: TxCaller): void {
+  if (record === undefined || record.owner === principal) return;
+  throw new ClusterError("FORBIDDEN", `Transaction ${record.id} has another owner`);
+}
+
+function wrongState({ id, state }: TxRecord, consequence: string): ClusterError {
+  return new ClusterError("BAD_REQUEST", `Transaction ${id} is ${state}: ${consequence}`);
+}

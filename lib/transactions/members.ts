@@ -1,0 +1,133 @@
+import {
+  ClusterError,
+  type Json,
+  messageOf,
+  type Millis,
+  type NodeId,
+  RESERVED_TAG_PREFIX,
+} from "../core/mod.ts";
+import type { MembershipService } from "../membership/mod.ts";
+import type { MemberCalls } from "../rpc/mod.ts";
+import type { Enlistment, FinishResult } from "./coordinator/mod.ts";
+import { type Decision, type PreparedBranch, TX_STEP_MS } from "./protocol/mod.ts";
+
+/** The system service that takes a {@linkcode MemberRequest}. */
+export const MEMBER_SERVICE = "muster.tx-member";
+/** The tag that lists the resources whose branches a member can finish. */
+export const RESOURCES_TAG: string = `${RESERVED_TAG_PREFIX}resources`;
+
+/** What the master asks of a member that hosts a participant or has a resource. */
+export type MemberRequest =
+  | { op: "prepare"; gid: string }
+  /** With `service`, any local participant of that service may stand in for a lost one. */
+  | { op: "tell"; gid: string; decision: Decision; service?: string | undefined }
+  | { op: "verify" | "committed"; gid: string; resource: string }
+  | { op: "finish"; gid: string; resource: string; decision: Decision };
+
+/** What a member asks of the master on its own behalf. */
+export type HostRequest =
+  /** Finds the participant that has a service, and enlists this one if there is none. */
+  | {
+    op: "enlist";
+    id: string;
+    secret: string;
+    service: string;
+    participant: Enlistment | undefined;
+  }
+  /** Asks what to do with branches. Only `isPrepared` ones are recorded as in doubt. */
+  | { op: "judge"; branches: PreparedBranch[]; isPrepared: boolean }
+  /** A participant of those services has finished a branch of its own hooks. */
+  | { op: "confirm"; gid: string; services: readonly string[] }
+  /** Asks which of these markers may be deleted. */
+  | { op: "obsolete"; gids: string[] };
+
+/** The reply to `enlist`: the participant that has the service, which may be an earlier one. */
+export interface Enlisted extends Pick<Enlistment, "node" | "nonce"> {
+  /** Its number. */
+  readonly participant: number;
+  /** The time left until the transaction times out. */
+  readonly leftMs: Millis;
+}
+
+/** Sends a request to the master, and repeats it across failovers. */
+export type AskMaster = <Reply>(request: HostRequest) => Promise<Reply>;
+
+/** The members, as the master uses them in transactions. */
+export class Members {
+  readonly #self: NodeId;
+  readonly #membership: MembershipService;
+  readonly #rpc: MemberCalls;
+  #finishers: Map<string, NodeId[]> | undefined;
+
+  /** Follows the member list. */
+  constructor(self: NodeId, membership: MembershipService, rpc: MemberCalls) {
+    this.#self = self;
+    this.#membership = membership;
+    this.#rpc = rpc;
+    membership.onChange.subscribe(() => this.#finishers = undefined);
+  }
+
+  /** The members that have each resource, the most promising first. */
+  get finishers(): ReadonlyMap<string, NodeId[]> {
+    if (this.#finishers !== undefined) return this.#finishers;
+    const finishers = new Map<string, NodeId[]>();
+    for (const { id, state, tags } of this.#membership.members()) {
+      if (state !== "alive" && state !== "suspect") continue;
+      for (const resource of tags[RESOURCES_TAG]?.split(",") ?? []) {
+        const others = finishers.get(resource) ?? [];
+        finishers.set(resource, id === this.#self ? [id, ...others] : [...others, id]);
+      }
+    }
+    return this.#finishers = finishers;
+  }
+
+  /** A member's name, or its id once it is forgotten. */
+  nameOf(node: NodeId): string {
+    return this.#membership.record(node)?.name ?? node;
+  }
+
+  /** Sends a request to a member. */
+  ask(node: NodeId, request: MemberRequest, timeoutMs: Millis = TX_STEP_MS): Promise<Json> {
+    return this.#rpc.call(node, { service: MEMBER_SERVICE, body: request as Json, timeoutMs });
+  }
+
+  /** Asks the members that have a resource in turn, until a reply `isFinal`. */
+  async askFinisher<Reply>(
+    request: Extract<MemberRequest, { resource: string }>,
+    isFinal: (reply: Reply) => boolean = () => true,
+  ): Promise<Reply> {
+    const { resource } = request;
+    if (!this.finishers.has(resource)) this.#finishers = undefined;
+    const nodes = this.finishers.get(resource) ?? [];
+    let failure: string | undefined;
+    let reply: Reply | undefined;
+    for (const node of [...nodes]) {
+      try {
+        reply = await this.ask(node, request) as Reply;
+        if (isFinal(reply)) return reply;
+      } catch (error) {
+        failure ??= `${messageOf(error)} (on ${this.nameOf(node)})`;
+        nodes.push(...nodes.splice(nodes.indexOf(node), 1));
+      }
+    }
+    if (reply !== undefined) return reply;
+    failure ??= `no running member has the resource "${resource}": start one with --resources`;
+    throw new ClusterError("UNAVAILABLE", failure);
+  }
+
+  /** Tries once to finish a branch, which `participant` has prepared. */
+  async finish(
+    { gid, resource }: PreparedBranch,
+    decision: Decision,
+    participant: Enlistment | undefined,
+  ): Promise<FinishResult> {
+    if (resource !== null) {
+      const request = { op: "finish", gid, resource, decision } as const;
+      return await this.askFinisher<FinishResult>(request, ({ status }) => status !== "missing");
+    }
+    if (participant === undefined) return { status: "retry", detail: "its participant is down" };
+    const service = participant.isLocal ? participant.services[0] : undefined;
+    await this.ask(participant.node, { op: "tell", gid, decision, service });
+    return { status: "done", detail: "confirmed" };
+  }
+}

@@ -1,0 +1,28 @@
+/**
+ * Distributed transactions: two-phase commit whose decision is replicated.
+ *
+ *     initiator ─ calls ─► BranchHost ─► participant ─ SQL ─► database
+ *         │                    ▲ prepare, tell                   ▲
+ *         └─ begin, commit ─► Master ─ verify, finish ─► ResourceKeeper
+ *                              └─► store (Raft or etcd)
+ *
+ * | owns                                         | file                                 |
+ * |----------------------------------------------|--------------------------------------|
+ * | the part: services, terms, metrics           | `transactions_part.ts`               |
+ * | the coordinator's effects; its requests      | `master.ts`, `master_requests.ts`    |
+ * | what operators see                           | `reports.ts`                         |
+ * | the store port, and the store in Raft        | `store.ts`                           |
+ * | requests between members, and their rights   | `members.ts`, `envelopes.ts`         |
+ * | the branches of this node's participants     | `branch_host.ts`, `hosted_branch.ts` |
+ * | verifying, finishing and sweeping a database | `resource_keeper.ts`                 |
+ * | ids, requests and limits                     | `protocol/`                          |
+ * | the ledger and the state machine             | `coordinator/`                       |
+ * | initiators and participants                  | `client/`                            |
+ * | PostgreSQL and MySQL, loaded on demand       | `resources/`                         |
+ *
+ * @module
+ */
+export { TRANSACTION_TABLE } from "./coordinator/mod.ts";
+export type { Resource } from "./resource_keeper.ts";
+export type { TransactionBackend, TransactionStore } from "./store.ts";
+export * from "./transactions_part.ts";

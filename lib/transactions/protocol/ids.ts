@@ -1,0 +1,67 @@
+import { DATABASES_PER_PARTICIPANT, PARTICIPANTS } from "./limits.ts";
+
+// transaction  CLUSTER-EPOCH-RANDOM
+// branch       muster_TRANSACTION_PARTICIPANT
+// gid          BRANCH_DATABASE, or BRANCH itself for a participant's own hooks
+// token        TRANSACTION.SECRET[/PARTICIPANT...], with the participants that a call came through
+const ID = "[0-9a-z]{8}-[0-9a-z]{8}-[0-9a-z]{12}";
+const TRANSACTION = new RegExp(`^${ID}$`);
+const GID = new RegExp(`^(muster_(${ID})_(\\d{1,2}))(?:_\\d)?$`);
+const TOKEN = new RegExp(`^(${ID})\\.([0-9a-z]{16})((?:/\\d{1,2})*)$`);
+
+/** Whether a value is a transaction id. */
+export function isTransactionId(value: unknown): value is string {
+  return typeof value === "string" && TRANSACTION.test(value);
+}
+
+/** Whether a value can name a resource. */
+export function isResourceName(value: unknown): value is string {
+  return typeof value === "string" && /^[A-Za-z0-9][\w.-]{0,63}$/.test(value);
+}
+
+/** The last digits of a UUID, which are random. */
+export function tailOf(uuid: string, length: number): string {
+  return uuid.replaceAll("-", "").slice(-length);
+}
+
+/** The cluster and the epoch in which a transaction began. */
+export function originOf(id: string): { cluster: string; epoch: string } {
+  return { cluster: id.slice(0, 8), epoch: id.slice(9, 17) };
+}
+
+/** The id of a participant's branch. */
+export function branchId(id: string, participant: number): string {
+  return `muster_${id}_${participant}`;
+}
+
+/** Reads a gid; `undefined` if Muster did not make it. */
+export function parseGid(
+  gid: unknown,
+): { id: string; branch: string; participant: number } | undefined {
+  const [, branch, id = "", participant] = (typeof gid === "string" && GID.exec(gid)) || [];
+  return branch === undefined ? undefined : { id, branch, participant: Number(participant) };
+}
+
+/** A gid as an SQL literal. Two-phase commit statements take no parameters. */
+export function gidLiteral(gid: string): string {
+  if (parseGid(gid) === undefined) throw new TypeError("Invalid branch id");
+  return `'${gid}'`;
+}
+
+/** Reads the `tx` of a call; `undefined` if it is malformed. */
+export function parseTxToken(
+  token: string,
+): { id: string; secret: string; callers: number[] } | undefined {
+  const [, id, secret = "", path = ""] = TOKEN.exec(token) ?? [];
+  return id === undefined
+    ? undefined
+    : { id, secret, callers: path.split("/").slice(1).map(Number) };
+}
+
+/** Every gid that a transaction can have in a database. */
+export function possibleGids(id: string): string[] {
+  return Array.from(
+    { length: PARTICIPANTS * DATABASES_PER_PARTICIPANT },
+    (_, index) => `${branchId(id, index % PARTICIPANTS)}_${Math.floor(index / PARTICIPANTS)}`,
+  );
+}

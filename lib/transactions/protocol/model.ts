@@ -1,0 +1,115 @@
+import type { Json, Millis } from "../../core/mod.ts";
+import type { JobEffects } from "../../queues/protocol/mod.ts";
+
+/** Where a transaction is. Only an operator ends `in-doubt`; `hazard` has lost a branch. */
+export type TxState =
+  | "active"
+  | "committing"
+  | "committed"
+  | "aborting"
+  | "aborted"
+  | "in-doubt"
+  | "hazard";
+
+/** How a transaction is decided. */
+export type Decision = "commit" | "abort";
+
+/** Prepared work. */
+export interface PreparedBranch {
+  /** Its id in the database. */
+  readonly gid: string;
+  /** The database; `null` for a participant's own hooks. */
+  readonly resource: string | null;
+}
+
+/** Why a transaction was aborted. */
+export interface AbortReason {
+  /** An error code, such as `TIMEOUT` or `COMPARE_FAILED`. */
+  readonly code: string;
+  /** The explanation. */
+  readonly message: string;
+}
+
+/** What is checked and applied together with the commit decision. */
+export interface TxEffects extends JobEffects {
+  /** Deliveries to mark done. */
+  done?: { queue: string; token: string; result?: Json }[];
+}
+
+/** The reply to `commit`, `abort` and `resolve`. */
+export interface TxOutcome {
+  /** `unknown` if the transaction is in doubt, or its outcome is no longer kept. */
+  outcome: "committed" | "aborted" | "unknown";
+  /** Whether phase two is complete. */
+  finished: boolean;
+  /** Why it was aborted. */
+  reason?: AbortReason | undefined;
+}
+
+/** A transaction in a list. */
+export interface TxSummary {
+  /** Its id. */
+  id: string;
+  /** Its state. */
+  state: TxState;
+  /** The time since it began, or since one of its branches was found. */
+  ageMs: Millis;
+  /** The principal that began it; `null` for members and in an unsecured cluster. */
+  owner: string | null;
+  /** The databases in which it is known to have prepared branches. */
+  resources: string[];
+}
+
+/** A transaction in full. */
+export interface TxDetails extends TxSummary {
+  /** The service that each participant was first called by, and its member. */
+  participants: { service: string; member: string }[];
+  /** Its branches, each with what was last seen of it. */
+  branches: (PreparedBranch & { status: string })[];
+  /** Why it was aborted. */
+  reason: AbortReason | null;
+  /** What it waits for. */
+  waitingFor: string;
+  /** What an operator should do. */
+  advice: string;
+}
+
+/** Every operation by name, as a pair of its arguments and its reply. */
+export interface TxOperations {
+  /** Starts a transaction. `tx` is `null` if one with that `idempotencyId` has committed. */
+  begin: [
+    { timeoutMs?: Millis; idempotencyId?: string | undefined; acknowledged?: string[] },
+    { id: string; tx: string | null; finished: boolean },
+  ];
+  /** Collects the votes and decides. It may be repeated. */
+  commit: [{ id: string; effects?: TxEffects }, TxOutcome];
+  /** Aborts a transaction unless it is decided, and returns its outcome. */
+  abort: [{ id: string; reason?: string }, TxOutcome];
+  /** Lists the oldest unfinished transactions. */
+  list: [
+    { inDoubt?: boolean; resource?: string | undefined },
+    { transactions: TxSummary[]; total: number },
+  ];
+  /** Describes a transaction. */
+  show: [{ id: string }, TxDetails];
+  /** Decides a transaction that is in doubt. */
+  resolve: [{ id: string; decision: Decision }, TxOutcome];
+  /** Stops trying to finish a decided transaction. */
+  forget: [{ id: string }, TxOutcome];
+}
+
+/** A request, as it travels. */
+export type TxRequest = {
+  [Op in keyof TxOperations]: { op: Op } & TxOperations[Op][0];
+}[keyof TxOperations];
+
+/** The reply to a request. */
+export type TxReply<Request extends TxRequest> = TxOperations[Request["op"]][1];
+
+/** What a node asks of a participant. `release` drops its connections without finishing. */
+export interface BranchRequest {
+  /** What to do. */
+  op: "prepare" | Decision | "release";
+  /** The branch. */
+  branch: string;
+}

@@ -1,0 +1,125 @@
+import { formatAge, type Metric } from "../core/mod.ts";
+import type { TxRecord } from "./coordinator/mod.ts";
+import { type Master, needsOperator } from "./master.ts";
+import {
+  branchId,
+  type PreparedBranch,
+  TX_BATCH,
+  type TxDetails,
+  type TxOperations,
+  type TxSummary,
+} from "./protocol/mod.ts";
+
+/** What the markers in the databases say of a transaction. */
+interface Evidence {
+  readonly committed: PreparedBranch[];
+  /** The resources that could not be read. */
+  readonly unread: string[];
+}
+
+/** The oldest unfinished transactions. */
+export function listTransactions(
+  master: Master,
+  { inDoubt = false, resource }: TxOperations["list"][0],
+): TxOperations["list"][1] {
+  const all = openRecords(master).filter((record) => !inDoubt || needsOperator(record))
+    .map((record) => summarize(master, record))
+    .filter(({ resources }) => resource === undefined || resources.includes(resource))
+    .sort((a, b) => b.ageMs - a.ageMs);
+  return { transactions: all.slice(0, TX_BATCH), total: all.length };
+}
+
+/** A transaction with what it waits for, and what to do about it. */
+export async function describe(master: Master, record: TxRecord): Promise<TxDetails> {
+  const { id, state, reason = null } = record;
+  const evidence = state === "in-doubt" ? await evidenceOf(master, id) : undefined;
+  const participants = record.participants.map(({ node, services: [service = ""] }) => ({
+    service,
+    member: master.context.members.nameOf(node),
+  }));
+  const branches = [
+    ...record.branches.map((branch) => ({
+      ...branch,
+      status: evidence ? "prepared" : master.coordinator.obstacle(id, branch.gid) ?? "finished",
+    })),
+    ...evidence?.committed.map((branch) => ({ ...branch, status: "committed" })) ?? [],
+  ];
+  const [waitingFor, advice] = evidence
+    ? [
+      "an operator: a restore or forced cluster may have lost its decision",
+      verdictFrom(id, evidence),
+    ]
+    : guidance(master, record);
+  return { ...summarize(master, record), participants, branches, reason, waitingFor, advice };
+}
+
+/** Looks for a transaction's markers in every resource. */
+export async function evidenceOf({ context: { members } }: Master, id: string): Promise<Evidence> {
+  const evidence: Evidence = { committed: [], unread: [] };
+  await Promise.all(Array.from(members.finishers.keys(), async (resource) => {
+    try {
+      const request = { op: "committed", gid: branchId(id, 0), resource } as const;
+      const gids = await members.askFinisher<string[]>(request);
+      evidence.committed.push(...gids.map((gid) => ({ gid, resource })));
+    } catch {
+      evidence.unread.push(resource);
+    }
+  }));
+  return evidence;
+}
+
+/** The number of unfinished transactions in each state, and the age of the oldest. */
+export function* transactionGauges(master: Master): Iterable<Metric> {
+  const records = openRecords(master);
+  for (const state of ["active", "committing", "aborting", "in-doubt", "hazard"]) {
+    const ages = records.filter((each) => each.state === state).map((each) => master.ageOf(each));
+    yield ["muster_transactions", ages.length, { state }];
+    yield ["muster_transaction_oldest_age_seconds", Math.max(0, ...ages) / 1_000, { state }];
+  }
+}
+
+function openRecords({ store: { ledger } }: Master): TxRecord[] {
+  return Array.from(ledger.open, (id) => ledger.records.get(id) as TxRecord);
+}
+
+function summarize(master: Master, record: TxRecord): TxSummary {
+  const { id, state, owner = null, branches } = record;
+  const resources = [...new Set(branches.flatMap(({ resource }) => resource ?? []))];
+  return { id, state, ageMs: master.ageOf(record), owner, resources };
+}
+
+function guidance(master: Master, record: TxRecord): [waitingFor: string, advice: string] {
+  const { id, state, participants, branches, timeoutMs } = record;
+  if (state === "committed" || state === "aborted") return ["nothing", "Nothing: it is finished"];
+  if (state === "active") {
+    const voters = Array.from(
+      master.coordinator.awaitedVotes(id) ?? [],
+      (index) => participants[index]?.services[0],
+    );
+    const left = formatAge(Math.max(0, timeoutMs - master.ageOf(record)));
+    return [
+      voters.length > 0 ? `the vote of ${voters.join(", ")}` : "its initiator to commit or abort",
+      `It times out in ${left}. To end it now: muster tx abort ${id}`,
+    ];
+  }
+  const names = branches.filter(({ gid }) => master.coordinator.obstacle(id, gid) !== undefined)
+    .map(({ gid, resource }) => resource === null ? `the participant of ${gid}` : `"${resource}"`);
+  return [
+    names.join(", ") || "its participants",
+    state === "hazard"
+      ? "A database lost a prepared branch. Muster commits it if it reappears: check the resource's " +
+        `URL, and restart MariaDB. Otherwise repair the data, then: muster tx forget ${id}`
+      : "Bring back what it waits for; Muster keeps trying. If that is gone for good: " +
+        `muster tx forget ${id}`,
+  ];
+}
+
+function verdictFrom(id: string, { committed, unread }: Evidence): string {
+  const resolve = `muster tx resolve ${id}`;
+  if (committed.length > 0) return `A branch has committed, so the rest must: ${resolve} commit`;
+  if (unread.length > 0) {
+    return `Bring back ${unread.join(", ")} first: it may have committed there`;
+  }
+  return "No running resource has a committed branch. If the application saw it commit: " +
+    `${resolve} commit. Otherwise: ${resolve} rollback`;
+}

@@ -1,0 +1,147 @@
+import { ClusterError, messageOf, type Millis, sleep, type SqlConnection } from "../core/mod.ts";
+import type { NodeContext } from "../part/mod.ts";
+import type { FinishResult, Verdict } from "./coordinator/mod.ts";
+import type { AskMaster } from "./members.ts";
+import { type Decision, OUTCOME_MS, parseGid, RECOVERY_MS, TX_BATCH } from "./protocol/mod.ts";
+
+const DONE: FinishResult = { status: "done", detail: "finished" };
+
+/** A database, through a node's own connections. */
+export interface Resource {
+  /** Checks its settings, and creates the marker table. An error is `retryable` if it is down. */
+  check(): Promise<void>;
+  /** The prepared transactions in this database that this connection may finish. */
+  prepared(): Promise<string[]>;
+  /** Those of the gids whose markers are committed. */
+  committed(gids: readonly string[]): Promise<string[]>;
+  /** Tries to finish a prepared branch. Success proves nothing. */
+  finish(gid: string, decision: Decision): Promise<void>;
+  /** The next page of markers older than `ageMs`, in order. */
+  markers(after: string, ageMs: Millis): Promise<string[]>;
+  /** Deletes markers. */
+  deleteMarkers(gids: readonly string[]): Promise<void>;
+  /** A connection for a handler. */
+  connect(): Promise<SqlConnection>;
+  /** Closes all connections. */
+  close(): Promise<void>;
+}
+
+/** Verifies, finishes and recovers the branches in one resource. */
+export class ResourceKeeper {
+  readonly resource: Resource;
+  /** Why the last sweep could not read the database. */
+  problem: string | undefined;
+  readonly #name: string;
+  readonly #node: NodeContext;
+  readonly #isPrepared: (gid: string) => Promise<boolean>;
+  readonly #isCommitted: (gid: string) => Promise<boolean>;
+
+  constructor(node: NodeContext, name: string, resource: Resource) {
+    this.resource = resource;
+    this.#name = name;
+    this.#node = node;
+    this.#isPrepared = batched(() => resource.prepared());
+    this.#isCommitted = batched((gids) => resource.committed(gids));
+  }
+
+  /** Fails for a wrong setting, but not for a database that is down. */
+  async start(): Promise<void> {
+    await this.resource.check().catch((error) => {
+      if (error instanceof ClusterError && !error.retryable) throw error;
+      this.#report(error);
+    });
+  }
+
+  /** Checks a vote against the database. */
+  async verify(gid: string): Promise<void> {
+    if (await this.#isPrepared(gid)) return;
+    throw new ClusterError(
+      "TX_ABORTED",
+      `"${this.#name}" does not show the branch as prepared: a statement in it failed, or the ` +
+        "handler connects to another database or as another user than --resources says",
+    );
+  }
+
+  /** Tries once to finish a branch. Only its marker proves a commit. */
+  async finish(gid: string, decision: Decision): Promise<FinishResult> {
+    if (decision === "commit" && await this.#isCommitted(gid)) return DONE;
+    if (await this.#isPrepared(gid)) {
+      await this.resource.finish(gid, decision);
+      if (await this.#isPrepared(gid)) return { status: "retry", detail: "still prepared" };
+    }
+    // The marker is read last: someone else may have committed the branch since the first read.
+    if (decision === "abort" || await this.#isCommitted(gid)) return DONE;
+    return { status: "missing", detail: "neither prepared nor committed" };
+  }
+
+  /** Sweeps the database until `signal` is aborted. */
+  async recover(askMaster: AskMaster, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#node.ports;
+    // Not at the start: after a restore, markers are evidence for transactions yet to be found.
+    let pruneAt = clock.now() + OUTCOME_MS;
+    while (!signal.aborted) {
+      await this.#sweep(askMaster, signal).catch(() => {});
+      if (clock.now() >= pruneAt) {
+        pruneAt = Infinity;
+        void this.#prune(askMaster).catch(() => {}).then(() => pruneAt = clock.now() + OUTCOME_MS);
+      }
+      await sleep(clock, RECOVERY_MS, signal);
+    }
+  }
+
+  /** Lists first and asks second, so that the ledger knows every transaction on the list. */
+  async #sweep(askMaster: AskMaster, signal: AbortSignal): Promise<void> {
+    let gids: string[];
+    try {
+      if (this.problem !== undefined) await this.resource.check();
+      gids = (await this.resource.prepared()).filter(parseGid);
+      this.problem = undefined;
+    } catch (error) {
+      return signal.aborted ? undefined : this.#report(error);
+    }
+    while (gids.length > 0) {
+      const branches = gids.splice(0, TX_BATCH).map((gid) => ({ gid, resource: this.#name }));
+      const verdicts = await askMaster<Verdict[]>({ op: "judge", branches, isPrepared: true });
+      await Promise.allSettled(branches.map(({ gid }, index) => {
+        const verdict = verdicts[index];
+        return (verdict === "commit" || verdict === "abort") && this.finish(gid, verdict);
+      }));
+    }
+  }
+
+  async #prune(askMaster: AskMaster): Promise<void> {
+    for (let after = "";;) {
+      const gids = await this.resource.markers(after, OUTCOME_MS);
+      if (gids.length === 0) return;
+      const obsolete = await askMaster<string[]>({ op: "obsolete", gids });
+      if (obsolete.length > 0) await this.resource.deleteMarkers(obsolete);
+      after = gids.at(-1) as string;
+    }
+  }
+
+  #report(error: unknown): void {
+    const message = messageOf(error);
+    if (message === this.problem) return;
+    this.problem = message;
+    this.#node.events.emit({ event: "warning", code: "UNAVAILABLE", message });
+  }
+}
+
+/** Answers many questions with one query, which always starts after they were asked. */
+function batched(query: (gids: string[]) => Promise<string[]>): (gid: string) => Promise<boolean> {
+  let previous: Promise<unknown> = Promise.resolve();
+  let next: { gids: string[]; found: Promise<Set<string>> } | undefined;
+  return async (gid) => {
+    if (next === undefined) {
+      const gids: string[] = [];
+      const found = previous.then(async () => {
+        next = undefined;
+        return new Set(await query(gids));
+      });
+      next = { gids, found };
+      previous = found.catch(() => {});
+    }
+    next.gids.push(gid);
+    return (await next.found).has(gid);
+  };
+}

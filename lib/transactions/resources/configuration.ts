@@ -1,0 +1,58 @@
+import { isJsonObject, messageOf, type OpenSqlPool } from "../../core/mod.ts";
+import type { NodeContext, Part } from "../../part/mod.ts";
+import { isResourceName } from "../protocol/mod.ts";
+import type { Resource } from "../resource_keeper.ts";
+import type { Transactions } from "../transactions_part.ts";
+import { MysqlResource } from "./mysql.ts";
+import { PostgresResource } from "./postgres.ts";
+
+/**
+ * Makes the part that gives a node its resources. No error quotes a URL.
+ *
+ * @param urls database URLs by resource name; `env:NAME` stands for that variable's value.
+ * @throws {TypeError} naming the entry that is invalid.
+ */
+export async function resourcesPart(
+  urls: unknown,
+  allowsVolatile: boolean,
+  readSecret: (variable: string) => string | undefined,
+  open: OpenSqlPool,
+): Promise<(below: { transactions: Transactions }, node: NodeContext) => Part> {
+  if (!isJsonObject(urls)) {
+    throw new TypeError('Invalid resources: expected an object like {"orders": "postgres://…"}');
+  }
+  const pools = await Promise.all(
+    Object.entries(urls).map(async ([name, given], index) => {
+      if (!isResourceName(name)) {
+        throw new TypeError(
+          `Invalid name of resource ${index + 1}: use 1 to 64 letters, digits and . _ -`,
+        );
+      }
+      try {
+        const url = urlOf(given, readSecret);
+        // Handlers that wait for locks must not starve the statements that would release them.
+        return { name, own: await open(url), handlers: await open(url) };
+      } catch (error) {
+        throw new TypeError(`Invalid resource "${name}": ${messageOf(error)}`);
+      }
+    }),
+  );
+  return ({ transactions }, { ports: { clock } }) => {
+    const resources = new Map<string, Resource>();
+    for (const { name, own, handlers } of pools) {
+      const Kind = own.dialect === "postgres" ? PostgresResource : MysqlResource;
+      resources.set(name, new Kind(name, clock, own, handlers));
+    }
+    transactions.configure(resources, allowsVolatile);
+    return { name: "resources" };
+  };
+}
+
+function urlOf(given: unknown, readSecret: (variable: string) => string | undefined): string {
+  if (typeof given !== "string") throw new TypeError('expected a URL or "env:VARIABLE"');
+  const variable = /^env:(\w+)$/.exec(given)?.[1];
+  if (variable === undefined) return given;
+  const url = readSecret(variable);
+  if (url) return url;
+  throw new TypeError(`${variable} is not set, or Deno needs --allow-env=${variable}`);
+}

@@ -1,0 +1,137 @@
+import {
+  type Clock,
+  ClusterError,
+  messageOf,
+  type Millis,
+  type SqlConnection,
+  type SqlPool,
+} from "../../core/mod.ts";
+import { type Decision, gidLiteral, TX_BATCH, TX_STEP_MS } from "../protocol/mod.ts";
+import type { Resource } from "../resource_keeper.ts";
+
+/** Connections that a node uses for its own statements in one database. */
+const CONNECTIONS = 4;
+/** Less than a step, so that the master hears which database is silent. */
+const STATEMENT_MS = TX_STEP_MS / 2;
+
+/** Gids as the operand of `in`. */
+export function gidList(gids: readonly string[]): string {
+  return `(${gids.map(gidLiteral).join(", ")})`;
+}
+
+/** What PostgreSQL and MySQL resources share: connections, errors and the marker table. */
+export abstract class SqlResource implements Resource {
+  protected readonly clock: Clock;
+  protected readonly closed: AbortController = new AbortController();
+  readonly #name: string;
+  readonly #own: SqlPool;
+  readonly #handlers: SqlPool;
+  readonly #waiting: (() => void)[] = [];
+  #free = CONNECTIONS;
+
+  constructor(name: string, clock: Clock, own: SqlPool, handlers: SqlPool) {
+    this.clock = clock;
+    this.#name = name;
+    this.#own = own;
+    this.#handlers = handlers;
+  }
+
+  abstract check(): Promise<void>;
+  abstract prepared(): Promise<string[]>;
+  abstract finish(gid: string, decision: Decision): Promise<void>;
+
+  committed(gids: readonly string[]): Promise<string[]> {
+    return this.gids(`select gid from muster_branches where gid in ${gidList(gids)}`);
+  }
+
+  markers(after: string, ageMs: Millis): Promise<string[]> {
+    return this.gids(
+      `select gid from muster_branches where gid > ${after === "" ? "''" : gidLiteral(after)} ` +
+        `and created_at < now() - interval '${
+          ageMs / 1_000
+        }' second order by gid limit ${TX_BATCH}`,
+    );
+  }
+
+  async deleteMarkers(gids: readonly string[]): Promise<void> {
+    await this.query(`delete from muster_branches where gid in ${gidList(gids)}`);
+  }
+
+  connect(): Promise<SqlConnection> {
+    return this.#handlers.connect().catch((error) => Promise.reject(this.#named(error)));
+  }
+
+  async close(): Promise<void> {
+    this.closed.abort();
+    await Promise.all([this.#own.close(), this.#handlers.close()]);
+  }
+
+  /** The error for a setting that an operator must change. */
+  protected misconfigured(fix: string): ClusterError {
+    return new ClusterError("NOT_PERMITTED", `Resource "${this.#name}": ${fix}`);
+  }
+
+  /** The error for a replica, which may become the primary. */
+  protected notPrimary(): ClusterError {
+    return this.#named("the server is a read-only replica: its URL must lead to the primary");
+  }
+
+  /** Creates the marker table unless it exists. Several nodes may try at once. */
+  protected async ensureMarkers(definition: string): Promise<void> {
+    const create = `create table if not exists muster_branches ${definition}`;
+    const isUsable = () => this.succeeds("select gid, created_at from muster_branches limit 0");
+    if (await isUsable()) return;
+    await this.succeeds(create);
+    if (await isUsable()) return;
+    throw this.misconfigured(
+      `its user needs select, insert and delete on a table that it cannot create: ${create}`,
+    );
+  }
+
+  /** Whether the server accepts a statement. It throws if the server is down. */
+  protected async succeeds(statement: string): Promise<boolean> {
+    if (await this.query(statement).catch(() => false)) return true;
+    await this.query("select 1");
+    return false;
+  }
+
+  protected async gids(...statements: string[]): Promise<string[]> {
+    return (await this.query<{ gid: string }>(...statements)).map(({ gid }) => gid);
+  }
+
+  /** Runs statements on one connection, and returns the rows of the last. */
+  protected async query<Row>(...statements: string[]): Promise<Row[]> {
+    if (this.#waiting.length >= TX_BATCH) throw this.#named("too many statements are waiting");
+    if (this.#free-- <= 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    try {
+      return await this.#run(await this.#own.connect(), statements);
+    } catch (error) {
+      throw this.#named(error);
+    } finally {
+      this.#free++;
+      this.#waiting.shift()?.();
+    }
+  }
+
+  async #run<Row>(connection: SqlConnection, statements: string[]): Promise<Row[]> {
+    const timer = this.clock.setTimer(STATEMENT_MS, () => connection.release(true));
+    try {
+      let rows: Row[] = [];
+      for (const statement of statements) ({ rows } = await connection.query<Row>(statement));
+      connection.release(false);
+      return rows;
+    } catch (error) {
+      // After a failover, a new connection may reach the new primary.
+      connection.release(true);
+      throw error;
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  #named(error: unknown): ClusterError {
+    return error instanceof ClusterError && !error.retryable
+      ? this.misconfigured(error.message)
+      : new ClusterError("UNAVAILABLE", `Resource "${this.#name}": ${messageOf(error)}`);
+  }
+}

@@ -1,0 +1,76 @@
+import { logJobs, type Stamp } from "../queues/table/mod.ts";
+import type { AgreedTable, MasterLog } from "../state/mod.ts";
+import {
+  type Ledger,
+  type LoggedEffects,
+  TRANSACTION_TABLE,
+  type TransactionTable,
+  type TxCommand,
+  type TxEntry,
+  type TxRecord,
+} from "./coordinator/mod.ts";
+import type { TxEffects } from "./protocol/mod.ts";
+
+/** The stored ledger, for one term of one master. */
+export interface TransactionStore {
+  /** Everything that has been applied. */
+  readonly ledger: Ledger;
+  /** The current epoch, if one has been drawn. */
+  readonly epoch: string | undefined;
+  /** Returns the current epoch, and draws it first if there is none. */
+  beginEpoch(): Promise<string>;
+  /** Confirms that no other master has changed the ledger. */
+  confirm(): Promise<void>;
+  /** Applies a command and, if it decides to commit, its effects. */
+  apply(command: TxCommand, effects?: TxEffects): Promise<TxRecord>;
+  /** Discards outcomes. */
+  drop(ids: readonly string[]): Promise<void>;
+}
+
+/** Where a state backend keeps transactions. */
+export interface TransactionBackend {
+  /** Whether the cluster has ever had a transaction. */
+  isUsed(): boolean | Promise<boolean>;
+  /** Opens the store for a new master. `onStale` reports that it must be opened again. */
+  open(onStale: () => void): Promise<TransactionStore>;
+}
+
+/** Transactions in the cluster's own Raft log. */
+export function embeddedBackend(
+  table: AgreedTable<TransactionTable, TxEntry>,
+  log: MasterLog,
+  queues: { stamp(): Promise<Stamp> },
+): TransactionBackend {
+  async function logged(effects: TxEffects, principal: string | undefined): Promise<LoggedEffects> {
+    const { jobs: given = [], ...rest } = effects;
+    if (given.length === 0 && !rest.done?.length) return rest;
+    const stamp = await queues.stamp();
+    const { jobs, characters } = logJobs(given, { principal });
+    if (jobs.length > (rest.done?.length ?? 0)) log.checkRoom(characters);
+    return { ...rest, jobs, stamp };
+  }
+
+  return {
+    isUsed: () => table.copy.ledger.clusters.size > 0,
+    async open() {
+      const { ledger } = await table.read();
+      return {
+        ledger,
+        get epoch() {
+          return log.epoch;
+        },
+        async beginEpoch() {
+          log.checkKnown(TRANSACTION_TABLE);
+          return log.epoch ?? await log.beginEpoch();
+        },
+        confirm: async () => void await table.read(),
+        async apply(command, effects) {
+          const entry: TxEntry = { type: "transactions-change", command };
+          if (effects) entry.effects = await logged(effects, ledger.records.get(command.id)?.owner);
+          return await table.propose(entry) as TxRecord;
+        },
+        drop: async (ids) => void await table.propose({ type: "transactions-drop", ids }),
+      };
+    },
+  };
+}

@@ -1,0 +1,350 @@
+import {
+  ClusterError,
+  isMetadataInBounds,
+  type Json,
+  messageOf,
+  type Metric,
+  type Millis,
+  retry,
+} from "../core/mod.ts";
+import type { Leadership } from "../consensus/mod.ts";
+import type { MembershipService } from "../membership/mod.ts";
+import type { NodeContext, Part } from "../part/mod.ts";
+import type { Queues } from "../queues/mod.ts";
+import {
+  type HandleOptions,
+  type ParticipantChannel,
+  type ParticipantPool,
+  resultOfHandler,
+  type Rpc,
+  type ServedCall,
+  type ServiceHandler,
+  type SystemServices,
+} from "../rpc/mod.ts";
+import type { ServiceCalls } from "../services/mod.ts";
+import type { SharedState } from "../state/mod.ts";
+import { BranchHost } from "./branch_host.ts";
+import {
+  type DistributedTransaction,
+  Initiator,
+  Participant,
+  type TransactionAccess,
+  type TransactOptions,
+  type TransactResult,
+} from "./client/mod.ts";
+import { TRANSACTION_TABLE } from "./coordinator/mod.ts";
+import {
+  MASTER_SERVICE,
+  type MasterEnvelope,
+  needsOfTxRequest,
+  parseMasterEnvelope,
+  parseMemberRequest,
+} from "./envelopes.ts";
+import { Master, notMaster } from "./master.ts";
+import { executeOnMaster } from "./master_requests.ts";
+import {
+  type AskMaster,
+  MEMBER_SERVICE,
+  type MemberRequest,
+  Members,
+  RESOURCES_TAG,
+} from "./members.ts";
+import {
+  BRANCH_SERVICE,
+  parseGid,
+  parseTxRequest,
+  possibleGids,
+  RECOVERY_MS,
+  tailOf,
+  TX_SERVICE,
+  TX_STEP_MS,
+  TX_TIMEOUT_MAX_MS,
+} from "./protocol/mod.ts";
+import { transactionGauges } from "./reports.ts";
+import { type Resource, ResourceKeeper } from "./resource_keeper.ts";
+import { embeddedBackend, type TransactionBackend } from "./store.ts";
+
+/** The pause before a request is sent again: an election takes tens of milliseconds. */
+const RETRY_MS = 20;
+
+/** The parts that transactions build on. */
+export interface TransactionDependencies {
+  /** Who is here. */
+  readonly membership: MembershipService;
+  /** Who leads. */
+  readonly consensus: Leadership;
+  /** The shared state. A backend without a Raft log brings its own store. */
+  readonly state: SharedState & { readonly transactions?: TransactionBackend };
+  /** Calls between members. */
+  readonly rpc: Rpc;
+  /** Calls of services. */
+  readonly services: ServiceCalls;
+  /** Job queues. */
+  readonly queues: Queues;
+}
+
+/** Distributed transactions on one node. It sets no timer until they are used. */
+export class Transactions implements Part, TransactionAccess {
+  readonly name = "transactions";
+  readonly services: SystemServices;
+  readonly #node: NodeContext;
+  readonly #below: TransactionDependencies;
+  readonly #backend: TransactionBackend;
+  readonly #members: Members;
+  readonly #host: BranchHost;
+  readonly #initiator: Initiator;
+  readonly #keepers = new Map<string, ResourceKeeper>();
+  readonly #decisions = { commit: 0, abort: 0 };
+  readonly #stopped = new AbortController();
+  readonly #askMaster: AskMaster = (request) =>
+    this.#send({ request }, TX_STEP_MS) as Promise<never>;
+  #allowsVolatile = false;
+  #term: Promise<Master> | undefined;
+  #master: Master | undefined;
+
+  /** Hooks into the node's calls and elections. */
+  constructor(node: NodeContext, below: TransactionDependencies) {
+    const { consensus, membership, state, rpc, services, queues } = below;
+    this.#node = node;
+    this.#below = below;
+    this.#backend = state.log === undefined || queues.engine === undefined
+      ? state.transactions as TransactionBackend
+      : embeddedBackend(state.table(TRANSACTION_TABLE), state.log, queues.engine);
+    this.#members = new Members(node.id, membership, rpc.client);
+    this.#host = rpc.registry.transactions = new BranchHost(node, rpc, this.#askMaster);
+    this.#initiator = new Initiator({
+      ask: (request, timeoutMs, traceparent) => this.#traced({ request }, timeoutMs, traceparent),
+      call: (service, body, options) => services.call(service, body, options),
+    });
+    queues.dispatch.transact = async (job, call) => {
+      const leftMs = Math.max(0, Math.ceil(job.deadline - node.ports.clock.now()));
+      const timeoutMs = Math.min(leftMs + TX_STEP_MS, TX_TIMEOUT_MAX_MS);
+      const options = { timeoutMs, traceparent: job.traceparent ?? "" };
+      await this.transact(async (tx) => tx.done(job, await call(tx.token)), options);
+    };
+    this.services = {
+      [TX_SERVICE]: {
+        from: "anyone",
+        needs: (body) => needsOfTxRequest({ request: parseTxRequest(body) }),
+        serve: (body, call) => this.#serveClient(body, call),
+      },
+      [MASTER_SERVICE]: {
+        from: "member",
+        needs: (body) => needsOfTxRequest(parseMasterEnvelope(body)),
+        serve: (body) => this.#serveAsMaster(parseMasterEnvelope(body)),
+      },
+      [MEMBER_SERVICE]: {
+        from: "voter",
+        serve: (body) => this.#serveAsMember(parseMemberRequest(body)) as Promise<Json>,
+      },
+    };
+    consensus.onLeading.subscribe((isLeading) => isLeading ? this.#resume() : this.#endTerm());
+    // A new master may not have applied the cluster's first transaction yet.
+    if (state.log !== undefined) consensus.onApplied.subscribe(() => this.#resume());
+  }
+
+  /** Before the node starts: gives it its resources, and allows voters without data directories. */
+  configure(resources: ReadonlyMap<string, Resource>, allowsVolatile: boolean): void {
+    this.#allowsVolatile = allowsVolatile;
+    for (const [name, resource] of resources) {
+      this.#keepers.set(name, new ResourceKeeper(this.#node, name, resource));
+    }
+  }
+
+  start(): Promise<void> | undefined {
+    if (this.#keepers.size === 0) return undefined;
+    return Promise.all(Array.from(this.#keepers.values(), (each) => each.start())).then(() => {});
+  }
+
+  joined(): void {
+    if (this.#keepers.size === 0) return;
+    const { membership, rpc } = this.#below;
+    const names = [...this.#keepers.keys()].join(",");
+    const tags = { ...membership.member(this.#node.id)?.tags, [RESOURCES_TAG]: names };
+    if (!isMetadataInBounds(tags, rpc.registry.names)) {
+      const message = "The resource names do not fit beside this node's tags: shorten either";
+      return this.#node.fail(new ClusterError("TOO_LARGE", message));
+    }
+    membership.step({ type: "describe", tags });
+    for (const keeper of this.#keepers.values()) {
+      void keeper.recover(this.#askMaster, this.#stopped.signal);
+    }
+  }
+
+  transact<Value>(
+    work: (tx: DistributedTransaction) => Value | Promise<Value>,
+    options: TransactOptions = {},
+  ): Promise<TransactResult<Value>> {
+    const run = (traceparent = "") => this.#initiator.transact(work, { ...options, traceparent });
+    const { tracer } = this.#below.rpc.registry;
+    return tracer?.transaction("transact", options.traceparent, run) ?? run(options.traceparent);
+  }
+
+  /** Offers an in-process handler, as a participant if it is `transactional`. */
+  handle(service: string, handler: ServiceHandler, options: HandleOptions): () => void {
+    const { registry } = this.#below.rpc;
+    const { concurrency, queue, transactional } = options;
+    if (!transactional) return registry.handle(service, handler, { concurrency, queue });
+    const participant = new Participant(
+      transactional,
+      (resource) => this.#keepers.get(resource)?.resource.connect(),
+    );
+    const call: ParticipantChannel["call"] = async (body, context, fate) => {
+      if (context.service === BRANCH_SERVICE) return await participant.control(body);
+      fate.isUnstarted = false;
+      const run = () => resultOfHandler(handler(body, context), context);
+      return await participant.run(context, run) as Json;
+    };
+    const participants: ParticipantPool = {
+      services: [service],
+      isLocal: true,
+      reserve: async (context) => ({
+        call,
+        concurrency: concurrency ?? Infinity,
+        release: await registry.occupy(service, context),
+      }),
+    };
+    const withdraw = registry.handle(service, handler, { concurrency, queue, participants });
+    participant.recover().then((gids) => this.#host.recover({ call }, [service], gids), (error) => {
+      const message = `"${service}" cannot list its prepared branches: ${messageOf(error)}`;
+      this.#node.events.emit({ event: "warning", code: "HANDLER_FAILED", message });
+    });
+    return withdraw;
+  }
+
+  /** Resolves when this node's participants have no open branch; `undefined` if they have none. */
+  drain(): Promise<void> | undefined {
+    return this.#host.drain();
+  }
+
+  stop(): Promise<void> | undefined {
+    this.#stopped.abort();
+    this.#endTerm();
+    this.#host.stop();
+    if (this.#keepers.size === 0) return undefined;
+    const closing = Array.from(this.#keepers.values(), ({ resource }) => resource.close());
+    return Promise.all(closing).then(() => {});
+  }
+
+  *metrics(): Iterable<Metric> {
+    for (const [resource, { problem }] of this.#keepers) {
+      yield ["muster_resource_up", Number(problem === undefined), { resource }];
+    }
+    if (this.#master === undefined) return;
+    yield* transactionGauges(this.#master);
+    for (const [decision, count] of Object.entries(this.#decisions)) {
+      yield ["muster_transaction_decisions_total", count, { decision }];
+    }
+  }
+
+  #serveClient(
+    body: Json,
+    { principal, rights, deadline, traceparent }: ServedCall,
+  ): Promise<Json> {
+    const request = parseTxRequest(body);
+    const timeoutMs = Math.max(1, 0.9 * (deadline - this.#node.ports.clock.now()));
+    return this.#traced({ request, principal }, timeoutMs, traceparent).catch((error) => {
+      // Only a voter may act as an operator, so an owner must not claim to be one.
+      const isOverruled = request.op === "abort" && error.code === "FORBIDDEN" &&
+        rights?.allows({ action: "operate" }) === true;
+      if (!isOverruled) throw error;
+      return this.#send({ request, isOperator: true }, timeoutMs);
+    });
+  }
+
+  async #serveAsMaster(envelope: MasterEnvelope): Promise<Json> {
+    const master = this.#master ?? await this.#beginTerm();
+    if (envelope.request.op === "begin") this.#checkDurable();
+    return await executeOnMaster(master, envelope.request, envelope) as Json;
+  }
+
+  async #serveAsMember(request: MemberRequest): Promise<unknown> {
+    const { op, gid } = request;
+    if (op === "prepare") return await this.#host.prepare(gid);
+    if (op === "tell") return await this.#host.tell(gid, request.decision, request.service);
+    const keeper = this.#keepers.get(request.resource);
+    if (keeper === undefined) {
+      throw new ClusterError("UNAVAILABLE", `There is no resource "${request.resource}"`);
+    }
+    if (op === "finish") return await keeper.finish(gid, request.decision);
+    if (op === "verify") return await keeper.verify(gid);
+    return await keeper.resource.committed(possibleGids(parseGid(gid)?.id as string));
+  }
+
+  #checkDurable(): void {
+    const { consensus: { counts }, state } = this.#below;
+    if (this.#allowsVolatile || state.log === undefined) return;
+    if (counts === undefined) throw notMaster();
+    if (counts.disks >= counts.copies) return;
+    throw new ClusterError(
+      "NOT_SUPPORTED",
+      "Transactions need --data on every voter, because a lost decision leaves rows locked. " +
+        "For development, start the voters with --volatile-transactions",
+    );
+  }
+
+  #traced(envelope: MasterEnvelope, timeoutMs: Millis, traceparent = ""): Promise<Json> {
+    const send = () => this.#send(envelope, timeoutMs);
+    return this.#below.rpc.registry.tracer?.transaction(envelope.request.op, traceparent, send) ??
+      send();
+  }
+
+  #send(envelope: MasterEnvelope, timeoutMs: Millis): Promise<Json> {
+    const { clock } = this.#node.ports;
+    const giveUpAt = clock.now() + timeoutMs;
+    const body = envelope as unknown as Json;
+    const { leaderCalls } = this.#below.state;
+    return retry(
+      clock,
+      () => leaderCalls.call(MASTER_SERVICE, body, giveUpAt - clock.now(), undefined, true),
+      {
+        pauseMs: RETRY_MS,
+        longestPauseMs: 5 * RETRY_MS,
+        giveUpAt,
+        signals: [this.#stopped.signal],
+        mayPass: (error) =>
+          error instanceof ClusterError && error.retryable && error.code !== "NOT_READY",
+      },
+    );
+  }
+
+  /** Finishes what earlier masters have left, without waiting for a request. */
+  #resume(): void {
+    const { consensus, state } = this.#below;
+    if (this.#term !== undefined || !consensus.isLeading) return;
+    if (state.log !== undefined && !this.#backend.isUsed()) return;
+    const open = async () => (state.log ?? await this.#backend.isUsed()) && this.#beginTerm();
+    retry(this.#node.ports.clock, open, {
+      pauseMs: RETRY_MS,
+      longestPauseMs: RECOVERY_MS,
+      signals: [this.#stopped.signal],
+      mayPass: () => consensus.isLeading,
+    }).catch(() => {});
+  }
+
+  #beginTerm(): Promise<Master> {
+    const { consensus, membership } = this.#below;
+    if (this.#term !== undefined) return this.#term;
+    if (!consensus.isLeading || this.#stopped.signal.aborted) throw notMaster();
+    const reopen = (): void => {
+      if (this.#term !== term) return;
+      this.#endTerm();
+      this.#resume();
+    };
+    const term: Promise<Master> = this.#backend.open(reopen).then((store) => {
+      if (this.#term !== term) throw notMaster();
+      const cluster = tailOf(membership.cluster as string, 8);
+      const context = { node: this.#node, members: this.#members, decisions: this.#decisions };
+      return this.#master = new Master({ ...context, cluster }, store);
+    }, (error) => {
+      if (this.#term === term) this.#term = undefined;
+      throw error;
+    });
+    return this.#term = term;
+  }
+
+  #endTerm(): void {
+    this.#master?.stop();
+    this.#term = this.#master = undefined;
+  }
+}
