@@ -2,7 +2,7 @@ import { ClusterError, type Json, type Millis } from "../core/mod.ts";
 import type { CallFate } from "./call_context.ts";
 import type { ServedCall } from "./served_call.ts";
 
-/** Characters of a call's `tx`: an id, a secret, and the participants that the call came through. */
+/** Characters of a call's `tx`: an id, a secret, and the participants that it came through. */
 export const TX_CHARACTERS = 256;
 
 /** One worker, offering client or in-process handler, as its node reaches it. */

@@ -41,12 +41,13 @@ const WORLDLY_MEMBERS: Readonly<Record<string, ReadonlySet<string>>> = {
 const COMMENT_COLUMNS = 100;
 
 /**
- * Files of `core` that wait on the clock that they are given: to that end they may make a promise.
+ * Files of `core` that may use promises: they wait on a given clock, or declare an async port.
  */
 const WAITING_FILES: ReadonlySet<string> = new Set([
   "lib/core/load_soon.ts",
   "lib/core/ending.ts",
   "lib/core/retry.ts",
+  "lib/core/sql.ts",
 ]);
 const WAITING: ReadonlySet<string> = new Set(["async", "await", "Promise"]);
 

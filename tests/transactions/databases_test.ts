@@ -30,7 +30,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     }, { transactional: true });
   }
   // A participant whose vote the test controls.
-  let beforeVote = (): unknown => {};
+  let beforeVote = (): unknown => null;
   node.handle("gate", () => {}, { transactional: hooks({ prepare: () => beforeVote() }) });
 
   const insert = (id: number) => `insert into item values (${id})`;
@@ -43,7 +43,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
   const prepared = async () => [...await orders.prepared(), ...await stock.prepared()];
   const nothingPrepared = () => until(async () => (await prepared()).length === 0);
   const show = (id: string) => node.call<TxDetails>("muster.tx", { op: "show", id });
-  /** Commits a row in both databases, with a fault between their verified votes and the decision. */
+  /** Commits a row in both databases, with a fault between their votes and the decision. */
   const commitDespite = (id: number, fault: () => Promise<unknown>) =>
     client.transact(async (tx) => {
       await insertBoth(id)(tx);
@@ -162,7 +162,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     await second.serve("worker", { command });
     await client.queue("work").create({ to: "worker", transactional: true });
     for (let job = 0; job < 5; job++) await client.queue("work").put(insert(7));
-    await until(async () => (await client.queues())[1]?.totals.done === 5);
+    await until(async () => (await client.queues())[1]?.counts.done === 5);
     await nothingPrepared();
     assertEquals(await counts(7), [5, 5]);
   });

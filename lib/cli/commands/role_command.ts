@@ -12,7 +12,7 @@ export const roleCommand: Command = {
   usage: ["role [ROLE]", "role ROLE RULE…", "role ROLE --delete"],
   flags: [{ name: "delete", summary: "delete the role" }, ...CLIENT_FLAGS],
   details: "A rule allows an action: see, read, write, lock, call, offer, enqueue, consume, " +
-    "operate or admin. For keys, locks, services and queues " +
+    "transact, operate or admin. For keys, locks, services and queues " +
     "it also takes a name, or a prefix followed by *. Anything that no " +
     "rule allows is denied. Changes apply to existing tokens within a second.",
   examples: [

@@ -14,7 +14,7 @@ export const TX_TIMEOUT_MS = 30_000;
 export const TX_TIMEOUT_MIN_MS = 100;
 /** Milliseconds of the longest timeout: longer work belongs in a queue. */
 export const TX_TIMEOUT_MAX_MS = 3_600_000;
-/** Milliseconds for which an unacknowledged outcome is kept, so that its initiator can ask again. */
+/** Milliseconds for which an unacknowledged outcome is kept, for its initiator to ask again. */
 export const OUTCOME_MS = 600_000;
 /** Milliseconds for one step, such as a vote or a statement: enough for a slow disk. */
 export const TX_STEP_MS = 10_000;
