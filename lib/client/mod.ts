@@ -17,6 +17,7 @@
  * | how long one answer is waited for   | `answer_times.ts`                         |
  * | options, variables and saved logins | `connect_options.ts`, `saved_clusters.ts` |
  * | offered services, and workers       | `serving/mod.ts`                          |
+ * | transactions, through any member    | `remote_transactions.ts`                  |
  * | bounds                              | `limits.ts`                               |
  *
  * @module

@@ -26,6 +26,7 @@
  * | what a part measures                                 | `metric.ts`, `loop_lag.ts`        |
  * | what a data folder is known to hold                  | `held.ts`                         |
  * | blobs and their store; which data needs which format | `blobs.ts`, `data_format.ts`      |
+ * | the port to SQL databases                            | `sql.ts`                          |
  * | bounds that several folders share; the version       | `limits.ts`, `version.ts`         |
  *
  * @module

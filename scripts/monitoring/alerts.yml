@@ -42,6 +42,14 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Automatic renewal is failing. `muster status` on that node shows why"
+      - alert: MusterTransactionInDoubt
+        expr: "muster_transaction_oldest_age_seconds{state!=\"active\"} > 60"
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A transaction is stuck in state {{ $labels.state }}, and may hold row locks"
+          description: "`muster tx list` names it, and `muster tx show ID` says what to do"
       - alert: MusterLoopLag
         expr: "muster_loop_lag_seconds > 0.5"
         for: 1m

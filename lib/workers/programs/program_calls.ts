@@ -159,8 +159,7 @@ export class ProgramCalls {
       traceparent,
       tracestate,
       pipe,
-      tx,
-      branch,
+      ...tx && { tx, branch },
     };
   }
 
@@ -174,8 +173,7 @@ export class ProgramCalls {
       trace,
       traceparent: traceparent ?? "",
       tracestate,
-      tx,
-      nestedCalls,
+      ...tx && { tx, nestedCalls },
     };
   }
 
