@@ -11,7 +11,7 @@ cd "$(dirname "$0")" || exit
 toolchain=$(cd ../.. && pwd)/.toolchain
 PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests")
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" ../prove/stream_source.py)
 failed=0
 
 run() {
