@@ -99,9 +99,9 @@ export function addQueueRoutes(app: Hono<WithCaller>, clock: Clock): void {
 
 function queryOf({ req }: Context<WithCaller>): JsonObject {
   const fields = {};
-  for (const [name, text] of Object.entries<string>(req.query())) {
+  for (const [name, text] of Object.entries(req.query())) {
     try {
-      Object.assign(fields, PARAMETERS[name]?.(text));
+      Object.assign(fields, PARAMETERS[name]?.(String(text)));
     } catch (cause) {
       if (cause instanceof ClusterError) throw cause;
       throw new ClusterError("BAD_REQUEST", `?${name}: ${messageOf(cause)}`, { cause });
