@@ -22,6 +22,7 @@ export class IncomingCall implements CallFate {
   /** Whether it is counted how long it takes: decided before that is known. */
   #isTimed = false;
 
+  /** A call that has not been started. */
   constructor(id: number, service: string, characters: number, timeoutMs: Millis) {
     this.id = id;
     this.service = service;

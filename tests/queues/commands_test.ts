@@ -41,7 +41,7 @@ Deno.test("queue and schedule commands on a secured cluster", async (t) => {
       lastLine: 5,
     });
     await ok("queue create small --max-jobs 1");
-    await refused("queue put small --lines jobs", 1, /--max-jobs.*Enqueued 0 jobs/s);
+    await refused("queue put small --lines jobs", 1, /--max-jobs N\. Enqueued 0 jobs/);
   });
 
   await t.step("jobs are inspected, retried, moved, cancelled and purged", async () => {

@@ -52,7 +52,9 @@ Deno.test("a damaged request is refused by name, or can be authorised", () => {
     },
     { op: "schedule-set", name: "s", options: { queue: "q", cron: "@daily" } },
   ];
-  const junk = [undefined, null, -1, 0.5, "", "constructor", [], [null], {}, { toString: 1 }];
+  const junk: unknown[] = [undefined, null, -1, 0.5, "", "constructor", [], [null], {}, {
+    toString: 1,
+  }];
   let refused = 0;
   for (let round = 0; round < 2_000; round++) {
     const text = JSON.stringify(

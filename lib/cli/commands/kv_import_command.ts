@@ -100,8 +100,8 @@ function putOf({ number, text }: InputLine, name: string): Put {
 /** Adds to an error how far the import got. */
 function withPosition(error: unknown, lastLine: number): unknown {
   const position = lastLine > 0 ? `Lines 1 to ${lastLine} were imported` : "Nothing was imported";
-  const message = `${messageOf(error)}\n${position}`;
-  if (error instanceof UsageError) return new UsageError(message);
+  if (error instanceof UsageError) return new UsageError(`${error.message}\n${position}`);
+  const message = `${messageOf(error)}. ${position}`;
   const hasPosition = error instanceof ClusterError && lastLine > 0;
   return hasPosition ? ClusterError.from({ ...error.toJSON(), message }) : error;
 }

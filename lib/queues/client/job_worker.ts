@@ -90,6 +90,7 @@ export class JobWorker implements QueueWorker, SessionOwner {
     for (const session of this.#sessions) session.end();
   }
 
+  /** Closes it. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

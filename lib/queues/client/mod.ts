@@ -13,6 +13,8 @@
  * @module
  */
 export type * from "./api.ts";
-export type { HeldJob } from "./held_job.ts";
+export type { HeldJob, JobHolder } from "./held_job.ts";
 export type { JobWorker, WorkerPlan } from "./job_worker.ts";
 export { QueueClient } from "./queue_client.ts";
+export type { SessionOwner } from "./consumer_session.ts";
+export type { Requester } from "./requester.ts";

@@ -69,7 +69,8 @@ export interface JobChanges {
   readonly jobs?: readonly LoggedJob[];
 }
 
-type Arguments<Op extends QueueOp> = QueueOperations[Op][0];
+/** The arguments of an operation. */
+export type Arguments<Op extends QueueOp> = QueueOperations[Op][0];
 
 /** The operations whose command is their request. */
 export type PlainOp =

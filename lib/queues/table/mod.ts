@@ -19,8 +19,12 @@
  *
  * @module
  */
-export type { Catalog, CatalogRecord, ScheduleRecord, StoredQueue } from "./catalog.ts";
+export type { Catalog, CatalogRecord, RequestKey, ScheduleRecord, StoredQueue } from "./catalog.ts";
 export * from "./commands.ts";
 export * from "./deliveries.ts";
-export { isActive, type JobRecord } from "./job_index.ts";
+export { isActive, type JobHistory, type JobIndex, type JobRecord } from "./job_index.ts";
 export * from "./queue_table.ts";
+export type { DedupRow, DedupWindow, Digest } from "./dedup_window.ts";
+export type { QueueRecord, QueueState } from "./queue_state.ts";
+export type { RateWindow } from "./rate_window.ts";
+export type { Row, SortedRows } from "./sorted_rows.ts";

@@ -56,8 +56,9 @@ export async function putLines(
     const rest = isInDoubt(error)
       ? `; lines ${lastLine + 1} to ${sentLine} may have been enqueued too, all or none`
       : "";
-    const message = `${messageOf(error)}\nEnqueued ${jobsText(enqueued)}${range}${rest}`;
-    if (!(error instanceof ClusterError)) throw new UsageError(message);
+    const position = `Enqueued ${jobsText(enqueued)}${range}${rest}`;
+    if (!(error instanceof ClusterError)) throw new UsageError(`${messageOf(error)}\n${position}`);
+    const message = `${error.message}. ${position}`;
     throw ClusterError.from({ ...error.toJSON(), message, details: { ...error.details, ...done } });
   }
   const skipped = done.duplicates === 0 ? "" : `, skipped ${done.duplicates} already enqueued`;
