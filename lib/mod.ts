@@ -252,6 +252,12 @@ export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {
    */
   state?: string | StateChoice;
   /**
+   * Where queues and schedules are stored: `embedded` (default), or a database, as
+   * `postgres://USER:PASSWORD@HOST:PORT[,HOST:PORT…]/DATABASE` or `env:NAME`. All members must
+   * agree. The driver needs `--allow-env='PG*'`.
+   */
+  queues?: string;
+  /**
    * The address that others dial, as `HOST[:PORT]`. Default: the node infers it; the default port
    * is its own.
    */
@@ -308,8 +314,16 @@ export async function join(options: JoinOptions = {}): Promise<Node> {
     );
   }
   const { clusterip, advertise, onEvent, data, secure, token, onTokens, ...others } = options;
-  const { trace, http, httpName = [], state, resources, volatileTransactions = false, ...rest } =
-    others;
+  const {
+    trace,
+    http,
+    httpName = [],
+    state,
+    queues = "embedded",
+    resources,
+    volatileTransactions = false,
+    ...rest
+  } = others;
   const nodeOptions: NodeOptions = { ...rest };
   if (clusterip !== undefined) nodeOptions.join = addressesOf(clusterip);
   if (advertise !== undefined) {
@@ -321,6 +335,7 @@ export async function join(options: JoinOptions = {}): Promise<Node> {
   const further = {
     more: [
       ...trace === undefined ? [] : await tracingOf(trace),
+      ...queues === "embedded" ? [] : [await queuesOf(queues)],
       ...resources === undefined && !volatileTransactions
         ? []
         : [await resourcesOf(resources ?? {}, volatileTransactions)],
@@ -412,12 +427,23 @@ async function tracingOf(text: string): Promise<FurtherPart[]> {
 async function resourcesOf(urls: unknown, allowsVolatile: boolean): Promise<FurtherPart> {
   const { resourcesPart } = await import("./transactions/resources/mod.ts");
   const { openSqlPool } = await import("./io/databases/mod.ts");
+  return await resourcesPart(urls, allowsVolatile, await secretReader(), openSqlPool);
+}
+
+/** The part that stores queues in PostgreSQL; loaded only for a node that does. */
+async function queuesOf(url: string): Promise<FurtherPart> {
+  const { postgresQueuesPart } = await import("./queues/postgres/mod.ts");
+  const { openSqlPool } = await import("./io/databases/mod.ts");
+  return await postgresQueuesPart(url, await secretReader(), openSqlPool, systemPorts().clock);
+}
+
+/** Reads environment variables, and hides them from the programs that the node runs. */
+async function secretReader(): Promise<(variable: string) => string | undefined> {
   const { hideFromPrograms } = await import("./io/processes/mod.ts");
-  const readSecret = (variable: string): string | undefined => {
+  return (variable: string): string | undefined => {
     hideFromPrograms(variable);
     return environmentVariable(variable);
   };
-  return await resourcesPart(urls, allowsVolatile, readSecret, openSqlPool);
 }
 
 /** What makes a node speak HTTP; loaded only for one that does. */

@@ -18,6 +18,7 @@ import { forceWhereLost } from "./forced_return.ts";
 import { ExpectBootstrap, GATHER } from "./expect_bootstrap.ts";
 import {
   checkEngine,
+  checkQueueStore,
   type Hello,
   helloMessage,
   type Messages,
@@ -256,10 +257,11 @@ export class Bootstrap {
       otherwise,
       hello: this.#hello(),
       life: this.#below.local.life,
-      request: (link, { engine }) => {
+      request: (link, { engine, queues }) => {
         const { local, local: { ownAddress } } = this.#below;
         // Members of an older version let everybody in.
         checkEngine(engine, local.engine);
+        checkQueueStore(queues, local.queues);
         if (ownAddress.isGuess) local.setAddress(ownAddress.localEndOf(link));
         return { type: "join", id: 1, member: this.#description() };
       },
@@ -345,8 +347,8 @@ export class Bootstrap {
 
   /** How it introduces itself to members. */
   #hello(): Message {
-    const { cluster, self: node, engine } = this.#below.local;
-    return helloMessage({ role: "member", channel: "control", cluster, node, engine });
+    const { cluster, self: node, engine, queues } = this.#below.local;
+    return helloMessage({ role: "member", channel: "control", cluster, node, engine, queues });
   }
 
   /**

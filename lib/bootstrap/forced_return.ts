@@ -32,7 +32,7 @@ import { FORCE_ASK_MS, FORCE_ASKS } from "./limits.ts";
  */
 export async function forceWhereLost(
   { ports, store }: Pick<NodeContext, "ports" | "store">,
-  { self, life, engine }: Pick<LocalIdentity, "self" | "life" | "engine">,
+  { self, life, engine, queues }: Pick<LocalIdentity, "self" | "life" | "engine" | "queues">,
   { cluster, members }: Pick<KeptIdentity, "cluster" | "members">,
   { forceNewCluster: isForced, join }: Pick<BootstrapPlan, "forceNewCluster" | "join">,
   member: SelfDescription,
@@ -42,7 +42,14 @@ export async function forceWhereLost(
   const present = new Map([[id, self.name]]);
   const own = logEndIn(store);
   let latest = { end: own, who: "" };
-  const hello = helloMessage({ role: "member", channel: "control", cluster, node: self, engine });
+  const hello = helloMessage({
+    role: "member",
+    channel: "control",
+    cluster,
+    node: self,
+    engine,
+    queues,
+  });
   const ask = (address: string): Promise<JoinAnswer[]> =>
     joinRound(ports, {
       ...{ id, life, hello, addresses: [parseAddress(address)], otherwise: "ask-again" },

@@ -309,8 +309,8 @@ export class FailoverClient implements AsyncDisposable {
     checkSignal(signal);
     const giveUpAt = clock.now() + timeoutMs;
     let client: Client | undefined;
-    /** What a member said of a missing majority, if nobody has said anything else since. */
-    let leaderless: ClusterError | undefined;
+    /** What a member said of a missing majority or database, if nothing else was said since. */
+    let outage: ClusterError | undefined;
     /** What a try came to that had all its time, if it was silence. */
     let late: ClusterError | undefined;
     let isCutShort = false;
@@ -326,7 +326,8 @@ export class FailoverClient implements AsyncDisposable {
       if (!(error instanceof ClusterError) || !error.retryable || isOver(error)) return false;
       patience.onFailure?.(error);
       doubt.isUnknown ||= isInDoubt(error);
-      if (error.code !== "TIMEOUT") leaderless = error.code === "NO_QUORUM" ? error : undefined;
+      if (error.code === "NO_QUORUM" || error.details?.["endpoint"]) outage = error;
+      else if (error.code !== "TIMEOUT") outage = undefined;
       else if (!isCutShort) late = error;
       // Another member may be on the side of the majority.
       if (client !== undefined) this.#drop(client);
@@ -335,7 +336,7 @@ export class FailoverClient implements AsyncDisposable {
     const signals = [signal, this.#over.signal];
     const options = { pauseMs: RETRY_MS, random, giveUpAt, signals, mayPass };
     return await retry(clock, once, options).catch((error) => {
-      const before = leaderless ?? (isCutShort ? late : undefined);
+      const before = outage ?? (isCutShort ? late : undefined);
       throw before === undefined ? error : asBefore(error, before);
     });
   }
@@ -441,7 +442,9 @@ export class FailoverClient implements AsyncDisposable {
 function asBefore(error: unknown, before: ClusterError): unknown {
   if (!(error instanceof ClusterError) || error.code !== "TIMEOUT") return error;
   const details = { ...before.details, ...error.details };
-  const code = before.code === "NO_QUORUM" ? "NO_QUORUM" : "TIMEOUT";
+  const code = before.code === "NO_QUORUM" || before.code === "UNAVAILABLE"
+    ? before.code
+    : "TIMEOUT";
   return new ClusterError(code, before.message, { cause: error, details });
 }
 

@@ -23,7 +23,7 @@ export const CODES = {
   PROTOCOL_MISMATCH: false,
   /** The other side belongs to another cluster. */
   OTHER_CLUSTER: false,
-  /** The other side's cluster keeps its state elsewhere: itself, or in another etcd. */
+  /** The other side's cluster keeps its state or its queues elsewhere. */
   ENGINE_MISMATCH: false,
   /** The state backend, or an older member, client or worker, lacks that feature. */
   NOT_SUPPORTED: false,

@@ -26,7 +26,7 @@
  * | what a part measures                                 | `metric.ts`, `loop_lag.ts`        |
  * | what a data folder is known to hold                  | `held.ts`                         |
  * | blobs and their store; which data needs which format | `blobs.ts`, `data_format.ts`      |
- * | the port to SQL databases                            | `sql.ts`                          |
+ * | the port to SQL databases                            | `sql.ts`, `database_url.ts`                          |
  * | bounds that several folders share; the version       | `limits.ts`, `version.ts`         |
  *
  * @module
@@ -67,3 +67,4 @@ export * from "./text.ts";
 export * from "./time_text.ts";
 export * from "./version.ts";
 export type * from "./sql.ts";
+export * from "./database_url.ts";

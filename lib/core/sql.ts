@@ -43,6 +43,10 @@ export interface SqlPool {
 /**
  * Makes a pool, without connecting yet.
  *
+ * @param onNotification hears of PostgreSQL's `NOTIFY`, on connections that have run `LISTEN`.
  * @throws {TypeError} if the URL is malformed.
  */
-export type OpenSqlPool = (url: string) => Promise<SqlPool>;
+export type OpenSqlPool = (
+  url: string,
+  onNotification?: (payload: string) => void,
+) => Promise<SqlPool>;

@@ -9,7 +9,7 @@ import type {
   Store,
 } from "../core/mod.ts";
 import type { SystemServices } from "../rpc/mod.ts";
-import type { Connection, Messages, NodeIdentity } from "../transport/mod.ts";
+import type { Connection, Messages, NodeIdentity, QueueStore } from "../transport/mod.ts";
 import type { EventListener, EventSink } from "../wire/mod.ts";
 
 /** Which cluster a node is a member of. */
@@ -98,5 +98,7 @@ export interface HostNode extends NodeContext {
   readonly local: {
     /** As `host:port`. */
     readonly ownAddress: { readonly bound: string };
+    /** The database of its queues, which its handshakes compare. */
+    queues?: QueueStore;
   };
 }

@@ -70,3 +70,14 @@ export function callerOf(request: QueueRequest, call: CallContext, clock: Clock)
     traceparent: call.traceparent,
   };
 }
+
+/** Why work that a principal defined may not run now; `undefined` if it may. */
+export function objectionTo(
+  allows: (principal: string, need: Need) => boolean,
+  definer: string | null,
+  action: Need["action"],
+  name: string | null,
+): string | undefined {
+  if (definer === null || name === null || allows(definer, { action, name })) return undefined;
+  return `It was defined by ${definer}, which no longer has the right ${action}:${name}; define it again with a valid token`;
+}

@@ -13,6 +13,7 @@
  * | the API that programs use                       | `client/`          |
  * | the engine on the cluster's own log             | `embedded/`        |
  * | its replicated table                            | `table/`           |
+ * | the engine on PostgreSQL           | `postgres/`, `external_engine.ts` |
  *
  * @module
  */

@@ -14,6 +14,7 @@ import type { SharedState } from "../state/mod.ts";
 import { callerOf, needsOfQueueRequest } from "./authorization.ts";
 import { QueueClient } from "./client/mod.ts";
 import { EmbeddedQueues } from "./embedded/mod.ts";
+import type { ExternalContext, ExternalEngine } from "./external_engine.ts";
 import {
   parseQueueRequest,
   QUEUE_SERVICE,
@@ -48,10 +49,11 @@ export class Queues implements Part, QueueEngine {
   readonly client: QueueClient;
   /** Runs the jobs of queues that call a service. */
   readonly dispatch: ServiceDispatch;
-  /** Where the queues are stored; absent with the etcd backend. */
+  /** The embedded engine; absent with the etcd backend. */
   readonly engine: EmbeddedQueues | undefined;
   readonly #node: NodeContext;
   readonly #below: QueueDependencies;
+  #external: ExternalEngine | undefined;
 
   /** Sets no timer and sends nothing until queues are used. */
   constructor(node: NodeContext, below: QueueDependencies) {
@@ -76,7 +78,9 @@ export class Queues implements Part, QueueEngine {
       });
     };
     const dispatch = this.dispatch = new ServiceDispatch(node, below.membership, rpc, this.client);
-    this.engine?.onTerm.subscribe((queues, signal) => dispatch.announce(queues, signal));
+    this.engine?.onTerm.subscribe((queues, signal) => {
+      if (this.#external === undefined) dispatch.announce(queues, signal);
+    });
     this.services = {
       [QUEUE_SERVICE]: {
         from: "anyone",
@@ -86,6 +90,18 @@ export class Queues implements Part, QueueEngine {
       ...dispatch.services,
       ...this.engine?.services,
     };
+  }
+
+  /** Replaces the embedded engine, before the node starts. */
+  storeIn(makeEngine: (context: ExternalContext) => ExternalEngine): void {
+    const { consensus, rpc } = this.#below;
+    this.#external = makeEngine({
+      node: this.#node,
+      consensus,
+      allows: (principal, need) => rpc.registry.allows(principal, need),
+      embedded: this.engine,
+      announce: (queues, signal) => this.dispatch.announce(queues, signal),
+    });
   }
 
   /** Executes a request of this process, which has no connection to enforce its deadline. */
@@ -114,14 +130,15 @@ export class Queues implements Part, QueueEngine {
     return this.client.drain(timeoutMs);
   }
 
-  stop(): void {
+  stop(): void | Promise<void> {
     this.engine?.stop();
     this.client.stop();
+    return this.#external?.stop();
   }
 
   /** Only the master reports queues, so that a sum over the members counts each job once. */
   *metrics(): Iterable<Metric> {
-    for (const info of this.engine?.overview() ?? []) {
+    for (const info of (this.#external ?? this.engine)?.overview() ?? []) {
       const { name: queue, counts: { done, ...counts }, totals } = info;
       for (const [state, count] of Object.entries(counts)) {
         yield ["muster_queue_jobs", count, { queue, state }];
@@ -144,6 +161,7 @@ export class Queues implements Part, QueueEngine {
       string,
       Json
     >;
+    if (this.#external !== undefined) return reply;
     const { consensus: { leader = id }, membership } = this.#below;
     const isFrequent = request.op === "put" || request.op === "take";
     if (leader === id || !isFrequent || call.rights?.allows({ action: "see" }) === false) {
@@ -158,11 +176,11 @@ export class Queues implements Part, QueueEngine {
     request: Request,
     caller: QueueCaller,
   ): Promise<QueueReply<Request["op"]>> {
-    const { engine } = this;
+    const engine: QueueEngine | undefined = this.#external ?? this.engine;
     if (engine === undefined) {
       throw new ClusterError(
         "NOT_SUPPORTED",
-        "Queues cannot be stored in etcd: they need --state embedded",
+        "Queues cannot be stored in etcd: start the members with --queues postgres://…",
       );
     }
     if (this.#node.phase === "stopped") {

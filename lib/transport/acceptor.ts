@@ -152,9 +152,9 @@ export class Acceptor {
     try {
       checkStanding(link, hello);
       this.#checkRoom(link, hello.role, hello.token);
-      const { id, cluster, engine } = this.#local;
+      const { id, cluster, engine, queues } = this.#local;
       const isRemoved = (node: NodeId) => this.gatekeeper.isRemoved(node);
-      protocol = judgeHello(hello, { id, cluster, engine, isRemoved });
+      protocol = judgeHello(hello, { id, cluster, engine, queues, isRemoved });
       if (hello.role === "member") this.gatekeeper.checkOpen(hello);
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
@@ -180,8 +180,8 @@ export class Acceptor {
     const { role, channel } = hello;
     const node = role === "member" ? hello.node : undefined;
     if (node !== undefined) this.#local.learnAddress(link);
-    const { cluster, self, life, engine } = this.#local;
-    link.send(welcomeMessage(protocol, cluster, self, life, engine));
+    const { cluster, self, life, engine, queues } = this.#local;
+    link.send(welcomeMessage(protocol, cluster, self, life, engine, queues));
     link.batch = hello.batch && link.mode === "frames";
     if (rights !== undefined) link.trust?.();
     const connection = this.#establish(link, {

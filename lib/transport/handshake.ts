@@ -15,6 +15,7 @@ import {
   type NodeId,
   parseCapabilities,
 } from "../core/mod.ts";
+import { checkQueueStore, type QueueStore, queueStoreIn } from "./queue_store.ts";
 
 /** The protocol versions that this program speaks: from the oldest to the newest. */
 export const PROTOCOL: Readonly<{ oldest: number; newest: number }> = { oldest: 1, newest: 1 };
@@ -67,6 +68,8 @@ export interface Hello {
   token: string | undefined;
   /** What keeps the state of a member; absent: it and the others do, as in older versions. */
   engine?: EngineIdentity | undefined;
+  /** The database of its queues; absent with the embedded engine. */
+  queues?: QueueStore | undefined;
 }
 
 /** The answer that opens a link. */
@@ -85,13 +88,17 @@ export interface Welcome {
   capabilities: readonly Capability[];
   /** What keeps its state: see `Hello`. */
   engine?: EngineIdentity | undefined;
+  /** The database of its queues; absent with the embedded engine. */
+  queues?: QueueStore | undefined;
 }
 
 /** Writes a hello, with the protocols and abilities of this version. */
 export function helloMessage(
   hello:
     & Pick<Hello, "role" | "channel">
-    & Partial<Pick<Hello, "cluster" | "node" | "leftInOrder" | "dialled" | "token" | "engine">>,
+    & Partial<
+      Pick<Hello, "cluster" | "node" | "leftInOrder" | "dialled" | "token" | "engine" | "queues">
+    >,
 ): Message {
   return {
     type: "hello",
@@ -107,6 +114,7 @@ export function helloMessage(
     ...(hello.dialled === undefined ? {} : { dialled: hello.dialled }),
     ...(hello.token === undefined ? {} : { token: hello.token }),
     ...(hello.engine === undefined ? {} : { engine: hello.engine }),
+    ...queueStoreIn(hello),
   };
 }
 
@@ -148,6 +156,7 @@ export function parseHello(message: Message): Hello {
     dialled: isAddress(dialled) ? dialled : undefined,
     token,
     ...(engine === undefined ? {} : { engine }),
+    ...queueStoreIn(message),
   };
 }
 
@@ -158,12 +167,14 @@ export function welcomeMessage(
   node: NodeIdentity,
   life: string,
   engine?: EngineIdentity,
+  queues?: QueueStore,
 ): Message {
   const known = { ...(cluster ? { cluster } : {}), ...(engine ? { engine } : {}) };
   return {
     type: "welcome",
     protocol,
     ...known,
+    ...queueStoreIn({ queues }),
     node,
     life,
     batch: true,
@@ -192,6 +203,7 @@ export function parseWelcome(message: Message): Welcome {
     batch: message["batch"] === true,
     capabilities: parseCapabilities(message["capabilities"]),
     ...(engine === undefined ? {} : { engine }),
+    ...queueStoreIn(message),
   };
 }
 
@@ -203,6 +215,8 @@ export interface HelloContext {
   cluster: ClusterId | undefined;
   /** What keeps its state; absent: its members do. */
   engine?: EngineIdentity | undefined;
+  /** The database of its queues; absent with the embedded engine. */
+  queues?: QueueStore | undefined;
   /** Whether an operator removed the node of that id, so that it may not come back. */
   isRemoved(node: NodeId): boolean;
 }
@@ -234,7 +248,10 @@ export function judgeHello(hello: Hello, host: HelloContext): number {
       { cluster: host.cluster },
     );
   }
-  if (hello.role === "member") checkEngine(host.engine, hello.engine);
+  if (hello.role === "member") {
+    checkEngine(host.engine, hello.engine);
+    checkQueueStore(host.queues, hello.queues);
+  }
   if (hello.node !== undefined && host.isRemoved(hello.node.id)) {
     throw refusal(
       "REMOVED",

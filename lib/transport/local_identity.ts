@@ -12,6 +12,7 @@ import {
   Signal,
 } from "../core/mod.ts";
 import type { EngineIdentity, NodeIdentity } from "./handshake.ts";
+import type { QueueStore } from "./queue_store.ts";
 
 /**
  * How this node introduces itself to others. A node that listens on all interfaces learns while it
@@ -28,6 +29,8 @@ export class LocalIdentity {
   cluster: ClusterId | undefined;
   /** What keeps the state of its cluster; `undefined`: the members do. */
   engine: EngineIdentity | undefined;
+  /** The database of its queues; absent with the embedded engine. */
+  queues?: QueueStore;
   /** What the node sends to others as its identity. The object is replaced, never changed. */
   self: NodeIdentity;
   /** `self` has changed: a link to another member showed a better address. */

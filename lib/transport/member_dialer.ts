@@ -108,7 +108,9 @@ export class MemberDialer {
         // With `failure.error` it is our own judgement of the other side's certificate.
         const isToldSo = refusal?.code === "REMOVED" && failure.error === undefined;
         if (isToldSo) this.onRefused.emit(refusal);
-        if (refusal?.code === "WRONG_AUTHORITY") this.#noteUnbelieving(node, address, refusal);
+        if (refusal?.code === "WRONG_AUTHORITY" || refusal?.code === "ENGINE_MISMATCH") {
+          this.#noteUnbelieving(node, address, refusal);
+        }
       },
     }, node);
   }

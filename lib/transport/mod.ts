@@ -38,7 +38,7 @@
  * |---------------------------------------------------------|------------------------------------|
  * | listening, as a part of its own                         | `listening.ts`                     |
  * | a link that somebody opens, until it is a connection    | `acceptor.ts`                      |
- * | hello, welcome and refuse: written, read and judged     | `handshake.ts`                     |
+ * | hello, welcome and refuse: written, read and judged     | `handshake.ts`, `queue_store.ts`                     |
  * | one connection; all of them, and their keep-alives      | `connection.ts`, `connections.ts`  |
  * | which part handles a message, and who may send it       | `router.ts`, `link_standing.ts`    |
  * | the links to members                                    | `peer_pool.ts`, `member_links.ts`  |
@@ -70,3 +70,4 @@ export {
 export * from "./local_identity.ts";
 export * from "./link_warnings.ts";
 export * from "./resolve.ts";
+export { checkQueueStore, type QueueStore } from "./queue_store.ts";

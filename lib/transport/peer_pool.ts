@@ -326,9 +326,9 @@ export class PeerPool {
     if (links.dialling[channel] !== undefined) return;
     const occupant = this.#dialer.occupantAt(address);
     if (occupant !== undefined) return this.#failed(node, links, channel, occupant);
-    const { cluster, self, engine } = this.#local;
+    const { cluster, self, engine, queues } = this.#local;
     const leftInOrder = this.addressBook.hasLeftInOrder(node);
-    const member = { role: "member", channel, cluster, node: self, engine } as const;
+    const member = { role: "member", channel, cluster, node: self, engine, queues } as const;
     const hello = helloMessage({ ...member, leftInOrder, dialled: address });
     links.dialling[channel] = this.#dialer.dial(node, address, hello, {
       opened: (link, name, capabilities) => {

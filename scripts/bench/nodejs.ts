@@ -21,15 +21,16 @@ Usage: deno run --allow-all scripts/bench/nodejs.ts [FLAGS]
 
 const NATS_CLIENT = "@nats-io/transport-node@3.5.0";
 const FROM_SOURCE = [Deno.execPath(), "run", "--allow-net", ...MUSTER];
-const READY = /^ready .*?(127\.0\.0\.1:\d+)/;
+/** The line in which a member tells its address. */
+export const READY = /^ready .*?(127\.0\.0\.1:\d+)/;
 
 /** Starts a program and waits for a line; `found` is the pattern's first group. */
-async function start(
+export async function start(
   [program = "", ...args]: readonly string[],
   cwd: string | URL,
   pattern: RegExp,
   stream: "stdout" | "stderr" = "stdout",
-): Promise<{ found: string } & AsyncDisposable> {
+): Promise<{ found: string; pid: number } & AsyncDisposable> {
   const child = new Deno.Command(program, { args, cwd, stdin: "null", [stream]: "piped" }).spawn();
   const lines = child[stream].pipeThrough(new TextDecoderStream()).pipeThrough(
     new TextLineStream(),
@@ -37,7 +38,7 @@ async function start(
   for await (const line of lines.values({ preventCancel: true })) {
     const found = pattern.exec(line)?.[1];
     if (found === undefined) continue;
-    return { found, [Symbol.asyncDispose]: () => child[Symbol.asyncDispose]() };
+    return { found, pid: child.pid, [Symbol.asyncDispose]: () => child[Symbol.asyncDispose]() };
   }
   throw new Error(`${program} ended before it printed ${pattern}`);
 }

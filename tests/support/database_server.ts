@@ -64,6 +64,25 @@ export class DatabaseServer implements AsyncDisposable {
     }
   }
 
+  /** Starts a streaming standby of this PostgreSQL server. */
+  async startStandby(): Promise<DatabaseServer> {
+    const standby = new DatabaseServer("postgres");
+    try {
+      if (this.#user.uid !== undefined) await Deno.chown(standby.directory, NOBODY, NOBODY);
+      const { success, stderr } = await new Deno.Command(findProgram("pg_basebackup") as string, {
+        args: ["-d", this.adminUrl, "-D", standby.directory, "-R", "-c", "fast", "--no-sync"],
+        cwd: standby.directory,
+        ...this.#user,
+      }).output();
+      if (!success) throw new Error(`pg_basebackup failed:\n${new TextDecoder().decode(stderr)}`);
+      await standby.restart();
+      return standby;
+    } catch (error) {
+      await standby[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
   /** The URL of the unprivileged user `app`. */
   get url(): string {
     const scheme = this.kind === "postgres" ? "postgres" : "mysql";
@@ -175,7 +194,7 @@ export class DatabaseServer implements AsyncDisposable {
     if (kind !== "postgres") return;
     await Deno.writeTextFile(
       `${directory}/pg_hba.conf`,
-      "host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n",
+      "host all,replication postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n",
     );
   }
 }

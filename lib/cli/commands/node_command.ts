@@ -1,4 +1,4 @@
-import { DEFAULT_PORT } from "../../core/mod.ts";
+import { DEFAULT_PORT, type OpenSqlPool } from "../../core/mod.ts";
 import { completeOptions, type FurtherPart, type NodeOptions } from "../../node/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
@@ -105,6 +105,11 @@ export const NODE_FLAGS: readonly Flag[] = [
     summary: "how long shutdown waits for calls in flight (10s)",
   },
   ...STATE_FLAGS,
+  {
+    name: "queues",
+    value: "URL",
+    summary: "queue engine: embedded (default), postgres://… or env:NAME",
+  },
   ...SECURITY_FLAGS,
   { name: "insecure", summary: "allow an unsecured node to listen beyond loopback" },
   { name: "version", summary: "print the version" },
@@ -180,6 +185,7 @@ async function runNode(args: ParsedArguments, context: CommandContext): Promise<
   // First, so that it ends last of these.
   const more: FurtherPart[] = await tracingOf(args, context);
   more.push(...await resourceParts(args, context));
+  more.push(...await queuesOf(args, context));
   if (services !== undefined) more.push(await programsIn(services, context));
   more.push(...await httpParts(args, context));
   return await untilStopped(context, {
@@ -212,6 +218,23 @@ export async function resourceParts(
   if (path === undefined && !allowsVolatile) return [];
   const { resourcesIn } = await import("../startup/resources_file.ts");
   return [await resourcesIn(path, allowsVolatile, context)];
+}
+
+/** The part that stores queues in PostgreSQL; loaded only for `--queues`. */
+export async function queuesOf(
+  args: ParsedArguments,
+  context: CommandContext,
+): Promise<FurtherPart[]> {
+  const url = args.text("queues") ?? "embedded";
+  if (url === "embedded") return [];
+  const { postgresQueuesPart } = await import("../../queues/postgres/mod.ts");
+  const readSecret = (variable: string): string | undefined => context.takeSecret?.(variable);
+  const open = context.openSqlPool as OpenSqlPool;
+  try {
+    return [await postgresQueuesPart(url, readSecret, open, context.ports().clock)];
+  } catch (error) {
+    throw aboutFlags(error);
+  }
 }
 
 /** What speaks HTTP; loaded only where it is wanted. */

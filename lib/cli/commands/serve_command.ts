@@ -17,6 +17,7 @@ import {
   engineOf,
   NODE_FLAGS,
   nodeOptionsOf,
+  queuesOf,
   resourceParts,
 } from "./node_command.ts";
 import { CONTEXT_FLAG } from "../access/cluster_access.ts";
@@ -124,7 +125,12 @@ export const serveCommand: Command = {
     return await untilStopped(context, {
       options,
       mode: choiceOf(args, "log", LOG_MODES) ?? "pretty",
-      more: [...await tracingOf(args, context), ...await resourceParts(args, context), programs],
+      more: [
+        ...await tracingOf(args, context),
+        ...await queuesOf(args, context),
+        ...await resourceParts(args, context),
+        programs,
+      ],
       security,
       folder,
       engine: await engineOf(args, context),

@@ -19,12 +19,18 @@ const REFUSALS: readonly (readonly [RegExp, string])[] = [
     /^3D000$|^42501$|^ER_BAD_DB|^ER_DBACCESS/,
     "check the database name in its URL, and its user's grants",
   ],
-  [/CERT|SSL|SECURE_TRANSPORT/, "TLS failed: check the TLS options in its URL"],
-  [/^NotCapable$/, "Deno needs --allow-net for its host"],
+  [
+    /CERT|SSL|SECURE_TRANSPORT|^UNABLE_TO_VERIFY|^ENOENT$/,
+    "TLS failed: check the TLS options in its URL",
+  ],
+  [/^NotCapable$/, "Deno needs --allow-net for its host, and --allow-read for its TLS files"],
 ];
 
 /** See `OpenSqlPool`. */
-export async function openSqlPool(url: string): Promise<SqlPool> {
+export async function openSqlPool(
+  url: string,
+  onNotification?: (payload: string) => void,
+): Promise<SqlPool> {
   const parsed = URL.parse(url);
   const dialect = DIALECTS.get(parsed?.protocol);
   if (
@@ -39,7 +45,8 @@ export async function openSqlPool(url: string): Promise<SqlPool> {
   if (Deno.permissions.querySync({ name: "env", variable: "PGAPPNAME" }).state !== "granted") {
     throw new TypeError("the PostgreSQL driver needs --allow-env='PG*'");
   }
-  return new Pool(dialect, url, (await import("./postgres.ts")).connect);
+  const { connect } = await import("./postgres.ts");
+  return new Pool(dialect, url, (url, onClosed) => connect(url, onClosed, onNotification));
 }
 
 /** Unlike the drivers' pools, it can close one connection in the middle of a statement. */

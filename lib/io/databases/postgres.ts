@@ -2,12 +2,18 @@ import postgres from "npm:postgres@4.3.0";
 import { CONNECT_MS, type DriverConnection } from "./driver.ts";
 
 /** Opens a connection to PostgreSQL. */
-export async function connect(url: string, onClosed: () => void): Promise<DriverConnection> {
+export async function connect(
+  url: string,
+  onClosed: () => void,
+  onNotification?: (payload: string) => void,
+): Promise<DriverConnection> {
   const sql = postgres(url, {
     max: 1,
     max_lifetime: null,
     connect_timeout: CONNECT_MS / 1_000,
     onnotice: () => {},
+    // The driver's types omit this option.
+    ...{ onnotify: (_channel: string, payload: string) => onNotification?.(payload) },
     onclose: onClosed,
     connection: { application_name: "muster" },
   });

@@ -7,6 +7,7 @@ import type { ProgramStart } from "../../core/mod.ts";
 export const withoutSecrets: Record<string, string> = {
   MUSTER_TOKEN: "",
   MUSTER_STATE_PASSWORD: "",
+  MUSTER_QUEUES: "",
 };
 
 /** Adds a secret that must stay in the environment, because the application owns this process. */

@@ -112,6 +112,16 @@ export class QueueClient implements QueueAccess {
     return (await this.#requester.ask({ op: "schedule-list" }, options)).schedules;
   }
 
+  /** Moves the embedded engine's queues and schedules to PostgreSQL, and counts the jobs. */
+  async migrate(onProgress?: (count: number, total: number) => void): Promise<number> {
+    for (let total = 0;;) {
+      const { count, remaining, done } = await this.#requester.ask({ op: "migrate" });
+      total = Math.max(total, count + remaining);
+      onProgress?.(total - remaining, total);
+      if (done) return total;
+    }
+  }
+
   /** Starts a worker that ends with this client. */
   startWorker(plan: WorkerPlan): JobWorker {
     this.#stopped.signal.throwIfAborted();

@@ -47,6 +47,7 @@ export class EmbeddedQueues implements QueueEngine {
   #leading = new AbortController();
   #starting: Promise<MasterTerm> | undefined;
   #term: MasterTerm | undefined;
+  #migrate: ((term: MasterTerm) => Promise<unknown>) | undefined;
 
   /** Costs nothing until queues are used. */
   constructor(context: EngineContext, leaderCalls: LeaderCalls) {
@@ -124,7 +125,18 @@ export class EmbeddedQueues implements QueueEngine {
 
   /** On the master: the stamp for job operations in another table's command. */
   async stamp(): Promise<Stamp> {
+    if (this.#migrate !== undefined) {
+      throw new ClusterError(
+        "NOT_SUPPORTED",
+        "Jobs in PostgreSQL (--queues) cannot be part of a distributed transaction",
+      );
+    }
     return (this.#term ?? await this.#beginTerm()).clocks.stamp();
+  }
+
+  /** Another engine has taken over: schedules stop, and `migrate` moves a batch on the master. */
+  retire(migrate: (term: MasterTerm) => Promise<unknown>): void {
+    this.#migrate = migrate;
   }
 
   /** Ends all waiting and background work. */
@@ -152,7 +164,9 @@ export class EmbeddedQueues implements QueueEngine {
   }
 
   async #executeHere(request: QueueRequest, caller: QueueCaller): Promise<unknown> {
-    return await executeOnMaster(this.#term ?? await this.#beginTerm(), request, caller);
+    const term = this.#term ?? await this.#beginTerm();
+    if (request.op === "migrate" && this.#migrate !== undefined) return await this.#migrate(term);
+    return await executeOnMaster(term, request, caller);
   }
 
   #beginTerm(): Promise<MasterTerm> {
@@ -171,7 +185,7 @@ export class EmbeddedQueues implements QueueEngine {
     const term = new MasterTerm(this.#context, signal);
     await term.clocks.sample();
     term.check();
-    new Housekeeping(term);
+    new Housekeeping(term, this.#migrate === undefined);
     this.onTerm.emit(
       () => Array.from(term.catalog.queues.values(), ({ record }) => record),
       signal,

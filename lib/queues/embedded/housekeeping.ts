@@ -27,12 +27,14 @@ export class Housekeeping {
   readonly #busy = new Set<object>();
   /** The latest task of each subject that waits its turn, in order of arrival: none starves. */
   readonly #waiting = new Map<object, () => Promise<unknown>>();
+  readonly #firesSchedules: boolean;
   #tasks = 0;
   #timer: Timer | undefined;
   #reviewAt: Millis = Infinity;
 
   /** Runs until the term ends. */
-  constructor(term: MasterTerm) {
+  constructor(term: MasterTerm, firesSchedules: boolean) {
+    this.#firesSchedules = firesSchedules;
     this.#term = term;
     const unsubscribe = term.context.consensus.onApplied.subscribe(() => this.#applied());
     onAbort(term.signal, () => {
@@ -65,7 +67,7 @@ export class Housekeeping {
     void term.clocks.sample();
     const stamp = term.clocks.stamp();
     let nextMs = IDLE_REVIEW_MS;
-    for (const schedule of catalog.schedules.values()) {
+    for (const schedule of this.#firesSchedules ? catalog.schedules.values() : []) {
       const { paused, next } = schedule.info;
       if (paused || next === null || stamp.frozenAt !== undefined) continue;
       if (next <= stamp.now) this.#start(schedule, () => this.#fire(schedule, next, stamp.now));

@@ -104,6 +104,11 @@ export async function executeOnMaster(
       log.checkRoom(JSON.stringify(info.body ?? null).length);
       return await proposeRequest(term, request, principal);
     }
+    case "migrate":
+      throw new ClusterError(
+        "NOT_SUPPORTED",
+        "This cluster uses the embedded engine: restart its members with --queues postgres://… first",
+      );
     case "schedule-pause":
       return structuredClone(await proposeRequest(term, request, principal));
     default:

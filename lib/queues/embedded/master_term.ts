@@ -10,6 +10,7 @@ import {
   type QueueTable,
   type StoredQueue,
 } from "../table/mod.ts";
+import { objectionTo } from "../authorization.ts";
 import { ConsumerLeases } from "./consumer_leases.ts";
 import { LongPolls } from "./long_polls.ts";
 import { VoterClocks } from "./voter_clocks.ts";
@@ -101,9 +102,6 @@ export class MasterTerm {
     action: Need["action"],
     name: string | null,
   ): string | undefined {
-    if (definer === null || name === null || this.context.allows(definer, { action, name })) {
-      return undefined;
-    }
-    return `It was defined by ${definer}, which no longer has the right ${action}:${name}; define it again with a valid token`;
+    return objectionTo(this.context.allows, definer, action, name);
   }
 }

@@ -14,4 +14,4 @@
  * @module
  */
 export { EmbeddedQueues } from "./embedded_queues.ts";
-export type { EngineContext } from "./master_term.ts";
+export type { EngineContext, MasterTerm } from "./master_term.ts";

@@ -46,6 +46,16 @@ export interface BulkResult {
   remaining: number;
 }
 
+/** The outcome of one step of a migration to PostgreSQL. */
+export interface MigrationProgress {
+  /** Jobs moved. */
+  count: number;
+  /** Jobs still in the embedded engine. */
+  remaining: number;
+  /** Whether all queues and schedules have been moved. */
+  done: boolean;
+}
+
 /** Every queue operation by name, as a pair of its arguments and its reply. */
 export interface QueueOperations {
   /** Creates a queue; succeeds if it exists with the given options. */
@@ -81,6 +91,8 @@ export interface QueueOperations {
   move: [JobSelection & { to: string }, BulkResult];
   /** Deletes jobs. */
   purge: [JobSelection, BulkResult];
+  /** Moves a batch from the embedded engine to the one that replaces it. */
+  migrate: [Record<never, never>, MigrationProgress];
   /** Opens a consumer. With `service`, it ends when the queue's `to` changes. */
   open: [{ queue: string; service?: string }, { consumer: string; leaseMs: Millis }];
   /** Renews a consumer's lease, and returns the tokens of its cancelled jobs. */

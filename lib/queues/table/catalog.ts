@@ -94,19 +94,12 @@ export class Catalog {
 
   /** The queue of that name. */
   queue(name: string): StoredQueue | CommandError {
-    return this.queues.get(name) ?? new CommandError(
-      "QUEUE_NOT_FOUND",
-      `There is no queue "${name}"` +
-        (suggestion(name, this.queues.keys()) || `; create it with: muster queue create ${name}`),
-    );
+    return this.queues.get(name) ?? queueNotFound(name, this.queues.keys());
   }
 
   /** The schedule of that name. */
   schedule(name: string): ScheduleRecord | CommandError {
-    return this.schedules.get(name) ?? new CommandError(
-      "SCHEDULE_NOT_FOUND",
-      `There is no schedule "${name}"${suggestion(name, this.schedules.keys())}`,
-    );
+    return this.schedules.get(name) ?? scheduleNotFound(name, this.schedules.keys());
   }
 
   /** The job of that id. */
@@ -264,6 +257,18 @@ export class Catalog {
     if (digest === undefined) return;
     queue.ids.add(digest, serial, now + queue.record.options.dedupWindowMs, expiryTime(stamp));
   }
+}
+
+/** The error for an unknown queue. */
+export function queueNotFound(name: string, known: Iterable<string>): CommandError {
+  const hint = suggestion(name, known) || `; create it with: muster queue create ${name}`;
+  return new CommandError("QUEUE_NOT_FOUND", `There is no queue "${name}"${hint}`);
+}
+
+/** The error for an unknown schedule. */
+export function scheduleNotFound(name: string, known: Iterable<string>): CommandError {
+  const hint = suggestion(name, known);
+  return new CommandError("SCHEDULE_NOT_FOUND", `There is no schedule "${name}"${hint}`);
 }
 
 /** Checks that a queue may grow by that many jobs and bytes. */

@@ -69,6 +69,12 @@ export function consumerNotFound(id: string): CommandError {
   return new CommandError("LEASE_NOT_FOUND", `Consumer ${id} has expired or was closed`);
 }
 
+/** The error for a stale token. */
+export function notHeld(token: string, settled: boolean): CommandError {
+  const why = settled ? "it was already settled" : "its consumer has expired or was closed";
+  return new CommandError("NOT_HELD", `Delivery ${token} is not held: ${why}`, { settled });
+}
+
 /** One queue's consumers, and which of them holds which job. */
 export class Deliveries {
   /** The open consumers, by id. */
@@ -110,9 +116,7 @@ export class Deliveries {
     if (hold !== undefined) return hold;
     // Only a settlement ends a delivery of an open consumer. So a client that repeats one after a
     // lost reply learns that it took effect, without any record of past replies.
-    const settled = consumer !== undefined && number <= consumer.cursor;
-    const why = settled ? "it was already settled" : "its consumer has expired or was closed";
-    return new CommandError("NOT_HELD", `Delivery ${token} is not held: ${why}`, { settled });
+    return notHeld(token, consumer !== undefined && number <= consumer.cursor);
   }
 
   /** How many more jobs the queue's limits allow to start. */

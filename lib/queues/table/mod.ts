@@ -20,6 +20,7 @@
  * @module
  */
 export type { Catalog, CatalogRecord, RequestKey, ScheduleRecord, StoredQueue } from "./catalog.ts";
+export { queueNotFound, scheduleNotFound } from "./catalog.ts";
 export * from "./commands.ts";
 export * from "./deliveries.ts";
 export { isActive, type JobHistory, type JobIndex, type JobRecord } from "./job_index.ts";

@@ -1,4 +1,4 @@
-import { isJsonObject, messageOf, type OpenSqlPool } from "../../core/mod.ts";
+import { databaseUrlOf, isJsonObject, messageOf, type OpenSqlPool } from "../../core/mod.ts";
 import type { NodeContext, Part } from "../../part/mod.ts";
 import { isResourceName } from "../protocol/mod.ts";
 import type { Resource } from "../resource_keeper.ts";
@@ -29,7 +29,7 @@ export async function resourcesPart(
         );
       }
       try {
-        const url = urlOf(given, readSecret);
+        const url = databaseUrlOf(given, readSecret);
         // Handlers that wait for locks must not starve the statements that would release them.
         return { name, own: await open(url), handlers: await open(url) };
       } catch (error) {
@@ -46,13 +46,4 @@ export async function resourcesPart(
     transactions.configure(resources, allowsVolatile);
     return { name: "resources" };
   };
-}
-
-function urlOf(given: unknown, readSecret: (variable: string) => string | undefined): string {
-  if (typeof given !== "string") throw new TypeError('expected a URL or "env:VARIABLE"');
-  const variable = /^env:(\w+)$/.exec(given)?.[1];
-  if (variable === undefined) return given;
-  const url = readSecret(variable);
-  if (url) return url;
-  throw new TypeError(`${variable} is not set, or Deno needs --allow-env=${variable}`);
 }

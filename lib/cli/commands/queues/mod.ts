@@ -6,6 +6,7 @@
 import type { Command } from "../../command.ts";
 import { EXIT } from "../../exit_code.ts";
 import { JOB_COMMANDS } from "./job_commands.ts";
+import { POSTGRES_COMMANDS } from "./postgres_commands.ts";
 import { putCommand } from "./put_command.ts";
 import { QUEUE_COMMANDS } from "./queue_commands.ts";
 import { SCHEDULE_COMMANDS } from "./schedule_commands.ts";
@@ -32,6 +33,7 @@ export const queueCommand: Command = {
   usage: [
     "queue create|list|show|alter|pause|resume|delete [ARGUMENTS] [FLAGS]",
     "queue put|work|peek|job|cancel|retry|move|purge [ARGUMENTS] [FLAGS]",
+    "queue schema|migrate [FLAGS]",
   ],
   details: "Jobs are replicated, and run at least once. A job that fails is retried with " +
     "backoff, and is dead after its last attempt. See muster queue COMMAND --help for details.",
@@ -40,7 +42,7 @@ export const queueCommand: Command = {
     [`muster queue put mail '{"to":"ada"}'`, "enqueue a job"],
     ["muster queue work mail -- ./send.sh", "run a program for each job"],
   ],
-  ...group([...QUEUE_COMMANDS, putCommand, workCommand, ...JOB_COMMANDS]),
+  ...group([...QUEUE_COMMANDS, putCommand, workCommand, ...JOB_COMMANDS, ...POSTGRES_COMMANDS]),
 };
 
 /** `muster schedule …`: jobs at set times. */

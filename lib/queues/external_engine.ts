@@ -1,0 +1,19 @@
+import type { EmbeddedQueues, EngineContext } from "./embedded/mod.ts";
+import type { QueueEngine, QueueInfo } from "./protocol/mod.ts";
+import type { ServiceDispatch } from "./service_dispatch.ts";
+
+/** What an engine that stores queues outside the cluster gets from its node. */
+export interface ExternalContext extends Pick<EngineContext, "node" | "consensus" | "allows"> {
+  /** The engine that it replaces, which may still hold queues; absent with the etcd backend. */
+  readonly embedded: EmbeddedQueues | undefined;
+  /** On the master: connects queues with their `to` services. */
+  readonly announce: ServiceDispatch["announce"];
+}
+
+/** An engine that stores queues outside the cluster. */
+export interface ExternalEngine extends QueueEngine {
+  /** All queues as last read, if this node is the master; otherwise none. */
+  overview(): QueueInfo[];
+  /** Ends its work and closes its connections. */
+  stop(): Promise<void>;
+}

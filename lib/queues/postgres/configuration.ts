@@ -1,0 +1,60 @@
+import {
+  type Clock,
+  type ClusterError,
+  databaseUrlOf,
+  messageOf,
+  type OpenSqlPool,
+} from "../../core/mod.ts";
+import type { HostNode, Part } from "../../part/mod.ts";
+import type { Queues } from "../queues_part.ts";
+import { type DatabaseAddress, parseDatabaseAddress } from "./address.ts";
+import { Database } from "./database.ts";
+import { PostgresQueues } from "./postgres_queues.ts";
+
+/**
+ * Makes the part that stores a node's queues in PostgreSQL. A database that refuses the node stops
+ * it from starting; one that is down does not, since calls and keys do not depend on it.
+ *
+ * @param given a URL, or `env:NAME`.
+ * @throws {TypeError} if that is invalid.
+ */
+export async function postgresQueuesPart(
+  given: unknown,
+  readSecret: (variable: string) => string | undefined,
+  open: OpenSqlPool,
+  clock: Clock,
+): Promise<(below: { queues: Queues }, node: HostNode) => Part> {
+  let address: DatabaseAddress;
+  try {
+    address = parseDatabaseAddress(databaseUrlOf(given, readSecret));
+    for (const { url } of address.servers) await (await open(url)).close();
+  } catch (error) {
+    throw new TypeError(`Invalid queues: ${messageOf(error)}`);
+  }
+  const probe = new Database(address, open, clock);
+  const failure = await probe.connect().then(() => undefined, (error: ClusterError) => error);
+  await probe.close();
+  if (failure?.retryable === false) throw failure;
+  // Strangers can read a handshake, so it does not name the servers.
+  const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(address.endpoint));
+  return ({ queues }, node) => {
+    const database = new Database(address, open, node.ports.clock);
+    database.id = probe.id;
+    node.local.queues = {
+      address: new DataView(digest).getBigUint64(0).toString(36),
+      get id(): string | undefined {
+        return database.id;
+      },
+    };
+    queues.storeIn((context) => new PostgresQueues(database, context));
+    return {
+      name: "postgres",
+      status: () => ({ endpoint: database.endpoint, ...database.status }),
+      joined() {
+        database.connect().catch(({ code, message }: ClusterError) => {
+          if (node.phase === "member") node.events.emit({ event: "warning", code, message });
+        });
+      },
+    };
+  };
+}

@@ -1,0 +1,85 @@
+import type { Json, Millis } from "../../core/mod.ts";
+import {
+  type Delivery,
+  JOB_ERROR_CHARACTERS,
+  type Refusals,
+  type Settlement,
+} from "../protocol/mod.ts";
+import { notHeld } from "../table/mod.ts";
+
+/** What `settle` returns by consumer: `null` if it held all the deliveries. */
+export type SettleReply = Record<string, { held: number[]; last: number } | null>;
+
+/** What `take` returns. */
+export type TakeReply = [
+  jobs: [
+    id: string,
+    delivery: number,
+    attempt: number,
+    suspect: 0 | 1,
+    payload: Delivery,
+    checkpoint?: Json,
+  ][],
+  {
+    cursor: number;
+    runTimeoutMs: Millis;
+    refusals: SettleReply;
+    isDrained: boolean;
+    hasAdvanced: boolean;
+    dueInMs: Millis | null;
+  },
+];
+
+/** Splits a token. A malformed one gets a consumer that does not exist. */
+export function parseToken(token: string): { consumer: string; delivery: number } {
+  const match = /^(c-[\da-f]+)\.([1-9]\d{0,14})$/.exec(token);
+  return { consumer: match?.[1] ?? "none", delivery: Number(match?.[2] ?? 1) };
+}
+
+/** Groups settlements by consumer, as `settle` takes them. The first for each token counts. */
+export function encodeSettlements(settlements: readonly Settlement[]): object {
+  type Group = { done: number[]; results: Record<number, string>; others: object[] };
+  const groups: Record<string, Group> = {};
+  const seen = new Set<string>();
+  for (const settlement of settlements) {
+    if (seen.has(settlement.token)) continue;
+    seen.add(settlement.token);
+    const { consumer, delivery } = parseToken(settlement.token);
+    const group = groups[consumer] ??= { done: [], results: {}, others: [] };
+    if (settlement.action === "done") {
+      const { result = null } = settlement;
+      group.done.push(delivery);
+      if (result !== null) group.results[delivery] = JSON.stringify(result);
+    } else {
+      const text = "error" in settlement ? settlement.error : undefined;
+      const error = JSON.stringify(text?.slice(0, JOB_ERROR_CHARACTERS));
+      group.others.push({ ...settlement, token: undefined, delivery, error });
+    }
+  }
+  return Object.fromEntries(
+    Object.entries(groups).map(([name, group]) => [name, { ...group, done: `{${group.done}}` }]),
+  );
+}
+
+/** The errors for the settlements that were not applied. */
+export function refusalsOf(settlements: readonly Settlement[], reply: SettleReply): Refusals {
+  if (Object.values(reply).every((outcome) => outcome === null)) return {};
+  return Object.fromEntries(settlements.flatMap(({ token }) => {
+    const { consumer, delivery } = parseToken(token);
+    const outcome = reply[consumer];
+    if (!outcome || outcome.held.includes(delivery)) return [];
+    return [[token, notHeld(token, delivery <= outcome.last).error]];
+  }));
+}
+
+/** Decodes the jobs of a take. */
+export function deliveriesOf(consumer: string, rows: TakeReply[0]): Delivery[] {
+  return rows.map(([id, number, attempt, suspect, delivery, checkpoint]) => {
+    delivery.id = id;
+    delivery.token = `${consumer}.${number}`;
+    delivery.attempt = attempt;
+    if (suspect === 1) delivery.suspect = true;
+    if (checkpoint !== undefined) delivery.checkpoint = checkpoint;
+    return delivery;
+  });
+}

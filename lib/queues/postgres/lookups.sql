@@ -1,0 +1,62 @@
+create function now_ms() returns bigint language sql stable as $$
+  select floor(date_part('epoch', statement_timestamp()) * 1000)::bigint
+$$;
+
+-- Serials repeat after a restore, so an id includes the time.
+create function public_id(imported_id text, created_at bigint, id bigint) returns text
+language sql immutable as $$
+  select coalesce(imported_id, to_hex(created_at) || '-' || id::text)
+$$;
+
+create function refuse(_code text, _message text, _details jsonb default '{}') returns void
+language plpgsql as $$
+begin
+  raise exception using errcode = 'MU000', message = _message, hint = _code, detail = _details;
+end $$;
+
+-- Consumers lock a queue 'shared' and operators 'exclusive'. 'put' conflicts only with deletion,
+-- so an application's open transaction holds up neither.
+create function find_queue(_name text, _lock text default null) returns queues language plpgsql as $$
+declare _q queues;
+begin
+  if _lock = 'shared' then perform pg_advisory_xact_lock_shared(1836413812, hashtext(_name));
+  elsif _lock = 'exclusive' then perform pg_advisory_xact_lock(1836413812, hashtext(_name));
+  end if;
+  if _lock = 'put' then
+    -- A row lock is also a write. So even a repeated put waits for the synchronous standby, which
+    -- may not have received the first one yet.
+    select * into _q from queues where name = _name and not deleted for key share;
+  else
+    select * into _q from queues where name = _name and not deleted;
+  end if;
+  if not found then
+    perform refuse('QUEUE_NOT_FOUND', format('There is no queue "%s"', _name), jsonb_build_object('name', _name));
+  end if;
+  return _q;
+end $$;
+
+create function job_or_null(_queue int, _id text) returns jobs language plpgsql as $$
+declare
+  _serial bigint := substring(_id from '-([0-9]{1,18})$');
+  _j jobs;
+begin
+  select * into _j from jobs where id = _serial;
+  if public_id(_j.imported_id, _j.created_at, _j.id) is distinct from _id then
+    select * into _j from jobs where imported_id = _id;
+  end if;
+  return case when _j.queue = _queue then _j end;
+end $$;
+
+create function find_job(_q queues, _id text) returns jobs language plpgsql as $$
+declare _j jobs := job_or_null(_q.id, _id);
+begin
+  if _j.id is null then
+    perform refuse('JOB_NOT_FOUND',
+      format('Queue "%s" has no job %s; finished jobs are kept only for a while', _q.name, _id));
+  end if;
+  return _j;
+end $$;
+
+create function state_of(_j jobs) returns text language sql stable as $$
+  select case when _j.state = 'done' and _j.cancelled then 'cancelled' else _j.state::text end
+$$;

@@ -1,0 +1,124 @@
+import { ClusterError } from "../../core/mod.ts";
+import type { EmbeddedQueues, MasterTerm } from "../embedded/mod.ts";
+import type { ExternalContext } from "../external_engine.ts";
+import {
+  BATCH_BYTES,
+  BATCH_JOBS,
+  type JobPayload,
+  type MigrationProgress,
+  type QueueCaller,
+  type QueueInfo,
+} from "../protocol/mod.ts";
+import type { Catalog, JobRecord, ScheduleRecord, StoredQueue } from "../table/mod.ts";
+import type { Database } from "./database.ts";
+import { checkOptions } from "./views.ts";
+
+/**
+ * Moves what the embedded engine still holds into the database. Each step copies something and then
+ * deletes the original. A repeated copy is ignored, and no job runs until all steps are done, so
+ * the migration can be interrupted anywhere and needs no record of its progress.
+ */
+export class Migration {
+  readonly #database: Database;
+  readonly #embedded: EmbeddedQueues | undefined;
+  #lastStep: Promise<unknown> = Promise.resolve();
+
+  /** Takes the embedded engine out of service. */
+  constructor(database: Database, { embedded, node }: ExternalContext) {
+    this.#database = database;
+    this.#embedded = embedded;
+    embedded?.retire((term) => {
+      const step = (): Promise<MigrationProgress> => this.#step(term);
+      return this.#lastStep = this.#lastStep.then(step, step);
+    });
+    embedded?.onTerm.subscribe((queues) => {
+      if (queues().length === 0) return;
+      const message = "The embedded engine still has queues; move them with: muster queue migrate";
+      node.events.emit({ event: "warning", code: "QUEUE_IN_USE", message });
+    });
+  }
+
+  /** The embedded queue of that name, if there still is one. */
+  async pending(queue: string, caller: QueueCaller): Promise<QueueInfo | undefined> {
+    return await this.#embedded?.execute({ op: "show", queue }, caller).catch((error) => {
+      if (error instanceof ClusterError && error.code === "QUEUE_NOT_FOUND") return undefined;
+      throw error;
+    });
+  }
+
+  /** Has the master do one step. */
+  async next(caller: QueueCaller): Promise<MigrationProgress> {
+    return await this.#embedded?.execute({ op: "migrate" }, caller) ??
+      { count: 0, remaining: 0, done: true };
+  }
+
+  async #step(term: MasterTerm): Promise<MigrationProgress> {
+    await term.confirm();
+    const queues = [...term.catalog.queues.values()];
+    const [schedule] = term.catalog.schedules.values();
+    for (const { record } of queues) checkOptions(record.name, record.options);
+    const size = (): number => queues.reduce((sum, { jobs }) => sum + jobs.size, 0);
+    const before = size();
+    if (queues[0] !== undefined) await this.#moveJobs(term, queues[0]);
+    else if (schedule !== undefined) await this.#moveSchedule(term, schedule);
+    else await this.#database.call("import-finish");
+    const done = queues.length === 0 && schedule === undefined;
+    return { count: before - size(), remaining: size(), done };
+  }
+
+  async #moveJobs(term: MasterTerm, stored: StoredQueue): Promise<void> {
+    const { catalog } = term;
+    const { name: queue, options: defaults, definer: principal } = stored.record;
+    for (const consumer of [...stored.deliveries.consumers.keys()]) {
+      await term.propose("close", { queue, consumer });
+    }
+    const batch = nextBatch(stored);
+    const lines = batch.map(({ blob }) => catalog.blobs.read(blob) as string);
+    const jobs = batch.map((job, index) => rowOf(catalog, job, JSON.parse(lines[index] as string)));
+    await this.#database.call("import-queue", { queue, defaults, principal, jobs }, { lines });
+    if (batch.length === 0) await term.propose("delete", { queue, force: true });
+    else await term.propose("purge", { queue, ids: batch.map((job) => catalog.idOf(job.serial)) });
+  }
+
+  async #moveSchedule(term: MasterTerm, { info, definer }: ScheduleRecord): Promise<void> {
+    const { name, body, paused, next, runs, misses, lastRun, lastMiss, ...options } = info;
+    await this.#database.call("import-schedule", {
+      ...{ name, options, body: JSON.stringify(body), definer, paused, next, runs, misses },
+      last_run: lastRun,
+      last_miss: lastMiss,
+    });
+    await term.propose("schedule-remove", { name });
+  }
+}
+
+function nextBatch({ jobs }: StoredQueue): JobRecord[] {
+  const { ready, delayed, dead } = jobs.byState;
+  const batch: JobRecord[] = [];
+  let bytes = 0;
+  for (const row of [ready, delayed, dead].find(({ size }) => size > 0)?.range(BATCH_JOBS) ?? []) {
+    const job = jobs.get(row[1]) as JobRecord;
+    batch.push(job);
+    if ((bytes += job.bytes + (job.history?.checkpointBytes ?? 0)) > 2 * BATCH_BYTES) break;
+  }
+  return batch;
+}
+
+/** A job as a row of `jobs`, with its deduplication id. */
+function rowOf(catalog: Catalog, job: JobRecord, { key, dedupId }: JobPayload): object {
+  const { state, priority, at, history } = job;
+  const { failures = 0, crashes = 0, losses = 0, reason, checkpointBytes = 0 } = history ?? {};
+  const read = (blob = 0): string | undefined => blob === 0 ? undefined : catalog.blobs.read(blob);
+  return {
+    ...{ state, priority, at, failures, crashes, losses, reason },
+    imported_id: catalog.idOf(job.serial),
+    place: job.position,
+    created_at: job.createdAt,
+    expires_at: job.expiresAt || null,
+    bytes: job.bytes + checkpointBytes,
+    suspect: history?.isSuspect ?? false,
+    key: JSON.stringify(key),
+    dedup_id: JSON.stringify(dedupId),
+    error: read(history?.error),
+    checkpoint: read(history?.checkpoint),
+  };
+}

@@ -1,0 +1,22 @@
+/**
+ * The queue engine on PostgreSQL. Every member talks to the database itself, and each operation is
+ * one call of a stored function, so no lock is held across a network round trip.
+ *
+ * | owns                                            | file                 |
+ * |-------------------------------------------------|----------------------|
+ * | the option, checked before the node starts      | `configuration.ts`   |
+ * | the URL                                         | `address.ts`         |
+ * | connections, failover and errors                | `database.ts`        |
+ * | schema versions, built from the SQL files       | `schema.ts`          |
+ * | the engine: retries, and requests as SQL calls  | `postgres_queues.ts` |
+ * | puts, grouped into transactions                 | `puts.ts`            |
+ * | takes and settlements                           | `deliveries.ts`      |
+ * | long polls and notifications                    | `wakeups.ts`         |
+ * | rows as replies                                 | `views.ts`           |
+ * | the master's background work                    | `housekeeping.ts`    |
+ * | moving queues out of the embedded engine        | `migration.ts`       |
+ *
+ * @module
+ */
+export { postgresQueuesPart } from "./configuration.ts";
+export { schemaScript } from "./schema.ts";

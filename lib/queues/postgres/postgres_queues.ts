@@ -1,0 +1,291 @@
+import {
+  type Clock,
+  ClusterError,
+  isInDoubt,
+  type Millis,
+  OUTCOME_UNKNOWN,
+  retry,
+} from "../../core/mod.ts";
+import { Doubt } from "../../state/mod.ts";
+import type { ExternalContext, ExternalEngine } from "../external_engine.ts";
+import {
+  DEFAULT_QUEUE_OPTIONS,
+  type JobInfo,
+  type JobPage,
+  type QueueCaller,
+  type QueueInfo,
+  type QueueReply,
+  type QueueRequest,
+  REQUEST_WINDOW_MS,
+  waitOf,
+} from "../protocol/mod.ts";
+import { notHeld, queueNotFound, scheduleNotFound } from "../table/mod.ts";
+import { timetableOf } from "../timetable.ts";
+import type { Database } from "./database.ts";
+import {
+  deliveriesOf,
+  encodeSettlements,
+  parseToken,
+  refusalsOf,
+  type SettleReply,
+  type TakeReply,
+} from "./deliveries.ts";
+import { Housekeeping } from "./housekeeping.ts";
+import { Migration } from "./migration.ts";
+import { encodeJobs, enqueuedJob, Puts, requestKey } from "./puts.ts";
+import {
+  checkOptions,
+  jobInfo,
+  notAtomic,
+  queueInfo,
+  type QueueRow,
+  scheduleInfo,
+  type ScheduleRow,
+} from "./views.ts";
+import { THROTTLE_MS, Wakeups } from "./wakeups.ts";
+
+/** The first and the longest pause before a request is tried again. */
+const RETRY = { pauseMs: 20, longestPauseMs: 250 };
+/** The part of a caller's time that a poll leaves for its last look and its reply. */
+const REPLY_MS = 500;
+/** The operations after which a waiting take or result request may have its answer. */
+const CHANGES: ReadonlySet<string> = new Set(
+  "put settle complete close cancel retry move purge alter resume delete".split(" "),
+);
+
+/** One try of a request. */
+interface Attempt {
+  readonly caller: QueueCaller;
+  readonly giveUpAt: Millis;
+  /** Calls the database with the request's fields, and these. */
+  call<Reply>(fields?: object, lines?: string[]): Promise<Reply>;
+  /** How much longer it may wait for something to happen. */
+  waitMs(): Millis;
+}
+
+/** Queues in PostgreSQL. Any member executes a request; the master does the background work. */
+export class PostgresQueues implements ExternalEngine {
+  readonly #database: Database;
+  readonly #clock: Clock;
+  readonly #stopped = new AbortController();
+  readonly #puts: Puts;
+  readonly #wakeups: Wakeups;
+  readonly #migration: Migration;
+  #housekeeping: Housekeeping | undefined;
+
+  /** Closes the database when it stops. */
+  constructor(database: Database, context: ExternalContext) {
+    const { node, consensus } = context;
+    this.#database = database;
+    this.#clock = node.ports.clock;
+    this.#puts = new Puts(database);
+    this.#wakeups = new Wakeups(database, this.#clock, node.id, this.#stopped.signal);
+    this.#migration = new Migration(database, context);
+    consensus.onLeading.subscribe((isLeading) => {
+      this.#housekeeping?.stop();
+      this.#housekeeping = isLeading && !this.#stopped.signal.aborted
+        ? new Housekeeping(database, this.#wakeups, context)
+        : undefined;
+    });
+  }
+
+  execute<Request extends QueueRequest>(
+    request: Request,
+    caller: QueueCaller,
+  ): Promise<QueueReply<Request["op"]>> {
+    const clock = this.#clock;
+    const database = this.#database;
+    const timeoutMs = Math.min(caller.timeoutMs, REQUEST_WINDOW_MS / 2);
+    const giveUpAt = clock.now() + timeoutMs;
+    const waitUntil = Math.min(clock.now() + waitOf(request), giveUpAt - REPLY_MS);
+    const signals = [caller.signal, this.#stopped.signal];
+    const { principal } = caller;
+    const requestId = "requestId" in request ? requestKey(request.requestId, caller) : undefined;
+    const attempt: Attempt = {
+      caller,
+      giveUpAt,
+      call: (fields, lines = []) =>
+        database.call(request.op, { ...request, principal, requestId, ...fields }, {
+          lines,
+          giveUpAt,
+        }),
+      waitMs: () => signals.some((signal) => signal?.aborted) ? 0 : waitUntil - clock.now(),
+    };
+    const doubt = new Doubt();
+    const mayPass = (error: unknown): boolean => error instanceof ClusterError && error.retryable;
+    const once = (): Promise<unknown> =>
+      this.#executeOnce(request, attempt).catch((error) => {
+        doubt.isUnknown ||= isInDoubt(error);
+        throw error;
+      });
+    return new Promise((resolve, reject) => {
+      const timer = clock.setTimer(timeoutMs, () => {
+        reject(database.error("TIMEOUT", "no answer in time", OUTCOME_UNKNOWN.details));
+      });
+      retry(clock, once, { ...RETRY, giveUpAt, signals, mayPass }).then((reply) => {
+        if (CHANGES.has(request.op) && "queue" in request) this.#wakeups.changed(request.queue);
+        resolve(reply as never);
+      }, async (error) => reject(doubt.explain(await this.#reword(error, request))))
+        .finally(() => timer.cancel());
+    });
+  }
+
+  overview(): QueueInfo[] {
+    return this.#housekeeping?.queues ?? [];
+  }
+
+  stop(): Promise<void> {
+    this.#stopped.abort();
+    this.#housekeeping?.stop();
+    return this.#database.close();
+  }
+
+  async #executeOnce(request: QueueRequest, attempt: Attempt): Promise<unknown> {
+    const { call, caller } = attempt;
+    switch (request.op) {
+      case "put":
+        return { jobs: await this.#puts.add(request, caller, attempt.giveUpAt) };
+      case "take":
+        return await this.#take(request, attempt);
+      case "settle": {
+        const reply = await call<SettleReply>({ settle: encodeSettlements(request.settle) });
+        return { refused: refusalsOf(request.settle, reply) };
+      }
+      case "complete":
+        return await this.#complete(request, attempt);
+      case "save":
+        return await call({
+          ...parseToken(request.token),
+          checkpoint: JSON.stringify(request.checkpoint),
+          progress: JSON.stringify(request.progress),
+        });
+      case "result":
+        return await this.#result(request, attempt);
+      case "job":
+        return jobInfo(await call());
+      case "peek": {
+        const { jobs, next } = await call<JobPage>();
+        return { jobs: jobs.map(jobInfo), next };
+      }
+      case "move":
+        return await call().finally(() => this.#wakeups.changed(request.to));
+      case "create": {
+        checkOptions(request.queue, request.options);
+        // New jobs must not overtake those that have yet to be migrated.
+        const old = await this.#migration.pending(request.queue, caller);
+        const defaults = old?.options ?? DEFAULT_QUEUE_OPTIONS;
+        checkOptions(request.queue, defaults);
+        return queueInfo(await call({ defaults, importing: old && true }));
+      }
+      case "alter":
+        checkOptions(request.queue, request.options);
+        return queueInfo(await call());
+      case "pause":
+      case "resume":
+      case "show":
+        return queueInfo(await call());
+      case "list":
+        return { queues: (await call<QueueRow[]>()).map(queueInfo) };
+      case "migrate":
+        return await this.#migration.next(caller);
+      case "schedule-set": {
+        const { body, missed = "once", overlap = "skip", ...options } = request.options;
+        const next = await this.#nextRun(options);
+        if (next === null) {
+          const message = `The cron expression "${options.cron}" never occurs`;
+          throw new ClusterError("BAD_REQUEST", message);
+        }
+        const fields = { options: { ...options, missed, overlap }, body: JSON.stringify(body) };
+        return scheduleInfo(await call({ ...fields, next }));
+      }
+      case "schedule-resume": {
+        const row = await this.#database.call<ScheduleRow>("schedule-show", request);
+        const next = await this.#nextRun(row.options);
+        return scheduleInfo(await call({ revision: row.revision, next }));
+      }
+      case "schedule-show":
+      case "schedule-pause":
+        return scheduleInfo(await call());
+      case "schedule-list":
+        return { schedules: (await call<ScheduleRow[]>()).map(scheduleInfo) };
+      case "schedule-run": {
+        const { id, queue } = await call<{ id: string; queue: string }>();
+        this.#wakeups.changed(queue);
+        return enqueuedJob(id);
+      }
+      default:
+        return await call();
+    }
+  }
+
+  async #take(request: QueueRequest<"take">, attempt: Attempt): Promise<QueueReply<"take">> {
+    const { queue, consumer, settle = [] } = request;
+    const { signal } = attempt.caller;
+    const fields = { settle: encodeSettlements(settle) };
+    const wait = this.#wakeups.forJobs(queue);
+    let isDrained = false;
+    try {
+      while (true) {
+        const [rows, reply] = await attempt.call<TakeReply>(fields);
+        const { cursor, runTimeoutMs, dueInMs } = reply;
+        if (settle.length > 0 || reply.hasAdvanced) this.#wakeups.changed(queue);
+        const waitMs = settle.length > 0 || cursor !== request.cursor ? 0 : attempt.waitMs();
+        if (waitMs > 0) {
+          const dueMs = Math.max(THROTTLE_MS, dueInMs ?? Infinity);
+          await wait.next(Math.min(waitMs, dueMs), reply.isDrained, signal);
+          if (attempt.waitMs() > 0) continue;
+        } else isDrained = reply.isDrained;
+        const refused = refusalsOf(settle, reply.refusals);
+        return { jobs: deliveriesOf(consumer, rows), cursor, runTimeoutMs, refused };
+      }
+    } finally {
+      wait.end(isDrained);
+    }
+  }
+
+  async #complete(
+    { token, result = null, then }: QueueRequest<"complete">,
+    { call, caller }: Attempt,
+  ): Promise<QueueReply<"complete">> {
+    const { jobs = [] } = then;
+    if (then.if?.length || then.keys?.length) throw notAtomic('"if" and "keys" in "then"');
+    const payloads: string[] = [];
+    const puts = Array.from(Map.groupBy(jobs, ({ queue }) => queue), ([queue, group]) => {
+      const { jobs, lines } = encodeJobs(group, caller);
+      return { queue, jobs, first: payloads.length + 1, last: payloads.push(...lines) };
+    });
+    const settle = encodeSettlements([{ token, action: "done", result }]);
+    const fields = { ...parseToken(token), settle, puts, then: undefined, result: undefined };
+    const ids = await call<Record<string, string[]>>(fields, payloads);
+    for (const { queue } of puts) this.#wakeups.changed(queue);
+    return { jobs: jobs.map(({ queue }) => enqueuedJob(ids[queue]?.shift() as string)) };
+  }
+
+  async #result({ queue, id }: QueueRequest<"result">, attempt: Attempt): Promise<JobInfo> {
+    while (true) {
+      const job = jobInfo(await attempt.call());
+      const waitMs = attempt.waitMs();
+      if (waitMs <= 0 || ["done", "dead", "cancelled"].includes(job.state)) return job;
+      await this.#wakeups.forEnd(queue, id, waitMs, attempt.caller.signal);
+    }
+  }
+
+  async #nextRun(options: ScheduleRow["options"]): Promise<Millis | null> {
+    const now = await this.#database.call<Millis>("now");
+    return (await timetableOf(options, now))(now);
+  }
+
+  /** Gives the database's refusals the wording that the embedded engine has for them. */
+  async #reword(error: unknown, request: QueueRequest): Promise<unknown> {
+    if (!(error instanceof ClusterError)) return error;
+    const { code, details: { name, settled } = {} } = error;
+    if (code === "NOT_HELD" && "token" in request) {
+      return ClusterError.from(notHeld(request.token, settled === true).error);
+    }
+    const isQueue = code === "QUEUE_NOT_FOUND";
+    if (typeof name !== "string" || (!isQueue && code !== "SCHEDULE_NOT_FOUND")) return error;
+    const known = await this.#database.call<string[]>(isQueue ? "queue-names" : "schedule-names")
+      .catch(() => []);
+    return ClusterError.from((isQueue ? queueNotFound : scheduleNotFound)(name, known).error);
+  }
+}

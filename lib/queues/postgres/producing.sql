@@ -1,0 +1,150 @@
+-- Concurrent transactions do not see each other, so together they can exceed a limit.
+create function check_room(_q queues, _jobs bigint, _bytes bigint, _ids bigint) returns void
+language plpgsql as $$
+declare _option text;
+begin
+  select case
+    when _jobs > 0 and sum(ready + delayed + running + dead) + _jobs > (_q.options->'maxJobs')::bigint then 'maxJobs'
+    when _bytes > 0 and sum(bytes) + _bytes > (_q.options->'maxBytes')::bigint then 'maxBytes'
+    when _ids > 0 and sum(ids) + _ids > (_q.options->'maxIds')::bigint then 'maxIds'
+  end into _option from counters where queue = _q.id;
+  if _option is null then return; end if;
+  perform refuse('QUEUE_FULL', format(
+    'Queue "%1$s" would exceed its limit of %2$s %3$s; try again later, or raise it with: muster queue alter %1$s --max-%3$s N',
+    _q.name, _q.options->_option, lower(substr(_option, 4))
+  ), jsonb_build_object('option', _option, 'limit', _q.options->_option));
+end $$;
+
+-- Whether a deduplication id outlives its window because of that job.
+create function pins_id(_q queues, _job bigint) returns boolean language plpgsql as $$
+begin
+  if not (_q.options->'unique')::boolean then return false; end if;
+  return coalesce((select state < 'dead' and queue = _q.id from jobs where id = _job), false);
+end $$;
+
+-- Returns the jobs' ids, with "=" before that of a duplicate. _options has an item for each payload.
+-- _replaced is a job that has just made room.
+create function add_jobs(
+  _q queues, _payloads text[], _options jsonb, _from_application boolean = false, _replaced jobs = null
+) returns text[] language plpgsql as $$
+declare
+  _now bigint := now_ms();
+  _until bigint := _now + (_q.options->'dedupWindowMs')::bigint;
+  _serials bigint[];
+  _ids text[];
+  _new_ids int := 0;
+  _is_new boolean;
+  _i int;
+  _id text;
+  _added record;
+begin
+  select array_agg(n), array_agg(public_id(null, _now, n)) into _serials, _ids
+  from (select nextval('serials') as n from generate_series(1, cardinality(_payloads))) drawn;
+  if _ids is null then return '{}'; end if;
+  if _options @? '$[*].id' then
+    -- Sorted, so that two batches cannot deadlock.
+    for _id, _i in
+      select o->>'id', i from jsonb_array_elements(_options) with ordinality as given(o, i) where o ? 'id' order by 1, 2
+    loop
+      insert into dedup_ids as d values (_q.id, _id, _serials[_i], _ids[_i], _until, _until)
+      on conflict (id, queue) do update
+        set job = excluded.job, public_id = excluded.public_id, expires_at = _until, sweep_at = _until
+        where d.expires_at <= _now and array_position(_serials, d.job) is null and not pins_id(_q, d.job)
+      returning xmax = 0 into _is_new;
+      if found then
+        _new_ids := _new_ids + _is_new::int;
+      else
+        _ids[_i] := (select '=' || public_id from dedup_ids where id = _id and queue = _q.id);
+        _serials[_i] := null;
+      end if;
+    end loop;
+  end if;
+  with added as (
+    insert into jobs (id, place, created_at, at, queue, state, bytes, priority, blocked, expires_at, key, payload)
+    select n, n, _now, due, _q.id, case when due > _now then 'delayed'::job_state else 'ready' end,
+      octet_length(payload), coalesce((o->'priority')::int, 0), o ? 'key', due + (o->'ttlMs')::bigint, o->>'key', payload
+    from (select unnest(_serials) as n, unnest(_payloads) as payload, jsonb_array_elements(_options) as o) given,
+      lateral (select greatest(_now, (o->'at')::bigint, _now + (o->'delayMs')::bigint) as due) timing
+    where n is not null
+    returning at, bytes, key
+  ), keys as (
+    insert into changed_keys select distinct _q.id, key from added where key is not null
+  )
+  select count(*) as jobs, count(*) filter (where at > _now) as delayed, sum(bytes) as bytes, max(at) as latest
+  into _added from added;
+  if _added.jobs = 0 then return _ids; end if;
+  if _added.latest > _now + 31622400000 then perform refuse('BAD_REQUEST', '"at" must be within 366 days'); end if;
+  perform check_room(_q,
+    case when _replaced.queue = _q.id and _added.jobs = 1 then 0 else _added.jobs end,
+    case when _replaced.queue = _q.id and _added.bytes <= _replaced.bytes then 0 else _added.bytes end,
+    _new_ids);
+  if _from_application then
+    insert into arrivals values (_q.id, _added.jobs - _added.delayed, _added.delayed, _added.bytes, _new_ids);
+  else
+    perform add_counts(_q.id, _added.jobs - _added.delayed, _added.delayed,
+      _bytes => _added.bytes, _ids => _new_ids, _put => _added.jobs);
+  end if;
+  return _ids;
+end $$;
+
+-- Executes one or more put requests, each a range of the jobs. Only a request that comes alone is
+-- looked up: in a group, or beside its first attempt, a repeat violates the primary key.
+create function put(_r jsonb, _payloads text[]) returns json language plpgsql as $$
+declare
+  _q queues := find_queue(_r->>'queue', 'put');
+  _ids text[];
+begin
+  if jsonb_array_length(_r->'requests') = 1 then
+    select reply into _ids from requests where id = _q.id || ' ' || (_r#>>'{requests,0,id}');
+    if found then return to_json(_ids); end if;
+  end if;
+  _ids := add_jobs(_q, _payloads, _r->'jobs');
+  insert into requests select _q.id || ' ' || id, now_ms(), _ids[first:last]
+  from jsonb_to_recordset(_r->'requests') as given(id text, first int, last int) where id is not null;
+  return to_json(_ids);
+end $$;
+
+-- Enqueues a job in the caller's transaction, and returns its id.
+create function enqueue(
+  queue text, body jsonb, id text = null, key text = null, priority int = 0, delay interval = null,
+  run_at timestamptz = null, ttl interval = null, notify boolean = true
+) returns text language plpgsql security definer
+set search_path = muster, pg_temp set extra_float_digits = 1 set enable_seqscan = off set jit = off
+set plan_cache_mode = force_generic_plan as $$
+declare
+  _fault text := case
+    when body is null then 'body must not be NULL; JSON null is ''null''::jsonb'
+    when length(id) not between 1 and 256 or length(key) not between 1 and 256 then 'id and key must have 1 to 256 characters'
+    when priority not between 0 and 9 then 'priority must be from 0 to 9'
+    when delay is not null and run_at is not null then 'Give either delay or run_at'
+    when delay not between '0' and '366 days' or not isfinite(run_at) then 'delay and run_at must be within 366 days'
+    when ttl not between '1 ms' and '366 days' then 'ttl must be from 1 ms to 366 days'
+    when body @? 'strict $.**{32} ? (@.type() == "object" || @.type() == "array")'
+      or body @? 'strict $.** ? (exists (@."__proto__"))'
+      then 'body must have at most 32 levels and no key "__proto__"'
+  end;
+  _ids text[];
+begin
+  if _fault is not null then perform refuse('BAD_REQUEST', _fault); end if;
+  if octet_length(body::text) > 524288 then
+    perform refuse('TOO_LARGE', format('body has %s bytes; the limit is 524288', octet_length(body::text)));
+  end if;
+  perform refuse('BAD_REQUEST', format('The number %s does not fit a double: send it as a string', left(n::text, 40)))
+  from (select jsonb_path_query(body, 'strict $.** ? (@.type() == "number")')::numeric as n) numbers
+  where case
+    when n <> 0 and abs(n) not between 4.9e-324 and 1.7976931348623157e308 then true
+    else n::float8::text::numeric <> n and (n = trunc(n) or length(btrim(translate(n::text, '-.', ''), '0')) > 17)
+  end;
+  _ids := add_jobs(
+    find_queue(queue, 'put'),
+    array[concat('{"body":', body, ',"key":' || to_json(key), ',"dedupId":' || to_json(id), '}')],
+    jsonb_build_array(jsonb_strip_nulls(jsonb_build_object(
+      'id', to_json(id)::text, 'key', to_json(key)::text, 'priority', priority,
+      'delayMs', extract(epoch from delay) * 1000, 'at', extract(epoch from run_at) * 1000,
+      'ttlMs', extract(epoch from ttl) * 1000
+    ))),
+    true
+  );
+  if notify then perform pg_notify('muster', queue); end if;
+  return ltrim(_ids[1], '=');
+end $$;

@@ -1,0 +1,291 @@
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import postgres from "postgres";
+import { FailoverClient, remoteQueues } from "../../../lib/client/mod.ts";
+import { parseAddress } from "../../../lib/core/mod.ts";
+import { systemPorts } from "../../../lib/io/mod.ts";
+import { connect, type Json, type Node } from "../../../lib/mod.ts";
+import { QueueClient } from "../../../lib/queues/client/mod.ts";
+import { MIGRATIONS, schemaScript } from "../../../lib/queues/postgres/schema.ts";
+import { DATABASE_PASSWORD, DatabaseServer, needing } from "../../support/database_server.ts";
+import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
+import { checkQueueEngine } from "../engine_compliance.ts";
+import { checkCounters, until } from "./checks.ts";
+
+const clientOf = (node: Node) =>
+  FailoverClient.connect(systemPorts(), [parseAddress(node.address)]);
+const AWKWARD = "'); drop schema muster; --\n\u0000\"\\ \ud800";
+
+Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
+  await using server = await DatabaseServer.start("postgres");
+  await using cluster = new LocalCluster();
+  await using sql = postgres(server.url, { max: 2 });
+  const queues = server.url;
+  const master = await cluster.found({ queues });
+  const member = await cluster.join(master, { queues, voter: false });
+  const createDatabase = async (name: string, owner = "app") => {
+    await server.query(`create database ${name} owner ${owner}`, server.adminUrl);
+    return server.url.replace(/app$/, name);
+  };
+
+  await t.step("the engine complies", async (t) => {
+    await using client = await clientOf(member);
+    await checkQueueEngine(t, remoteQueues(client));
+  });
+
+  await t.step("a job from SQL exists exactly if its transaction commits", async () => {
+    const mail = member.queue("mail");
+    await mail.create();
+    await using _worker = mail.work(({ body }) => body);
+    await assertRejects(() =>
+      server.query(`select muster.enqueue('mail', '1', id => 'é"'); select 1/0`)
+    );
+    const id = await sql.begin("isolation level serializable", async (sql) => {
+      const [row] =
+        await sql`select muster.enqueue('mail', '{"to":"ada"}'::jsonb, 'é"', 'k') as id`;
+      assertEquals((await failureOf(mail.job(row!["id"]))).code, "JOB_NOT_FOUND");
+      // The open transaction holds up nothing, not even its key.
+      assertEquals(await mail.result((await mail.put(2, { key: "k" })).id), 2);
+      await mail.alter({ attempts: 3 });
+      assertEquals((await failureOf(mail.delete())).code, "QUEUE_IN_USE");
+      return row!["id"];
+    });
+    assertEquals(await master.queue("mail").result(id), { to: "ada" });
+    assertEquals(await mail.put(3, { id: 'é"' }), { id, duplicate: true });
+    assertEquals((await mail.show()).totals.put, 2);
+  });
+
+  await t.step("SQL refuses what a consumer could not receive", async () => {
+    const nested = (depth: number) => `'${"[".repeat(depth)}1${"]".repeat(depth)}'`;
+    for (
+      const [given, message] of [
+        [nested(33), "32 levels"],
+        [`'[{"__proto__":1}]'`, "__proto__"],
+        [`'{"n":9007199254740993}'`, "does not fit"],
+        ["'1e400'", "does not fit"],
+        ["to_jsonb(repeat('x', 524288))", "the limit is"],
+        ["null", "NULL"],
+        ["'1', priority => 10", "0 to 9"],
+        ["'1', run_at => now() + '2 years'", "366 days"],
+      ]
+    ) {
+      await assertRejects(
+        () => server.query(`select muster.enqueue('mail', ${given})`),
+        Error,
+        message,
+      );
+    }
+    await assertRejects(
+      () => server.query("select muster.enqueue('male', '1')"),
+      Error,
+      "no queue",
+    );
+    for (const body of [nested(32), "'[19.90, 1e308, 0, 9007199254740992]'"]) {
+      const [row] = await server.query(
+        `select muster.enqueue('mail', ${body}, delay => '1 h') as id`,
+      );
+      const job = await member.queue("mail").job(row!["id"] as string);
+      assertEquals([job.body, job.at - job.createdAt], [JSON.parse(body.slice(1, -1)), 3_600_000]);
+    }
+  });
+
+  await t.step("any string can be an id, key, checkpoint, error or schedule body", async () => {
+    const queue = member.queue("strings");
+    await queue.create({ attempts: 1 });
+    const { id } = await queue.put(AWKWARD, { id: AWKWARD, key: AWKWARD });
+    await using _worker = queue.work(async (job) => {
+      await job.save(AWKWARD);
+      await job.dead(AWKWARD);
+    });
+    assertEquals((await failureOf(queue.result(id))).code, "JOB_FAILED");
+    const { dedupId, key, checkpoint, error } = await queue.job(id);
+    const { body } = await member.schedule("s").set({
+      queue: "strings",
+      everyMs: 1e9,
+      body: AWKWARD,
+    });
+    assertEquals([dedupId, key, checkpoint, error, body], Array(5).fill(AWKWARD));
+  });
+
+  await t.step("puts that share a transaction keep their order and fail alone", async () => {
+    const queue = member.queue("small");
+    await queue.create({ maxJobs: 5 });
+    const puts = await Promise.allSettled([0, 1, 2, 3, 4, 5, 6].map((body) => queue.put(body)));
+    assertEquals(puts.findIndex(({ status }) => status === "rejected"), 5);
+    assertEquals((await queue.peek()).jobs.map(({ body }) => body), [0, 1, 2, 3, 4]);
+  });
+
+  await t.step("keys and the concurrency limit hold across members", async () => {
+    for (const concurrency of [null, 3]) {
+      const queue = member.queue<number>(`keyed-${concurrency}`);
+      await queue.create({ concurrency, backoffMs: 0 });
+      const order: number[] = [];
+      const running: number[] = [];
+      const faults: number[][] = [];
+      const workers = [master, member, master].map((node) =>
+        node.queue<number>(queue.name).work(async (job) => {
+          const keys = running.push(job.body % 7);
+          if (keys > (concurrency ?? 7) || new Set(running).size < keys) faults.push([...running]);
+          await job.progress(1);
+          running.splice(running.indexOf(job.body % 7), 1);
+          if (job.body % 5 === 0 && job.attempt === 1) throw new Error("once");
+          order.push(job.body);
+        }, { concurrency: 3 })
+      );
+      const bodies = Array.from({ length: 70 }, (_, index) => index);
+      for (const body of bodies) await queue.put(body, { key: `${body % 7}` });
+      await until(() => order.length === 70);
+      await Promise.all(workers.map((worker) => worker.close()));
+      const byKey = (a: number, b: number) => a % 7 - b % 7;
+      assertEquals([faults, order.sort(byKey)], [[], bodies.sort(byKey)]);
+    }
+  });
+
+  await t.step("what needs the cluster's log is refused by name", async () => {
+    const queue = member.queue("atomic");
+    const refused = await failureOf(queue.create({ to: "upper", transactional: true }));
+    assertStringIncludes(refused.message, '"transactional"');
+    await queue.create();
+    await using _worker = queue.work(async (job) => {
+      const then = { keys: [{ type: "put", key: "k", value: 1 } as const] };
+      return (await failureOf(job.done(null, { then }))).code;
+    });
+    assertEquals(await queue.result((await queue.put(1)).id), "NOT_SUPPORTED");
+  });
+
+  await t.step(
+    "old results, ids and deleted queues are removed, and the counters agree",
+    async () => {
+      const queue = member.queue("brief");
+      await queue.create({ keepResultsMs: 1_000, keepResultsBytes: 131_072, dedupWindowMs: 1 });
+      await queue.putMany(Array.from({ length: 600 }, (_, body) => ({ body, id: `${body}` })));
+      await using _worker = queue.work(() => {}, { concurrency: 600 });
+      await member.queue("small").delete({ force: true });
+      await until(async () =>
+        (await sql`select from muster.queues q where deleted or name = 'brief' and id in
+        (select queue from muster.jobs union select queue from muster.dedup_ids)`).length === 0
+      );
+      await checkCounters(server);
+    },
+  );
+
+  const other = await createDatabase("other");
+
+  await t.step("nodes that start at once create one schema, and upgrades run once", async () => {
+    await using separate = new LocalCluster();
+    await Promise.all([1, 2, 3, 4].map(() => separate.found({ queues: other })));
+    const upgrade = schemaScript([...MIGRATIONS, "create table added ();"]);
+    await Promise.all([1, 2, 3].map(() => server.query(upgrade, other)));
+    assertEquals((await failureOf(separate.found({ queues: other }))).code, "NEWER_CLUSTER");
+    await server.query(`update muster.meta set version = ${MIGRATIONS.length}`, other);
+  });
+
+  await t.step(
+    "a member with another engine, database or a wrong password is refused",
+    async () => {
+      await using separate = new LocalCluster();
+      const embedded = await separate.found();
+      for (
+        const [through, url, message] of [
+          [master, "embedded", "stores queues in PostgreSQL"],
+          [master, other, "another PostgreSQL database"],
+          [embedded, queues, "embedded queue engine"],
+          [
+            master,
+            queues.replace("@", "x@"),
+            `127.0.0.1:${server.port}/app: the login was refused`,
+          ],
+        ] as const
+      ) {
+        const error = await failureOf(separate.join(through, { queues: url }));
+        assertStringIncludes(error.message, message);
+        assert(!Deno.inspect(error).includes(DATABASE_PASSWORD));
+      }
+    },
+  );
+
+  await t.step("a secured cluster runs on a schema that an administrator applied", async () => {
+    await using separate = new LocalCluster();
+    const queues = await createDatabase("managed", "postgres");
+    assertStringIncludes(
+      (await failureOf(separate.found({ queues }))).message,
+      "muster queue schema",
+    );
+    const manual = await Deno.readTextFile(new URL("../../../docs/postgresql.md", import.meta.url));
+    const grants = manual.match(/^grant .* to app;$/gm)!.join("");
+    await server.query(schemaScript() + grants, server.adminUrl.replace(/postgres$/, "managed"));
+    const { promise, resolve } = Promise.withResolvers<{ admin: string }>();
+    const node = await separate.found({ queues, secure: true, onTokens: resolve });
+    node.handle("upper", (body) => String(body).toUpperCase());
+    await using client = await connect({ clusterip: [node.address], token: (await promise).admin });
+    const queue = client.queue("calls");
+    await queue.create({ to: "upper" });
+    await client.schedule("s").set({ queue: "calls", everyMs: 1e9, body: "ada" });
+    assertEquals(await queue.result((await client.schedule("s").run()).id), "ADA");
+    // As if the definer's token had been revoked.
+    await server.query(
+      "update muster.queues set definer = 'client:gone'; update muster.schedules set definer = 'client:gone'",
+      queues,
+    );
+    await until(() =>
+      client.schedule("s").run().then(() => false, ({ code }) => code === "FORBIDDEN")
+    );
+    await until(async () => (await queue.show()).problem !== undefined);
+  });
+
+  await t.step("an interrupted migration resumes, and moves each job once", async () => {
+    await using stack = new AsyncDisposableStack();
+    const data = stack.adopt(
+      await Deno.makeTempDir(),
+      (path) => Deno.remove(path, { recursive: true }),
+    );
+    const separate = stack.use(new LocalCluster());
+    let node = await separate.found({ data });
+    const queue = () => node.queue("old");
+    await queue().create({ attempts: 7 });
+    const dead = await queue().put(AWKWARD);
+    const worker = queue().work((job) => job.save("half").then(() => job.dead("no")));
+    await failureOf(queue().result(dead.id));
+    await worker.close();
+    await queue().pause();
+    const delayed = await queue().put("first", { key: "k", id: "a", delayMs: 1e9, priority: 3 });
+    await queue().put("second", { key: "k" });
+    await queue().putMany(Array.from({ length: 1_000 }, (_, body) => ({ body })));
+    await node.schedule("s").set({ queue: "old", cron: "0 3 29 2 *", body: AWKWARD });
+    const describe = async () => {
+      const { options, counts, bytes, paused } = await queue().show();
+      const jobs = [await queue().job(dead.id), await queue().job(delayed.id)];
+      return { options, counts, bytes, paused, jobs, schedule: await node.schedule("s").show() };
+    };
+    const before = await describe();
+    await node.leave();
+
+    // The first step runs on a copy, as if the node had died before it deleted the originals.
+    const copy = stack.adopt(`${data}-copy`, (path) => Deno.remove(path, { recursive: true }));
+    await new Deno.Command("cp", { args: ["-a", data, copy] }).output();
+    node = await separate.found({ data: copy, queues: other });
+    assertEquals((await queue().create()).paused, true);
+    const first = remoteQueues(stack.use(await clientOf(node)));
+    assertEquals((await first.execute({ op: "migrate" }, { timeoutMs: 30_000 })).done, false);
+    await node.leave();
+
+    node = await separate.found({ data, queues: other });
+    const client = new QueueClient(
+      systemPorts(),
+      remoteQueues(stack.use(await clientOf(node))),
+      30_000,
+    );
+    await client.migrate();
+    assertEquals(await client.migrate(), 0);
+    assertEquals(await describe(), before);
+    assertEquals(await queue().put("again", { id: "a" }), { ...delayed, duplicate: true });
+    await queue().put("third", { key: "k" });
+    const ran: Json[] = [];
+    stack.use(queue().work(({ body }) => void ran.push(body), { concurrency: 500 }));
+    await queue().resume();
+    await until(() => ran.length >= 1_000);
+    await queue().retry({ state: "delayed" });
+    await until(() => ran.length >= 1_003);
+    assertEquals(ran, [...Array(1_000).keys(), "first", "second", "third"]);
+    await checkCounters(server, other);
+  });
+});

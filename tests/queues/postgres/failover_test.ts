@@ -1,0 +1,96 @@
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { connect } from "../../../lib/mod.ts";
+import { DATABASE_PASSWORD, DatabaseServer, needing } from "../../support/database_server.ts";
+import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
+import { checkCounters, until } from "./checks.ts";
+
+const PATIENT = { timeoutMs: 30_000 };
+
+Deno.test(needing(["postgres"], "no job is lost or doubled when PostgreSQL fails"), async (t) => {
+  await using primary = await DatabaseServer.start("postgres");
+  await using standby = await primary.startStandby();
+  const administer = (text: string) => primary.query(text, primary.adminUrl);
+  const waitFor = async (name: string) => {
+    await administer(`alter system set synchronous_standby_names = '${name}'`);
+    await administer("select pg_reload_conf()");
+  };
+  await waitFor("*");
+  await using cluster = new LocalCluster();
+  const queues = primary.url.replace("@", `@127.0.0.1:${standby.port},`);
+  const master = await cluster.found({ queues });
+  await using client = await connect(master.address);
+  const queue = client.queue<number>("load");
+  await queue.create({ backoffMs: 0 });
+
+  const acknowledged = new Map<string, number>();
+  const ran = new Map<string, number>();
+  await using _worker = queue.work(({ id, body }) => void ran.set(id, body), { concurrency: 8 });
+  let [sent, limit] = [0, 0];
+  /** Injects a fault while puts and jobs are in flight. */
+  const underLoad = async (fault: () => Promise<void>) => {
+    limit = Infinity;
+    const producers = [client, master, client, master].map(async (through) => {
+      while (sent < limit) {
+        const body = sent++;
+        acknowledged.set((await through.queue("load").put(body, PATIENT)).id, body);
+      }
+    });
+    const busy = ran.size + 20;
+    await Promise.all([
+      ...producers,
+      until(() => ran.size > busy).then(fault).finally(() => limit = sent + 20),
+    ]);
+    await until(async () => (await queue.show()).counts.done >= sent);
+    assertEquals(ran, acknowledged);
+    const { totals } = await queue.show();
+    assertEquals([totals.put, totals.failures], [sent, 0]);
+  };
+
+  await t.step("a put whose answer was lost is acknowledged once a standby has it", async () => {
+    const lost = master.queue("lost");
+    await lost.create();
+    await underLoad(async () => {
+      const waiting = "from pg_stat_activity where wait_event = 'SyncRep'";
+      await waitFor("absent");
+      await until(async () => (await administer(`select ${waiting}`)).length > 0);
+      let isAcknowledged = false;
+      const put = lost.put(1, PATIENT).then(() => isAcknowledged = true);
+      // Each new transaction id on the queue's row is one more attempt that has committed.
+      const attempts = new Set();
+      await until(async () => {
+        await administer(`select pg_terminate_backend(pid) ${waiting}`);
+        const [row] = await primary.query("select xmax from muster.queues where name = 'lost'");
+        return attempts.add(row!["xmax"]).size > 3 || isAcknowledged;
+      });
+      assert(!isAcknowledged);
+      await waitFor("*");
+      await put;
+    });
+    assertEquals((await lost.show()).totals.put, 1);
+  });
+
+  await t.step(
+    "while it is down, calls, keys and joins work, and errors name it",
+    () =>
+      underLoad(async () => {
+        await primary.kill();
+        const late = await cluster.join(master, { queues, voter: false });
+        await client.kv.put("k", 1);
+        assertEquals(await client.call("echo", 2), 2);
+        await Promise.all([client, late].map(async (through) => {
+          const error = await failureOf(through.queues({ timeoutMs: 2_000 }));
+          assertStringIncludes(error.message, `127.0.0.1:${primary.port}`);
+          assert(error.retryable && !Deno.inspect(error).includes(DATABASE_PASSWORD));
+        }));
+        await primary.restart();
+        assertEquals((await late.queues(PATIENT)).length, 2);
+      }),
+  );
+
+  await t.step("a promoted standby takes over", () =>
+    underLoad(async () => {
+      await primary.kill();
+      await standby.query("select pg_promote()", standby.adminUrl);
+    }));
+  await checkCounters(standby);
+});
