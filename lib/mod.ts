@@ -118,6 +118,16 @@ export type {
   WatchBatch,
 } from "./state/access/mod.ts";
 
+// Publish and subscribe.
+export type {
+  EventAccess,
+  PublishOptions,
+  SubscribeOptions,
+  Subscription,
+  TopicEvent,
+  TopicHandler,
+} from "./pubsub/client/mod.ts";
+
 // Job queues and schedules.
 export type {
   Job,

@@ -32,6 +32,8 @@ export interface LeaveParts {
   readonly rpc: Rpc;
   /** Programs of this machine, which serve its calls. */
   readonly workers: LeavingWorkers;
+  /** Its subscribers, and the events that it has yet to send. */
+  readonly pubsub?: { dismiss(): void; drain(): Promise<void> | undefined };
   /** The jobs that it runs. */
   readonly queues?: { finishJobs(timeoutMs: Millis): Promise<unknown> | undefined };
   /** The transactions that its handlers and workers are in. */
@@ -135,6 +137,7 @@ export class Leave {
     const underWay = rpc.withdraw();
     const hasCalls = underWay.size > 0;
     connections.sendBye(this.reason, true);
+    this.#below.pubsub?.dismiss();
     await this.#finishCalls(underWay);
     if (jobs !== undefined) await this.#until(boundAt, jobs.then(() => {}));
     if (hasCalls && !restart?.keepsVote) await departures.mayLeave(this.#isForced);
@@ -144,6 +147,8 @@ export class Leave {
       // What a lock lets only one do must be over before another may have it.
       await workers.stop();
     }
+    const sending = this.#below.pubsub?.drain();
+    if (sending !== undefined) await this.#until(this.#startedAt + 0.9 * this.#boundMs, sending);
     const restUntil = Math.max(this.#startedAt + this.#boundMs, this.#now() + DRAIN_REST_MS);
     await this.#until(restUntil, state.leases.releaseAll());
     if (restart?.keepsVote) await restart.handOver();

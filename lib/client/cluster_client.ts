@@ -1,6 +1,7 @@
 import {
   type Address,
   CALL_TIMEOUT_MS,
+  checkCallback,
   ClusterError,
   type ClusterId,
   type Json,
@@ -9,6 +10,8 @@ import {
   type Millis,
   type NodeId,
   type Ports,
+  RateLimit,
+  REJECTED_PER_SECOND,
   SharedTurns,
 } from "../core/mod.ts";
 import { type MembersView, type NodeEvent, readMembersView } from "../wire/mod.ts";
@@ -43,6 +46,15 @@ import {
   type TransactResult,
 } from "../transactions/client/mod.ts";
 import { remoteTransactions } from "./remote_transactions.ts";
+import {
+  type EventAccess,
+  EventClient,
+  type PublishOptions,
+  remoteEvents,
+  type SubscribeOptions,
+  type Subscription,
+  type TopicHandler,
+} from "../pubsub/client/mod.ts";
 
 /** Milliseconds for which one member may be silent before another is asked. */
 const TRY_MS: Millis = 1_000;
@@ -73,7 +85,8 @@ export type ClusterEvent =
  * link, to the master. Reads and writes of that state are repeated until they are answered, each
  * write is done once; a call that may have been started is never repeated.
  */
-export interface ClusterClient extends AsyncDisposable, QueueAccess, TransactionAccess {
+export interface ClusterClient
+  extends AsyncDisposable, EventAccess, QueueAccess, TransactionAccess {
   /** The cluster. */
   readonly cluster: ClusterId;
   /** The name of the member that it is connected to; `undefined` while it switches to another. */
@@ -106,6 +119,11 @@ export interface ClusterClient extends AsyncDisposable, QueueAccess, Transaction
    * @throws {ClusterError} `BAD_REQUEST` for a name that is invalid or taken, `FORBIDDEN`.
    */
   offer(handlers: Handlers, options?: OfferOptions): Promise<Offer>;
+  /** Receives what the handlers of this client's later calls send to their `context.client`. */
+  onNotify<Body = Json>(
+    handler: (body: Body) => unknown,
+    options?: Omit<SubscribeOptions, "group">,
+  ): Promise<Subscription<Body>>;
   /**
    * Acquires a lock that one holder in the cluster has at a time; see `Node.lock`.
    *
@@ -157,6 +175,10 @@ class MemberlessClient implements ClusterClient {
   readonly #ports: Ports;
   readonly #offers = new Set<Offer>();
   readonly #closing = new AbortController();
+  readonly #events: EventClient;
+  #inboxId: string | undefined;
+  /** The topic of that inbox, which calls carry. */
+  #inbox: string | undefined;
   #closed: Promise<void> | undefined;
 
   constructor(ports: Ports, client: FailoverClient) {
@@ -173,6 +195,10 @@ class MemberlessClient implements ClusterClient {
       ask: remoteTransactions(client),
       call: (service, body, options) => this.call(service, body, options),
     });
+    const warnings = new RateLimit(REJECTED_PER_SECOND, 1_000);
+    this.#events = new EventClient(remoteEvents(ports, client), (_code, message) => {
+      if (warnings.take(ports.clock.now())) console.error(`muster: ${message}`);
+    });
     this.#turns = new SharedTurns(ports.clock);
   }
 
@@ -186,7 +212,7 @@ class MemberlessClient implements ClusterClient {
     options: CallOptions = {},
   ): Promise<Reply> {
     checkCall(service, options);
-    const request = { service, body: body as Json, ...options };
+    const request = { service, body: body as Json, inbox: this.#inbox, ...options };
     return await this.#turns.take(() => this.#client.call(request)) as Reply;
   }
 
@@ -212,6 +238,41 @@ class MemberlessClient implements ClusterClient {
     options?: TransactOptions,
   ): Promise<TransactResult<Value>> {
     return this.#initiator.transact(work, options);
+  }
+
+  publish(topic: string, body?: unknown, options?: PublishOptions): void {
+    this.#events.publish(topic, body, options);
+  }
+
+  publishAndWait(topic: string, body?: unknown, options?: PublishOptions): Promise<void> {
+    return this.#events.publishAndWait(topic, body, options);
+  }
+
+  flush(): Promise<void> {
+    return this.#events.flush();
+  }
+
+  subscribe<Body = Json>(
+    pattern: string,
+    handler?: TopicHandler<Body> | SubscribeOptions,
+    options?: SubscribeOptions,
+  ): Promise<Subscription<Body>> {
+    return this.#events.subscribe(pattern, handler, options);
+  }
+
+  notify(client: string | undefined, body?: unknown): boolean {
+    return this.#events.notify(client, body);
+  }
+
+  async onNotify<Body = Json>(
+    handler: (body: Body) => unknown,
+    options: Omit<SubscribeOptions, "group"> = {},
+  ): Promise<Subscription<Body>> {
+    checkCallback("handler", handler);
+    const inbox = this.#inboxId ??= this.#ports.ids.next();
+    const subscription = await this.#events.open<Body>({ inbox }, (body) => handler(body), options);
+    this.#inbox = subscription.pattern;
+    return subscription;
   }
 
   queue<Body = Json>(name: string): Queue<Body> {
@@ -268,6 +329,9 @@ class MemberlessClient implements ClusterClient {
     const jobs = this.#queues.drain();
     if (jobs !== undefined) await jobs;
     if (this.#offers.size > 0) await Promise.all([...this.#offers].map((each) => each.withdraw()));
+    this.#events.stop();
+    // A failure has been reported already.
+    if (!this.#events.isIdle) await this.#events.flush().catch(() => {});
     await Promise.all([this.#leases.releaseAll(), this.#engine.endSession(TRY_MS)]);
     this.#queues.stop();
     this.#closing.abort();

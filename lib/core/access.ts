@@ -15,6 +15,8 @@ export type Action =
   | "offer"
   | "enqueue"
   | "consume"
+  | "publish"
+  | "subscribe"
   | "transact"
   | "operate"
   | "admin";

@@ -8,6 +8,7 @@ import { RESERVED_TAG_PREFIX } from "./metadata.ts";
 export const CAPABILITIES = [
   "streams",
   "forward",
+  "events",
   "transactions",
 ] as const;
 

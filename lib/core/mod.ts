@@ -12,6 +12,7 @@
  * | hearing of what is given up                          | `on_abort.ts`                     |
  * | loading the rest of a node before it is asked for    | `load_soon.ts`                    |
  * | how a part tells those above it                      | `signal.ts`                       |
+ * | a body that is encoded once for many receivers       | `encoded_json.ts`                 |
  * | waiting for one thing after another, until an end    | `ending.ts`                       |
  * | randomness that a seed repeats                       | `random.ts`                       |
  * | the conditions of a cluster, and broken invariants   | `errors.ts`                       |
@@ -37,6 +38,7 @@ export * from "./blobs.ts";
 export * from "./capabilities.ts";
 export * from "./data_format.ts";
 export * from "./doubt.ts";
+export * from "./encoded_json.ts";
 export * from "./ending.ts";
 export * from "./errors.ts";
 export * from "./find_member.ts";

@@ -3,6 +3,9 @@ import { readFed, type Stream } from "../streams/mod.ts";
 import { failureOf } from "../wire/mod.ts";
 import { answer } from "./answers.ts";
 
+/** Headers for a streamed body: compression and proxy buffers would hold chunks back. */
+export const UNBUFFERED = { "Cache-Control": "no-store, no-transform", "X-Accel-Buffering": "no" };
+
 type Format = (kind: "chunk" | "result" | "error", value: unknown) => string;
 
 const asLine: Format = (kind, value) => `${JSON.stringify({ [kind]: value })}\n`;
@@ -41,7 +44,5 @@ export async function streamAnswer(
     },
     cancel: stream.cancel,
   });
-  // Compression and proxy buffers would hold chunks back.
-  const unbuffered = { "Cache-Control": "no-store, no-transform", "X-Accel-Buffering": "no" };
-  return answer(body, isEvents ? "text/event-stream" : "application/x-ndjson", 200, unbuffered);
+  return answer(body, isEvents ? "text/event-stream" : "application/x-ndjson", 200, UNBUFFERED);
 }

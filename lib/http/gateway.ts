@@ -1,13 +1,7 @@
 import type { Context, Next } from "npm:hono@5.0.3";
 import { Hono } from "npm:hono@5.0.3/tiny";
 import { type MembersDocument, membersDocument } from "../client/surveys/mod.ts";
-import {
-  CALL_TIMEOUT_MAX_MS,
-  type Clock,
-  ClusterError,
-  messageOf,
-  parseDuration,
-} from "../core/mod.ts";
+import { type Clock, ClusterError, messageOf } from "../core/mod.ts";
 import { answer, errorAnswer, jsonAnswer } from "./answers.ts";
 import { callerOf, type ClientPool } from "./client_pool.ts";
 import { addKeyRoutes, type WithCaller } from "./key_routes.ts";
@@ -15,7 +9,7 @@ import { unroutedAnswer } from "./known_routes.ts";
 import { HTTP_REQUESTS, LIVE_LAG_MS } from "./limits.ts";
 import { MetricsPages } from "./metrics_pages.ts";
 import { pageAnswer, pageFile } from "./page_files.ts";
-import { booleanField, fieldsFault, taking } from "./query_fields.ts";
+import { booleanField, durationIn, fieldsFault, taking } from "./query_fields.ts";
 import { addQueueRoutes } from "./queue_routes.ts";
 import type { Readiness } from "./readiness.ts";
 import type { RequestGuard } from "./request_guard.ts";
@@ -23,6 +17,7 @@ import { addViewRoutes, type ViewSources } from "./view_routes.ts";
 import { jsonLinesOf, jsonOf, restOf } from "./request_body.ts";
 import { openStream, type Stream } from "../streams/mod.ts";
 import { streamAnswer } from "./call_stream.ts";
+import { addTopicRoutes } from "./topic_routes.ts";
 
 /** What the gateway answers from. */
 export interface GatewaySources extends ViewSources {
@@ -75,6 +70,7 @@ export class Gateway {
     addKeyRoutes(app, sources.clock);
     addQueueRoutes(app, sources.clock);
     addCallRoute(app, sources.clock);
+    addTopicRoutes(app, sources.clock);
     app.notFound(({ req }) => unroutedAnswer(app, req.raw));
     app.onError((error) =>
       errorAnswer(
@@ -245,14 +241,4 @@ function addCallRoute(app: Hono<WithCaller>, clock: Clock): void {
     const opened: Stream = openStream({ ...request, idleMs }, (all) => client.call(all));
     return await streamAnswer(req.raw, opened, lines ?? []);
   });
-}
-
-function durationIn(field: string, text: string): number {
-  try {
-    const timeoutMs = parseDuration(text);
-    if (timeoutMs <= CALL_TIMEOUT_MAX_MS) return timeoutMs;
-    throw new TypeError(`Invalid duration "${text}": expected at most 1h`);
-  } catch (error) {
-    throw new ClusterError("BAD_REQUEST", `?${field}: ${messageOf(error)}`, { cause: error });
-  }
 }

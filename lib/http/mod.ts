@@ -17,6 +17,7 @@
  * | `GET /api/v1/stream` | `members`, `event` and `numbers`, as they come; `Last-Event-ID` resumes |
  * | `GET`, `PUT`, `DELETE /api/v1/kv/KEY`, `GET /api/v1/kv?prefix=` | the shared state; `If-Match: REVISION`; `?wait=` for a change |
  * | `/api/v1/queues/…`, `/schedules/…` | queues, jobs and schedules |
+ * | `POST /api/v1/publish/TOPIC`, `GET /api/v1/subscribe/PATTERN` | events |
  * | `POST /api/v1/call/SERVICE` | a call: body in, body out; with `?stream=true`, chunks |
  *
  * | owns                                                    | file                            |
@@ -29,6 +30,7 @@
  * | fields of a query that a route does not know            | `query_fields.ts`               |
  * | bodies, answers, errors and their statuses              | `request_body.ts`, `answers.ts` |
  * | a stream as NDJSON or server-sent events                | `call_stream.ts`                |
+ * | publish and subscribe                                   | `topic_routes.ts`               |
  * | whether the node is of use                              | `readiness.ts`                  |
  * | metrics, asked for once for all who scrape              | `metrics_pages.ts`              |
  * | what happened, and who is told                          | `event_log.ts`, `live_feeds.ts` |

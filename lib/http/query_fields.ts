@@ -1,5 +1,12 @@
 import type { MiddlewareHandler } from "npm:hono@5.0.3";
-import { ClusterError, isInteger, nearestOf } from "../core/mod.ts";
+import {
+  CALL_TIMEOUT_MAX_MS,
+  ClusterError,
+  isInteger,
+  messageOf,
+  nearestOf,
+  parseDuration,
+} from "../core/mod.ts";
 import { quoted } from "./request_guard.ts";
 
 /** Characters of a field's name that are compared with the known ones. */
@@ -74,4 +81,15 @@ export function fieldsFault(
   const hint = nearest === undefined ? "" : `; did you mean "${nearest}"?`;
   const all = known.length === 0 ? "none is known here" : `known here: ${known.join(", ")}`;
   return new ClusterError("BAD_REQUEST", `Unknown field ${quoted(unknown)}${hint} (${all})`);
+}
+
+/** Reads a duration of up to an hour, or throws `BAD_REQUEST`. */
+export function durationIn(field: string, text: string): number {
+  try {
+    const timeoutMs = parseDuration(text);
+    if (timeoutMs <= CALL_TIMEOUT_MAX_MS) return timeoutMs;
+    throw new TypeError(`Invalid duration "${text}": expected at most 1h`);
+  } catch (error) {
+    throw new ClusterError("BAD_REQUEST", `?${field}: ${messageOf(error)}`, { cause: error });
+  }
 }

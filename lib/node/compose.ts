@@ -35,6 +35,7 @@ import { Tutorial } from "../tutorial/mod.ts";
 import { Workers } from "../workers/mod.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import { TRANSACTION_TABLE, Transactions } from "../transactions/mod.ts";
+import { PubSub } from "../pubsub/mod.ts";
 
 /** The replicated tables that every node has beyond the first four. */
 export const OWN_TABLES: readonly TableKind[] = [
@@ -73,6 +74,8 @@ export interface OwnParts {
   readonly policies: Policies;
   /** Programs of this machine that serve. */
   readonly workers: Workers;
+  /** Events. */
+  readonly pubsub: PubSub;
   /** Job queues and schedules. */
   readonly queues: Queues;
   /** Distributed transactions. */
@@ -146,6 +149,7 @@ export function compose(
     parts.reception,
     parts.tutorial,
     nodeInfo(node, registry),
+    parts.pubsub,
     parts.workers,
     parts.queues,
     parts.transactions,
@@ -184,6 +188,7 @@ function composeParts(
   local.engine = identity;
   const services = new ServiceCalls(node, membership, peers, rpc);
   const policies = new Policies(node, membership, consensus, state);
+  const pubsub = new PubSub(node, membership, rpc);
   const workers = new Workers(node, rpc, services, state.leases);
   const queues = new Queues(node, { membership, consensus, state, rpc });
   const members = new MembersReport(node, membership, consensus);
@@ -230,6 +235,7 @@ function composeParts(
     state,
     services,
     policies,
+    pubsub,
     workers,
     queues,
     transactions: new Transactions(node, { membership, consensus, state, rpc, services, queues }),

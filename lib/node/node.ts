@@ -6,6 +6,7 @@ import type { ProgramOptions, ServedProgram } from "../workers/mod.ts";
 import type { EventListener, MembersView, MemberView, NodeEvent } from "../wire/mod.ts";
 import type { Stream } from "../streams/mod.ts";
 import type { TransactionAccess } from "../transactions/client/mod.ts";
+import type { EventAccess } from "../pubsub/client/mod.ts";
 
 /** Why a node is no longer a member. */
 export interface Stopped {
@@ -38,7 +39,7 @@ export interface LeaveOptions {
 }
 
 /** A member of a cluster: what a program holds of it. */
-export interface Node extends AsyncDisposable, QueueAccess, TransactionAccess {
+export interface Node extends AsyncDisposable, EventAccess, QueueAccess, TransactionAccess {
   /** Its id: a UUID of version 7, new at each start unless its store keeps it. */
   readonly id: NodeId;
   /** Resolves when it is no longer a member and its links are closed. */

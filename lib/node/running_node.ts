@@ -36,6 +36,12 @@ import type {
   TransactOptions,
   TransactResult,
 } from "../transactions/client/mod.ts";
+import type {
+  PublishOptions,
+  SubscribeOptions,
+  Subscription,
+  TopicHandler,
+} from "../pubsub/client/mod.ts";
 
 /** What a node has beside the parts of every node. */
 export interface FurtherParts extends Omit<Composition, "target" | "engine"> {
@@ -189,6 +195,30 @@ export class RunningNode implements Node {
     options?: TransactOptions,
   ): Promise<TransactResult<Value>> {
     return this.parts.transactions.transact(work, options);
+  }
+
+  publish(topic: string, body?: unknown, options?: PublishOptions): void {
+    this.parts.pubsub.client.publish(topic, body, options);
+  }
+
+  publishAndWait(topic: string, body?: unknown, options?: PublishOptions): Promise<void> {
+    return this.parts.pubsub.client.publishAndWait(topic, body, options);
+  }
+
+  flush(): Promise<void> {
+    return this.parts.pubsub.client.flush();
+  }
+
+  subscribe<Body = Json>(
+    pattern: string,
+    handler?: TopicHandler<Body> | SubscribeOptions,
+    options?: SubscribeOptions,
+  ): Promise<Subscription<Body>> {
+    return this.parts.pubsub.client.subscribe(pattern, handler, options);
+  }
+
+  notify(client: string | undefined, body?: unknown): boolean {
+    return this.parts.pubsub.client.notify(client, body);
   }
 
   queue<Body = Json>(name: string): Queue<Body> {

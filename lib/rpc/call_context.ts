@@ -110,6 +110,10 @@ export interface CallContext {
    * member that passes a call on vouches for that.
    */
   readonly principal: string | undefined;
+  /** The private topic of the client that called, if it has asked for notifications. */
+  readonly client?: string | undefined;
+  /** Publishes an event within this call's trace; with `wait`, as `publishAndWait` does. */
+  publish(topic: string, body?: unknown, options?: { wait?: boolean }): Promise<void>;
   /**
    * Calls another service on behalf of this call: the new call has at most the time that is left of
    * this one, is cancelled with it, and inherits its `trace` and `traceparent`.
@@ -159,6 +163,11 @@ export interface CallContext {
   abandon(reason: ClusterError): void;
 }
 
+/** The system service that publishes events. */
+export const PUBLISH_SERVICE = "muster.publish";
+/** The system service that streams the events of a subscription. */
+export const SUBSCRIBE_SERVICE = "muster.subscribe";
+
 /** Whether a service is the cluster's own: it is there for as long as the node is a member. */
 export function isClusterService(service: string): boolean {
   return service.startsWith("muster.");
@@ -207,6 +216,8 @@ export interface StreamOptions extends Omit<CallOptions, keyof StreamLimits>, St
 export interface InternalCallOptions extends CallOptions {
   /** Makes the call a stream. */
   pipe?: Pipe | undefined;
+  /** Becomes the handler's `context.client`. */
+  inbox?: string | undefined;
   /** How often the call has been forwarded. */
   forwards?: number | undefined;
   /** The client on whose behalf a forwarded call is made. */
@@ -267,7 +278,9 @@ export function checkBody(what: string, service: string, body: unknown): void {
   const fault = nestingFault(body, BODY_LEVELS);
   if (fault === undefined) {
     // The cluster's own reports may send an unknown figure as null.
-    if (!hasNonFiniteNumber(body) || isClusterService(service)) return;
+    if (!hasNonFiniteNumber(body) || (isClusterService(service) && service !== PUBLISH_SERVICE)) {
+      return;
+    }
     throw new ClusterError(
       "BAD_REQUEST",
       `${what} "${service}" is not JSON: it has NaN or Infinity`,

@@ -66,9 +66,9 @@ export interface CallTracer {
     context: ServedCall,
     run: () => ReturnType<ServiceHandler>,
   ): ReturnType<ServiceHandler>;
-  /** Records a put to a queue or a run of its job. `run` gets the new span's trace context. */
+  /** Records sending or handling a job or an event. `run` gets the new span's trace context. */
   job<Result>(
-    how: "enqueue" | "run",
+    how: "enqueue" | "run" | "publish" | "receive",
     queue: string,
     traceparent: string | undefined,
     run: (traceparent: string | undefined) => Promise<Result>,

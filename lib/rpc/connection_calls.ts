@@ -247,7 +247,9 @@ export class ConnectionCalls implements MessageHandler {
    */
   yieldOwn(connection: Connection, reason: string): void {
     const { sent } = connection.slot(OutgoingCalls);
-    const own = sent.takeSome(({ service }) => isClusterService(service));
+    const own = sent.takeSome(({ service, pipe }) =>
+      isClusterService(service) && pipe === undefined
+    );
     for (const call of own) this.#lose(call, "It was cancelled", reason);
   }
 
@@ -301,6 +303,7 @@ function callMessage(id: number, request: OutgoingRequest, timeoutMs: Millis): M
   if (typeof request.tx === "string") message["tx"] = request.tx;
   if (request.branch !== undefined) message["branch"] = request.branch;
   if (principal !== undefined) message["principal"] = principal;
+  if (request.inbox !== undefined) message["inbox"] = request.inbox;
   // The follower of a call has already chosen its member by these.
   if (isFollowed(request)) return message;
   if (request.key !== undefined) message["key"] = request.key;

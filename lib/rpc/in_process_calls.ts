@@ -87,6 +87,7 @@ export class InProcessCalls implements Swept {
       context.principal = request.principal;
       context.traceparent = request.traceparent;
       context.tracestate = request.tracestate;
+      context.client = request.inbox;
       context.pipe = request.pipe;
       context.tx = request.tx ?? undefined;
       call.context = context;

@@ -48,9 +48,11 @@ export {
   isClusterService,
   lateForward,
   longestTimeoutMs,
+  PUBLISH_SERVICE,
   resultOfHandler,
   type ServiceHandler,
   type StreamOptions,
+  SUBSCRIBE_SERVICE,
   unsendable,
 } from "./call_context.ts";
 export * from "./call_tracer.ts";

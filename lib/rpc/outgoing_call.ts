@@ -77,6 +77,8 @@ export interface OutgoingRequest {
   requires?: Capability | undefined;
   /** Makes the call a stream. */
   pipe?: Pipe | undefined;
+  /** Becomes the handler's `context.client`. */
+  inbox?: string | undefined;
   /** How often the call has been forwarded. */
   forwards?: number | undefined;
   /** The token of the transaction that it is in. */

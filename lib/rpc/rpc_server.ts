@@ -174,6 +174,7 @@ export class RpcServer implements MessageHandler {
     );
     context.principal = principalOf(connection, message);
     context.tx = tx as string | undefined;
+    context.client = inboxOf(connection, message);
     call.context = context;
     let result: ReturnType<ServiceHandler>;
     try {
@@ -204,6 +205,7 @@ export class RpcServer implements MessageHandler {
     }
     const pipe = context.pipe = new Pipe(message["idleMs"]);
     const lane = connection.slot(Outbox).lane();
+    context.remote = connection.link.remote;
     pipe.attachCaller(call.id, lane);
     this.#registry.streams.add(pipe);
     calls.streams++;
@@ -393,6 +395,13 @@ function replyMessage(connection: Connection, id: number, body: Json | void): Me
 function principalOf({ peer }: Connection, { principal }: Message): string | undefined {
   if (peer.role !== "member") return peer.rights?.principal;
   return isNonEmptyString(principal, OWNER_CHARACTERS) ? principal : undefined;
+}
+
+/** A client can only have notifications sent to an inbox of its own principal. */
+function inboxOf({ peer }: Connection, { inbox }: Message): string | undefined {
+  if (!isNonEmptyString(inbox, SERVICE_NAME_CHARACTERS)) return undefined;
+  const owner = peer.role === "member" ? "" : `${peer.rights?.principal ?? "-"}.`;
+  return inbox.startsWith(`$client.${owner}`) ? inbox : undefined;
 }
 
 /** Why a call of the other side is not started, if it is not. */

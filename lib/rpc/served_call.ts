@@ -1,4 +1,5 @@
 import {
+  type Address,
   ClusterError,
   invariant,
   isInteger,
@@ -16,8 +17,10 @@ import {
   type CallOptions,
   type ClientWish,
   isClusterService,
+  PUBLISH_SERVICE,
   type ServiceHandler,
   type StreamOptions,
+  SUBSCRIBE_SERVICE,
 } from "./call_context.ts";
 import { ChunkReader, openStream, type Pipe, type Stream } from "../streams/mod.ts";
 import { Forward } from "./forward.ts";
@@ -56,6 +59,9 @@ export class ServedCall implements CallContext {
   traceparent: string | undefined;
   tracestate: string | undefined;
   principal: string | undefined;
+  client: string | undefined;
+  /** Set for a stream: the other end of its connection. */
+  declare remote?: Address;
   /** Set for a job: even when abandoned, the call fails only once its worker has stopped. */
   declare waitsForHandler?: true;
   /**
@@ -101,7 +107,7 @@ export class ServedCall implements CallContext {
     this.trace = trace;
     this.#chooser = chooser;
     this.isWatch = isClusterService(service) && isJsonObject(body) &&
-      (body["op"] === "watch" || isInteger(body["waitMs"], 1));
+      (service === SUBSCRIBE_SERVICE || body["op"] === "watch" || isInteger(body["waitMs"], 1));
   }
 
   get signal(): AbortSignal {
@@ -153,6 +159,10 @@ export class ServedCall implements CallContext {
       this.pipe?.adopt(all.pipe);
       return this.call(service, body, all);
     });
+  }
+
+  async publish(topic: string, body?: unknown, options: { wait?: boolean } = {}): Promise<void> {
+    await this.call(PUBLISH_SERVICE, { events: [{ topic, body }], ...options }, { tx: null });
   }
 
   get incoming(): AsyncIterable<Json> {

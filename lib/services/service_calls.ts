@@ -14,10 +14,12 @@ import {
   isSystemService,
   lateForward,
   type OutgoingRequest,
+  PUBLISH_SERVICE,
   type Rpc,
   type ServedCall,
   type ServiceChooser,
   type ServiceHandler,
+  SUBSCRIBE_SERVICE,
   timedOut,
   tracestateOf,
 } from "../rpc/mod.ts";
@@ -131,6 +133,7 @@ export class ServiceCalls implements ServiceChooser {
         follower,
         pipe,
         forwards,
+        inbox: options.inbox,
         principal,
         tx,
       };
@@ -213,6 +216,7 @@ export class ServiceCalls implements ServiceChooser {
         ...{ service, body, timeoutMs: leftMs, signal: context.signal, trace, principal },
         traceparent: context.traceparent,
         tracestate: context.tracestate,
+        inbox: context.client,
         fate,
         pipe,
         tx,
@@ -234,6 +238,7 @@ export class ServiceCalls implements ServiceChooser {
       ...{ service, body, timeoutMs, signal: context.signal, key, idempotent, trace, principal },
       traceparent: context.traceparent,
       tracestate: context.tracestate,
+      inbox: context.client,
       fate,
       pipe,
       tx,
@@ -261,6 +266,8 @@ export class ServiceCalls implements ServiceChooser {
 
   /** A withdrawn service still serves its open transactions, and any node can look up where. */
   #fallback(service: string, tx: CallOptions["tx"]): string | undefined {
+    // Events stay in order only if they all leave from one node.
+    if (service === PUBLISH_SERVICE || service === SUBSCRIBE_SERVICE) return this.#node.id;
     return tx && this.#members.offering(service).length === 0 ? this.#node.id : undefined;
   }
 

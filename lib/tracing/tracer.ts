@@ -113,14 +113,19 @@ export class Tracer implements CallTracer {
   }
 
   job<Result>(
-    how: "enqueue" | "run",
+    how: "enqueue" | "run" | "publish" | "receive",
     queue: string,
     given: string | undefined,
     run: (traceparent: string | undefined) => Promise<Result>,
   ): Promise<Result> {
     const traceparent = this.#traceOf(given);
     if (!isSampled(traceparent)) return run(traceparent);
-    const span = this.#open(how === "run" ? "consumer" : "producer", how, queue, traceparent);
+    const span = this.#open(
+      how === "run" || how === "receive" ? "consumer" : "producer",
+      how,
+      queue,
+      traceparent,
+    );
     return endWith(span, run(span.traceparent), () => undefined);
   }
 

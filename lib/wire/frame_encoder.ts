@@ -1,4 +1,10 @@
-import { ClusterError, FRAME_BYTES, type Message, WRITE_CHUNK_BYTES } from "../core/mod.ts";
+import {
+  ClusterError,
+  EncodedJson,
+  FRAME_BYTES,
+  type Message,
+  WRITE_CHUNK_BYTES,
+} from "../core/mod.ts";
 import { BATCH_BYTES, BATCH_MESSAGES } from "./limits.ts";
 import { HEADER_BYTES, type Mode } from "./frame_decoder.ts";
 
@@ -81,7 +87,7 @@ export class FrameEncoder {
    *
    * @throws {ClusterError} `TOO_LARGE` when it is over the frame limit; nothing is queued then.
    */
-  add(message: Message, json: string = JSON.stringify(message)): void {
+  add(message: Message, json: string = textOf(message)): void {
     const text = json + (message.type === "hello" ? END_OF_REQUEST : "");
     if (text.length * BYTES_PER_UNIT > this.#frameBytes) this.#checkSize(text, message.type);
     this.#texts.push(text);
@@ -218,4 +224,10 @@ export class FrameEncoder {
     }
     return from - at + written;
   }
+}
+
+function textOf(message: Message): string {
+  const { body } = message;
+  if (!(body instanceof EncodedJson)) return JSON.stringify(message);
+  return `${JSON.stringify({ ...message, body: undefined }).slice(0, -1)},"body":${body.text}}`;
 }

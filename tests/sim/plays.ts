@@ -7,6 +7,7 @@ import { playPolicies, POLICY_SCENARIOS } from "./policy_scenarios.ts";
 import { playQueues, QUEUE_SCENARIOS } from "./queue_scenarios.ts";
 import { play, SCENARIOS } from "./scenarios.ts";
 import { playServing, SERVING_SCENARIOS } from "./serving_scenarios.ts";
+import { EVENT_SCENARIOS } from "./event_scenarios.ts";
 
 /** One scenario with one seed. */
 export interface Run {
@@ -58,6 +59,11 @@ export const GROUPS: readonly Group[] = [
     title: "Queues and schedules, on three durable nodes",
     names: Object.keys(QUEUE_SCENARIOS),
     play: ({ name, seed }) => playQueues(name, seed),
+  },
+  {
+    title: "Events, on four nodes",
+    names: Object.keys(EVENT_SCENARIOS),
+    play: async ({ seed }) => (await EVENT_SCENARIOS["events under faults"](seed)).world.now,
   },
   {
     title: "Who is to be refused, on a secured cluster of five",

@@ -88,13 +88,14 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   services: [...SERVICES, "services/routing"],
   security: [...SERVICES, "security/rules"],
   workers: [...CAPABILITY, "workers/supervision"],
-  pubsub: CAPABILITY,
-  queues: [...CAPABILITY, "workers", "pubsub"],
+  pubsub: [...CAPABILITY, "pubsub/fanout"],
+  queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
   transactions: [...CAPABILITY, "queues"],
   bootstrap: [...SERVICES, "security"],
   client: [
     ...RPC,
     "rpc",
+    "pubsub",
     "transactions",
     "queues",
     "state",
@@ -105,7 +106,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   admin: ADMIN,
   metrics: ["core", "wire", "part"],
   // A client of its own node: that judges what each request may do.
-  http: [...CAPABILITY, "queues", "client", "metrics"],
+  http: [...CAPABILITY, "pubsub", "queues", "client", "metrics"],
   // It is told of calls by those who make and serve them, who know no more than an interface.
   tracing: ["core", "rpc", "part", "tracing/spans"],
   tutorial: ["core", "wire", "transport", "membership", "admin"],
@@ -116,6 +117,8 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...["core", "wire", "client", "node", "state", "workers", "admin", "http", "rehearsal", "door"],
     "etcd",
     "streams",
+    "pubsub",
+    "pubsub/fanout",
     "tracing",
     "queues",
     "transactions",
@@ -123,6 +126,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "state/store",
   ],
   door: [
+    "pubsub",
     "core",
     "transactions",
     "queues",

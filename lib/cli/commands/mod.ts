@@ -40,6 +40,10 @@ const TOPICS: Catalog["topics"] = {
     policy: async () => (await import("./policy_command.ts")).policyCommand,
     tx: async () => (await import("./tx_command.ts")).txCommand,
   },
+  "Events": {
+    publish: async () => (await import("./topic_commands.ts")).publishCommand,
+    subscribe: async () => (await import("./topic_commands.ts")).subscribeCommand,
+  },
   "Job queues": {
     queue: async () => (await import("./queues/mod.ts")).queueCommand,
     schedule: async () => (await import("./queues/mod.ts")).scheduleCommand,

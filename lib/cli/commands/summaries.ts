@@ -17,6 +17,8 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   stats: "show call counts and latency per member",
   policy: "manage a service's timeout, retry and load-balancing policy",
   tx: "inspect and resolve distributed transactions",
+  publish: "publish an event on a topic",
+  subscribe: "print the events that match a pattern",
   queue: "create job queues, and enqueue, run and inspect jobs",
   schedule: "enqueue jobs by a cron expression or at an interval",
   serve: "run a program as a service",

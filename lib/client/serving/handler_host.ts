@@ -63,6 +63,7 @@ interface CallMessage extends Message {
   trace?: string;
   traceparent?: string;
   tracestate?: string;
+  inbox?: string;
   tx?: string;
   branch?: string;
   /** Workers get the principal as `client`. */
@@ -126,6 +127,7 @@ export class HandlerHost {
       callWithin: (...call) => this.#callWithin(id, ...call),
     });
     context.traceparent = message.traceparent;
+    context.client = message.inbox;
     context.tracestate = message.tracestate;
     context.principal = message.client ?? message.principal;
     context.tx = message.tx;

@@ -166,6 +166,36 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["state"],
   },
   {
+    name: "muster_subscriptions",
+    type: "gauge",
+    help: "Subscriptions on this node",
+    labels: [],
+  },
+  {
+    name: "muster_events_published_total",
+    type: "counter",
+    help: "Events published through this node",
+    labels: [],
+  },
+  {
+    name: "muster_events_delivered_total",
+    type: "counter",
+    help: "Events queued for subscribers on this node, once for each",
+    labels: [],
+  },
+  {
+    name: "muster_events_lost_total",
+    type: "counter",
+    help: "Events lost by a `slow` subscriber, in `transit` to one, or on the way to a `queue`",
+    labels: ["reason"],
+  },
+  {
+    name: "muster_events_backlog_bytes",
+    type: "gauge",
+    help: "Approximate size of the events that subscribers on this node have not read",
+    labels: [],
+  },
+  {
     name: "muster_forwards_total",
     type: "counter",
     help: "Forwards that this node followed for its callers",

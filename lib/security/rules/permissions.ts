@@ -13,7 +13,7 @@ const FIRST_ACTIONS: ReadonlySet<string> = new Set<Action>([
   "admin",
 ]);
 /** Later actions: add new ones here. On a version without one, its rules allow nothing. */
-const LATER_ACTIONS: readonly Action[] = ["enqueue", "consume", "transact"];
+const LATER_ACTIONS: readonly Action[] = ["enqueue", "consume", "publish", "subscribe", "transact"];
 const ACTIONS: ReadonlySet<string> = new Set([...FIRST_ACTIONS, ...LATER_ACTIONS]);
 
 /** Which actions a rule may have: this version's, those of 0.1.0, or any. */
@@ -107,6 +107,8 @@ function covers(pattern: string, name: string, isPrefix: boolean): boolean {
 }
 
 function partsOf(rule: string): readonly [string, string | undefined] {
+  // For topics, a final ">" means what it does in a pattern.
+  if (/^(?:publish|subscribe):(?:.*\.)?>$/.test(rule)) return partsOf(`${rule.slice(0, -1)}*`);
   const colon = rule.indexOf(":");
   return colon === -1 ? [rule, undefined] : [rule.slice(0, colon), rule.slice(colon + 1)];
 }

@@ -198,6 +198,7 @@ export class OfferPool implements Swept {
         trace,
         traceparent,
         tracestate,
+        inbox: context.client,
         pipe,
         tx: context.tx,
         branch: context.branch,

@@ -155,6 +155,7 @@ export class ProgramCalls {
       timeoutMs,
       from,
       client,
+      inbox: context.client,
       trace,
       traceparent,
       tracestate,

@@ -22,6 +22,8 @@ export interface WorkerCall {
   readonly trace: string | undefined;
   /** The trace that it belongs to; `undefined` without one. */
   readonly traceparent: string | undefined;
+  /** The topic on which the calling client can be notified. */
+  readonly inbox?: string | undefined;
   /** The W3C `tracestate` that accompanies `traceparent`. */
   readonly tracestate?: string | undefined;
   /** Present if the call is a stream. */

@@ -1,0 +1,144 @@
+import { FailoverClient } from "../../client/mod.ts";
+import { ClusterError, FRAME_BYTES, messageOf } from "../../core/mod.ts";
+import { EventClient, lossText, remoteEvents } from "../../pubsub/client/mod.ts";
+import { checkName, PUBLISH_CHARACTERS } from "../../pubsub/fanout/mod.ts";
+import { membersOf, withClient } from "../access/with_client.ts";
+import {
+  CLUSTER_FLAG,
+  integerOf,
+  JSON_FLAG,
+  TIMEOUT_FLAG,
+  timeoutOf,
+} from "../arguments/flag_values.ts";
+import { inputLines } from "../arguments/input_lines.ts";
+import { parseBody } from "../arguments/json_body.ts";
+import type { Command } from "../command.ts";
+import type { CommandContext } from "../context.ts";
+import { EXIT, UsageError } from "../exit_code.ts";
+import { outputRoom } from "../output/output_room.ts";
+import { shutdownSignal } from "../programs/shutdown_signal.ts";
+import { jsonLine, sanitize } from "../terminal/mod.ts";
+
+/** `muster publish`. */
+export const publishCommand: Command = {
+  name: "publish",
+  summary: "publish an event on a topic",
+  usage: ["publish TOPIC [JSON]", "publish TOPIC --lines"],
+  flags: [
+    { name: "wait", summary: "wait until bound queues have stored it and subscribers have room" },
+    { name: "lines", summary: "publish each JSON line of stdin" },
+    CLUSTER_FLAG,
+    { ...JSON_FLAG, summary: "print the number of events, deliveries and jobs" },
+    { ...TIMEOUT_FLAG, summary: "how long to wait for each event, like 500ms or 1m (5s)" },
+  ],
+  details: "A topic is up to 16 tokens separated by dots. The default body is null, and a dash " +
+    "reads it from stdin. Only current subscribers get an event, at most once. To keep events, " +
+    "bind a queue to the topic and use --wait.",
+  examples: [
+    [`muster publish orders.new '{"id":17}'`, "to all current subscribers"],
+    ["muster publish orders.new --lines --wait < orders.jsonl", "no faster than they read"],
+  ],
+  arguments: [1, 2],
+  async run(args, context) {
+    const [topic = "", text] = args.positionals;
+    checkName("topic", topic);
+    if (args.isOn("lines") && text !== undefined) {
+      throw new UsageError("--lines reads the events from stdin: give no body");
+    }
+    const body = parseBody(text === "-" ? await context.readInput(FRAME_BYTES) : text ?? "null");
+    const options = { timeoutMs: timeoutOf(args) };
+    const totals = { events: 0, deliveries: 0, jobs: 0 };
+    await withClient(args, context, async ({ client }) => {
+      const { send, open } = remoteEvents(context.ports(), client);
+      const events = new EventClient({
+        open,
+        async send(publication) {
+          const { deliveries = 0, jobs = 0 } = await send(publication) as Partial<typeof totals>;
+          totals.events += publication.events.length;
+          totals.deliveries += deliveries;
+          totals.jobs += jobs;
+        },
+      }, () => events.stop());
+      const publish = (value: unknown): Promise<void> | void =>
+        events[args.isOn("wait") ? "publishAndWait" : "publish"](topic, value, options);
+      try {
+        await (args.isOn("lines") ? publishLines(context, events, publish) : publish(body));
+      } finally {
+        await events.flush();
+      }
+    }, {});
+    const { jobs: _, ...unstored } = totals;
+    if (args.isOn("json")) context.output.out(jsonLine(args.isOn("wait") ? totals : unstored));
+    return EXIT.done;
+  },
+};
+
+async function publishLines(
+  context: CommandContext,
+  events: EventClient,
+  publish: (body: unknown) => Promise<void> | void,
+): Promise<void> {
+  const { bytes } = await context.openInput("-");
+  let unflushed = 0;
+  for await (const { number, text } of inputLines(bytes, "the standard input")) {
+    try {
+      await publish(parseBody(text, "event"));
+    } catch (error) {
+      const data = error instanceof ClusterError ? error.toJSON() : { code: "BAD_REQUEST" };
+      const message = `Stopped at input line ${number}: ${messageOf(error).split("\n")[0]}`;
+      throw ClusterError.from({ ...data, message });
+    }
+    if ((unflushed += text.length) < PUBLISH_CHARACTERS) continue;
+    unflushed = 0;
+    await events.flush();
+  }
+}
+
+/** `muster subscribe`. */
+export const subscribeCommand: Command = {
+  name: "subscribe",
+  summary: "print the events that match a pattern",
+  usage: ["subscribe PATTERN"],
+  flags: [
+    { name: "group", value: "NAME", summary: "share the events with this group's subscribers" },
+    { name: "count", value: "N", summary: "exit after this many events; fewer is an error" },
+    CLUSTER_FLAG,
+    { ...JSON_FLAG, summary: 'print one {"topic","body"} or {"lost"} per line' },
+    { ...TIMEOUT_FLAG, summary: "stop after this time, like 30s or 5m (never)" },
+  ],
+  details: "In a pattern, * matches one token and a final > matches one or more. Quote it for " +
+    'the shell. The command writes "ready" to stderr once it is subscribed. It reports the ' +
+    "number of events that it missed, and continues through another member if its own is lost.",
+  examples: [
+    ["muster subscribe 'orders.>'", "orders.new, orders.eu.paid and so on"],
+    ["muster subscribe orders.new --group billing --json", "a share of the events"],
+  ],
+  arguments: [1, 1],
+  async run(args, context) {
+    const { output } = context;
+    const [pattern = ""] = args.positionals;
+    checkName("pattern", pattern);
+    const count = integerOf(args, "count", 1);
+    const isJson = args.isOn("json");
+    const ports = context.ports();
+    using end = shutdownSignal(context, timeoutOf(args));
+    const { signal } = end;
+    await using client = await FailoverClient.connect(ports, membersOf(args), { signal });
+    const events = await new EventClient(remoteEvents(ports, client), () => {}).subscribe(pattern, {
+      signal,
+      group: args.text("group"),
+      onLost: (lost) =>
+        isJson ? output.out(jsonLine({ lost })) : output.err(`muster: ${lossText(lost)}`),
+    });
+    output.err(`ready for events on ${sanitize(pattern)}`);
+    let received = 0;
+    for await (const event of events) {
+      output.out(isJson ? jsonLine(event) : `${sanitize(event.topic)} ${jsonLine(event.body)}`);
+      if (++received === count) return EXIT.done;
+      await outputRoom(context, signal);
+    }
+    if (count === undefined || output.isClosed) return EXIT.done;
+    output.err(`muster: stopped after ${received} of ${count} events`);
+    return EXIT.failed;
+  },
+};

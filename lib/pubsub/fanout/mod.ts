@@ -1,0 +1,12 @@
+/**
+ * The pure logic of events: names and matching (`topics.ts`), encoding (`batch.ts`), who gets an
+ * event (`routes.ts`), and what waits for a subscriber (`backlog.ts`).
+ *
+ * @module
+ */
+export * from "./backlog.ts";
+export * from "./batch.ts";
+export * from "./fifo.ts";
+export * from "./limits.ts";
+export * from "./routes.ts";
+export * from "./topics.ts";

@@ -1,0 +1,124 @@
+import type { EncodedEvent } from "./batch.ts";
+import { BATCH_CHARACTERS, BATCH_DELIVERIES } from "./limits.ts";
+import { PatternIndex } from "./topics.ts";
+
+/** A subscription as members announce it. The id is unique within its node's process. */
+export type Interest = readonly [id: number, pattern: string, group: string | null];
+
+/** A node with subscribers. */
+export interface Destination {
+  /** Groups prefer subscribers on reachable nodes. */
+  readonly isReachable: boolean;
+}
+
+/** A subscription as one publishing node sees it. */
+export interface Target<Where> {
+  /** Its node. */
+  readonly destination: Where;
+  /** What it wants. */
+  readonly interest: Interest;
+  /** Events routed to it, sent or not. Its node finds losses as gaps in this sequence. */
+  sequence: number;
+  /** When its group last chose it. */
+  turn: number;
+  /** The positions of its events in the current round. */
+  picked: number[];
+}
+
+/** One batch of events, and who gets some of them. Valid until the next round is taken. */
+export interface Round<Where> {
+  /** The events that somebody gets. */
+  readonly events: readonly EncodedEvent[];
+  /** The receivers on each node. */
+  readonly targets: ReadonlyMap<Where, readonly Target<Where>[]>;
+}
+
+/** All subscriptions in the cluster. An event goes to each plain one, and to one of each group. */
+export class Routes<Where extends Destination> {
+  readonly #index = new PatternIndex<Target<Where>>();
+  #turns = 0;
+
+  /** Adds a subscription. */
+  add(destination: Where, interest: Interest): Target<Where> {
+    const target = { destination, interest, sequence: 0, turn: 0, picked: [] };
+    this.#index.add(interest[1], target);
+    return target;
+  }
+
+  /** Removes a subscription. */
+  delete(target: Target<Where>): void {
+    this.#index.delete(target.interest[1], target);
+  }
+
+  /** Splits events into batches, and chooses the receivers of each event. */
+  route(all: readonly EncodedEvent[], send: (round: Round<Where>) => void): void {
+    let events: EncodedEvent[] = [];
+    let touched: Target<Where>[] = [];
+    let characters = 0;
+    let deliveries = 0;
+    const flush = (): void => {
+      if (events.length === 0) return;
+      try {
+        send({ events, targets: Map.groupBy(touched, ({ destination }) => destination) });
+      } finally {
+        for (const target of touched) target.picked = [];
+      }
+      [events, touched, characters, deliveries] = [[], [], 0, 0];
+    };
+    let topic: string | undefined;
+    let groups: Target<Where>[][] = [];
+    for (const event of all) {
+      if (event.topic !== topic) groups = this.groupsFor(topic = event.topic);
+      if (groups.length === 0) continue;
+      const { length } = event.text;
+      if (characters + length > BATCH_CHARACTERS || deliveries >= BATCH_DELIVERIES) flush();
+      for (const group of groups) {
+        const target = group.length === 1 ? group[0] as Target<Where> : this.#choose(group);
+        target.sequence++;
+        if (target.picked.push(events.length) === 1) touched.push(target);
+      }
+      events.push(event);
+      characters += length + 1;
+      deliveries += groups.length;
+    }
+    flush();
+  }
+
+  /** The candidates for each delivery of an event. A plain subscription is a group of one. */
+  groupsFor(topic: string): Target<Where>[][] {
+    const groups = Map.groupBy(this.#index.match(topic), (target) => target.interest[2] ?? target);
+    return Array.from(groups.values(), (group) => {
+      if (group.length === 1) return group;
+      const reachable = group.filter(({ destination }) => destination.isReachable);
+      return reachable.length > 0 ? reachable : group;
+    });
+  }
+
+  #choose(group: readonly Target<Where>[]): Target<Where> {
+    const chosen = group.reduce((best, target) => target.turn < best.turn ? target : best);
+    chosen.turn = ++this.#turns;
+    return chosen;
+  }
+}
+
+/** The last sequence number that each subscription has seen from one publishing node. */
+export class Sequences {
+  readonly #seen = new Map<number, number>();
+
+  /**
+   * Takes `count` events that end at `sequence`.
+   *
+   * @returns how many were lost before them. If it is negative, they were overtaken on a newer
+   * connection and have been reported as lost, so they must be dropped.
+   */
+  advance(id: number, sequence: number, count: number): number {
+    const gap = sequence - count - (this.#seen.get(id) ?? 0);
+    if (gap >= 0) this.#seen.set(id, sequence);
+    return gap;
+  }
+
+  /** Forgets a subscription that has ended. */
+  delete(id: number): void {
+    this.#seen.delete(id);
+  }
+}

@@ -1,0 +1,170 @@
+import {
+  capabilitiesIn,
+  ClusterError,
+  type Millis,
+  type NodeId,
+  OUTCOME_UNKNOWN,
+  sleep,
+} from "../core/mod.ts";
+import type { MembershipService } from "../membership/mod.ts";
+import { isLive, type MemberEvent } from "../membership/swim/mod.ts";
+import type { NodeContext } from "../part/mod.ts";
+import type { MemberCalls } from "../rpc/mod.ts";
+import { Batch, type EncodedEvent, Routes, SYNC_MS, type Target } from "./fanout/mod.ts";
+import { type Receipt, ROOM_SERVICE } from "./messages.ts";
+import { type MeshContext, type Receiver, RemoteMember, type Shipment } from "./remote_member.ts";
+import { Subscribers } from "./subscribers.ts";
+
+/** Sends events straight to the members that have subscribers, this node included. */
+export class Mesh implements MeshContext, Receiver {
+  readonly id: NodeId;
+  readonly isReachable = true;
+  readonly node: NodeContext;
+  readonly calls: MemberCalls;
+  readonly subscribers: Subscribers;
+  readonly routes: Routes<Receiver> = new Routes();
+  readonly #membership: MembershipService;
+  readonly #members = new Map<NodeId, RemoteMember>();
+  readonly #local = new Map<number, Target<Receiver>>();
+  #started: Promise<void> | undefined;
+
+  /** Only answers other members until it is started. */
+  constructor(node: NodeContext, membership: MembershipService, calls: MemberCalls) {
+    this.id = node.id;
+    this.node = node;
+    this.calls = calls;
+    this.subscribers = new Subscribers(node);
+    this.#membership = membership;
+    this.subscribers.onChange.subscribe((id) => this.#subscriptionChanged(id));
+    membership.onChange.subscribe((event) => this.#memberChanged(event));
+  }
+
+  /** Whether this node has ever published or subscribed. */
+  get isStarted(): boolean {
+    return this.#started !== undefined;
+  }
+
+  /** Resolves once this node has exchanged subscriptions with every reachable member. */
+  start(): Promise<void> {
+    this.#membership.checkMember();
+    if (this.#started !== undefined) return this.#started;
+    for (const { id } of this.#membership.members()) this.#find(id);
+    return this.#started = this.sync();
+  }
+
+  /** Resolves when every reachable member knows this node's subscriptions. */
+  async sync(): Promise<void> {
+    const all = Promise.all(this.#members.values().map(({ interest }) => interest.sync()));
+    const synced = new AbortController();
+    void all.then(() => synced.abort());
+    await sleep(this.node.ports.clock, SYNC_MS, synced.signal);
+  }
+
+  /** The member behind a call. Throws `NOT_READY` while this node could not send it events. */
+  caller(id: NodeId | undefined): RemoteMember {
+    const member = id === undefined ? undefined : this.#find(id);
+    if (member !== undefined) return member;
+    throw new ClusterError("NOT_READY", `${this.node.self.name} does not know the caller yet`);
+  }
+
+  /**
+   * Sends events to their subscribers.
+   *
+   * @param waitUntil the deadline of a publisher that waits.
+   * @returns how many deliveries that makes, and what such a publisher has to wait for.
+   */
+  send(
+    all: readonly EncodedEvent[],
+    waitUntil?: Millis,
+  ): { deliveries: number; waits: Promise<void>[] } {
+    const waits: Promise<void>[] = [];
+    let deliveries = 0;
+    this.routes.route(all, ({ events, targets: byNode }) => {
+      const whole = Batch.of(events);
+      for (const [receiver, targets] of byNode) {
+        for (const { picked } of targets) deliveries += picked.length;
+        const ship = (done?: Shipment["done"]): void =>
+          receiver.ship({ targets, events, whole, done });
+        if (waitUntil === undefined) ship();
+        else waits.push(this.#room(receiver.id, new Promise(ship), waitUntil));
+      }
+    });
+    return { deliveries, waits };
+  }
+
+  ship({ targets, events, whole, done }: Shipment): void {
+    const receipt: Receipt = {};
+    for (const { interest: [id], picked } of targets) {
+      const batch = picked.length === events.length
+        ? whole
+        : Batch.of(picked.map((at) => events[at] as EncodedEvent));
+      this.subscribers.give(id, batch, done !== undefined, receipt);
+    }
+    done?.(receipt);
+  }
+
+  /** Resolves when no event waits for another member. */
+  async emptied(): Promise<void> {
+    await Promise.all(this.#members.values().map(({ queue }) => queue.emptied()));
+  }
+
+  /** Sends nothing more. */
+  stop(): void {
+    for (const member of this.#members.values()) member.close();
+    this.#members.clear();
+  }
+
+  /** A call of its own: a receipt that was held back would stall the member's other subscribers. */
+  async #room(id: NodeId, shipped: Promise<Receipt | ClusterError>, until: Millis): Promise<void> {
+    const outcome = await shipped;
+    if (outcome instanceof ClusterError) {
+      const reason = `A subscriber may have lost the event: ${outcome.message}`;
+      throw new ClusterError("UNREACHABLE", reason, OUTCOME_UNKNOWN);
+    }
+    if (outcome.dropped !== undefined) {
+      throw new ClusterError("OVERLOADED", `${outcome.dropped} lost the event`, OUTCOME_UNKNOWN);
+    }
+    if (outcome.congested === undefined) return;
+    const waitMs = Math.max(1, Math.ceil(until - this.node.ports.clock.now()));
+    const body = { ids: outcome.congested, waitMs };
+    await this.calls.call(id, { service: ROOM_SERVICE, body, timeoutMs: waitMs });
+  }
+
+  /** An older member has no subscribers, because it refuses them. */
+  #find(id: NodeId): RemoteMember | undefined {
+    if (this.#members.has(id) || id === this.id) return this.#members.get(id);
+    const record = this.#membership.record(id);
+    if (record === undefined || !isLive(record.state) || this.node.phase === "stopped") return;
+    if (!capabilitiesIn(record.tags).includes("events")) return;
+    this.#members.set(id, new RemoteMember(this, id, record.name));
+    return this.#members.get(id);
+  }
+
+  #subscriptionChanged(id: number): void {
+    const subscriber = this.subscribers.all.get(id);
+    if (subscriber !== undefined) this.#local.set(id, this.routes.add(this, subscriber.interest));
+    else {
+      this.routes.delete(this.#local.get(id) as Target<Receiver>);
+      this.#local.delete(id);
+    }
+    for (const { interest, sequences } of this.#members.values()) {
+      sequences.delete(id);
+      interest.invalidate(id);
+      void interest.sync();
+    }
+  }
+
+  #memberChanged({ type, member: { id, state } }: MemberEvent): void {
+    const member = this.isStarted ? this.#find(id) : this.#members.get(id);
+    if (member === undefined) return;
+    if (type === "left" || type === "removed" || type === "forgotten") {
+      member.close();
+      return void this.#members.delete(id);
+    }
+    // A dead member may only be cut off, so what its subscribers miss is still counted.
+    member.isLive = isLive(state);
+    member.reportLosses();
+    if (type === "alive") member.interest.invalidate();
+    if (this.isStarted) void member.interest.sync();
+  }
+}

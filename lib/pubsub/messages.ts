@@ -1,0 +1,152 @@
+import {
+  ClusterError,
+  isInteger,
+  isJsonObject,
+  isNonEmptyString,
+  type Json,
+  type JsonObject,
+} from "../core/mod.ts";
+import {
+  checkName,
+  CLIENT_PREFIX,
+  type Interest,
+  REQUEST_EVENTS,
+  SUBSCRIPTIONS,
+  TOPIC_CHARACTERS,
+  type TopicEvent,
+} from "./fanout/mod.ts";
+
+/** The system service by which members exchange their subscriptions. */
+export const INTEREST_SERVICE = "muster.events-interest";
+/** The system service that carries events between members. */
+export const DELIVER_SERVICE = "muster.events-deliver";
+/** The system service that answers once the given subscribers have room. */
+export const ROOM_SERVICE = "muster.events-room";
+
+/** A node's subscriptions: all of them, or with `since` the changes after that version. */
+export interface InterestUpdate {
+  /** Changes when the sender restarts or forgets the receiver; sequences then start again. */
+  readonly session: string;
+  /** The number of changes so far. */
+  readonly version: number;
+  /** The version that the receiver has acknowledged. */
+  readonly since?: number;
+  /** New subscriptions. */
+  readonly added: readonly Interest[];
+  /** The ids of those that have ended. */
+  readonly removed: readonly number[];
+}
+
+/** A subscription, the sequence number of its last event, and its events unless it gets all. */
+export type Recipient = readonly [id: number, sequence: number, positions?: readonly number[]];
+
+/** Events for the subscribers of one member. */
+export interface EventDelivery {
+  /** The sender's session, and the receiver's. */
+  readonly sessions: readonly [string, string];
+  /** Who gets which events. */
+  readonly to: readonly Recipient[];
+  /** Whether the publisher waits. */
+  readonly wait: boolean;
+  /** The length of `events` as JSON. */
+  readonly characters: number;
+  /** None if it only reports losses. */
+  readonly events: readonly TopicEvent[];
+}
+
+/** What became of a delivery. */
+export interface Receipt {
+  /** The subscriptions that a waiting publisher has to wait for. */
+  congested?: number[];
+  /** A subscriber that lost the events. */
+  dropped?: string;
+  /** The sessions do not match: the subscriptions are gone. */
+  stale?: true;
+}
+
+function fieldsOf(what: string, value: unknown, known: readonly string[]): JsonObject {
+  const expected = `expected an object with the fields ${known.join(", ")}`;
+  if (!isJsonObject(value)) throw new ClusterError("BAD_REQUEST", `Invalid ${what}: ${expected}`);
+  for (const field in value) {
+    if (known.includes(field)) continue;
+    const shown = JSON.stringify(field.slice(0, 64));
+    throw new ClusterError("BAD_REQUEST", `Unknown field ${shown} in the ${what}: ${expected}`);
+  }
+  return value;
+}
+
+function isArrayOf(value: unknown, most: number, isItem: (item: unknown) => boolean): boolean {
+  return Array.isArray(value) && value.length <= most && value.every((item) => isItem(item));
+}
+
+function isName(value: unknown): boolean {
+  return isNonEmptyString(value, TOPIC_CHARACTERS);
+}
+
+const EVENT_FIELDS = ["topic", "body"];
+
+/** Reads a publish request. Its topics and bodies are validated when they are encoded. */
+export function parsePublish(body: Json): { events: JsonObject[]; wait: boolean } {
+  const { events, wait = false } = fieldsOf("publish request", body, ["events", "wait"]);
+  if (typeof wait !== "boolean") throw new ClusterError("BAD_REQUEST", '"wait" must be a boolean');
+  if (!Array.isArray(events) || events.length > REQUEST_EVENTS) {
+    const reason = `"events" must be an array of at most ${REQUEST_EVENTS} events`;
+    throw new ClusterError("BAD_REQUEST", reason);
+  }
+  for (const event of events) fieldsOf("event", event, EVENT_FIELDS);
+  return { events, wait };
+}
+
+/** Reads a subscribe request. An inbox's topic names its principal, so no other can read it. */
+export function parseSubscribe(
+  body: unknown,
+  principal = "-",
+): { pattern: string; group: string | null } {
+  const fields = fieldsOf("subscribe request", body, ["pattern", "group", "inbox"]);
+  const { pattern, group = null, inbox } = fields;
+  if (group !== null) checkName("group", group);
+  if (inbox === undefined) {
+    checkName("pattern", pattern);
+    return { pattern, group };
+  }
+  if (pattern === undefined && typeof inbox === "string" && /^[\w-]{16,48}$/.test(inbox)) {
+    return { pattern: `${CLIENT_PREFIX}${principal}.${inbox}`, group };
+  }
+  const rule = 'a random id of 16 to 48 letters, digits and dashes, given instead of "pattern"';
+  throw new ClusterError("BAD_REQUEST", `"inbox" must be ${rule}`);
+}
+
+/** Reads what a member says of its subscriptions. */
+export function parseInterest(body: unknown): InterestUpdate {
+  const { session, version, since = 0, added, removed } = Object(body) as JsonObject;
+  const isInterest = (item: unknown): boolean =>
+    Array.isArray(item) && item.length === 3 && isInteger(item[0]) && isName(item[1]) &&
+    (item[2] === null || isName(item[2]));
+  if (
+    isName(session) && isInteger(version) && isInteger(since) &&
+    isArrayOf(added, SUBSCRIPTIONS, isInterest) && isArrayOf(removed, SUBSCRIPTIONS, isInteger)
+  ) return body as InterestUpdate;
+  throw new ClusterError("BAD_REQUEST", "Malformed list of subscriptions");
+}
+
+/** Reads events from a member. */
+export function parseDelivery(body: unknown): EventDelivery {
+  const { sessions, to, wait, characters, events } = Object(body) as JsonObject;
+  const count = Array.isArray(events) ? events.length : 0;
+  const isRecipient = (item: unknown): boolean =>
+    Array.isArray(item) && isInteger(item[0]) && isInteger(item[1]) &&
+    (item.length === 2 || isArrayOf(item[2], count, (at) => isInteger(at, 0, count - 1)));
+  const isEvent = (item: unknown): boolean => isJsonObject(item) && isName(item["topic"]);
+  if (
+    isArrayOf(sessions, 2, isName) && typeof wait === "boolean" && isInteger(characters) &&
+    isArrayOf(events, REQUEST_EVENTS, isEvent) && isArrayOf(to, SUBSCRIPTIONS, isRecipient)
+  ) return body as EventDelivery;
+  throw new ClusterError("BAD_REQUEST", "Malformed delivery of events");
+}
+
+/** Reads the subscription ids of a request for room. */
+export function parseRoom(body: unknown): number[] {
+  const { ids } = Object(body) as JsonObject;
+  if (isArrayOf(ids, SUBSCRIPTIONS, isInteger)) return ids as number[];
+  throw new ClusterError("BAD_REQUEST", '"ids" must be an array of subscription ids');
+}

@@ -1,0 +1,273 @@
+import {
+  ClusterError,
+  formatAddress,
+  type Json,
+  type JsonObject,
+  type Metric,
+  type Need,
+  OUTCOME_UNKNOWN,
+  SharedTurns,
+} from "../core/mod.ts";
+import type { MembershipService } from "../membership/mod.ts";
+import type { NodeContext, Part } from "../part/mod.ts";
+import {
+  isTraceparent,
+  PUBLISH_SERVICE,
+  type Rpc,
+  type ServedCall,
+  SUBSCRIBE_SERVICE,
+  type SystemServices,
+} from "../rpc/mod.ts";
+import { RateLimitedWarnings } from "../transport/mod.ts";
+import { EventClient, type Publication, type TopicHandler } from "./client/mod.ts";
+import {
+  checkName,
+  CLIENT_PREFIX,
+  EventEncoder,
+  needToPublish,
+  needToSubscribe,
+} from "./fanout/mod.ts";
+import { localFeed, streamFeed } from "./feeds.ts";
+import { Mesh } from "./mesh.ts";
+import {
+  DELIVER_SERVICE,
+  INTEREST_SERVICE,
+  parseDelivery,
+  parseInterest,
+  parsePublish,
+  parseRoom,
+  parseSubscribe,
+  ROOM_SERVICE,
+} from "./messages.ts";
+import type { Subscriber } from "./subscribers.ts";
+
+/** Subscribers that the status lists: those that are furthest behind. */
+const LISTED_SUBSCRIBERS = 20;
+/** The share of its time that each layer passes down, so that the lowest explains a timeout. */
+const PASSED_TIME = 0.95;
+
+/** Stores events in the queues that are bound to their topics. */
+export interface EventStore {
+  /** Stores them in all those queues or in none, and resolves to the number of jobs. */
+  store(publication: Publication): Promise<number>;
+  /** Stores them in the background, and counts what it cannot store. */
+  storeLater(publication: Publication): void;
+  /** Resolves when nothing is left to store. */
+  emptied(): Promise<void>;
+}
+
+/** Publish and subscribe on one node: the services for others, and the API for its own program. */
+export class PubSub implements Part {
+  readonly name = "events";
+  readonly services: SystemServices = {
+    [PUBLISH_SERVICE]: {
+      from: "anyone",
+      needs: needsToPublish,
+      serve: (body, call) => this.#servePublish(body, call),
+    },
+    [SUBSCRIBE_SERVICE]: {
+      from: "anyone",
+      needs: (body) => {
+        const { pattern } = parseSubscribe(body);
+        return [pattern.startsWith(CLIENT_PREFIX) ? { action: "call" } : needToSubscribe(pattern)];
+      },
+      serve: (body, call) => this.#serveSubscribe(body, call),
+    },
+    [INTEREST_SERVICE]: {
+      from: "member",
+      serve: (body, { from }) => {
+        const update = parseInterest(body);
+        const member = this.#mesh.caller(from);
+        const isTaken = member.learn(update);
+        if (update.since !== undefined) return isTaken;
+        return member.interest.fullUpdate() as unknown as Json;
+      },
+    },
+    [DELIVER_SERVICE]: {
+      from: "member",
+      serve: (body, { from }) => this.#mesh.caller(from).receive(parseDelivery(body)) as Json,
+    },
+    [ROOM_SERVICE]: {
+      from: "member",
+      serve: (body, { signal }) => this.#mesh.subscribers.room(parseRoom(body), signal),
+    },
+  };
+  /** The API for the node's own program. */
+  readonly client: EventClient;
+  /** Set where there can be queues. */
+  store: EventStore | undefined;
+  readonly #node: NodeContext;
+  readonly #rpc: Rpc;
+  readonly #mesh: Mesh;
+  /** The subscriptions of clients. */
+  readonly #streams = new Set<ServedCall>();
+  #published = 0;
+
+  /** Sets no timer and sends nothing until events are used. */
+  constructor(node: NodeContext, membership: MembershipService, rpc: Rpc) {
+    const turns = new SharedTurns(node.ports.clock);
+    const warnings = new RateLimitedWarnings(node.ports.clock, node.events);
+    this.#node = node;
+    this.#rpc = rpc;
+    this.#mesh = new Mesh(node, membership, rpc.client);
+    this.client = new EventClient({
+      send: (publication) => turns.take(() => this.#publish(publication)),
+      open: async (request, signal) =>
+        localFeed(await this.#subscribe(request, "in process", signal), turns, signal),
+      around: (handler) => this.#traced(handler),
+    }, (code, message) => warnings.warn(code, message));
+  }
+
+  /** The node leaves: clients subscribe elsewhere. */
+  dismiss(): void {
+    for (const { pipe } of this.#streams) pipe?.fail(this.#leaving());
+  }
+
+  /** Resolves when what was published here has left this node. */
+  drain(): Promise<void> | undefined {
+    if (!this.#mesh.isStarted && this.client.isIdle) return undefined;
+    return this.client.flush().catch(() => {}).then(async () => {
+      await Promise.all([this.#mesh.emptied(), this.store?.emptied()]);
+    });
+  }
+
+  stop(): void {
+    this.#mesh.stop();
+    this.client.stop();
+  }
+
+  status(): JsonObject | null {
+    if (!this.#mesh.isStarted) return null;
+    const { all, counts: { delivered, slow, transit } } = this.#mesh.subscribers;
+    const subscribers = Array.from(all.values(), ({ shownPattern, interest, owner, backlog }) => ({
+      pattern: shownPattern,
+      group: interest[2],
+      owner,
+      delivered: backlog.accepted,
+      lost: backlog.lost,
+      backlogBytes: backlog.characters,
+    })).sort((a, b) => b.lost - a.lost || b.backlogBytes - a.backlogBytes);
+    return {
+      published: this.#published,
+      delivered,
+      lost: slow + transit,
+      subscriptions: all.size,
+      subscribers: subscribers.slice(0, LISTED_SUBSCRIBERS),
+    };
+  }
+
+  *metrics(): Iterable<Metric> {
+    const { all, counts, budget } = this.#mesh.subscribers;
+    yield ["muster_subscriptions", all.size];
+    yield ["muster_events_published_total", this.#published];
+    yield ["muster_events_delivered_total", counts.delivered];
+    yield ["muster_events_lost_total", counts.slow, { reason: "slow" }];
+    yield ["muster_events_lost_total", counts.transit, { reason: "transit" }];
+    yield ["muster_events_backlog_bytes", budget.characters];
+  }
+
+  #servePublish(request: Json, { deadline, traceparent, principal }: ServedCall): Promise<Json> {
+    const { events: given, wait: isAwaited } = parsePublish(request);
+    const encoder = new EventEncoder();
+    const events = given.map(({ topic, body }) => encoder.encode(topic, body));
+    const timeoutMs = Math.max(1, (deadline - this.#node.ports.clock.now()) * PASSED_TIME);
+    return this.#publish({ events, isAwaited, timeoutMs, traceparent, principal });
+  }
+
+  async #publish(publication: Publication): Promise<Json> {
+    // Every publication waits here alike, so none overtakes another.
+    await this.#mesh.start();
+    const { traceparent: given, events: [first] } = publication;
+    const { tracer } = this.#rpc.registry;
+    const run = (traceparent: string | undefined): Promise<Json> =>
+      this.#distribute({ ...publication, traceparent });
+    if (!isTraceparent(given) || first === undefined) return await run(undefined);
+    return await (tracer?.job("publish", spanName(first.topic), given, run) ?? run(given));
+  }
+
+  async #distribute(publication: Publication): Promise<Json> {
+    const { isAwaited, timeoutMs, traceparent } = publication;
+    const { clock } = this.#node.ports;
+    const events = traceparent === undefined ? publication.events : publication.events.map(
+      ({ topic, text }) => ({
+        topic,
+        text: `${text.slice(0, -1)},"traceparent":"${traceparent}"}`,
+      }),
+    );
+    this.#published += events.length;
+    if (!isAwaited) {
+      this.store?.storeLater(publication);
+      return { deliveries: this.#mesh.send(events).deliveries };
+    }
+    const { deliveries, waits } = this.#mesh.send(events, clock.now() + timeoutMs / PASSED_TIME);
+    const stored = this.store?.store({ ...publication, timeoutMs: timeoutMs * PASSED_TIME });
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    const timer = clock.setTimer(timeoutMs, () => {
+      const what = `A subscriber to "${events[0]?.topic}" had no room in time`;
+      reject(new ClusterError("TIMEOUT", `${what}; it may still get the event`, OUTCOME_UNKNOWN));
+    });
+    Promise.all(waits).then(resolve, reject).finally(() => timer.cancel());
+    const [jobs = 0] = await Promise.all([stored, promise]);
+    return { deliveries, jobs };
+  }
+
+  async #subscribe(
+    request: unknown,
+    owner: string,
+    signal: AbortSignal,
+    principal?: string,
+  ): Promise<Subscriber> {
+    const { pattern, group } = parseSubscribe(request, principal);
+    void this.#mesh.start();
+    const subscriber = this.#mesh.subscribers.add(pattern, group, owner, signal);
+    await this.#mesh.sync();
+    return subscriber;
+  }
+
+  async #serveSubscribe(request: Json, call: ServedCall): Promise<never> {
+    const { pipe, principal, remote } = call;
+    if (pipe === undefined) {
+      throw new ClusterError("BAD_REQUEST", `"${SUBSCRIBE_SERVICE}" must be called as a stream`);
+    }
+    if (this.#node.phase === "leaving") throw this.#leaving();
+    const owner = remote ? `${principal ?? "client"} at ${formatAddress(remote)}` : "worker";
+    const abort = new AbortController();
+    const closed = Promise.withResolvers<ClusterError>();
+    if (remote !== undefined) this.#streams.add(call);
+    pipe.onClose((reason) => {
+      this.#streams.delete(call);
+      abort.abort(reason);
+      closed.resolve(reason);
+    });
+    const subscriber = await this.#subscribe(request, owner, abort.signal, principal);
+    if (!abort.signal.aborted) streamFeed(subscriber, pipe);
+    throw await closed.promise;
+  }
+
+  #traced<Body>(handler: TopicHandler<Body>): TopicHandler<Body> {
+    const { tracer } = this.#rpc.registry;
+    if (tracer === undefined) return handler;
+    return (body, event) =>
+      event.traceparent === undefined ? handler(body, event) : tracer.job(
+        "receive",
+        spanName(event.topic),
+        event.traceparent,
+        async (traceparent) => await handler(body, { ...event, traceparent }),
+      );
+  }
+
+  #leaving(): ClusterError {
+    return new ClusterError("SHUTTING_DOWN", `${this.#node.self.name} is leaving the cluster`);
+  }
+}
+
+function needsToPublish(request: Json): Need[] {
+  return Array.from(new Set(parsePublish(request).events.map(({ topic }) => topic)), (topic) => {
+    checkName("topic", topic);
+    return needToPublish(topic);
+  });
+}
+
+function spanName(topic: string): string {
+  return topic.startsWith(CLIENT_PREFIX) ? "$client" : topic;
+}

@@ -1,0 +1,164 @@
+import { ClusterError, onAbort, RateLimit, Signal, utf8Bytes } from "../core/mod.ts";
+import type { NodeContext } from "../part/mod.ts";
+import {
+  Backlog,
+  type BacklogBudget,
+  Batch,
+  CLIENT_PREFIX,
+  type Interest,
+  INTEREST_BYTES,
+  type Loss,
+  LOSS_WARNING_MS,
+  type Sequences,
+  SUBSCRIPTIONS,
+  type TopicEvent,
+} from "./fanout/mod.ts";
+import type { EventDelivery, Receipt } from "./messages.ts";
+
+/** A subscription on this node. */
+export class Subscriber {
+  /** What it wants. */
+  readonly interest: Interest;
+  /** Who reads it, for people. */
+  readonly owner: string;
+  /** What it has not read yet. */
+  readonly backlog: Backlog;
+  /** Limits the warnings about it. */
+  readonly warnings: RateLimit = new RateLimit(1, LOSS_WARNING_MS);
+  /** Publishers that wait until it has room. */
+  readonly waiting: Set<() => void> = new Set();
+  /** Tells its reader that there is more, or that it has ended. */
+  wake: (() => void) | undefined;
+
+  /** Has no reader yet. */
+  constructor(interest: Interest, owner: string, budget: BacklogBudget) {
+    this.interest = interest;
+    this.owner = owner;
+    this.backlog = new Backlog(budget);
+  }
+
+  /** Its pattern, for people. The topic of an inbox is a secret. */
+  get shownPattern(): string {
+    return this.interest[1].startsWith(CLIENT_PREFIX) ? "$client" : this.interest[1];
+  }
+
+  /** Takes what its reader gets next, if there is anything. */
+  take(): Batch | Loss | undefined {
+    const item = this.backlog.take();
+    if (this.waiting.size > 0 && !this.backlog.isCongested) this.waiting.forEach((go) => go());
+    return item;
+  }
+}
+
+/** The subscriptions on this node. */
+export class Subscribers {
+  /** By id. */
+  readonly all: Map<number, Subscriber> = new Map();
+  /** One was added or removed. */
+  readonly onChange: Signal<[id: number]> = new Signal();
+  /** Events that they were given, that they were too slow for, and that did not get here. */
+  readonly counts = { delivered: 0, slow: 0, transit: 0 };
+  /** What their backlogs share. */
+  readonly budget: BacklogBudget = { backlogs: 0, characters: 0 };
+  /** The number of changes so far. */
+  version = 0;
+  readonly #node: NodeContext;
+  #bytes = 0;
+
+  /** Has none yet. */
+  constructor(node: NodeContext) {
+    this.#node = node;
+  }
+
+  /** Adds a subscription until `signal` is aborted, or throws `TOO_MANY`. */
+  add(pattern: string, group: string | null, owner: string, signal: AbortSignal): Subscriber {
+    signal.throwIfAborted();
+    const bytes = utf8Bytes(JSON.stringify([pattern, group]));
+    if (this.all.size >= SUBSCRIPTIONS || this.#bytes + bytes > INTEREST_BYTES) {
+      const limit = `${SUBSCRIPTIONS} subscriptions, with ${INTEREST_BYTES} bytes of patterns`;
+      const reason = `Cannot subscribe to "${pattern}": a node takes at most ${limit}`;
+      throw new ClusterError("TOO_MANY", reason);
+    }
+    const id = ++this.version;
+    const subscriber = new Subscriber([id, pattern, group], owner, this.budget);
+    this.all.set(id, subscriber);
+    this.#bytes += bytes;
+    this.onChange.emit(id);
+    onAbort(signal, () => {
+      this.all.delete(id);
+      this.#bytes -= bytes;
+      this.version++;
+      subscriber.backlog.release();
+      subscriber.waiting.forEach((go) => go());
+      subscriber.wake?.();
+      this.onChange.emit(id);
+    });
+    return subscriber;
+  }
+
+  /** Gives a batch to a subscriber, and notes in the receipt what its publisher must know. */
+  give(id: number, batch: Batch, isAwaited: boolean, receipt: Receipt): void {
+    const subscriber = this.all.get(id);
+    if (subscriber === undefined) return;
+    if (subscriber.backlog.add(batch, isAwaited)) this.counts.delivered += batch.count;
+    else {
+      this.counts.slow += batch.count;
+      if (isAwaited) receipt.dropped = this.describe(subscriber);
+      if (subscriber.warnings.take(this.#node.ports.clock.now())) {
+        const message = `${this.describe(subscriber)} is too slow, and is losing events`;
+        this.#node.events.emit({ event: "warning", code: "OVERLOADED", message });
+      }
+    }
+    subscriber.wake?.();
+    if (isAwaited && subscriber.backlog.isCongested) (receipt.congested ??= []).push(id);
+  }
+
+  /** Takes events from another member. */
+  receive({ to, events, wait, characters }: EventDelivery, sequences: Sequences): Receipt {
+    const receipt: Receipt = {};
+    // Several subscribers get text, so that none sees what another does to a body.
+    let whole = to.length === 1 ? new Batch(events, events.length, characters) : undefined;
+    for (const [id, sequence, positions] of to) {
+      const subscriber = this.all.get(id);
+      if (subscriber === undefined) continue;
+      const gap = sequences.advance(id, sequence, (positions ?? events).length);
+      if (gap > 0) {
+        this.counts.transit += gap;
+        subscriber.backlog.lose(gap);
+        subscriber.wake?.();
+      }
+      if (gap < 0) receipt.dropped = this.describe(subscriber);
+      else if (events.length > 0) {
+        const batch = positions === undefined
+          ? whole ??= encoded(events)
+          : encoded(positions.map((at) => events[at] as TopicEvent));
+        this.give(id, batch, wait, receipt);
+      }
+    }
+    return receipt;
+  }
+
+  /** Resolves when each of these subscribers has had room or has ended, or on `signal`. */
+  async room(ids: readonly number[], signal: AbortSignal): Promise<void> {
+    for (const id of ids) {
+      const subscriber = this.all.get(id);
+      if (subscriber?.backlog.isCongested !== true || signal.aborted) continue;
+      const { promise, resolve } = Promise.withResolvers<void>();
+      const stopListening = onAbort(signal, resolve);
+      subscriber.waiting.add(resolve);
+      await promise;
+      subscriber.waiting.delete(resolve);
+      stopListening();
+    }
+  }
+
+  /** Names a subscriber, at the start of a sentence. */
+  describe({ shownPattern, owner }: Subscriber): string {
+    return `The subscriber to "${shownPattern}" (${owner}) on ${this.#node.self.name}`;
+  }
+}
+
+function encoded(events: readonly TopicEvent[]): Batch {
+  const text = JSON.stringify(events);
+  return new Batch(text, events.length, text.length);
+}

@@ -1,0 +1,129 @@
+import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
+import { TextLineStream } from "@std/streams/text-line-stream";
+import { systemPorts } from "../../lib/io/mod.ts";
+import { ClusterError, connect, type Json, type Subscription } from "../../lib/mod.ts";
+import { startNode } from "../../lib/node/mod.ts";
+import { eventually } from "../support/eventually.ts";
+import { httpOfNode } from "../support/http_node.ts";
+import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+
+const PATIENT = { timeoutMs: 30_000 };
+
+async function bodiesOf(subscription: Subscription, count: number) {
+  const bodies = [];
+  for await (const { body } of subscription) if (bodies.push(body) === count) break;
+  return bodies;
+}
+
+Deno.test("events between nodes and clients", async (test) => {
+  const http = httpOfNode();
+  const options = { port: 0, name: "a", join: [], makeMasterOnError: true };
+  await using a = await startNode(systemPorts(), options, undefined, undefined, http);
+  await using cluster = new LocalCluster();
+  const b = await cluster.join(a, { name: "b" });
+  await using atA = await connect({ clusterip: [a.address] });
+  await using atB = await connect({ clusterip: [b.address] });
+  const everyone = [a, b, atA, atB];
+  const warnings: string[] = [];
+  b.on((event) => event.event === "warning" && void warnings.push(event.message));
+
+  await test.step("every subscriber gets its own copy, in order", async () => {
+    for (const publisher of [a, atB]) {
+      const all = await Promise.all(everyone.map((each) => each.subscribe("n.*")));
+      await using _vandal = await b.subscribe<Json[]>("n.>", (body) => body.pop());
+      const sent = Array.from({ length: 1_500 }, (_, number) => [number, "é\n"]);
+      for (const [number, body] of sent.entries()) publisher.publish(`n.${number % 3}`, body);
+      for (const subscription of all) assertEquals(await bodiesOf(subscription, 1_500), sent);
+    }
+  });
+
+  await test.step("a node may join, publish and leave at once", async () => {
+    const subscription = await atB.subscribe("hello");
+    const visitor = await cluster.join(a, { voter: false });
+    visitor.publish("hello", 1);
+    await visitor.leave();
+    assertEquals(await bodiesOf(subscription, 1), [1]);
+  });
+
+  await test.step("a stopped subscriber loses events alone, and is told where", async () => {
+    let expected = 0;
+    let received = 0;
+    const stopped = await atB.subscribe<[number]>("big", { onLost: (count) => expected += count! });
+    await using fast = await b.subscribe("big", () => received++);
+    for (let number = 0; number < 400; number++) {
+      a.publish("big", [number, "x".repeat(60_000)]);
+      if (number % 100 === 99) await eventually("they arrive", () => received === number + 1);
+    }
+    assertMatch(warnings.join(), /"big" \(client at 127\S+\) on b is too slow/);
+    await a.publishAndWait("other", null, PATIENT);
+    const late = await failureOf(a.publishAndWait("big", [400], { timeoutMs: 100 }));
+    assertEquals([late.code, late.details?.["outcome"]], ["TIMEOUT", "unknown"]);
+    const waiting = atA.publishAndWait("big", [401], PATIENT);
+    for await (const { body: [number] } of stopped) {
+      assertEquals(number, expected++);
+      if (number === 401) break;
+    }
+    await waiting;
+    assert(stopped.lost > 0);
+    assertEquals(fast.lost, 0);
+    assertEquals((b.statusView()["events"] as { lost: number }).lost, stopped.lost);
+  });
+
+  await test.step("bad input and failing handlers harm no other event", async () => {
+    const subscription = await a.subscribe("ok");
+    await using _broken = await b.subscribe("ok", (body) => Promise.reject(`no ${body}`));
+    atB.publish("ok", 1);
+    for (const body of [NaN, 1n, "é".repeat(31_000), JSON.parse('{"__proto__":1}')]) {
+      assertThrows(() => atB.publish("ok", body), ClusterError, '"ok"');
+    }
+    for (const events of [[{ topic: "ok" }, { topic: "a b" }], [{ topic: "ok", lost: 1 }], [{}]]) {
+      assertEquals((await failureOf(atB.call("muster.publish", { events }))).code, "BAD_REQUEST");
+    }
+    atB.publish("ok", 2);
+    assertEquals(await bodiesOf(subscription, 2), [1, 2]);
+    await eventually("a warning", () => warnings.join().includes('"ok" failed: no 2'));
+  });
+
+  await test.step("a handler notifies only the client that called", async () => {
+    a.handle("export", (_, { client }) => a.notify(client, "done"));
+    const spy = await atA.subscribe(">");
+    const { promise, resolve } = Promise.withResolvers();
+    await using _inbox = await atB.onNotify(resolve);
+    assertEquals(await atA.call("export"), false);
+    assertEquals(await atB.call("export", null, { node: "a" }), true);
+    assertEquals(await promise, "done");
+    a.publish("public", 1);
+    assertEquals(await bodiesOf(spy, 1), [1]);
+  });
+
+  await test.step("HTTP publishes and subscribes", async () => {
+    const traceparent = `00-${"1".repeat(32)}-${"2".repeat(16)}-01`;
+    const headers = { "content-type": "application/json", traceparent };
+    const post = { method: "POST", headers, body: "7" };
+    for (const [accept, prefix] of [["*/*", ""], ["text/event-stream", "data: "]] as const) {
+      const { body } = await fetch(`${http.url}/api/v1/subscribe/web.%3E`, { headers: { accept } });
+      const reply = await fetch(`${http.url}/api/v1/publish/web.hit?wait`, post);
+      assert((await reply.json()).deliveries > 0);
+      const lines = body!.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
+      for await (const line of lines) {
+        if (!line.includes("topic")) continue;
+        assertEquals(line, prefix + JSON.stringify({ topic: "web.hit", body: 7, traceparent }));
+        break;
+      }
+    }
+    const refused = await fetch(`${http.url}/api/v1/subscribe/a..b`);
+    assertMatch(
+      `${refused.status} ${(await refused.json()).message}`,
+      /^400 Invalid pattern "a..b"/,
+    );
+    const status = () => a.statusView()["events"] as { subscriptions: number };
+    await eventually("the subscriptions end", () => status().subscriptions === 0);
+  });
+
+  await test.step("a client subscribes again when its member leaves", async () => {
+    const onLost = (count: number | null) => a.publish("moved", [count]);
+    const subscription = await atB.subscribe("moved", { onLost });
+    await b.leave();
+    assertEquals(await bodiesOf(subscription, 1), [[null]]);
+  });
+});
