@@ -27,14 +27,22 @@ export function isAlreadySettled(
 
 /** One delivery in the process that runs it. */
 export class HeldJob implements Job {
+  /** See {@linkcode Delivery.id}. */
   declare readonly id: string;
+  /** See {@linkcode Delivery.token}. */
   declare readonly token: string;
+  /** See {@linkcode Delivery.attempt}. */
   declare readonly attempt: number;
   declare readonly body: Json;
+  /** See {@linkcode Delivery.principal}. */
   declare readonly principal?: string;
+  /** See {@linkcode Delivery.suspect}. */
   declare readonly suspect?: true;
+  /** See {@linkcode Delivery.transactional}. */
   declare readonly transactional?: true;
+  /** See {@linkcode Delivery.traceparent}. */
   declare traceparent?: string;
+  /** See {@linkcode Delivery.checkpoint}. */
   declare checkpoint?: Json;
   readonly queue: string;
   /** When its run timeout ends, on this process's monotonic clock. */
