@@ -49,6 +49,14 @@ export interface Rights {
   leave(): void;
 }
 
+/** Who a token stands for, and what its roles allow. */
+export interface TokenGrant {
+  /** `client:TOKEN-ID`. */
+  readonly principal: string;
+  /** Rules such as `see` and `call:billing.*`. */
+  readonly rules: readonly string[];
+}
+
 /** What takes nothing but to be known. */
 export const NO_NEEDS: readonly Need[] = [];
 /** What changing who may do what takes. */

@@ -14,6 +14,7 @@ import {
   type AgreedTable,
   KeyMirror,
   LeaderCalls,
+  LeaseHolders,
   needsOf,
   servedBy,
   type SharedState,
@@ -62,11 +63,13 @@ export class EtcdState implements SharedState {
     this.kv = kvClientOf(this.#asked);
     this.leases = new HeldLeases(engine);
     this.leaderCalls = new LeaderCalls(clock, leadership, rpc);
+    const holders = new LeaseHolders(this.leases);
     this.services = {
+      ...holders.services,
       [KEY_VALUE_SERVICE]: {
         from: "anyone",
         needs: (body) => needsOf(parseStateRequest(body, KEY_VALUE_SERVICE)),
-        serve: servedBy(this.#asked),
+        serve: servedBy(this.#asked, holders),
       },
       [BACKUP_SERVICE]: {
         from: "anyone",

@@ -1,7 +1,10 @@
 import type { Context, Next } from "npm:hono@5.0.3";
 import { Hono } from "npm:hono@5.0.3/tiny";
 import { type MembersDocument, membersDocument } from "../client/surveys/mod.ts";
-import { type Clock, ClusterError, messageOf } from "../core/mod.ts";
+import { type Clock, ClusterError, messageOf, type TokenGrant, VERSION } from "../core/mod.ts";
+import type { EventSink } from "../wire/mod.ts";
+import { logActions } from "./action_log.ts";
+import { addProgramRoutes } from "./program_routes.ts";
 import { answer, errorAnswer, jsonAnswer } from "./answers.ts";
 import { callerOf, type ClientPool } from "./client_pool.ts";
 import { addKeyRoutes, type WithCaller } from "./key_routes.ts";
@@ -31,6 +34,10 @@ export interface GatewaySources extends ViewSources {
   readonly readiness: Readiness;
   /** Whether requests have to show a token. */
   readonly isSecured: boolean;
+  /** Where operator actions are logged. */
+  readonly events: EventSink;
+  /** What a token may do, in a secured cluster. */
+  grantOf(token: string): Promise<TokenGrant> | undefined;
   /** How late the event loop has been lately, in milliseconds. */
   lagMs(): number;
   /** The node's numbers as Prometheus reads them. */
@@ -66,6 +73,14 @@ export class Gateway {
       // One member tells the numbers of all: nobody has to open a port of each.
       return await this.#pages.of(client, req.query("node") ?? client.node.id);
     });
+    const grantOf = async ({ headers }: Request) =>
+      await sources.grantOf(tokenIn(headers) ?? "") ?? { principal: null, rules: ["admin"] };
+    app.use("/api/*", logActions(sources.events, async (each) => (await grantOf(each)).principal));
+    app.get("/api/v1/session", taking(), async ({ req, var: { caller } }) => {
+      const { id, name } = caller.client.target;
+      return jsonAnswer({ ...await grantOf(req.raw), node: { id, name }, version: VERSION });
+    });
+    addProgramRoutes(app, sources.clock);
     addViewRoutes(app, sources);
     addKeyRoutes(app, sources.clock);
     addQueueRoutes(app, sources.clock);

@@ -1,5 +1,6 @@
 import {
   type Address,
+  CALL_TIMEOUT_MS,
   ClusterError,
   formatAddress,
   isLoopback,
@@ -7,6 +8,7 @@ import {
   type JsonObject,
   LoopLag,
   messageOf,
+  type NodeId,
   parseAddress,
   parseTypedAddress,
 } from "../core/mod.ts";
@@ -15,10 +17,12 @@ import type { Client } from "../client/mod.ts";
 import { prometheusText } from "../metrics/prometheus/mod.ts";
 import type { HostNode, Part } from "../part/mod.ts";
 import type { Acceptor } from "../transport/mod.ts";
-import type { NodeEvent } from "../wire/mod.ts";
+import type { MemberCalls } from "../rpc/mod.ts";
+import type { MembersView, NodeEvent } from "../wire/mod.ts";
 import { ClientPool } from "./client_pool.ts";
 import { EventLog } from "./event_log.ts";
 import { Gateway } from "./gateway.ts";
+import { History } from "./history.ts";
 import { LiveFeeds } from "./live_feeds.ts";
 import { Readiness, type ReadyParts } from "./readiness.ts";
 import { RequestGuard } from "./request_guard.ts";
@@ -27,6 +31,10 @@ import { RequestGuard } from "./request_guard.ts";
 interface HttpParts extends ReadyParts {
   /** Who comes in. */
   readonly acceptor: Pick<Acceptor, "checkToken">;
+  /** The members whose metrics the history samples. */
+  readonly members: { all(): MembersView };
+  /** Calls those members. */
+  readonly rpc: { readonly client: MemberCalls };
 }
 
 /** Something that listens for HTTP. */
@@ -63,6 +71,7 @@ export class HttpPart implements Part {
   readonly #log: EventLog;
   readonly #names = new MemberNames();
   readonly #feeds: LiveFeeds;
+  readonly #history: History;
   readonly #stopListening: () => void;
   #lag: LoopLag | undefined;
   #listener: HttpListener | undefined;
@@ -81,8 +90,16 @@ export class HttpPart implements Part {
       clock,
       (token) => world.connect(reachedAt(node), token),
       (client) => this.#feeds.isWatched(client),
-      async (token) => await parts.acceptor.checkToken?.(token),
+      async (token) => void await parts.acceptor.checkToken?.(token),
     );
+    this.#history = new History(clock, {
+      timeoutMs: CALL_TIMEOUT_MS,
+      ask: () => Promise.resolve({ ...parts.members.all() }),
+      client: {
+        call: ({ node, service, body, timeoutMs = CALL_TIMEOUT_MS }) =>
+          parts.rpc.client.call(node as NodeId, { service, body, timeoutMs }),
+      },
+    });
     this.#stopListening = node.events.listen((event) => this.#happened(event));
   }
 
@@ -120,6 +137,9 @@ export class HttpPart implements Part {
       isSecured,
       log: this.#log,
       feeds: this.#feeds,
+      history: this.#history,
+      events: this.#node.events,
+      grantOf: (token) => this.#parts.acceptor.checkToken?.(token),
       now: () => clock.wallTime(),
       lagMs: () => lag.read() ?? 0,
       metricsOf: prometheusText,
@@ -129,7 +149,12 @@ export class HttpPart implements Part {
     this.#node.events.emit({ event: "page", url });
   }
 
+  joined(): void {
+    this.#history.start();
+  }
+
   async stop(): Promise<void> {
+    this.#history.stop();
     this.#stopListening();
     this.#lag?.stop();
     this.#feeds.stop();

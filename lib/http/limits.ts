@@ -26,3 +26,13 @@ export const READY_KEPT_MS = 100;
 export const METRICS_KEPT_MS = 500;
 /** Milliseconds that the event loop may be late before `/livez` says so: no busy one is. */
 export const LIVE_LAG_MS = 1_000;
+/** Milliseconds of history in the charts: enough to see what led up to an alert. */
+export const HISTORY_MS = 900_000;
+/** Milliseconds between history samples, at least: 180 points fill a chart. */
+export const HISTORY_STEP_MS = 5_000;
+/** Milliseconds between samples per member: a large cluster costs at most five calls a second. */
+export const HISTORY_MEMBER_MS = 200;
+/** Queues with a history: together they take a few megabytes. */
+export const HISTORY_QUEUES = 256;
+/** Log lines or errors in one reply: a worker's current and previous run. */
+export const REPLY_LINES = 400;

@@ -34,7 +34,10 @@
  * | whether the node is of use                              | `readiness.ts`                  |
  * | metrics, asked for once for all who scrape              | `metrics_pages.ts`              |
  * | what happened, and who is told                          | `event_log.ts`, `live_feeds.ts` |
- * | the page                                                | `page/`, `page_files.ts`        |
+ * | logs, recent errors, reload and scale                   | `program_routes.ts`             |
+ * | the log of operator actions                             | `action_log.ts`                 |
+ * | the last 15 minutes of metrics                          | `history.ts`                    |
+ * | the console                                             | `page/`, `page_files.ts`        |
  * | bounds                                                  | `limits.ts`                     |
  *
  * @module

@@ -1,5 +1,6 @@
 import type { Hono } from "npm:hono@5.0.3/tiny";
 import {
+  askMembers,
   clusterLeases,
   clusterLocks,
   clusterPrograms,
@@ -13,6 +14,7 @@ import {
 import { ClusterError, type JsonObject, VERSION } from "../core/mod.ts";
 import { answer, jsonAnswer } from "./answers.ts";
 import type { EventLog } from "./event_log.ts";
+import type { History } from "./history.ts";
 import type { WithCaller } from "./key_routes.ts";
 import type { LiveFeeds } from "./live_feeds.ts";
 import { booleanField, taking } from "./query_fields.ts";
@@ -24,12 +26,17 @@ export interface ViewSources {
   readonly log: EventLog;
   /** Who is told what happens. */
   readonly feeds: LiveFeeds;
+  /** Recent metrics, for charts. */
+  readonly history: History;
   /** The time of day, in milliseconds since 1970. */
   now(): number;
 }
 
 /** What a person wants to see: the documents that the commands print with `--json`. */
-export function addViewRoutes(app: Hono<WithCaller>, { log, feeds, now }: ViewSources): void {
+export function addViewRoutes(
+  app: Hono<WithCaller>,
+  { log, feeds, history, now }: ViewSources,
+): void {
   app.get("/api/v1/members", taking("state", "all"), async ({ req, var: { caller } }) => {
     const { state, all } = req.query();
     if (state !== undefined && !LISTED_STATES.some((known) => known === state)) {
@@ -68,6 +75,29 @@ export function addViewRoutes(app: Hono<WithCaller>, { log, feeds, now }: ViewSo
 
   app.get("/api/v1/leases", taking(), async ({ var: { caller } }) => {
     return jsonAnswer(await clusterLeases(caller));
+  });
+
+  app.get("/api/v1/holders", taking(), async ({ var: { caller } }) => {
+    const { answers, silent } = await askMembers(
+      caller,
+      undefined,
+      ({ id: node }, timeoutMs) =>
+        caller.client.call({ service: "muster.holders", node, body: null, timeoutMs }),
+    );
+    const holders = answers.flatMap(({ member, answer }) => {
+      const { own, clients } = answer as { own: number[]; clients: [number, string][] };
+      return [
+        ...own.map((lease) => ({ lease, member, client: null })),
+        ...clients.map(([lease, client]) => ({ lease, member, client })),
+      ];
+    });
+    return jsonAnswer({ holders, silent });
+  });
+
+  app.get("/api/v1/history", taking("queue"), async ({ req, var: { caller } }) => {
+    // The node took the samples with its own rights, so check that the caller has `see`.
+    await caller.client.call({ service: "info", body: null });
+    return jsonAnswer({ points: history.points(req.query("queue")) });
   });
 
   app.get("/api/v1/events", taking("since"), async ({ req, var: { caller } }) => {

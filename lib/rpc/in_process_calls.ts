@@ -241,7 +241,7 @@ export class LocalCall {
   fail(thrown: unknown, isAnswered: boolean): void {
     const { service, follower } = this.#request;
     const error = failureOf(`Service "${service}"`, thrown);
-    this.#incoming.end(this.#clock, error.code);
+    this.#incoming.end(this.#clock, error.code, error.message);
     if (follower === undefined) return this.#outcome.reject(error);
     const { deadline, fate: { isUnstarted } } = this;
     const failure = { error, isUnstarted, isAnswered, sentAt: this.#sentAt, deadline };

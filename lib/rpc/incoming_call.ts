@@ -50,13 +50,13 @@ export class IncomingCall implements CallFate {
    *
    * @param code of what it failed with, if it did.
    */
-  end(clock: Clock, code?: string): void {
+  end(clock: Clock, code?: string, message?: string): void {
     const { counts, cameAt } = this;
     if (counts === undefined) return;
     if (this.#isUnderWay) counts.underWay--;
     else this.#isTimed = counts.isTimed(cameAt);
     if (code === undefined) counts.replied(cameAt);
-    else counts.failed(cameAt, code);
+    else counts.failed(cameAt, code, message);
     if (this.#isTimed) counts.latency.add(clock.now() - cameAt);
     this.counts = undefined;
     this.#isUnderWay = false;
@@ -64,6 +64,6 @@ export class IncomingCall implements CallFate {
 }
 
 /** A call has failed here or was forwarded, and goes on at another member: here it is over. */
-export function endHere(fate: CallFate, clock: Clock, code?: string): void {
-  if (fate instanceof IncomingCall) fate.end(clock, code);
+export function endHere(fate: CallFate, clock: Clock, code?: string, message?: string): void {
+  if (fate instanceof IncomingCall) fate.end(clock, code, message);
 }

@@ -38,3 +38,7 @@ export const ERROR_CODES_COUNTED = 32;
 export const SERVICES_COUNTED = 256;
 /** Characters of replies that wait for congested connections, per node: 256 of the largest. */
 export const WAITING_REPLY_CHARACTERS = 268_435_456;
+/** Recent errors that a member keeps for each service: enough to show a pattern. */
+export const RECENT_ERRORS = 10;
+/** Characters kept of each recent error's message: room for a short stack trace. */
+export const RECENT_ERROR_CHARACTERS = 2_000;

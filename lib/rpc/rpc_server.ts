@@ -241,6 +241,7 @@ export class RpcServer implements MessageHandler {
       return this.#registry.serve(body, context, fate);
     }
     this.#registry.checkClient(context.service);
+    context.remote = connection.link.remote;
     if (connection.peer.rights !== undefined) this.#checkAccess(connection, body, context);
     // Only callers with the right to call get here: a stranger must not make this node trace.
     context.traceparent = this.#traceparentOf(message);
@@ -333,7 +334,7 @@ export class RpcServer implements MessageHandler {
     if (call.isUnstarted) message["started"] = false;
     this.counters.failed++;
     calls.replies.send(message, this.#budget);
-    call.end(this.#clock, error.code);
+    call.end(this.#clock, error.code, error.message);
     this.#answeredAt(calls);
   }
 

@@ -60,8 +60,8 @@ export class ServedCall implements CallContext {
   tracestate: string | undefined;
   principal: string | undefined;
   client: string | undefined;
-  /** Set for a stream: the other end of its connection. */
-  declare remote?: Address;
+  /** Set for a stream, and for a call from a client: the other end of its connection. */
+  remote: Address | undefined;
   /** Set for a job: even when abandoned, the call fails only once its worker has stopped. */
   declare waitsForHandler?: true;
   /**

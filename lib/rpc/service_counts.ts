@@ -1,5 +1,5 @@
 import { LatencyHistogram, type Millis, ROLLING_WINDOW_MS, RollingCounts } from "../core/mod.ts";
-import { ERROR_CODES_COUNTED } from "./limits.ts";
+import { ERROR_CODES_COUNTED, RECENT_ERROR_CHARACTERS, RECENT_ERRORS } from "./limits.ts";
 
 /** Milliseconds between two calls that are timed: a look at the clock costs a tenth of a call. */
 const TIMED_EVERY_MS: Millis = 0.1;
@@ -18,6 +18,8 @@ export class ServiceCounts {
   underWay = 0;
   /** How long calls took, from their coming to their answer. */
   readonly latency: LatencyHistogram = new LatencyHistogram();
+  /** The latest failures, oldest first. */
+  readonly errors: { cameAt: Millis; code: string; message: string }[] = [];
   readonly #failures = new Map<string, number>();
   readonly #recent = new RollingCounts(2);
   /** No call that came before this is timed. */
@@ -42,7 +44,12 @@ export class ServiceCounts {
   }
 
   /** A call that came then failed. */
-  failed(cameAt: Millis, code: string): void {
+  failed(cameAt: Millis, code: string, message = ""): void {
+    if (message.length > RECENT_ERROR_CHARACTERS) {
+      // A slice alone would keep the whole string in memory.
+      message = [...message.slice(0, RECENT_ERROR_CHARACTERS), "…"].join("").toWellFormed();
+    }
+    if (this.errors.push({ cameAt, code, message }) > RECENT_ERRORS) this.errors.shift();
     this.#recent.add(CALLS, cameAt);
     this.#recent.add(FAILURES, cameAt);
     const isKnown = this.#failures.has(code) || this.#failures.size < ERROR_CODES_COUNTED;

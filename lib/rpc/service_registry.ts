@@ -279,6 +279,11 @@ export class ServiceRegistry {
     }
   }
 
+  /** The latest failures of a service, even if it is no longer offered. */
+  errorsOf(service: string): ServiceCounts["errors"] {
+    return this.#counts.get(service)?.errors ?? [];
+  }
+
   /**
    * Checks that others may still call a service, wherever it runs.
    *

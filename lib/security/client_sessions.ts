@@ -6,6 +6,7 @@ import {
   type Rights,
   Signal,
   type Timer,
+  type TokenGrant,
 } from "../core/mod.ts";
 import { errorMessage } from "../wire/mod.ts";
 import type { Cryptography } from "./cryptography.ts";
@@ -134,9 +135,10 @@ export class ClientSessions {
    *
    * @throws {ClusterError} as `begin`.
    */
-  async check(text: string): Promise<void> {
+  async check(text: string): Promise<TokenGrant> {
     const { id = "", secret = "" } = parseToken(text) ?? {};
-    await this.#known(id, secret, "this machine");
+    const known = await this.#known(id, secret, "this machine");
+    return { principal: `client:${id}`, rules: rulesOf(known) };
   }
 
   /** @param host from where it is shown, as people are told. */

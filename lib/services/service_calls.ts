@@ -294,7 +294,7 @@ export class ServiceCalls implements ServiceChooser {
       const { isUnstarted } = fate;
       const { deadline, isAbandoned } = context;
       const failure = { error, isUnstarted, isAnswered: !isAbandoned, sentAt, deadline };
-      endHere(fate, this.#node.ports.clock, error.code);
+      endHere(fate, this.#node.ports.clock, error.code, error.message);
       return follower.failed(requestOf(), failure);
     };
     let result: ReturnType<ServiceHandler>;

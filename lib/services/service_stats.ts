@@ -1,9 +1,12 @@
 import {
   type Clock,
+  ClusterError,
+  isJsonObject,
   type Json,
   LatencyHistogram,
   type Metric,
   type Millis,
+  OPERATE_NEEDS,
   SEE_NEEDS,
 } from "../core/mod.ts";
 import type { Part, SystemServices } from "../part/mod.ts";
@@ -32,6 +35,12 @@ export class ServiceStats implements Part {
       from: "anyone",
       needs: () => SEE_NEEDS,
       serve: () => this.stats() as unknown as Json,
+    },
+    // Like logs, error messages may contain anything.
+    "muster.errors": {
+      from: "anyone",
+      needs: () => OPERATE_NEEDS,
+      serve: (body) => this.#errors(body),
     },
   };
   readonly #clock: Clock;
@@ -65,6 +74,17 @@ export class ServiceStats implements Part {
       };
     });
     return { served, called: this.#calls.stats() };
+  }
+
+  #errors(body: Json): Json {
+    const service = isJsonObject(body) ? body["service"] : undefined;
+    if (typeof service !== "string") {
+      throw new ClusterError("BAD_REQUEST", '"muster.errors" needs a string "service"');
+    }
+    const offset = this.#clock.wallTime() - this.#clock.now();
+    const errors = this.#registry.errorsOf(service)
+      .map(({ cameAt, ...error }) => ({ at: Math.round(cameAt + offset), ...error }));
+    return { errors };
   }
 
   /** The same as metrics. */

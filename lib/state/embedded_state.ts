@@ -38,6 +38,7 @@ import {
   type TableKind,
   TableRegistry,
 } from "./store/mod.ts";
+import { LeaseHolders } from "./lease_holders.ts";
 
 /**
  * The shared state that the members keep themselves. It puts together this node's copy, the way to
@@ -106,7 +107,9 @@ export class EmbeddedState implements SharedState {
     });
     this.#path = rpc;
     rpc.onDetour?.subscribe(() => engine.leaderChanged());
+    const holders = new LeaseHolders(this.leases);
     this.services = {
+      ...holders.services,
       [STATE_SERVICE]: {
         from: "member",
         needs: (body) => needsOf(parseStateRequest(body, STATE_SERVICE)),
@@ -120,7 +123,7 @@ export class EmbeddedState implements SharedState {
       [KEY_VALUE_SERVICE]: {
         from: "anyone",
         needs: (body) => needsOf(parseStateRequest(body, KEY_VALUE_SERVICE)),
-        serve: tellingLeader(servedBy(this.#asked), () => {
+        serve: tellingLeader(servedBy(this.#asked, holders), () => {
           const { leader } = consensus;
           return leader === undefined || leader === id ? undefined : addressOf(leader);
         }),

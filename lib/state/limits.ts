@@ -36,3 +36,5 @@ export const DIRECT_HEAD_START_MS = 250;
 export const RELAY_REVIEW_MS = 5_000;
 /** Relays that are probed at once: all other voters of the largest set. */
 export const RELAYS_PROBED = 4;
+/** Leases whose holder a member can name: so many, and as many of its own, fit one reply. */
+export const LEASE_HOLDERS_KEPT = 4_096;

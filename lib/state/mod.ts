@@ -36,7 +36,7 @@
  * | a further table, and services of the leader, for the part that brings them | `part_table.ts`, `leader_calls.ts` |
  * | keys that every member has a copy of | `key_mirror.ts` |
  * | what a program may ask, and which keys it is shown | `access_needs.ts`                          |
- * | who holds which lock, and which leases live      | `lock_report.ts`                            |
+ * | who holds which lock, and which leases live      | `lock_report.ts`, `lease_holders.ts`                            |
  * | all of it, as a part of a node, whoever keeps it  | `shared_state.ts`                           |
  * | the same where the members keep it themselves     | `embedded_state.ts`                         |
  * | what programs ask, recorded where the node traces | `traced_engine.ts`                          |
@@ -67,3 +67,4 @@ export {
 export { embeddedEngine } from "./embedded_state.ts";
 export { MasterLog } from "./master_log.ts";
 export { EPOCH_TABLE, ROLE_ACTIONS_GATE, type TableKind } from "./store/mod.ts";
+export * from "./lease_holders.ts";

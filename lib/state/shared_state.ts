@@ -21,6 +21,7 @@ import type { Leadership, VoterNames } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { ProfileName } from "../membership/swim/mod.ts";
 import type { EngineIdentity, PeerPool } from "../transport/mod.ts";
+import type { LeaseHolders } from "./lease_holders.ts";
 
 /** The state that the members share, as one part of a node, whoever keeps it. */
 export interface SharedState extends Part {
@@ -51,7 +52,7 @@ export interface SharedState extends Part {
 }
 
 /** The service `muster.kv`: answers the requests of clients from an engine. */
-export function servedBy(engine: StateEngine): SystemService["serve"] {
+export function servedBy(engine: StateEngine, holders?: LeaseHolders): SystemService["serve"] {
   const watches = new Map<string, number>();
   /** Programs with one token have a part of all watches, however many links they open. */
   const watching = async (principal: string, answer: () => Promise<unknown>) => {
@@ -73,6 +74,7 @@ export function servedBy(engine: StateEngine): SystemService["serve"] {
     const { deadline, principal, traceparent } = context;
     const timeoutMs = Math.max(1, deadline - engine.clock.now());
     const asked = parseStateRequest(body, KEY_VALUE_SERVICE);
+    holders?.record(asked, context);
     const request = principal === undefined ? asked : requestOf(principal, asked);
     // All else ends with its deadline: no signal is made for it.
     const signal = asked.op === "watch" ? context.signal : undefined;

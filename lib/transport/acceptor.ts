@@ -9,6 +9,7 @@ import {
   type Rights,
   Signal,
   type Timer,
+  type TokenGrant,
 } from "../core/mod.ts";
 import { errorMessage } from "../wire/mod.ts";
 import { type Hello, judgeHello, parseHello, welcomeMessage } from "./handshake.ts";
@@ -63,7 +64,7 @@ export class Acceptor {
    * Checks the whole text of a token that a program of this machine was given: it rejects with why
    * a link that shows it would be refused. Set with `authenticate`.
    */
-  checkToken: ((text: string) => Promise<void>) | undefined;
+  checkToken: ((text: string) => Promise<TokenGrant>) | undefined;
   /**
    * A member of this cluster reached this node at that address; `undefined` when it did not say
    * which address it dialled, as members of older versions do not.

@@ -76,6 +76,8 @@ export type NodeEvent =
   | { event: "leaving"; reason: string; calls: number; withinMs: Millis }
   /** Its status page can be opened. */
   | { event: "page"; url: string }
+  /** An operator changed something over HTTP. `principal` is `null` in an unsecured cluster. */
+  | { event: "action"; principal: string | null; request: string; status: number }
   /** The node is no longer a member. */
   | { event: "stopped"; reason: string };
 

@@ -70,6 +70,7 @@ const SAMPLES: {
     ),
     { event: "line", program: "greet", worker: 1, text: "a bare line" },
   ],
+  "action": [{ event: "action", principal: null, request: "POST /", status: 200 }],
   "page": [{ event: "page", url: "http://127.0.0.1:8080/" }],
   "leaving": [{ event: "leaving", reason: "SIGTERM", calls: 2, withinMs: 9_000 }],
   "stopped": [{ event: "stopped", reason: "SIGTERM" }],

@@ -177,6 +177,7 @@ const LEVELS: {
   "line": ({ level }) => isLevel(level) ? level : "info",
   "leaving": () => "info",
   "page": () => "info",
+  "action": () => "info",
   "stopped": () => "info",
 };
 

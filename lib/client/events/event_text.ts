@@ -113,6 +113,11 @@ export function describeEvent(event: JsonObject, names: MemberNames): EventText 
       const cluster = shortId(shown(event["cluster"]));
       return { text: `${shown(event["name"])} ${did} cluster ${cluster}`, tone: "good" };
     }
+    case "action": {
+      const who = shown(event["principal"] ?? "anonymous");
+      const text = `${who}: ${shown(event["request"])} (${Number(event["status"])})`;
+      return { text, tone: undefined };
+    }
     case "page":
       return { text: `status page: ${shown(event["url"])}`, tone: undefined };
     case "stopped":

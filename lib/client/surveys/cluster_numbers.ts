@@ -102,6 +102,11 @@ export class ClusterNumbers {
     this.#clock = clock;
   }
 
+  /** The raw metrics of a member at the last look. */
+  samplesOf(member: NodeId): readonly MetricSample[] {
+    return this.#before.get(member)?.metrics.samples ?? [];
+  }
+
   /**
    * Asks the members now: all that live, so many at once.
    *

@@ -30,6 +30,11 @@ export class HeldLeases {
     this.#turns = new SharedTurns(engine.clock);
   }
 
+  /** The ids of the leases that are held. */
+  get ids(): number[] {
+    return Array.from(this.#held, ({ id }) => id);
+  }
+
   /** See `Node.lease`. */
   async lease(ttlMs: Millis = LEASE_TTL_MS, signal?: AbortSignal): Promise<Lease> {
     const grant = (until: AbortSignal) => HeldLease.grant(this.#engine, ttlMs, until, this.#forget);

@@ -1,0 +1,106 @@
+import { ClusterNumbers, type SurveyAccess } from "../client/surveys/mod.ts";
+import type { Clock, Millis, Timer } from "../core/mod.ts";
+import type { MetricSample } from "../wire/mod.ts";
+import { HISTORY_MEMBER_MS, HISTORY_MS, HISTORY_QUEUES, HISTORY_STEP_MS } from "./limits.ts";
+
+/** The values of some series at `time`, in milliseconds since 1970; `null` where unknown. */
+export type HistoryPoint = { time: Millis } & Record<string, number | null>;
+
+/** A queue's jobs by state, and its event counters. */
+type QueueCounts = Record<string, number>;
+
+interface Sample {
+  readonly takenAt: Millis;
+  readonly cluster: Record<string, number | null>;
+  readonly queues: ReadonlyMap<string, QueueCounts>;
+}
+
+/** Samples the cluster's metrics even while nobody watches, so that charts open with a past. */
+export class History {
+  readonly #clock: Clock;
+  readonly #access: SurveyAccess;
+  readonly #numbers: ClusterNumbers;
+  #samples: Sample[] = [];
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  /** @param access asks the members with this node's own rights. */
+  constructor(clock: Clock, access: SurveyAccess) {
+    this.#clock = clock;
+    this.#access = access;
+    this.#numbers = new ClusterNumbers(clock);
+  }
+
+  /** Starts sampling. */
+  start(): void {
+    if (this.#timer === undefined) this.#schedule(0);
+  }
+
+  /** Stops sampling for good. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** The history of the cluster, or of one queue, oldest first. */
+  points(queue?: string): HistoryPoint[] {
+    // Monotonic times keep the order when the wall clock is set.
+    const offset = this.#clock.wallTime() - this.#clock.now();
+    return this.#samples.map((sample, index) => ({
+      time: Math.round(sample.takenAt + offset),
+      ...queue === undefined
+        ? sample.cluster
+        : queueValues(queue, sample, this.#samples[index - 1]),
+    }));
+  }
+
+  #schedule(delayMs: Millis): void {
+    if (!this.#isStopped) this.#timer = this.#clock.setTimer(delayMs, () => void this.#sample());
+  }
+
+  async #sample(): Promise<void> {
+    const view = await this.#numbers.look(this.#access).catch(() => undefined);
+    if (view !== undefined) {
+      const takenAt = this.#clock.now();
+      const { callsPerSecond, failuresPerSecond, p50Ms, p99Ms, commitMs } = view.totals;
+      this.#samples = this.#samples.filter((old) => old.takenAt >= takenAt - HISTORY_MS);
+      this.#samples.push({
+        takenAt,
+        cluster: { callsPerSecond, failuresPerSecond, p50Ms, p99Ms, commitMs },
+        queues: queuesIn(view.master === null ? [] : this.#numbers.samplesOf(view.master)),
+      });
+    }
+    this.#schedule(Math.max(HISTORY_STEP_MS, (view?.health.alive ?? 0) * HISTORY_MEMBER_MS));
+  }
+}
+
+function queuesIn(samples: readonly MetricSample[]): Map<string, QueueCounts> {
+  const queues = new Map<string, QueueCounts>();
+  for (const { name, value, labels: { queue = "", state, event } } of samples) {
+    if (name !== "muster_queue_jobs" && name !== "muster_queue_events_total") continue;
+    if (!queues.has(queue) && queues.size < HISTORY_QUEUES) queues.set(queue, {});
+    const counts = queues.get(queue);
+    if (counts !== undefined) counts[state ?? event ?? ""] = Number(value);
+  }
+  return queues;
+}
+
+function queueValues(queue: string, sample: Sample, previous?: Sample): Sample["cluster"] {
+  const counts = sample.queues.get(queue) ?? {};
+  const rate = (event: string): number | null => {
+    const increase = (counts[event] ?? NaN) - (previous?.queues.get(queue)?.[event] ?? NaN);
+    // A counter falls when its queue is deleted and created again.
+    return previous && increase >= 0
+      ? increase * 1_000 / (sample.takenAt - previous.takenAt)
+      : null;
+  };
+  const { ready = null, delayed = null, dead = null } = counts;
+  return {
+    ready,
+    delayed,
+    dead,
+    putPerSecond: rate("put"),
+    donePerSecond: rate("done"),
+    failuresPerSecond: rate("failures"),
+  };
+}
