@@ -37,7 +37,7 @@
  * | logs, recent errors, reload and scale                   | `program_routes.ts`             |
  * | the log of operator actions                             | `action_log.ts`                 |
  * | the last 15 minutes of metrics                          | `history.ts`                    |
- * | the console                                             | `page/`, `page_files.ts`        |
+ * | the console                                             | `page/`, `page_files.ts`, `page_assets.ts` |
  * | bounds                                                  | `limits.ts`                     |
  *
  * @module

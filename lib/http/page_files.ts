@@ -1,24 +1,14 @@
 import { html } from "npm:hono@5.0.3/html";
-import uplotStyle from "npm:uplot@1.6.32/dist/uPlot.min.css" with { type: "text" };
-import uplot from "npm:uplot@1.6.32/dist/uPlot.iife.min.js" with { type: "text" };
 import type { MembersDocument } from "../client/surveys/mod.ts";
 import type { MemberView } from "../wire/mod.ts";
 import { answer } from "./answers.ts";
-import icon from "./page/icon.svg" with { type: "text" };
-import style from "./page/page.css" with { type: "text" };
 import page from "./page/page.html" with { type: "text" };
-import script from "./page/page.js" with { type: "text" };
+import { ASSETS } from "./page_assets.ts";
 
-const JAVASCRIPT = "text/javascript; charset=utf-8";
-const CSS = "text/css; charset=utf-8";
-
-/** The files of the status page, as they are: there is no build step. */
-const FILES: Readonly<Record<string, readonly [type: string, text: string]>> = {
-  "/assets/icon.svg": ["image/svg+xml", icon],
-  "/assets/page.css": [CSS, style],
-  "/assets/page.js": [JAVASCRIPT, script],
-  "/assets/uplot.css": [CSS, uplotStyle],
-  "/assets/uplot.js": [JAVASCRIPT, uplot],
+const MEDIA_TYPES: Readonly<Record<string, string>> = {
+  css: "text/css; charset=utf-8",
+  js: "text/javascript; charset=utf-8",
+  svg: "image/svg+xml",
 };
 
 /**
@@ -54,8 +44,8 @@ function isShown({ state, role, superseded, removed }: MemberView): boolean {
 
 /** A file of the page. */
 export function pageFile(path: string): Response {
-  const file = Object.hasOwn(FILES, path) ? FILES[path] : undefined;
+  const name = path.slice("/assets/".length);
+  const file = Object.hasOwn(ASSETS, name) ? ASSETS[name] : undefined;
   if (file === undefined) return answer("There is no such file\n", "text/plain", 404);
-  const [type, text] = file;
-  return answer(text, type);
+  return answer(file, MEDIA_TYPES[name.slice(name.lastIndexOf(".") + 1)] ?? "text/plain");
 }

@@ -1,0 +1,112 @@
+// Requests to the node. URLs are relative, so that a proxy can serve the console under any path.
+import { useEffect, useState } from "./libraries.js";
+import { store } from "./store.js";
+
+/** Milliseconds between reloads of a view's data. */
+const POLL_MS = 2_000;
+
+/** Where the token is stored. One origin may proxy several clusters, each under its own path. */
+export const TOKEN_KEY = `token ${location.pathname}`;
+
+/** An error from the node. Its code is empty if the node did not answer. */
+export class ApiError extends Error {
+  /** @param {{ code?: string, message?: string }} error */
+  constructor({ code = "", message = "The node does not answer" } = {}, status = 0) {
+    super(message);
+    this.code = code;
+    this.status = status;
+  }
+
+  /** @param {unknown} thrown */
+  static from(thrown) {
+    return thrown instanceof ApiError ? thrown : new ApiError();
+  }
+}
+
+/**
+ * A template tag that percent-encodes its values.
+ *
+ * @param {TemplateStringsArray} parts
+ * @param {(string | number)[]} values
+ */
+export function url(parts, ...values) {
+  return String.raw(parts, ...values.map((value) => encodeURIComponent(`${value}`.toWellFormed())));
+}
+
+/**
+ * @param {string} path
+ * @param {RequestInit} [options]
+ * @throws {ApiError} unless the status is 2xx.
+ */
+export async function request(path, options = {}) {
+  const token = sessionStorage.getItem(TOKEN_KEY);
+  const headers = new Headers(options.headers);
+  headers.set("Content-Type", "application/json");
+  if (token) headers.set("Authorization", `Bearer ${token}`);
+  const response = await fetch(`api/v1/${path}`, { ...options, headers });
+  if (response.ok) return response;
+  throw new ApiError(await response.json().catch(() => ({})), response.status);
+}
+
+/**
+ * @param {string} path
+ * @param {object} [body]
+ */
+export async function post(path, body = {}) {
+  return await (await request(path, { method: "POST", body: JSON.stringify(body) })).json();
+}
+
+/**
+ * Yields the records of a streaming response, in batches as they arrive.
+ *
+ * @param {Response} response
+ * @param {string} separator
+ */
+export async function* recordsOf({ body }, separator) {
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let read = await reader?.read(); read && !read.done; read = await reader?.read()) {
+    const records = (rest + read.value).split(separator);
+    rest = records.pop() ?? "";
+    yield records;
+  }
+}
+
+/**
+ * @template T
+ * @typedef {{ data?: T, error?: ApiError }} Query
+ */
+
+/**
+ * Loads a document, and keeps it fresh while the tab is visible.
+ *
+ * @template T
+ * @param {string | false} path `false` loads nothing.
+ * @param {object} [message] Makes the request a POST with this body.
+ * @returns {Query<T>}
+ */
+export function useQuery(path, message) {
+  const body = JSON.stringify(message);
+  const key = `${path} ${body}`;
+  const [state, setState] = useState(/** @type {Query<T> & { key?: string }} */ ({}));
+  useEffect(() => {
+    if (path === false || document.hidden) return undefined;
+    const stop = new AbortController();
+    const { signal } = stop;
+    const load = async () => {
+      try {
+        const response = await request(path, { signal, ...message && { method: "POST", body } });
+        setState({ key, data: await response.json() });
+      } catch (thrown) {
+        if (signal.aborted) return;
+        const error = ApiError.from(thrown);
+        const isGone = error.status === 403 || error.status === 404;
+        setState((old) => ({ ...old.key === key && !isGone && old, key, error }));
+      }
+      setTimeout(load, POLL_MS);
+    };
+    void load();
+    return () => stop.abort();
+  }, [key, store.changes, document.hidden]);
+  return state.key === key ? state : {};
+}

@@ -1,0 +1,121 @@
+// A time series chart of the node's history.
+import { box, card } from "./components.js";
+import { number } from "./format.js";
+import { h, uPlot, useLayoutEffect, useRef, useState } from "./libraries.js";
+
+/** @import { Value } from "./format.js" */
+
+/**
+ * @typedef {{ points: import("../history.ts").HistoryPoint[] }} History
+ * @typedef {[label: string, field: string, tone: string][]} Series
+ * @typedef {(value: Value) => string} Format
+ */
+
+const HEIGHT = 150;
+/** Seconds that a chart spans at least, on a node that has just started. */
+const MIN_SPAN = 60;
+const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+
+/**
+ * @param {{ title: string, history: History | undefined, series: Series, format?: Format }} props
+ */
+export function Chart({ title, history, series, format = number }) {
+  const points = history?.points ?? [];
+  const ref = useRef(/** @type {HTMLDivElement | null} */ (null));
+  const plot = useRef(/** @type {uPlot | null} */ (null));
+  const [hovered, setHovered] = useState(-1);
+  const { theme } = document.documentElement.dataset;
+  useLayoutEffect(() => {
+    const element = /** @type {HTMLElement} */ (ref.current);
+    const chart = plot.current = new uPlot(optionsFor(element, series, setHovered), [], element);
+    const observer = new ResizeObserver(() =>
+      chart.setSize({ width: element.clientWidth, height: HEIGHT })
+    );
+    observer.observe(element);
+    return () => {
+      observer.disconnect();
+      chart.destroy();
+    };
+  }, [theme]);
+  useLayoutEffect(() => {
+    const values = series.map(([, field]) => points.map((point) => point[field] ?? null));
+    plot.current?.setData([points.map(({ time }) => time / 1_000), ...values]);
+  }, [theme, history]);
+  const legend = series.map(([label, field, tone]) =>
+    h(
+      "span",
+      { class: `dot ${tone}` },
+      `${label} `,
+      h("b", null, format(points.at(hovered)?.[field])),
+    )
+  );
+  return card(
+    title,
+    null,
+    box("legend", legend),
+    h("div", { ref, class: "plot", "aria-hidden": true }),
+  );
+}
+
+/**
+ * @param {HTMLElement} element
+ * @param {Series} series
+ * @param {(index: number) => void} onHover
+ * @returns {uPlot.Options}
+ */
+function optionsFor(element, series, onHover) {
+  // A canvas cannot read CSS variables.
+  const color = (/** @type {string} */ name) => {
+    element.style.color = `var(--${name})`;
+    return getComputedStyle(element).color;
+  };
+  const font = `11px ${getComputedStyle(element).fontFamily}`;
+  const axis = { font, stroke: color("neutral"), ticks: { show: false } };
+  return {
+    width: element.clientWidth,
+    height: HEIGHT,
+    padding: [10, 20, 0, 0],
+    legend: { show: false },
+    cursor: { y: false, drag: { x: false } },
+    hooks: { setCursor: [({ cursor }) => onHover(cursor.idx ?? -1)] },
+    scales: {
+      x: {
+        range: ({ data: [times = []] }) => {
+          const last = times.at(-1) ?? Date.now() / 1_000;
+          return [Math.min(times[0] ?? last, last - MIN_SPAN), last];
+        },
+      },
+      y: { range: (_, _min, max) => [0, max * 1.15 || 1] },
+    },
+    axes: [
+      { ...axis, size: 28, incrs: [60, 120, 300, 600], grid: { show: false }, values: "{HH}:{mm}" },
+      {
+        ...axis,
+        size: 46,
+        space: 24,
+        grid: { stroke: color("line"), width: 1 },
+        values: (_, ticks) => ticks.map((tick) => COMPACT.format(tick)),
+      },
+    ],
+    series: [
+      {},
+      ...series.map(([, , tone]) => ({
+        stroke: color(tone),
+        fill: color(tone).replace(")", ", 0.08)"),
+        width: 1.5,
+        points: { show: false, size: 4, filter: isolatedPoints },
+      })),
+    ],
+  };
+}
+
+/**
+ * The points that no line would show, because both neighbours are missing.
+ *
+ * @param {uPlot} chart
+ * @param {number} series
+ */
+function isolatedPoints({ data }, series) {
+  const has = Array.from(data[series] ?? [], (value) => value !== null);
+  return has.flatMap((isSet, index) => isSet && !has[index - 1] && !has[index + 1] ? [index] : []);
+}

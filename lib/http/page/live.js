@@ -1,0 +1,91 @@
+// Feeds the store from the node's event stream. EventSource is no option: it cannot send a token.
+import { ApiError, recordsOf, request, TOKEN_KEY } from "./api.js";
+import { timestamp } from "./format.js";
+import { store, update } from "./store.js";
+
+/** Events that the page keeps. */
+const EVENTS = 300;
+/** Milliseconds of silence after which the stream is replaced. A hung member causes 3,000. */
+const SILENCE_MS = 5_000;
+/** Milliseconds before reconnecting. */
+const RETRY_MS = 500;
+/**
+ * Milliseconds between the updates of a hidden tab. It disconnects in between, because a browser
+ * allows only six connections to one origin for all tabs.
+ */
+const HIDDEN_MS = 10_000;
+
+/** The connection to the node, for as long as the page is open. */
+export class LiveConnection {
+  #stream = new AbortController();
+  #lastId = "";
+  #version = "";
+  #heardAt = 0;
+  #connectedAt = 0;
+
+  /** Connects, reconnects, and asks for a token when the node wants one. */
+  async run() {
+    setInterval(() => {
+      if (Date.now() - Math.max(this.#heardAt, this.#connectedAt) > SILENCE_MS) {
+        this.#stream.abort();
+      }
+    }, 1_000);
+    while (true) {
+      const { status, code, message } = ApiError.from(await this.#read().catch((error) => error));
+      this.#stream.abort();
+      if (status === 401 || status === 403 || code.startsWith("TOKEN_")) {
+        const error = sessionStorage.getItem(TOKEN_KEY) || status === 403 ? message : "";
+        await new Promise((resolve) => update({ login: { error, retry: () => resolve(null) } }));
+        continue;
+      }
+      const isHidden = this.#stream.signal.reason === "hidden";
+      const since = this.#heardAt === 0 ? "" : `: showing data from ${timestamp(this.#heardAt)}`;
+      if (!isHidden) update({ outage: message + since });
+      await new Promise((resolve) => {
+        setTimeout(resolve, isHidden ? HIDDEN_MS : RETRY_MS);
+        document.onvisibilitychange = resolve;
+      });
+    }
+  }
+
+  async #read() {
+    const { signal } = this.#stream = new AbortController();
+    this.#connectedAt = Date.now();
+    const response = await request(`stream?since=${this.#lastId}`, { signal });
+    const version = response.headers.get("muster-version") ?? "";
+    // An upgraded node serves a different console.
+    if (version !== (this.#version ||= version)) location.reload();
+    const session = await (await request("session", { signal })).json();
+    for await (const records of recordsOf(response, "\n\n")) {
+      this.#heardAt = Date.now();
+      for (const record of records) this.#apply(record);
+      update({ session, login: null, outage: "" });
+    }
+  }
+
+  /** @param {string} record */
+  #apply(record) {
+    // A regular expression would also end a line at U+2028, which JSON does not escape.
+    const field = (/** @type {string} */ name) =>
+      record.split("\n").find((line) => line.startsWith(`${name}: `))?.slice(name.length + 2);
+    const id = this.#lastId = field("id") ?? this.#lastId;
+    const data = JSON.parse(field("data") ?? "{}");
+    switch (field("event")) {
+      case "members":
+        store.cluster = data;
+        store.health = data.health;
+        store.clockOffsetMs = Date.parse(data.time) - Date.now();
+        break;
+      case "numbers":
+        store.numbers = data;
+        store.health = data.health;
+        if (document.hidden) this.#stream.abort("hidden");
+        break;
+      case "event":
+        store.events = [{ ...data, id }, ...store.events].slice(0, EVENTS);
+        break;
+      case "error":
+        throw new ApiError(data);
+    }
+  }
+}

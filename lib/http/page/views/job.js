@@ -1,0 +1,65 @@
+import { url, useQuery } from "../api.js";
+import { badge, box, card, facts, json, link, loaded, view, when } from "../components.js";
+import { cli } from "../format.js";
+import { h } from "../libraries.js";
+import { jobActions } from "../queue_actions.js";
+
+/** @import { Query } from "../api.js" */
+/** @import { JobInfo } from "../../../queues/protocol/mod.ts" */
+
+const REASONS = {
+  failures: "All attempts failed",
+  crashes: "It crashed its workers",
+  losses: "Its consumers vanished",
+  rejected: "Its handler rejected it",
+  expired: "Its TTL expired",
+};
+
+/** @param {{ queue: string, id: string }} props */
+export function Job({ queue, id }) {
+  /** @type {Query<JobInfo>} */
+  const query = useQuery(url`queues/${queue}/jobs/${id}`);
+  return view(
+    {
+      title: id,
+      parents: [link("queues", "Queues"), link(url`queues/${queue}`, queue)],
+      status: query.data && badge(query.data.state),
+      actions: query.data && jobActions(queue, query.data),
+    },
+    loaded(query, (job) => {
+      const values = {
+        Body: job.body,
+        Progress: job.progress,
+        Checkpoint: job.checkpoint,
+        Result: job.result,
+      };
+      const cards = Object.entries(values).filter(([, value]) => value !== undefined).map((
+        [title, value],
+      ) => card(title, null, json(value)));
+      return [
+        job.error && card("Last error", null, h("pre", { class: "bad", tabIndex: 0 }, job.error)),
+        cards.length > 0 && box("columns", cards),
+        card(
+          "Details",
+          cli("queue", "job", queue, id),
+          facts({
+            "Dead because": job.reason && REASONS[job.reason],
+            "Enqueued": when(job.createdAt),
+            [job.state === "ready" || job.state === "delayed" ? "Due" : "State changed"]: when(
+              job.at,
+            ),
+            "Priority": job.priority,
+            "Failures": job.failures,
+            "Worker crashes": job.crashes,
+            "Expired leases": job.losses,
+            "Ordering key": job.key,
+            "Deduplication ID": job.dedupId,
+            "Enqueued by": job.principal,
+            "Schedule": job.schedule && link("schedules", job.schedule.name),
+            "Trace ID": job.traceparent?.split("-")[1],
+          }),
+        ),
+      ];
+    }),
+  );
+}

@@ -1,0 +1,170 @@
+import { url, useQuery } from "../api.js";
+import { Chart } from "../chart.js";
+import {
+  badge,
+  box,
+  card,
+  facts,
+  form,
+  link,
+  loaded,
+  pager,
+  preview,
+  table,
+  view,
+  when,
+} from "../components.js";
+import { bytes, cli, duration, number } from "../format.js";
+import { h, useState } from "../libraries.js";
+import { bulkActions, jobActions, pauseButton } from "../queue_actions.js";
+import { may } from "../store.js";
+import { queueBadge } from "./queues.js";
+
+/** @import { Query } from "../api.js" */
+/** @import { JobPage, QueueInfo } from "../../../queues/protocol/mod.ts" */
+/** @import { History } from "../chart.js" */
+
+const PAGE_JOBS = 25;
+const STATES = /** @type {const} */ (["ready", "delayed", "running", "dead", "done"]);
+const TIME_TITLES = {
+  ready: "Due",
+  delayed: "Due",
+  running: "Started",
+  dead: "Failed",
+  done: "Finished",
+};
+
+/** @param {{ name: string, tab: string | undefined }} props */
+export function Queue({ name, tab }) {
+  /** @type {Query<QueueInfo>} */
+  const query = useQuery(url`queues/${name}`);
+  /** @type {Query<History>} */
+  const { data: history } = useQuery(url`history?queue=${name}`);
+  const state = STATES.find((each) => each === tab) ?? "ready";
+  const finder = may("consume", name) && form(
+    (id) => location.hash = url`queues/${name}/jobs/${id}`,
+    h("input", {
+      name: "value",
+      required: true,
+      placeholder: "Go to job ID",
+      "aria-label": "Go to job ID",
+    }),
+  );
+  return view(
+    {
+      title: name,
+      parents: [link("queues", "Queues")],
+      status: query.data && queueBadge(query.data),
+      actions: query.data && [finder, pauseButton("queue", query.data)],
+    },
+    loaded(query, (queue) => [
+      queue.problem && box("notice bad", queue.problem),
+      box(
+        "columns",
+        h(Chart, {
+          title: "Depth",
+          history,
+          series: [["Ready", "ready", "accent"], ["Delayed", "delayed", "doubtful"], [
+            "Dead",
+            "dead",
+            "bad",
+          ]],
+        }),
+        h(Chart, {
+          title: "Throughput (jobs per second)",
+          history,
+          series: [["Enqueued", "putPerSecond", "accent"], ["Done", "donePerSecond", "good"], [
+            "Failed",
+            "failuresPerSecond",
+            "bad",
+          ]],
+        }),
+      ),
+      card(
+        "Jobs",
+        bulkActions(name, state, queue.counts[state]),
+        tabs(queue, state),
+        may("consume", name)
+          ? h(Jobs, { key: state, name, state })
+          : box("empty", `Viewing jobs needs the right consume:${name}`),
+      ),
+      card("Details", cli("queue", "show", name), details(queue)),
+    ]),
+  );
+}
+
+/**
+ * @param {QueueInfo} queue
+ * @param {string} current
+ */
+function tabs({ name, counts }, current) {
+  return box(
+    "tabs",
+    STATES.map((state) => {
+      const tone = state === "dead" && counts.dead > 0 ? "bad" : "neutral";
+      const count = h("span", { class: `badge ${tone}` }, number(counts[state]));
+      return h(
+        "a",
+        { href: url`#queues/${name}/${state}`, "aria-current": state === current },
+        `${state} `,
+        count,
+      );
+    }),
+  );
+}
+
+/** @param {{ name: string, state: typeof STATES[number] }} props */
+function Jobs({ name, state }) {
+  const [cursors, setCursors] = useState(/** @type {string[]} */ ([]));
+  const after = cursors.at(-1);
+  /** @type {Query<JobPage>} */
+  const page = useQuery(
+    url`queues/${name}/jobs?state=${state}&limit=${PAGE_JOBS}` +
+      (after ? url`&after=${after}` : ""),
+  );
+  return [
+    loaded(page, ({ jobs }) =>
+      table(
+        jobs,
+        [
+          ["ID", ({ id }) => link(url`queues/${name}/jobs/${id}`, id)],
+          state === "done"
+            ? ["Result", (job) =>
+              job.state === "done" ? preview(job.result) : badge(job.state), "fill"]
+            : [
+              "Body",
+              (
+                { body, error },
+              ) => [preview(body), error && h("span", { class: "preview bad" }, error)],
+              "fill",
+            ],
+          ["Failed attempts", (job) =>
+            job.failures + job.crashes + job.losses, "number wide"],
+          [TIME_TITLES[state], ({ at }) =>
+            when(at), "wide"],
+          ["", (job) => box("actions", jobActions(name, job)), "wide"],
+        ],
+        after ? "No more jobs" : `No ${state} jobs`,
+        ({ id }) => id,
+      )),
+    pager(cursors, page.data?.next, setCursors),
+  ];
+}
+
+/** @param {QueueInfo} queue */
+function details({ options, ...queue }) {
+  const { rate, to } = options;
+  return facts({
+    "Consumers": queue.consumers,
+    "Service": to === null ? undefined : link(url`services/${to}`, to),
+    "Longest wait": duration(queue.oldestAgeMs || null),
+    "Size": `${bytes(queue.bytes)} of ${bytes(options.maxBytes)}`,
+    "Storage": queue.durable ? "On disk" : "In memory only",
+    "Attempts": options.attempts,
+    "Backoff": `${duration(options.backoffMs)} to ${duration(options.maxBackoffMs)}`,
+    "Run timeout": duration(options.runTimeoutMs),
+    "Concurrency limit": options.concurrency,
+    "Rate limit": rate && `${number(rate.limit)} per ${duration(rate.perMs)}`,
+    "Results kept for": duration(options.keepResultsMs),
+  });
+}

@@ -1,0 +1,79 @@
+import { actionButton } from "../actions.js";
+import { post, url, useQuery } from "../api.js";
+import { badge, box, card, hint, link, loaded, table, view, when } from "../components.js";
+import { cli, duration, number, timestamp } from "../format.js";
+import { h } from "../libraries.js";
+import { pauseButton } from "../queue_actions.js";
+import { may } from "../store.js";
+
+/** @import { Query } from "../api.js" */
+/** @import { ScheduleInfo } from "../../../queues/protocol/mod.ts" */
+
+/** All schedules, with their next and last runs. */
+export function Schedules() {
+  /** @type {Query<{ schedules: ScheduleInfo[] }>} */
+  const list = useQuery("schedules");
+  const none = hint(
+    "No schedules yet",
+    "muster schedule set nightly --cron '0 3 * * *' --queue reports",
+  );
+  return view(
+    { title: "Schedules" },
+    card(
+      "All schedules",
+      cli("schedule", "list"),
+      loaded(list, ({ schedules }) =>
+        table(
+          schedules,
+          [
+            ["Name", ({ name, cron, timeZone = "UTC", everyMs }) =>
+              captioned(
+                h("b", null, name),
+                cron ? `${cron} (${timeZone})` : `every ${duration(everyMs)}`,
+              )],
+            ["Queue", ({ queue }) => link(url`queues/${queue}`, queue), "wide"],
+            [
+              "Next run",
+              ({ paused, next }) =>
+                paused ? badge("paused") : next && captioned(when(next), timestamp(next)),
+            ],
+            [
+              "Last run",
+              ({ queue, lastRun }) =>
+                lastRun && link(url`queues/${queue}/jobs/${lastRun.id}`, when(lastRun.at)),
+              "wide",
+            ],
+            ["Runs", ({ runs }) => number(runs), "number wide"],
+            [
+              "Missed",
+              ({ misses, lastMiss }) => captioned(number(misses), lastMiss?.reason),
+              "fill wide",
+            ],
+            [
+              "",
+              (schedule) => box("actions", runButton(schedule), pauseButton("schedule", schedule)),
+            ],
+          ],
+          none,
+          ({ name }) => name,
+        )),
+    ),
+  );
+}
+
+/**
+ * @param {import("../libraries.js").Content} content
+ * @param {string | undefined} caption
+ */
+function captioned(content, caption) {
+  return [box("", content), h("small", null, caption)];
+}
+
+/** @param {ScheduleInfo} schedule */
+function runButton({ name }) {
+  return may("operate") && actionButton({
+    label: "Run now",
+    command: () => cli("schedule", "run", name),
+    run: async () => `Enqueued job ${(await post(url`schedules/${name}/run`)).id}`,
+  });
+}

@@ -1,0 +1,66 @@
+import { url, useQuery } from "../api.js";
+import { badge, card, hint, link, loaded, memberLink, search, table, view } from "../components.js";
+import { cli, latency, number } from "../format.js";
+import { h, useState } from "../libraries.js";
+
+/** @import { Query } from "../api.js" */
+/** @import { ClusterPrograms, ClusterService } from "../../../client/surveys/mod.ts" */
+
+/** The services on offer, and the supervised programs behind them. */
+export function Services() {
+  const [filter, setFilter] = useState("");
+  /** @type {Query<{ services: ClusterService[] }>} */
+  const offered = useQuery("services");
+  /** @type {Query<ClusterPrograms>} */
+  const supervised = useQuery("programs");
+  const none = filter
+    ? "No service matches"
+    : hint("No services yet. Any program can be one:", "muster serve greet -- python3 greet.py");
+  return view(
+    { title: "Services", actions: search("Filter by name", filter, setFilter) },
+    card(
+      "All services",
+      cli("services"),
+      loaded(offered, ({ services }) =>
+        table(
+          services.filter(({ service }) => service.includes(filter)),
+          [
+            ["Name", ({ service }) => link(url`services/${service}`, service)],
+            ["Members", (row) => row.members.length, "number wide"],
+            ["Calls/s", (row) => number(row.callsPerSecond), "number"],
+            ["Errors/s", ({ failuresPerSecond: rate }) =>
+              h("span", { class: rate > 0 ? "bad" : "" }, number(rate)), "number"],
+            ["p50", (row) =>
+              latency(row.p50Ms), "number wide"],
+            ["p99", (row) =>
+              latency(row.p99Ms), "number"],
+            ["In flight", (row) =>
+              number(row.running), "number wide"],
+            ["Queued", (row) => number(row.waiting), "number wide"],
+          ],
+          none,
+          ({ service }) => service,
+        )),
+    ),
+    card(
+      "Programs",
+      cli("ps"),
+      loaded(
+        supervised,
+        ({ programs }) =>
+          table(programs.filter(({ program }) => program.includes(filter)), [
+            ["Name", ({ program }) => link(url`services/${program}`, program)],
+            ["Member", ({ member }) => memberLink(member)],
+            ["State", ({ state }) => badge(state)],
+            ["Workers ready", ({ workers }) =>
+              `${
+                workers.filter(({ state }) => state === "ready").length
+              } of ${workers.length}`, "number wide"],
+            ["Restarts", ({ workers }) =>
+              number(workers.reduce((sum, each) =>
+                sum + each.restarts, 0)), "number wide"],
+          ], "No supervised programs"),
+      ),
+    ),
+  );
+}

@@ -1,0 +1,76 @@
+import preact from "npm:preact@11.3.0" with { type: "text" };
+import hooks from "npm:preact@11.3.0/hooks" with { type: "text" };
+import uplotStyle from "npm:uplot@1.6.32/dist/uPlot.min.css" with { type: "text" };
+import uplot from "npm:uplot@1.6.32/dist/uPlot.iife.min.js" with { type: "text" };
+import icon from "./page/icon.svg" with { type: "text" };
+import style from "./page/page.css" with { type: "text" };
+import actions from "./page/actions.js" with { type: "text" };
+import api from "./page/api.js" with { type: "text" };
+import chart from "./page/chart.js" with { type: "text" };
+import components from "./page/components.js" with { type: "text" };
+import format from "./page/format.js" with { type: "text" };
+import libraries from "./page/libraries.js" with { type: "text" };
+import live from "./page/live.js" with { type: "text" };
+import page from "./page/page.js" with { type: "text" };
+import queueActions from "./page/queue_actions.js" with { type: "text" };
+import store from "./page/store.js" with { type: "text" };
+import topology from "./page/topology.js" with { type: "text" };
+import events from "./page/views/events.js" with { type: "text" };
+import job from "./page/views/job.js" with { type: "text" };
+import keys from "./page/views/keys.js" with { type: "text" };
+import locks from "./page/views/locks.js" with { type: "text" };
+import login from "./page/views/login.js" with { type: "text" };
+import member from "./page/views/member.js" with { type: "text" };
+import members from "./page/views/members.js" with { type: "text" };
+import overview from "./page/views/overview.js" with { type: "text" };
+import queue from "./page/views/queue.js" with { type: "text" };
+import queues from "./page/views/queues.js" with { type: "text" };
+import schedules from "./page/views/schedules.js" with { type: "text" };
+import security from "./page/views/security.js" with { type: "text" };
+import service from "./page/views/service.js" with { type: "text" };
+import services from "./page/views/services.js" with { type: "text" };
+import topics from "./page/views/topics.js" with { type: "text" };
+import transaction from "./page/views/transaction.js" with { type: "text" };
+import transactions from "./page/views/transactions.js" with { type: "text" };
+
+/**
+ * The console's files by their path under `/assets/`. As text imports, they need no read permission
+ * and end up in bundles and binaries. Package names become URLs here, because the content security
+ * policy forbids an inline import map.
+ */
+export const ASSETS: Readonly<Record<string, string>> = {
+  "icon.svg": icon,
+  "page.css": style,
+  "uplot.css": uplotStyle,
+  "uplot.js": `${uplot}\nexport default uPlot;\n`,
+  "preact.js": preact,
+  "preact/hooks.js": hooks.replace('"preact"', '"../preact.js"'),
+  "libraries.js": libraries.replace(/"npm:(\w+)@[\d.]+([^"]*)"/g, '"./$1$2.js"'),
+  "actions.js": actions,
+  "api.js": api,
+  "chart.js": chart,
+  "components.js": components,
+  "format.js": format,
+  "live.js": live,
+  "page.js": page,
+  "queue_actions.js": queueActions,
+  "store.js": store,
+  "topology.js": topology,
+  "views/events.js": events,
+  "views/job.js": job,
+  "views/keys.js": keys,
+  "views/locks.js": locks,
+  "views/login.js": login,
+  "views/member.js": member,
+  "views/members.js": members,
+  "views/overview.js": overview,
+  "views/queue.js": queue,
+  "views/queues.js": queues,
+  "views/schedules.js": schedules,
+  "views/security.js": security,
+  "views/service.js": service,
+  "views/services.js": services,
+  "views/topics.js": topics,
+  "views/transaction.js": transaction,
+  "views/transactions.js": transactions,
+};
