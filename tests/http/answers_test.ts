@@ -41,7 +41,7 @@ Deno.test("the page has the members that are of interest before its script runs"
   const members = [
     { ...member, name: "ada" },
     { ...member, name: "bob", state: "dead" },
-    { ...member, name: "gone", state: "left" },
+    { ...member, name: "gone", state: "left", role: "observer" },
     { ...member, name: "before", state: "dead", superseded: true },
     { ...member, name: "out", state: "dead", removed: true },
   ];

@@ -2,12 +2,14 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { parseAddress } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
+import { join } from "../../lib/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
-import { NOBODY, startProgram } from "../cli/harness.ts";
+import { NOBODY, run, startProgram } from "../cli/harness.ts";
 import { eventually } from "../support/eventually.ts";
 import { httpOfNode } from "../support/http_node.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { KillablePorts } from "../support/killable_ports.ts";
+import { proxyTo, SCENARIOS } from "./console_scenarios.ts";
 
 /** Where pictures of the page are kept: people look at them, and continuous integration too. */
 const PICTURES = new URL("../../dist/page/", import.meta.url);
@@ -34,7 +36,7 @@ function isFile(path: string): boolean {
 
 /** One browser for all: its start takes seconds. */
 Deno.test({
-  name: "the status page, in a real browser",
+  name: "the console, in a real browser",
   ignore: BROWSER === undefined && !IS_CI,
   // The browser's process and connection are its library's.
   sanitizeOps: false,
@@ -43,6 +45,8 @@ Deno.test({
     Deno.mkdirSync(PICTURES, { recursive: true });
     const browser = await chromium.launch({ executablePath: BROWSER as string });
     try {
+      await t.step("behind a proxy, under a path", (t) => solvesProblems(t, browser));
+      await t.step("another origin can trigger no action", () => refusesOtherOrigins(browser));
       await t.step("a member that dies is seen without a reload", () => seesDeath(browser));
       await t.step("tabs that nobody sees leave room for others", () => sharesLinks(browser));
       await t.step("a link that is silent is replaced", () => replacesLink(browser));
@@ -80,29 +84,31 @@ async function seesDeath(browser: Browser): Promise<void> {
     undefined,
     http,
   );
-  const join = [parseAddress(ada.address)];
+  const seeds = [parseAddress(ada.address)];
   const mortal = new KillablePorts();
-  const bob = await startNode(mortal, { port: 0, join, name: "bob" });
-  const nasty = await startNode(systemPorts(), { port: 0, join, name: NASTY, tags: { NASTY_TAG } });
+  const bob = await startNode(mortal, { port: 0, join: seeds, name: "bob" });
+  const nasty = await startNode(systemPorts(), {
+    port: 0,
+    join: seeds,
+    name: NASTY,
+    tags: { NASTY_TAG },
+  });
   bob.handle("greet", () => "hello");
   nasty.handle("greet", () => "hello");
   await ada.kv.put("colour", "<b>blue</b>");
-  await using lock = await ada.lock("payroll");
-  await ada.serve("broken", { command: ["false"] });
   for (let calls = 0; calls < 50; calls++) await ada.call("greet", null, { node: bob.id });
 
   const errors: string[] = [];
   const page = await open(browser, http.url, errors);
-  const rowOf = (name: string) => page.locator("#member-rows tr", { hasText: name });
+  const rowOf = (name: string) => page.getByLabel("All members").locator("tr", { hasText: name });
   await page.getByRole("heading", { name: /^All 3 members are alive; ada has been the master/ })
     .waitFor();
-  assertEquals(await page.locator("#ring circle").count() >= 3, true);
+  assertEquals(await page.locator(".topology a").count(), 3);
   await picture(page, "now");
 
   // What a reload would take away.
   await page.evaluate("window.isSame = true");
-  await page.keyboard.press("Tab");
-  await page.keyboard.press("Tab");
+  for (let stop = 0; stop < 4; stop++) await page.keyboard.press("Tab");
   await page.keyboard.press("Enter");
   await page.getByRole("heading", { name: "Members", exact: true }).waitFor();
   await rowOf("bob").locator('[data-state="alive"]').waitFor();
@@ -113,51 +119,43 @@ async function seesDeath(browser: Browser): Promise<void> {
   assertEquals(await page.evaluate("window.isSame"), true);
   await picture(page, "members");
 
-  // By keyboard: into the reasons of a member, and back to where one was, though numbers change.
-  await rowOf("ada").getByRole("button").focus();
+  // The focus and the selection survive live updates.
+  await rowOf("ada").getByRole("link").focus();
   await page.evaluate("getSelection().selectAllChildren(document.activeElement)");
-  await page.keyboard.press("Enter");
-  await page.getByRole("heading", { name: "ada: alive" }).waitFor();
   const since = await rowOf("ada").innerText();
   while (await rowOf("ada").innerText() === since);
-  await page.keyboard.press("Escape");
-  await page.locator("#member-rows button:focus", { hasText: "ada" }).waitFor();
-  assertEquals(await page.evaluate("String(getSelection())"), "ada", "what is marked stays");
+  assertEquals(await page.evaluate("String(getSelection())"), "ada");
+  await page.keyboard.press("Enter");
+  await page.getByRole("heading", { name: "ada", exact: true }).waitFor();
 
   await page.getByRole("link", { name: "Events" }).click();
-  await page.locator("#event-rows button", { hasText: /^bob is dead/ }).click();
-  await page.getByRole("heading", { name: "bob: dead" }).waitFor();
-  await picture(page, "why");
-  await page.keyboard.press("Escape");
+  await page.getByRole("link", { name: /^bob is dead/ }).click();
+  await page.getByLabel("State history").locator('[data-state="dead"]').waitFor();
 
   const views: [name: string, text: string][] = [
     ["Services", "greet"],
-    ["Services", "crash-looping"],
-    ["Overview", "The program broken is crash-looping on ada"],
-    ["State", "<b>blue</b>"],
-    ["Locks", "payroll"],
+    ["Keys", "<b>blue</b>"],
     ["Security", "This cluster is open"],
   ];
   for (const [name, text] of views) {
     await page.getByRole("link", { name }).click();
-    await page.locator("main > .shown", { hasText: text }).waitFor();
-    await picture(page, name.toLowerCase());
+    await page.locator("main", { hasText: text }).waitFor();
   }
 
   await page.setViewportSize({ width: 1_200, height: 300 });
   await page.goto(`${http.url}#events`);
-  await page.getByRole("heading", { name: "Events" }).waitFor();
+  await page.getByRole("heading", { name: "Events", exact: true }).waitFor();
   assertEquals(await page.evaluate("scrollY"), 0);
   await page.setViewportSize({ width: 1_200, height: 800 });
 
   await page.emulateMedia({ colorScheme: "dark" });
   await page.setViewportSize({ width: 400, height: 800 });
-  await page.getByRole("link", { name: "Members" }).click();
+  await page.getByRole("link", { name: "Members", exact: true }).click();
   await rowOf("bob").waitFor();
   await picture(page, "narrow");
   const width = await page.evaluate("document.documentElement.scrollWidth");
   assertEquals(width, 400, "nothing is cut off on a narrow screen");
-  assertEquals(await page.title(), "⚠ Muster");
+  assertMatch(await page.title(), /^⚠ Members/);
   assertEquals(errors, []);
 
   const plain = await browser.newContext({ javaScriptEnabled: false });
@@ -166,17 +164,26 @@ async function seesDeath(browser: Browser): Promise<void> {
   assertMatch(await still.locator("#member-rows").innerText(), /ada[^]*bob/);
   assert((await still.locator("#member-rows").innerText()).includes(NASTY));
 
-  await lock.release();
   await nasty.leave();
   await ada.leave();
   await page.getByText(/: showing data from \d/).waitFor();
+  await page.close();
 }
 
 /** A node that is a cluster of its own, with its page. */
 async function alone() {
-  const http = httpOfNode();
-  const options = { port: 0, join: [NOBODY], makeMasterOnError: true, name: "ada" } as const;
-  const ada = await startNode(systemPorts(), options, undefined, undefined, http);
+  const http = { url: "" };
+  const ada = await join({
+    port: 0,
+    clusterip: [],
+    makeMasterOnError: true,
+    name: "ada",
+    volatileTransactions: true,
+    http: 0,
+    onEvent(event) {
+      if (event.event === "page") http.url = event.url.slice(0, -1);
+    },
+  });
   return {
     ada,
     http,
@@ -241,14 +248,17 @@ async function readsWithoutMajority(browser: Browser): Promise<void> {
   await ports.die();
   const page = await open(browser, `${http.url}#state`, []);
   await page.getByRole("heading", { name: /there is no master/ }).waitFor();
-  await page.locator("#key-rows", { hasText: "blue" }).waitFor();
+  await page.locator("td", { hasText: "blue" }).waitFor();
+  await page.close();
 }
 
 async function logsIn(browser: Browser): Promise<void> {
   await inFolder(async (folder) => {
     const found = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
     const own = ["--myport", "0", "--profile", "local", "--data", `${folder}/ada`, "--http", "0"];
-    const node = startProgram([...found, ...own]);
+    const programs = { copy: { command: ["cat"], protocol: "plain" } };
+    Deno.writeTextFileSync(`${folder}/services.json`, JSON.stringify({ programs }));
+    const node = startProgram([...found, ...own, "--services", `${folder}/services.json`]);
     const url = (await node.line(/status page: /)).split(" ").at(-1) as string;
     await node.line(/admin\.token grants full access/);
     const token = Deno.readTextFileSync(`${folder}/ada/admin.token`).trim();
@@ -260,9 +270,111 @@ async function logsIn(browser: Browser): Promise<void> {
     await page.keyboard.press("Enter");
     await page.getByRole("heading", { name: /^The only member is alive/ }).waitFor();
     await page.getByRole("link", { name: "Security" }).click();
-    await page.locator("#security-text td", { hasText: "yes" }).waitFor();
-    await picture(page, "secured");
+    await page.locator("td", { hasText: /^yes$/ }).waitFor();
+
+    const send = async (bearer: string, method: string, path: string, fields?: object) => {
+      const headers = { Authorization: `Bearer ${bearer}`, "Content-Type": "application/json" };
+      const response = await fetch(`${url}api/v1/${path}`, {
+        method,
+        headers,
+        body: JSON.stringify(fields),
+      });
+      return { ...await response.json(), status: response.status };
+    };
+    await send(token, "PUT", "queues/mail");
+    await send(token, "PUT", "schedules/daily", { queue: "mail", everyMs: 86_400_000 });
+    const { id } = await send(token, "POST", "queues/mail/jobs", {});
+    const address = (await node.line(/^ready /)).split(" ")[2] as string;
+    const admin = ["--clusterip", address, "--token", token];
+    const reader = (await run(["token", "create", "--role", "read-only", ...admin])).out;
+    await page.getByRole("button", { name: "Sign out" }).click();
+    await page.getByLabel(/This cluster is secured/).fill(reader);
+    await page.keyboard.press("Enter");
+    for (
+      const [route, text] of [["queues/mail", "consume:mail"], ["schedules", "daily"], [
+        "services/copy",
+        "copy#1",
+      ]] as const
+    ) {
+      await page.goto(`${url}#${route}`);
+      await page.getByText(text).waitFor();
+      assertEquals(await page.locator("main button").count(), 0, route);
+    }
+    await page.close();
+
+    const requests: [string, string, object?][] = [
+      ["GET", "programs/copy/logs"],
+      ["GET", "errors/copy"],
+      ["GET", `queues/mail/jobs/${id}`],
+      ["POST", "call/copy", {}],
+      ["POST", "programs/copy/reload"],
+      ["POST", "programs/copy/restart"],
+      ["POST", "programs/copy/scale", { workers: 2 }],
+      ["POST", "schedules/daily/run"],
+      ["POST", "schedules/daily/pause"],
+      ["POST", "queues/mail/pause"],
+      ["POST", "queues/mail/retry", { state: "dead" }],
+      ["DELETE", `queues/mail/jobs/${id}`],
+      ["POST", "queues/mail/purge", { state: "ready" }],
+    ];
+    for (const request of requests) {
+      const statuses = [
+        (await send(reader, ...request)).status,
+        (await send(token, ...request)).status,
+      ];
+      assertEquals(statuses, [403, 200], request[1]);
+    }
+    for (const fields of [{}, { workers: 0 }, { workers: 2, op: "stop" }]) {
+      assertEquals((await send(token, "POST", "programs/copy/scale", fields)).status, 400);
+    }
+    assertEquals((await send(token, "POST", "programs/none/reload")).status, 404);
+    const logged = await node.line(/purge \{"state":"ready"\} \(200\)/);
+    assert(logged.includes(`client:${token.split("-")[3]}: POST`), logged);
+    const { events } = await send(reader, "GET", "events");
+    assertEquals(events.filter(({ event }: { event: string }) => event === "action").length, 11);
+
+    assert((await send(reader, "GET", "history")).points.length > 0);
+    await run(["role", "writer", "write:*", ...admin]);
+    const writer = (await run(["token", "create", "--role", "writer", ...admin])).out;
+    for (const path of ["history", "holders"]) {
+      assertEquals((await send(writer, "GET", path)).status, 403, path);
+    }
     node.signal();
     await node.done;
   });
+}
+
+async function solvesProblems(t: Deno.TestContext, browser: Browser): Promise<void> {
+  await using node = await alone();
+  await using proxy = proxyTo(node.http.url);
+  const errors: string[] = [];
+  await using page = await open(browser, `http://127.0.0.1:${proxy.addr.port}/muster/`, errors);
+  for (const [name, scenario] of Object.entries(SCENARIOS)) {
+    await t.step(name, () => scenario(page, node.ada));
+  }
+  // The browser reports a service without routes, and a program without a service.
+  assertEquals(errors.filter((error) => !error.includes("404")), []);
+}
+
+async function refusesOtherOrigins(browser: Browser): Promise<void> {
+  await using node = await alone();
+  const queue = node.ada.queue("mail");
+  await queue.create();
+  const options = { hostname: "127.0.0.1", port: 0, onListen() {} };
+  await using site = Deno.serve(options, () => new Response("another site"));
+  await using page = await open(browser, `http://127.0.0.1:${site.addr.port}/`, []);
+  const isPausedByPage = async () => {
+    await page.evaluate(async (url) => {
+      const request = {
+        method: "POST",
+        headers: { "Content-Type": "application/json" },
+        body: "{}",
+      };
+      await Promise.allSettled([fetch(url, request), fetch(url, { ...request, mode: "no-cors" })]);
+    }, `${node.http.url}/api/v1/queues/mail/pause`);
+    return (await queue.show()).paused;
+  };
+  assertEquals(await isPausedByPage(), false);
+  await page.goto(`${node.http.url}/livez`);
+  assertEquals(await isPausedByPage(), true, "the same requests work from the node's own origin");
 }

@@ -67,7 +67,7 @@ function Problems({ queues }) {
   /** @type {Content[]} */
   const items = [];
   /** @type {(tone: string, route: string, text: string) => void} */
-  const add = (tone, route, text) => items.push(box(`item dot ${tone}`, link(route, text)));
+  const add = (tone, route, text) => void items.push(box(`item dot ${tone}`, link(route, text)));
   for (const { id, name, state, numbers } of members()) {
     if (state !== "alive") {
       add(toneOf(state), url`members/${id}`, `${name} is ${state === "left" ? "stopped" : state}`);

@@ -1,0 +1,133 @@
+// What an operator does in the console. page_test.ts runs these in its browser.
+import { assert, assertEquals } from "@std/assert";
+import type { Page } from "playwright-core";
+import { connect, type Node } from "../../lib/mod.ts";
+
+/** Would create an element wherever it is taken for HTML. */
+const MARKUP = "<img/src=x>";
+
+const click = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).click();
+const follow = (page: Page, name: string) => page.getByRole("link", { name }).first().click();
+
+async function shows(page: Page, card: string, text: string): Promise<void> {
+  await page.getByRole("region", { name: card, exact: true }).filter({ hasText: text }).waitFor();
+  assertEquals(await page.locator("main img").count(), 0);
+}
+
+/** Serves a node's HTTP port under `/muster/`, and nothing outside that path. */
+export function proxyTo(url: string): Deno.HttpServer<Deno.NetAddr> {
+  return Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, async (request) => {
+    const [, path] = request.url.split("/muster/");
+    if (path === undefined) return new Response(null, { status: 404 });
+    const headers = new Headers(request.headers);
+    // `fetch` cannot pass the Host header on, as a real proxy does, so the origin has to follow it.
+    if (headers.has("origin")) headers.set("origin", url);
+    const { method, body, signal } = request;
+    return await fetch(`${url}/${path}`, { method, headers, body, signal })
+      .catch(() => new Response(null, { status: 502 }));
+  });
+}
+
+export const SCENARIOS: Record<string, (page: Page, node: Node) => Promise<void>> = {
+  async "find a dead job, read its error, retry it and see it finish"(page, node) {
+    const mail = node.queue("mail");
+    await mail.create({ attempts: 1 });
+    let runs = 0;
+    await using _worker = mail.work(() => {
+      if (runs++ === 0) throw new Error(`no mailbox ${MARKUP}`);
+      return "delivered";
+    });
+    const { id } = await mail.put({ to: MARKUP });
+    await follow(page, "mail has 1 dead job");
+    await shows(page, "Jobs", MARKUP);
+    await follow(page, id);
+    await shows(page, "Last error", `no mailbox ${MARKUP}`);
+    await shows(page, "Body", MARKUP);
+    await click(page, "Retry");
+    await page.getByText(`muster queue retry mail ${id}`).waitFor();
+    await shows(page, "Result", "delivered");
+  },
+
+  async "find a crash-looping worker and read its traceback"(page, node) {
+    const script = `printf 'Traceback:\n  ${MARKUP}\nKeyError: 7\n' >&2; exit 1`;
+    const program = await node.serve("broken", { command: ["sh", "-c", script] });
+    await follow(page, "Overview");
+    await follow(page, "broken is crash-looping on ada");
+    await shows(page, "Logs", MARKUP);
+    await shows(page, "Logs", "KeyError: 7");
+    await program.stop();
+  },
+
+  async "call, scale and reload a service, and read its errors"(page, node) {
+    const program = await node.serve("copy", { command: ["cat"], protocol: "plain" });
+    node.handle(MARKUP, () => Promise.reject(new Error("out of stock")));
+    await node.call(MARKUP).catch(() => {});
+    await follow(page, "Services");
+    await follow(page, MARKUP);
+    await shows(page, "Recent errors", "out of stock");
+    await page.goBack();
+    await follow(page, "copy");
+    await page.getByLabel("Request body").fill(`{"it's":1}`);
+    await click(page, "Send");
+    await shows(page, "Try a call", `"it's": 1`);
+    await shows(page, "Try a call", `muster call copy '{"it'\\''s":1}'`);
+    await click(page, "Scale");
+    await page.getByLabel("Workers per member").fill("2");
+    await page.keyboard.press("Enter");
+    await shows(page, "Workers", "copy#2");
+    const old = program.status().workers[0]?.pid;
+    await click(page, "Reload");
+    await page.getByText("Reloaded copy on 1 member").waitFor();
+    assert(program.status().workers.every(({ pid, state }) => pid !== old || state !== "ready"));
+  },
+
+  async "run a schedule, then page through, pause and purge its queue"(page, node) {
+    const queue = node.queue("bulk");
+    await queue.create();
+    await queue.putMany(Array.from({ length: 1_000 }, (_, index) => ({ body: `job ${index}.` })));
+    await queue.put("last");
+    await node.schedule("daily").set({ queue: "bulk", everyMs: 86_400_000 });
+    await follow(page, "Schedules");
+    await shows(page, "All schedules", "in 23h");
+    await click(page, "Run now");
+    await page.getByText("Enqueued job").waitFor();
+    await follow(page, "bulk");
+    await click(page, "Next");
+    const row = page.getByRole("row").filter({ hasText: "job 25." });
+    await row.getByRole("button", { name: "Cancel job" }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Cancel job" }).click();
+    await shows(page, "Jobs", "ready 1,001");
+    await click(page, "Pause");
+    await page.locator('[data-state="paused"]').waitFor();
+    await click(page, "Purge");
+    await page.getByText("muster queue purge bulk --state ready").waitFor();
+    await page.keyboard.press("Enter");
+    await page.locator("dialog").waitFor({ state: "detached" });
+    assertEquals((await queue.show()).counts.ready, 1_001, "Enter alone destroys nothing");
+    await page.keyboard.press("Enter");
+    await page.getByRole("dialog").getByRole("button", { name: "Purge" }).click();
+    await page.getByText("Deleted 1,001 jobs").waitFor();
+    assertEquals((await queue.show()).counts.ready, 0);
+  },
+
+  async "see who holds a lock"(page, node) {
+    await using client = await connect({ clusterip: [node.address] });
+    await using _own = await node.lock("payroll");
+    await using _other = await client.lock("deploy");
+    await follow(page, "Locks");
+    await page.getByRole("row", { name: "payroll ada" }).waitFor();
+    await page.getByRole("row", { name: "deploy client at 127.0.0.1:" }).waitFor();
+  },
+
+  async "see the branch that a transaction waits for"(page, node) {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const transactional = { prepare() {}, commit: () => promise, abort() {}, recover: () => [] };
+    node.handle("debit", (_, { branch }) => branch, { transactional });
+    const { value: branch } = await node.transact((tx) => tx.call("debit"));
+    await follow(page, "Transactions");
+    await page.getByRole("row", { name: "committing" }).getByRole("link").click();
+    await shows(page, "Branches", String(branch));
+    await shows(page, "Participants", "debit");
+    resolve();
+  },
+};

@@ -1,0 +1,51 @@
+import { assertEquals } from "@std/assert";
+import { History } from "../../lib/http/history.ts";
+import { HISTORY_MS, HISTORY_QUEUES, HISTORY_STEP_MS } from "../../lib/http/limits.ts";
+import { ManualClock } from "../support/manual_clock.ts";
+
+Deno.test("the history is bounded, and has gaps where a rate is unknown", async () => {
+  const clock = new ManualClock();
+  const id = "01930000-0000-7000-8000-000000000000";
+  const since = new Date(0).toISOString();
+  const member = {
+    id,
+    name: "ada",
+    address: "a:1",
+    state: "alive",
+    role: "master",
+    since,
+    tags: {},
+    services: [],
+  };
+  let done = 0;
+  const history = new History(clock, {
+    timeoutMs: 1_000,
+    ask: () => Promise.resolve({ cluster: id, master: id, term: 1, members: [member] }),
+    client: {
+      call() {
+        done += 10;
+        const metrics = Array.from(
+          { length: HISTORY_QUEUES + 1 },
+          (_, index) => ["muster_queue_events_total", done, { queue: `q${index}`, event: "done" }],
+        );
+        return Promise.resolve({ uptimeMs: clock.now(), metrics });
+      },
+    },
+  });
+  const step = async () => {
+    clock.advance(clock.now() + HISTORY_STEP_MS);
+    await new Promise((resolve) => setTimeout(resolve));
+  };
+  const rates = (queue: string) =>
+    history.points(queue).slice(-3).map((point) => point["donePerSecond"]);
+  history.start();
+  for (let index = 0; index < 200; index++) await step();
+  assertEquals(history.points().length, HISTORY_MS / HISTORY_STEP_MS + 1);
+  done = 0;
+  await step();
+  await step();
+  assertEquals(rates("q0"), [2, null, 2]);
+  assertEquals(rates(`q${HISTORY_QUEUES}`), [null, null, null]);
+  history.stop();
+  assertEquals(clock.due, []);
+});
