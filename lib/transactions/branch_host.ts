@@ -198,9 +198,15 @@ export class BranchHost implements TransactionHost {
     this.#branches.delete(gid);
     const { prepared, slot, pool: { services } } = branch;
     const hasHooks = prepared?.some(({ resource }) => resource === null) === true;
-    if (hasHooks && slot && !this.#parked.has(gid)) this.#park(gid, { channel: slot, services });
+    const park = (): void => {
+      if (slot && !this.#parked.has(gid)) this.#park(gid, { channel: slot, services });
+    };
+    if (hasHooks) park();
     await this.#exclusively(gid, async () => {
-      await branch.end(op).finally(unroute);
+      await branch.end(op).finally(unroute).catch((error) => {
+        if (op === "abort") park();
+        throw error;
+      });
       if (hasHooks && op !== "release") this.#confirm(gid);
     });
   }

@@ -9,7 +9,7 @@ import type { PeerPool } from "../../lib/transport/mod.ts";
 import { readMemberMetrics } from "../../lib/wire/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { LocalCluster } from "../support/local_cluster.ts";
+import { deadAddress, LocalCluster } from "../support/local_cluster.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 import { OtelCollector } from "../tracing/otel_collector.ts";
 import { WireClient } from "../wire/wire_client.ts";
@@ -44,7 +44,9 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
       secure: true,
       data,
       onTokens: () => {},
+      resources: { down: `postgres://app@${deadAddress()}/app` },
     });
+    await secured.transact(() => {});
     const voters = () => founder.statusView()["voters"] as string[];
     await eventually("three vote", () => voters().length === 3, [founder], PATIENCE_MS);
     const wanted = METRICS.map(({ name, labels = [] }) => `${name} ${labels.toSorted()}`);

@@ -129,7 +129,10 @@ export class Initiator implements TransactionAccess {
       throw error;
     }
     // An abort changes no decision, so its reply settles what became of a failed commit request.
-    const reply = await ask({ op: "commit", id, effects: tx.effects }, TX_TIMEOUT_MS).catch(abort);
+    let failure: unknown;
+    const reply = await ask({ op: "commit", id, effects: tx.effects }, TX_TIMEOUT_MS).catch((
+      error,
+    ) => abort(failure = error));
     if (reply === undefined || reply.outcome === "unknown") {
       throw new ClusterError(
         "TX_UNKNOWN",
@@ -138,8 +141,10 @@ export class Initiator implements TransactionAccess {
       );
     }
     this.#acknowledged.push(id);
-    if (reply.outcome === "aborted") throw txAborted(id, reply.reason as AbortReason);
-    return { id, finished: reply.finished, duplicate: false, value };
+    if (reply.outcome === "committed") {
+      return { id, finished: reply.finished, duplicate: false, value };
+    }
+    throw txAborted(id, failure instanceof ClusterError ? failure : reply.reason as AbortReason);
   }
 }
 

@@ -146,7 +146,12 @@ export class Ledger {
   inherited(): TxRecord[] {
     return Array.from(this.open, (id) => this.records.get(id) as TxRecord)
       .filter(({ state }) => state === "active" || state === "aborting")
-      .map((record) => ({ ...record, state: "in-doubt" }));
+      .map(({ key, ...record }) => ({
+        ...record,
+        // An aborted attempt has passed its idempotency id on.
+        ...key && record.state === "active" && { key },
+        state: "in-doubt",
+      }));
   }
 
   /** Judges a branch. The ledger must have been confirmed current after the branch was listed. */

@@ -1,0 +1,88 @@
+import { type Clock, sleep, type SqlConnection } from "../../lib/core/mod.ts";
+import type { FurtherPart } from "../../lib/node/mod.ts";
+import type { Resource } from "../../lib/transactions/mod.ts";
+
+/** A database for simulations. Any statement that is not two-phase commit inserts itself as a row. */
+export class MemoryDatabase {
+  readonly rows: string[] = [];
+  readonly markers = new Set<string>();
+  readonly prepared = new Map<string, string[]>();
+  isDown = false;
+  /** Acknowledges commits without committing. */
+  isLying = false;
+  /** Called before and after each statement. */
+  onStep = (): unknown => null;
+  #generation = 0;
+
+  /** Breaks all connections; prepared work survives. */
+  crash(): void {
+    this.isDown = true;
+    this.#generation++;
+  }
+
+  finish(gid: string, shouldCommit: boolean): void {
+    const rows = this.prepared.get(gid);
+    if (rows === undefined) throw new Error("no such gid");
+    if (shouldCommit && this.isLying) return;
+    this.prepared.delete(gid);
+    if (!shouldCommit) return;
+    this.rows.push(...rows);
+    this.markers.add(gid);
+  }
+
+  /** The database as a node reaches it. The clock of a dead process stops, and so do its statements. */
+  resource(clock: Clock): Resource {
+    return {
+      check: () => this.#run(clock, () => {}),
+      prepared: () => this.#run(clock, () => [...this.prepared.keys()]),
+      committed: (gids) => this.#run(clock, () => gids.filter((gid) => this.markers.has(gid))),
+      finish: (gid, decision) => this.#run(clock, () => this.finish(gid, decision === "commit")),
+      markers: (after) =>
+        this.#run(clock, () => [...this.markers].sort().filter((gid) => gid > after)),
+      deleteMarkers: (gids) =>
+        this.#run(clock, () => gids.forEach((gid) => this.markers.delete(gid))),
+      connect: () => Promise.resolve(this.#connect(clock)),
+      close: () => Promise.resolve(),
+    };
+  }
+
+  #connect(clock: Clock): SqlConnection {
+    let generation = this.#generation;
+    const rows: string[] = [];
+    const execute = (text: string) => {
+      const [, verb, gid = ""] = /^(begin|prepare|commit|rollback)[^']*'?([^']*)/.exec(text) ?? [];
+      if (verb === undefined) rows.push(text);
+      else if (verb === "prepare") this.prepared.set(gid, rows);
+      else if (verb !== "begin" && gid !== "") this.finish(gid, verb === "commit");
+      return { rows: [], rowCount: 0 };
+    };
+    return {
+      dialect: "postgres",
+      query: (text) => this.#run(clock, () => execute(text), generation),
+      release: () => generation = -1,
+    };
+  }
+
+  async #run<T>(clock: Clock, statement: () => T, generation = this.#generation): Promise<T> {
+    const travel = async () => {
+      this.onStep();
+      await sleep(clock, 1);
+      if (this.isDown || generation !== this.#generation) throw new Error("connection lost");
+    };
+    await travel();
+    const result = statement();
+    await travel();
+    return result;
+  }
+}
+
+/** Gives a node those databases as its resources. */
+export function withDatabases(databases: Record<string, MemoryDatabase>): FurtherPart {
+  return ({ transactions }, { ports: { clock } }) => {
+    const resources = Object.entries(databases).map(([name, db]) =>
+      [name, db.resource(clock)] as const
+    );
+    transactions.configure(new Map(resources), false);
+    return { name: "resources" };
+  };
+}
