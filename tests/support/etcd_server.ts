@@ -81,6 +81,29 @@ export class EtcdServer implements AsyncDisposable {
     if (member !== undefined) member.process = new EtcdProcess(member.args);
   }
 
+  /** Saves a snapshot of a single member with etcdctl, and returns what restores it. */
+  async snapshot(): Promise<() => Promise<void>> {
+    const { address, args } = this.#members[0] as Member;
+    const file = `${this.#folder}/snapshot.db`;
+    const etcdctl = async (...args: string[]) => {
+      const { success, stderr } = await new Deno.Command("etcdctl", { args }).output();
+      if (!success) throw new Error(new TextDecoder().decode(stderr));
+    };
+    await etcdctl("--endpoints", address, "snapshot", "save", file);
+    return async () => {
+      await this.kill(0);
+      await Deno.remove(`${this.#folder}/etcd-1`, { recursive: true });
+      await etcdctl(
+        "snapshot",
+        "restore",
+        file,
+        ...args.filter((arg) => /^--(name|data-dir|initial-)/.test(arg)),
+      );
+      this.restart(0);
+      await this.ready();
+    };
+  }
+
   /** Waits until all members answer, and know a leader. */
   async ready(): Promise<void> {
     const giveUpAt = performance.now() + READY_MS;

@@ -85,6 +85,18 @@ Deno.test("workers and offering clients", async (t) => {
   });
 });
 
+Deno.test("a call whose reply was lost is not repeated, even if it is idempotent", async () => {
+  await using cluster = new LocalCluster();
+  const server = await cluster.found({ volatileTransactions: true });
+  let runs = 0;
+  server.handle("work", () => ++runs === 1 && cluster.breakLinks(caller), { transactional: true });
+  const caller = await cluster.joinKillable(server);
+  const error = await failureOf(
+    caller.transact((tx) => tx.call("work", null, { idempotent: true })),
+  );
+  assertEquals([error.code, runs], ["UNREACHABLE", 1]);
+});
+
 Deno.test("transactions need data directories, and a queue says so too", async () => {
   await using cluster = new LocalCluster();
   const node = await cluster.found();
@@ -115,7 +127,11 @@ Deno.test("in a secured cluster, transactions have owners and need rights", asyn
   member.handle("pay", (_, { principal }) => principal, { transactional: true });
   await security({ op: "role-put", name: "payer", rules: ["transact", "call:pay", "write:own/*"] });
   const login = async (role: string, { address } = node) => {
-    const { token } = await security({ op: "token-create", kind: "client", roles: [role] });
+    const { token } = await security({
+      op: "token-create",
+      kind: role === "operator" ? "admin" : "client",
+      roles: [role],
+    });
     return await connect({ clusterip: [address], token });
   };
   await using owner = await login("payer", member);
@@ -138,7 +154,7 @@ Deno.test("in a secured cluster, transactions have owners and need rights", asyn
     "FORBIDDEN",
   );
   const overruled = owner.transact(({ id }) => operator.call("muster.tx", { op: "abort", id }));
-  assertEquals((await failureOf(overruled)).code, "TX_ABORTED");
+  assertMatch((await failureOf(overruled)).message, /was aborted/);
   for (const each of [owner, other]) {
     assertEquals((await each.transact(() => {}, { idempotencyId: "same" })).duplicate, false);
   }

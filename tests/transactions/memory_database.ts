@@ -2,7 +2,7 @@ import { type Clock, sleep, type SqlConnection } from "../../lib/core/mod.ts";
 import type { FurtherPart } from "../../lib/node/mod.ts";
 import type { Resource } from "../../lib/transactions/mod.ts";
 
-/** A database for simulations. Any statement that is not two-phase commit inserts itself as a row. */
+/** A database for simulations. A statement outside two-phase commit inserts itself as a row. */
 export class MemoryDatabase {
   readonly rows: string[] = [];
   readonly markers = new Set<string>();
@@ -30,7 +30,7 @@ export class MemoryDatabase {
     this.markers.add(gid);
   }
 
-  /** The database as a node reaches it. The clock of a dead process stops, and so do its statements. */
+  /** The database as a node reaches it. A dead process's clock stops, and so do its statements. */
   resource(clock: Clock): Resource {
     return {
       check: () => this.#run(clock, () => {}),

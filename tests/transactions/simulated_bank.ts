@@ -49,7 +49,7 @@ export class SimulatedBank {
   async client(): Promise<{ client: ClusterClient; process: HostProcess }> {
     const process = this.world.boot(9);
     const addresses = [1, 2, 3].map((number) => ({ host: hostOf(number), port: 8001 }));
-    return { client: await this.run(connectTo(portsOf(process), addresses)), process };
+    return { client: await this.run(connectTo(portsOf(process), addresses, 10_000)), process };
   }
 
   run<T>(promise: Promise<T>): Promise<T> {
@@ -62,7 +62,9 @@ export class SimulatedBank {
 
   ask<Request extends TxRequest>(request: Request): Promise<TxReply<Request>> {
     const { node } = this.cluster.running[0]!;
-    return this.run(node.call("muster.tx", request, { node: node.id, timeoutMs: 30_000 }));
+    return this.run(
+      node.call<TxReply<Request>>("muster.tx", request, { node: node.id, timeoutMs: 30_000 }),
+    );
   }
 
   /** Waits until no transaction is unfinished and nothing is prepared. */

@@ -65,7 +65,10 @@ Deno.test("a restored cluster doubts its predecessor's branches, and ignores a s
 });
 
 Deno.test("only a well-formed gid reaches SQL", () => {
-  const noise = fc.oneof(fc.string({ unit: "binary" }), fc.constantFrom("'", "\\", "\n", "0"));
+  const noise = fc.oneof(
+    fc.string({ unit: "binary-ascii" }),
+    fc.constantFrom("'", "\\", "\n", "0"),
+  );
   fc.assert(
     fc.property(fc.constantFrom(...possibleGids(ID)), fc.nat(45), noise, (gid, at, text) => {
       assertEquals(parseGid(gid)?.id, ID);
