@@ -5,7 +5,7 @@
  *
  * | owns                                            | file               |
  * |-------------------------------------------------|--------------------|
- * | the part: service, metrics, traces              | `queues_part.ts`   |
+ * | the part: service, metrics, traces | `queues_part.ts`, `queue_metrics.ts` |
  * | the rights that each request takes              | `authorization.ts` |
  * | queues that feed a service | `service_dispatch.ts`, `service_runner.ts` |
  * | cron and interval arithmetic                    | `timetable.ts`     |

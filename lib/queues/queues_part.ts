@@ -22,7 +22,9 @@ import {
   type QueueEngine,
   type QueueReply,
   type QueueRequest,
+  takesRequestId,
 } from "./protocol/mod.ts";
+import { queueMetrics } from "./queue_metrics.ts";
 import { ServiceDispatch } from "./service_dispatch.ts";
 import { QUEUE_TABLE, type QueueTable } from "./table/mod.ts";
 
@@ -137,26 +139,14 @@ export class Queues implements Part, QueueEngine {
   }
 
   /** Only the master reports queues, so that a sum over the members counts each job once. */
-  *metrics(): Iterable<Metric> {
-    for (const info of (this.#external ?? this.engine)?.overview() ?? []) {
-      const { name: queue, counts: { done, ...counts }, totals } = info;
-      for (const [state, count] of Object.entries(counts)) {
-        yield ["muster_queue_jobs", count, { queue, state }];
-      }
-      for (const [event, count] of Object.entries({ ...totals, done })) {
-        yield ["muster_queue_events_total", count, { queue, event }];
-      }
-      yield ["muster_queue_oldest_age_seconds", info.oldestAgeMs / 1_000, { queue }];
-      yield ["muster_queue_bytes", info.bytes, { queue }];
-      yield ["muster_queue_consumers", info.consumers, { queue }];
-      yield ["muster_queue_paused", Number(info.paused), { queue }];
-    }
+  metrics(): Iterable<Metric> {
+    return queueMetrics((this.#external ?? this.engine)?.overview() ?? []);
   }
 
   async #serve(request: QueueRequest, call: ServedCall): Promise<Json> {
     const { id, ports: { clock, ids } } = this.#node;
-    // This member's own retries must not enqueue a job twice either.
-    if (request.op === "put" || request.op === "schedule-run") request.requestId ??= ids.next();
+    // This member's own retries must not take effect twice either.
+    if (takesRequestId(request)) request.requestId ??= ids.next();
     const reply = await this.#execute(request, callerOf(request, call, clock)) as Record<
       string,
       Json

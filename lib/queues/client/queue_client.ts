@@ -180,7 +180,8 @@ export class QueueClient implements QueueAccess {
     let count = 0;
     for (let total = Infinity; count < total;) {
       const limit = Math.min(BATCH_JOBS, total - count);
-      const batch = await this.#requester.ask({ ...selection, ...request, limit });
+      const requestId = this.#requester.nextId();
+      const batch = await this.#requester.ask({ ...selection, ...request, limit, requestId });
       count += batch.count;
       total = Math.min(total, count + batch.remaining);
       onProgress?.(count, total);

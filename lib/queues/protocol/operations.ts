@@ -36,6 +36,8 @@ export interface JobSelection {
   state?: "ready" | "delayed" | "dead";
   /** At most this many. Default and maximum: 1,000. */
   limit?: number;
+  /** A repeated request with this id changes nothing, and returns the first count. */
+  requestId?: string;
 }
 
 /** The outcome of one batch of a bulk operation. */
@@ -169,7 +171,7 @@ export interface QueueCaller {
 export interface QueueEngine {
   /**
    * Executes a request that has been validated and authorised. Any request may be sent again after
-   * a retryable error, provided that `put` and `schedule-run` have a `requestId`.
+   * a retryable error, provided that it has a `requestId` where its operation takes one.
    *
    * @throws {ClusterError} with `outcome: "unknown"` in its details if it may have taken effect.
    */

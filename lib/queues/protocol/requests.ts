@@ -195,7 +195,12 @@ function job(required: Record<string, Check>): Check {
 }
 
 function selection(required: Record<string, Check>, ...states: string[]): Check {
-  const optional = { ids: array(id), state: oneOf(...states, "delayed", "dead"), limit };
+  const optional = {
+    ids: array(id),
+    state: oneOf(...states, "delayed", "dead"),
+    limit,
+    requestId: id,
+  };
   return either("ids", "state", true, object(required, optional));
 }
 
@@ -300,6 +305,13 @@ const request = tagged(
 export function parseQueueRequest(data: unknown): QueueRequest {
   request(data, QUEUE_SERVICE);
   return data as QueueRequest;
+}
+
+/** Whether a request needs a `requestId` to be safe to repeat. */
+export function takesRequestId(
+  request: QueueRequest,
+): request is QueueRequest<"put" | "retry" | "move" | "purge" | "schedule-run"> {
+  return ["put", "retry", "move", "purge", "schedule-run"].includes(request.op);
 }
 
 /** How long a request may wait for something to happen. */

@@ -53,7 +53,7 @@ export interface CatalogRecord {
   epochs: readonly (readonly [epoch: string, from: number])[];
 }
 
-/** What identifies a put request. */
+/** What identifies a request. */
 export type RequestKey = Pick<Stamped<"put">, "principal" | "queue" | "requestId">;
 
 interface PlannedJob {
@@ -82,7 +82,7 @@ export class Catalog {
   readonly deleted: StoredQueue[] = [];
   /** The schedules, by name. */
   readonly schedules: Map<string, ScheduleRecord> = new Map();
-  /** The first serial of each recent put, by request id. */
+  /** The first serial of each recent put, or the count of a bulk operation, by request id. */
   readonly requests: DedupWindow = new DedupWindow();
   /** Payloads, results, checkpoints and errors, each as JSON. */
   readonly blobs: Blobs;
@@ -121,6 +121,25 @@ export class Catalog {
   isRepeated(put: RequestKey): boolean {
     const request = this.#digestOfRequest(put);
     return request !== undefined && this.requests.find(request, this.record.uptime) !== undefined;
+  }
+
+  /** Runs a bulk operation once for each request id, and returns its count. */
+  once(
+    key: RequestKey,
+    operation: string,
+    run: () => number | CommandError,
+  ): number | CommandError {
+    const { uptime: now } = this.record;
+    const request = this.#digestOfRequest({ ...key, queue: `${key.queue}/${operation}` });
+    if (request === undefined) return run();
+    const known = this.requests.find(request, now);
+    if (known !== undefined) return known;
+    if (!this.requests.makeRoom(1, MAX_REQUESTS, request, now)) {
+      return new CommandError("OVERLOADED", "Too many queue requests a minute");
+    }
+    const count = run();
+    if (typeof count === "number") this.requests.add(request, count, now + REQUEST_WINDOW_MS, now);
+    return count;
   }
 
   /** Enqueues jobs, once for each request id. */

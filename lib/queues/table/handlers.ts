@@ -71,7 +71,7 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
     return { state: queue.jobs.get(job.serial)?.state };
   }),
   retry: inQueue((queue, command, catalog) =>
-    inBulk(catalog, queue, command, (job) => {
+    inBulk("retry", catalog, queue, command, (job) => {
       if (job.state === "dead") queue.moveTo(queue, job, catalog.record.next++, command.now);
       else if (job.state === "delayed") queue.requeue(job, command.now);
     })
@@ -81,6 +81,7 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
     if (target instanceof CommandError) return target;
     if (target === queue) return bad("Jobs can only be moved to another queue");
     return inBulk(
+      "move",
       catalog,
       queue,
       command,
@@ -89,7 +90,7 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
     );
   }),
   purge: inQueue((queue, command, catalog) =>
-    inBulk(catalog, queue, command, (job) => queue.discard(job))
+    inBulk("purge", catalog, queue, command, (job) => queue.discard(job))
   ),
   open: inQueue((queue, { principal: owner = null, service = null }, catalog) => {
     let open = 0;
@@ -183,26 +184,31 @@ function deleteQueue(queue: StoredQueue, command: Stamped<"delete">, catalog: Ca
 }
 
 function inBulk(
+  operation: string,
   catalog: Catalog,
   queue: StoredQueue,
-  { ids, state, limit = BATCH_JOBS }: JobSelection,
+  selection: JobSelection,
   change: (job: JobRecord) => void,
   check?: (jobs: readonly JobRecord[]) => CommandError | undefined,
 ): BulkResult | CommandError {
+  const { ids, state, limit = BATCH_JOBS } = selection;
   const index = state && queue.jobs.byState[state];
-  const jobs = index?.range(limit).map((row) => queue.jobs.get(row[1]) as JobRecord) ?? [];
-  for (const id of new Set(ids)) {
-    const job = catalog.job(queue, id);
-    if (job instanceof CommandError) return job;
-    if (job.state !== "ready" && job.state !== "delayed" && job.state !== "dead") {
-      return bad(`Job ${id} is ${job.state}; only waiting and dead jobs can be selected`);
+  const count = catalog.once(selection, operation, () => {
+    const jobs = index?.range(limit).map((row) => queue.jobs.get(row[1]) as JobRecord) ?? [];
+    for (const id of new Set(ids)) {
+      const job = catalog.job(queue, id);
+      if (job instanceof CommandError) return job;
+      if (job.state !== "ready" && job.state !== "delayed" && job.state !== "dead") {
+        return bad(`Job ${id} is ${job.state}; only waiting and dead jobs can be selected`);
+      }
+      jobs.push(job);
     }
-    jobs.push(job);
-  }
-  const refusal = check?.(jobs);
-  if (refusal !== undefined) return refusal;
-  for (const job of jobs.sort((a, b) => a.position - b.position)) change(job);
-  return { count: jobs.length, remaining: index?.size ?? 0 };
+    const refusal = check?.(jobs);
+    if (refusal !== undefined) return refusal;
+    for (const job of jobs.sort((a, b) => a.position - b.position)) change(job);
+    return jobs.length;
+  });
+  return count instanceof CommandError ? count : { count, remaining: index?.size ?? 0 };
 }
 
 function tick(catalog: Catalog, command: Stamped<"tick">): object {

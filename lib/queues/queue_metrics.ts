@@ -1,0 +1,34 @@
+import type { Metric } from "../core/mod.ts";
+import type { QueueInfo } from "./protocol/mod.ts";
+
+/** Bytes of all queues' metrics: half of the message that carries a member's metrics. */
+const METRICS_BYTES = 524_288;
+
+/** The metrics of as many queues as fit, the fullest first. */
+export function* queueMetrics(queues: readonly QueueInfo[]): Iterable<Metric> {
+  let bytes = 0;
+  for (const info of queues.toSorted((a, b) => depthOf(b) - depthOf(a))) {
+    const metrics = [...metricsOf(info)];
+    bytes += JSON.stringify(metrics).length;
+    if (bytes > METRICS_BYTES) return;
+    yield* metrics;
+  }
+}
+
+function depthOf({ counts: { ready, delayed, running, dead } }: QueueInfo): number {
+  return ready + delayed + running + dead;
+}
+
+function* metricsOf(info: QueueInfo): Iterable<Metric> {
+  const { name: queue, counts: { done, ...counts }, totals, bytes } = info;
+  for (const [state, count] of Object.entries(counts)) {
+    yield ["muster_queue_jobs", count, { queue, state }];
+  }
+  for (const [event, count] of Object.entries({ ...totals, done })) {
+    yield ["muster_queue_events_total", count, { queue, event }];
+  }
+  yield ["muster_queue_oldest_age_seconds", info.oldestAgeMs / 1_000, { queue }];
+  yield ["muster_queue_bytes", bytes, { queue }];
+  yield ["muster_queue_consumers", info.consumers, { queue }];
+  yield ["muster_queue_paused", Number(info.paused), { queue }];
+}
