@@ -15,12 +15,16 @@ from contextlib import closing
 from contextlib import contextmanager, suppress
 from contextlib import suppress
 from contextvars import ContextVar
+from datetime import datetime
+from functools import partial
 from typing import Any
 from typing import Any, AsyncGenerator, Generator
 from typing import Any, AsyncIterator, Callable, Iterator
+from typing import Any, Awaitable, Callable
 from typing import Any, Callable
 from typing import Any, Callable, Dict, TypeVar, overload
 from typing import Any, Callable, Iterable, Literal, NamedTuple
+from typing import Any, Callable, Iterable, NamedTuple
 from typing import Any, Callable, Mapping
 from typing import Any, Callable, Protocol
 from typing import Any, Dict
@@ -28,7 +32,7 @@ from typing import Any, Iterator
 from typing import Any, Literal, NamedTuple
 from typing import Callable
 from typing import NamedTuple, Sequence
-from typing import TYPE_CHECKING, Any, AsyncIterator, Callable, Coroutine
+from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Coroutine
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, TypeVar
 import builtins
 import hashlib
@@ -100,6 +104,81 @@ def unwrap(answer: dict[str, Any]) -> Any:
     return answer.get("body") if answer["type"] == "reply" else answer
 
 
+LOCK_POLL_S = 0.05  # A thread that waits for a mutex notices cancellation this late at most.
+
+
+class Cancellation(threading.Event):
+    """An event that, once set, interrupts the operations that received it as `cancelled`."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.told: list[queue.SimpleQueue[Any]] = []
+
+    def set(self) -> None:
+        super().set()
+        for inbox in self.told[:]:
+            inbox.put(None)
+
+    def wait_beside(self, other: Cancellation) -> None:
+        """Waits until either event is set."""
+        Deadline(None, self, other).sleep(math.inf)
+
+
+# Set in a thread that works for an asyncio task, so that cancelling the task reaches any operation.
+task_cancellation: ContextVar[Cancellation | None] = ContextVar("muster_task", default=None)
+
+
+class Deadline:
+    """Ends an operation after `timeout` seconds, or when one of the events is set."""
+
+    def __init__(self, timeout: float | None, *events: Cancellation | None) -> None:
+        self._at = math.inf if timeout is None else time.monotonic() + timeout
+        self._events = [event for event in events if event is not None]
+
+    @property
+    def remaining(self) -> float:
+        return max(0.0, self._at - time.monotonic())
+
+    @property
+    def cancelled(self) -> bool:
+        return any(event.is_set() for event in self._events)
+
+    def narrow(self, timeout: float = math.inf, *events: Cancellation) -> Deadline:
+        """Returns a deadline that ends with this one, or sooner."""
+        return Deadline(min(timeout, self.remaining), *self._events, *events)
+
+    def check(self) -> None:
+        if self.cancelled:
+            raise ClusterError("CANCELLED", "The operation was cancelled", started=False)
+        if not self.remaining:
+            raise ClusterError("TIMEOUT", "The operation timed out", True, started=False)
+
+    def receive(self, inbox: queue.SimpleQueue[Any]) -> Any:
+        """Returns the next item, or None if the deadline ends first."""
+        for event in self._events:
+            event.told.append(inbox)
+        try:
+            timeout = 0 if self.cancelled else self.remaining
+            with suppress(queue.Empty):
+                return inbox.get(timeout=None if timeout > threading.TIMEOUT_MAX else timeout)
+            return None
+        finally:
+            for event in self._events:
+                event.told.remove(inbox)
+
+    def sleep(self, seconds: float) -> None:
+        self.narrow(seconds).receive(queue.SimpleQueue())
+
+    @contextmanager
+    def holding(self, mutex: threading.Lock) -> Iterator[None]:
+        while not mutex.acquire(timeout=min(LOCK_POLL_S, self.remaining)):
+            self.check()
+        try:
+            yield
+        finally:
+            mutex.release()
+
+
 Message = Dict[str, Any]
 
 # A node closes the connection on a message over either limit.
@@ -154,82 +233,6 @@ def _check_integer(value: int) -> None:
     digits = repr(double).partition("e")[0].replace(".", "").rstrip("0")
     if digits != str(value).rstrip("0") or (abs(double) >= 1e21 and double != value):
         raise ValueError(f"{value} would arrive as {double!r}: send it as a string")
-
-
-DEFAULT_PORT = 8001
-
-_ADDRESS = re.compile(r"(?:\[([^\]]+)\]|(\w[\w.-]*))(?::(\d{1,5}))?", re.ASCII)
-_TOKEN = re.compile(r"muster-1-([0-9a-f]{64})-([vjac][0-9a-f]{10}-[0-9a-f]{40})")
-
-
-class Address(NamedTuple):
-    host: str
-    port: int
-
-    def __str__(self) -> str:
-        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
-
-
-class Token:
-    """A parsed token. Not a tuple or dataclass, whose repr would put the secret into logs."""
-
-    def __init__(self, text: str) -> None:
-        if text.startswith("@"):
-            with open(text[1:], encoding="utf-8") as file:
-                text = file.read()
-        match = _TOKEN.fullmatch(text.strip())
-        if not match:
-            raise ValueError("Invalid token: pass the output of `muster token create`, or @FILE")
-        self.pin, self.credential = match[1], match[2]
-        if self.credential[0] in "vj":
-            raise ValueError("That token is for joining nodes: use a client token")
-        self.is_admin = self.credential[0] == "a"
-
-
-def resolve_config(
-    addresses: Sequence[str], token: str | None
-) -> tuple[list[Address], Token | None]:
-    """Takes from the environment what the arguments leave out."""
-    listed = ",".join(addresses) if addresses else os.environ.get("MUSTER_CLUSTERIP") or None
-    default = "127.0.0.1"
-    if token is None:
-        token = os.environ.get("MUSTER_TOKEN")
-        if not token and os.environ.get("MUSTER_CONTEXT"):
-            default, token = _read_login(os.environ["MUSTER_CONTEXT"])
-    texts = (default if listed is None else listed).split(",")
-    return [parse_address(text.strip()) for text in texts], Token(token) if token else None
-
-
-def parse_address(text: str) -> Address:
-    # "::1:8001" is valid IPv6, but whoever writes it means a port.
-    before, _, last = text.rpartition(":")
-    if _is_ipv6(text) and not (len(last) > 3 and last.isdigit() and _is_ipv6(before)):
-        return Address(text, DEFAULT_PORT)
-    match = _ADDRESS.fullmatch(text)
-    if match and not text.isdigit() and (match[2] or _is_ipv6(match[1])):
-        port = int(match[3] or DEFAULT_PORT)
-        if 0 < port < 65_536:
-            return Address(match[1] or match[2], port)
-    raise ValueError(f'Invalid address "{text}": write HOST, HOST:PORT or [IPV6]:PORT')
-
-
-def _is_ipv6(host: str) -> bool:
-    try:
-        ipaddress.IPv6Address(host.partition("%")[0])
-    except ValueError:
-        return False
-    return True
-
-
-def _read_login(name: str) -> tuple[str, str]:
-    directory = os.environ.get("XDG_CONFIG_HOME") or os.environ.get("APPDATA") or "~/.config"
-    path = os.path.join(os.path.expanduser(directory), "muster.contexts.json")
-    try:
-        with open(path, encoding="utf-8") as file:
-            login = json.load(file)["contexts"][name]
-        return ",".join(login["addresses"]), login["token"]
-    except (OSError, ValueError, KeyError, TypeError) as error:
-        raise ValueError(f'There is no login "{name}" in {path}: run `muster login`') from error
 
 
 WRITE_STALL_S = 10  # As long as a node waits for a peer that does not read.
@@ -352,79 +355,80 @@ if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_close_inherited_sockets)
 
 
-LOCK_POLL_S = 0.05  # A thread that waits for a mutex notices cancellation this late at most.
+DEFAULT_PORT = 8001
+
+_ADDRESS = re.compile(r"(?:\[([^\]]+)\]|(\w[\w.-]*))(?::(\d{1,5}))?", re.ASCII)
+_TOKEN = re.compile(r"muster-1-([0-9a-f]{64})-([vjac][0-9a-f]{10}-[0-9a-f]{40})")
 
 
-class Cancellation(threading.Event):
-    """An event that, once set, interrupts the operations that received it as `cancelled`."""
+class Address(NamedTuple):
+    host: str
+    port: int
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.told: list[queue.SimpleQueue[Any]] = []
-
-    def set(self) -> None:
-        super().set()
-        for inbox in self.told[:]:
-            inbox.put(None)
-
-    def wait_beside(self, other: Cancellation) -> None:
-        """Waits until either event is set."""
-        Deadline(None, self, other).sleep(math.inf)
+    def __str__(self) -> str:
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
 
-# Set in a thread that works for an asyncio task, so that cancelling the task reaches any operation.
-task_cancellation: ContextVar[Cancellation | None] = ContextVar("muster_task", default=None)
+class Token:
+    """A parsed token. Not a tuple or dataclass, whose repr would put the secret into logs."""
+
+    def __init__(self, text: str) -> None:
+        if text.startswith("@"):
+            with open(text[1:], encoding="utf-8") as file:
+                text = file.read()
+        match = _TOKEN.fullmatch(text.strip())
+        if not match:
+            raise ValueError("Invalid token: pass the output of `muster token create`, or @FILE")
+        self.pin, self.credential = match[1], match[2]
+        if self.credential[0] in "vj":
+            raise ValueError("That token is for joining nodes: use a client token")
+        self.is_admin = self.credential[0] == "a"
 
 
-class Deadline:
-    """Ends an operation after `timeout` seconds, or when one of the events is set."""
+def resolve_config(
+    addresses: Sequence[str], token: str | None
+) -> tuple[list[Address], Token | None]:
+    """Takes from the environment what the arguments leave out."""
+    listed = ",".join(addresses) if addresses else os.environ.get("MUSTER_CLUSTERIP") or None
+    default = "127.0.0.1"
+    if token is None:
+        token = os.environ.get("MUSTER_TOKEN")
+        if not token and os.environ.get("MUSTER_CONTEXT"):
+            default, token = _read_login(os.environ["MUSTER_CONTEXT"])
+    texts = (default if listed is None else listed).split(",")
+    return [parse_address(text.strip()) for text in texts], Token(token) if token else None
 
-    def __init__(self, timeout: float | None, *events: Cancellation | None) -> None:
-        self._at = math.inf if timeout is None else time.monotonic() + timeout
-        self._events = [event for event in events if event is not None]
 
-    @property
-    def remaining(self) -> float:
-        return max(0.0, self._at - time.monotonic())
+def parse_address(text: str) -> Address:
+    # "::1:8001" is valid IPv6, but whoever writes it means a port.
+    before, _, last = text.rpartition(":")
+    if _is_ipv6(text) and not (len(last) > 3 and last.isdigit() and _is_ipv6(before)):
+        return Address(text, DEFAULT_PORT)
+    match = _ADDRESS.fullmatch(text)
+    if match and not text.isdigit() and (match[2] or _is_ipv6(match[1])):
+        port = int(match[3] or DEFAULT_PORT)
+        if 0 < port < 65_536:
+            return Address(match[1] or match[2], port)
+    raise ValueError(f'Invalid address "{text}": write HOST, HOST:PORT or [IPV6]:PORT')
 
-    @property
-    def cancelled(self) -> bool:
-        return any(event.is_set() for event in self._events)
 
-    def narrow(self, timeout: float = math.inf, *events: Cancellation) -> Deadline:
-        """Returns a deadline that ends with this one, or sooner."""
-        return Deadline(min(timeout, self.remaining), *self._events, *events)
+def _is_ipv6(host: str) -> bool:
+    try:
+        ipaddress.IPv6Address(host.partition("%")[0])
+    except ValueError:
+        return False
+    return True
 
-    def check(self) -> None:
-        if self.cancelled:
-            raise ClusterError("CANCELLED", "The operation was cancelled", started=False)
-        if not self.remaining:
-            raise ClusterError("TIMEOUT", "The operation timed out", True, started=False)
 
-    def receive(self, inbox: queue.SimpleQueue[Any]) -> Any:
-        """Returns the next item, or None if the deadline ends first."""
-        for event in self._events:
-            event.told.append(inbox)
-        try:
-            timeout = 0 if self.cancelled else self.remaining
-            with suppress(queue.Empty):
-                return inbox.get(timeout=None if timeout > threading.TIMEOUT_MAX else timeout)
-            return None
-        finally:
-            for event in self._events:
-                event.told.remove(inbox)
-
-    def sleep(self, seconds: float) -> None:
-        self.narrow(seconds).receive(queue.SimpleQueue())
-
-    @contextmanager
-    def holding(self, mutex: threading.Lock) -> Iterator[None]:
-        while not mutex.acquire(timeout=min(LOCK_POLL_S, self.remaining)):
-            self.check()
-        try:
-            yield
-        finally:
-            mutex.release()
+def _read_login(name: str) -> tuple[str, str]:
+    directory = os.environ.get("XDG_CONFIG_HOME") or os.environ.get("APPDATA") or "~/.config"
+    path = os.path.join(os.path.expanduser(directory), "muster.contexts.json")
+    try:
+        with open(path, encoding="utf-8") as file:
+            login = json.load(file)["contexts"][name]
+        return ",".join(login["addresses"]), login["token"]
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        raise ValueError(f'There is no login "{name}" in {path}: run `muster login`') from error
 
 
 if TYPE_CHECKING:
@@ -1247,9 +1251,15 @@ class Session:
         deadline: Deadline,
         service: str = "muster.kv",
         on_peer: Callable[[Peer], None] | None = None,
+        traceparent: str | None = None,
     ) -> Message:
         """Sends a request that is safe to repeat until a member answers it."""
-        call = {"type": "call", "service": service, "body": body}
+        call = {
+            "type": "call",
+            "service": service,
+            "body": body,
+            **without_none(traceparent=traceparent),
+        }
         attempt_s = ATTEMPT_S + body.get("waitMs", 0) / 1_000
         backoff, in_doubt = MIN_BACKOFF_S, False
         used: list[Peer] = []
@@ -1274,7 +1284,7 @@ class Session:
                     if in_doubt:
                         error.details, error.started = {**UNKNOWN, **(error.details or {})}, None
                     raise
-        if answer["ok"]:
+        if answer.get("ok", True):
             return answer
         refusal = error_from(answer["error"])
         if in_doubt and refusal.code in _FORGOTTEN:
@@ -1600,6 +1610,254 @@ def _operation_result(result: Message, revision: int) -> Any:
     return revision if result["type"] == "put" else result
 
 
+JOB_ERROR_CHARACTERS = 4_096  # What the cluster keeps of an error.
+
+
+def milliseconds(seconds: float | None) -> int | None:
+    return None if seconds is None else math.ceil(round(seconds * 1_000, 3))
+
+
+class NewJob(NamedTuple):
+    """A job to enqueue. Times are in seconds; `queue` is only for `Job.done`."""
+
+    body: Any
+    id: str | None = None
+    key: str | None = None
+    priority: int | None = None
+    delay: float | None = None
+    at: datetime | float | None = None
+    ttl: float | None = None
+    queue: str | None = None
+
+
+def job_fields(job: NewJob) -> Message:
+    if not isinstance(job, NewJob):
+        raise TypeError(f"Expected a muster.NewJob, not {type(job).__name__}")
+    at = job.at.timestamp() if isinstance(job.at, datetime) else job.at
+    return {
+        "body": job.body,
+        **without_none(id=job.id, key=job.key, priority=job.priority, queue=job.queue),
+        **without_none(
+            delayMs=milliseconds(job.delay), at=milliseconds(at), ttlMs=milliseconds(job.ttl)
+        ),
+    }
+
+
+class Job:
+    """A job that this process holds.
+
+    Its methods retry until they are confirmed or the worker stops. They raise NOT_HELD once the job
+    is settled or lost.
+    """
+
+    def __init__(
+        self,
+        queue: str,
+        delivery: Message,
+        timeout: float,
+        send: Callable[[Message, str | None], Message],
+    ) -> None:
+        self.queue = queue
+        self.message = delivery  # As received, with `dedupId`, `principal` and `schedule`.
+        self.id: str = delivery["id"]
+        self.token: str = delivery["token"]
+        self.attempt: int = delivery["attempt"]
+        self.body: Any = delivery["body"]
+        self.key: str | None = delivery.get("key")
+        self.traceparent: str | None = delivery.get("traceparent")
+        self.checkpoint: Any = delivery.get("checkpoint")
+        self.deadline = time.monotonic() + timeout
+        self.cancelled = Cancellation()  # Set when the handler must stop.
+        self._on_abort: Callable[[], object] = lambda: None
+        self._send = send
+        self._mutex = threading.RLock()  # Saves and settlements go one at a time.
+        self._saves = 0
+        self._is_settled = False
+        self._is_timed_out = False
+
+    def step(self, name: str, action: Callable[[], Any]) -> Any:
+        """Runs `action` unless an earlier attempt did, and saves its JSON value."""
+        if self._needs_step(name):
+            self._save_step(name, action())
+        return self._step_value(name)
+
+    def save(self, checkpoint: Any) -> None:
+        """Replaces the checkpoint, which later attempts receive."""
+        with self._mutex:
+            self._save(checkpoint=checkpoint)
+            self.checkpoint = json.loads(json.dumps(checkpoint))
+
+    def progress(self, progress: Any) -> None:
+        """Reports progress, for `Queue.job` to show."""
+        self._save(progress=progress)
+
+    def done(
+        self,
+        result: Any = None,
+        *,
+        compare: Iterable[Compare] = (),
+        keys: Iterable[Message] = (),
+        jobs: Iterable[NewJob] = (),
+    ) -> None:
+        """Finishes it, atomically with key writes and new jobs. After an error it is still held."""
+        then = {
+            "if": [condition._asdict() for condition in compare],
+            "keys": [*keys],
+            "jobs": [{"queue": self.queue, **job_fields(job)} for job in jobs],
+        }
+        if any(then.values()):
+            self._end({"op": "complete", "token": self.token, "result": result, "then": then})
+        else:
+            self._settle(action="done", result=result)
+
+    def fail(self, error: object = "The handler failed") -> None:
+        """Fails this attempt."""
+        self._settle(action="fail", error=_error_text(error))
+
+    def dead(self, error: object = "The handler rejected the job") -> None:
+        """Gives up without further attempts."""
+        self._settle(action="dead", error=_error_text(error))
+
+    def release(self, delay: float = 0) -> None:
+        """Returns it to the queue without counting an attempt."""
+        self._settle(action="release", delayMs=milliseconds(delay))
+
+    def _abort(self, is_timeout: bool = False) -> None:
+        if not self.cancelled.is_set():
+            self._is_timed_out = is_timeout
+            self.cancelled.set()
+            self._on_abort()
+
+    def _run(self, handler: Callable[[Job], Any]) -> None:
+        failure: BaseException | None = None
+        try:
+            result = handler(self)
+            # A handler that returns after an abort may have left its work unfinished.
+            if not self.cancelled.is_set() and not self._is_settled:
+                self.done(result)
+        except BaseException as error:
+            failure = error
+        if self._is_settled:
+            return
+        if self._is_timed_out:
+            self.fail("The job ran longer than its run timeout")
+        elif self.cancelled.is_set():
+            self.release()
+        elif getattr(failure, "code", None) == "REJECT":
+            self.dead(failure)
+        else:
+            self.fail(failure)
+
+    def _needs_step(self, name: str) -> bool:
+        steps = {} if self.checkpoint is None else self.checkpoint
+        if not isinstance(steps, dict) or not isinstance(name, str):
+            raise TypeError("A step needs a string as its name, and a checkpoint that is a dict")
+        if name not in steps and self.cancelled.is_set():
+            raise ClusterError("CANCELLED", "The job was told to stop")
+        return name not in steps
+
+    def _save_step(self, name: str, value: Any) -> None:
+        with self._mutex:
+            self.save({**(self.checkpoint or {}), name: value})
+
+    def _step_value(self, name: str) -> Any:
+        return json.loads(json.dumps(self.checkpoint[name]))
+
+    def _save(self, **fields: Any) -> None:
+        with self._mutex:
+            self._saves += 1
+            self._send({"op": "save", "token": self.token, "version": self._saves, **fields}, None)
+
+    def _settle(self, **fields: Any) -> None:
+        self._end({"op": "settle", "settle": [{"token": self.token, **fields}]})
+
+    def _end(self, request: Message) -> None:
+        with self._mutex:
+            if self._is_settled:
+                raise ClusterError("NOT_HELD", f"Job {self.id} was already settled")
+            try:
+                if refused := self._send(request, self.traceparent).get("refused"):
+                    raise error_from(refused[self.token])
+            except ClusterError as error:
+                # `settled` means that an attempt whose reply was lost took effect.
+                if error.code != "NOT_HELD" or not (error.details or {}).get("settled"):
+                    raise
+            self._is_settled = True
+
+
+def _error_text(error: object) -> str:
+    if not isinstance(error, BaseException) or isinstance(error, ClusterError):
+        return str(error)[:JOB_ERROR_CHARACTERS]
+    # The message comes first, since lists of jobs show only the beginning.
+    lines = traceback.format_exception_only(type(error), error)
+    return "".join(lines + traceback.format_tb(error.__traceback__))[:JOB_ERROR_CHARACTERS]
+
+
+class AsyncJob:
+    """A `Job` whose methods are coroutines. To stop the handler, its task is cancelled."""
+
+    def __init__(self, job: Job) -> None:
+        self._job = job
+        self.queue, self.id, self.token, self.key = job.queue, job.id, job.token, job.key
+        self.body, self.attempt, self.message = job.body, job.attempt, job.message
+        self.traceparent, self.deadline = job.traceparent, job.deadline
+        self.save, self.progress, self.done, self.fail, self.dead, self.release = (
+            _awaitable(job.save),
+            _awaitable(job.progress),
+            _awaitable(job.done),
+            _awaitable(job.fail),
+            _awaitable(job.dead),
+            _awaitable(job.release),
+        )
+
+    @property
+    def checkpoint(self) -> Any:
+        return self._job.checkpoint
+
+    async def step(self, name: str, action: Callable[[], Any]) -> Any:
+        """See `Job.step`. The action may be async."""
+        if self._job._needs_step(name):
+            value = action()
+            if inspect.isawaitable(value):
+                value = await value
+            await in_thread(lambda: self._job._save_step(name, value))
+        return self._job._step_value(name)
+
+
+def _awaitable(method: Callable[..., None]) -> Callable[..., Awaitable[None]]:
+    return lambda *args, **kwargs: in_thread(lambda: method(*args, **kwargs))
+
+
+def blocking_job_handler(
+    handler: Callable[[AsyncJob], Awaitable[Any]], runner: CoroutineRunner
+) -> Callable[[Job], Any]:
+    """Returns a handler that waits for the task to end, so that the job stays held until then."""
+    import asyncio
+
+    async def handle(job: Job) -> Any:
+        result = handler(AsyncJob(job))
+        return await result if inspect.isawaitable(result) else result
+
+    async def run(job: Job) -> Any:
+        task = asyncio.create_task(handle(job))
+
+        def cancel() -> None:
+            with suppress(RuntimeError):  # The loop is closed.
+                task.get_loop().call_soon_threadsafe(task.cancel)
+
+        job._on_abort = cancel
+        if job.cancelled.is_set():
+            task.cancel()
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:  # The event loop is shutting down: that is no failure.
+            job._on_abort = lambda: None
+            job._abort()
+        return await task
+
+    return lambda job: runner.run(run(job), Cancellation())
+
+
 LEASE_TTL_S = 10.0
 LEASE_MARGIN_S = 0.2  # The most that a jump of the master's clock takes from a lease.
 
@@ -1768,6 +2026,427 @@ def _await_change(session: Session, key: str, revision: int, deadline: Deadline)
     except ClusterError as error:
         if error.code != "COMPACTED":
             raise
+
+
+QUEUE_SERVICE = "muster.queue"
+HEARTBEAT_S = 1.0  # Also the time until a running job hears of its cancellation.
+TAKE_WAIT_MS = 5_000  # Also how long a lost reply can go unnoticed.
+CONSUMER_MARGIN_S = 0.2  # The most that a stall of the master takes from a lease.
+ABORT_GRACE_S = 1.0  # For aborted handlers at shutdown. Then their jobs are released anyway.
+
+
+class JobWorker:
+    """Runs a queue's jobs under one lease after another."""
+
+    def __init__(
+        self,
+        session: Session,
+        queue: str,
+        handler: Callable[[Job], Any],
+        concurrency: int,
+        on_error: Callable[[ClusterError], object],
+    ) -> None:
+        self.session, self.queue, self.handler = session, queue, handler
+        self.consumers: set[Consumer] = set()  # Includes lost ones whose handlers still run.
+        self.slot_freed = Cancellation()
+        self._concurrency, self._on_error = concurrency, on_error
+
+    def run(self, deadline: Deadline, drain: float) -> None:
+        try:
+            while not deadline.cancelled:
+                try:
+                    Consumer(self, deadline).take_jobs(deadline)
+                except ClusterError as error:
+                    if error.code == "LEASE_NOT_FOUND":
+                        self.report(error)
+                    elif not deadline.cancelled:
+                        raise
+        finally:
+            self._stop(Deadline(drain))
+
+    def wait_for_slots(self, deadline: Deadline) -> int:
+        while True:
+            self.slot_freed.clear()
+            deadline.check()
+            if free := self._concurrency - sum(len(each.jobs) for each in self.consumers.copy()):
+                return free
+            deadline.narrow(math.inf, self.slot_freed).sleep(math.inf)
+
+    def send(self, deadline: Deadline, request: Message, traceparent: str | None = None) -> Message:
+        """Retries a request until the deadline, and reports an outage now and then."""
+        body = {**request, "queue": self.queue}
+        while True:
+            try:
+                attempts = deadline.narrow(STATE_TIMEOUT_S)
+                return self.session.request(body, attempts, QUEUE_SERVICE, traceparent=traceparent)
+            except ClusterError as error:
+                if not error.retryable or not deadline.remaining:
+                    raise
+                self.report(error)
+
+    def report(self, error: ClusterError) -> None:
+        try:
+            self._on_error(error)
+        except Exception:  # It must not end the heartbeats.
+            traceback.print_exc()
+
+    def _stop(self, drained: Deadline) -> None:
+        consumers = self.consumers.copy()
+        try:
+            for consumer in consumers:
+                drained.narrow(math.inf, consumer.ended).sleep(math.inf)
+            for consumer in consumers:
+                consumer.abort(ClusterError("SHUTTING_DOWN", "The worker is closing"))
+                consumer.ended.wait(ABORT_GRACE_S)
+        finally:
+            for consumer in consumers:
+                consumer.close(Deadline(HEARTBEAT_S))
+
+
+class Consumer:
+    """One lease. It closes itself once it takes no more jobs and all its handlers have stopped."""
+
+    def __init__(self, worker: JobWorker, deadline: Deadline) -> None:
+        sent_at = time.monotonic()
+        opened = worker.send(deadline, {"op": "open"})
+        self.jobs: dict[str, Job] = {}
+        self.ended = Cancellation()
+        self._worker = worker
+        self._id: str = opened["consumer"]
+        self._lease_s: float = opened["leaseMs"] / 1_000 - CONSUMER_MARGIN_S
+        self._held_until = sent_at + self._lease_s
+        self._retired = Cancellation()
+        self._reason: ClusterError | None = None
+        self._changed = threading.Condition()  # Guards `jobs`, `_reason` and aborts.
+        self._closing = threading.Lock()
+        self._send = partial(worker.send, Deadline(None, self.ended))
+        worker.consumers.add(self)
+        worker.session.on_close.add(self.close)
+        spawn(self._send_heartbeats)
+        spawn(self._supervise)
+
+    def take_jobs(self, deadline: Deadline) -> None:
+        """Starts jobs until it raises the reason to stop."""
+        deadline = deadline.narrow(math.inf, self._retired)
+        take = {"op": "take", "consumer": self._id, "cursor": 0, "waitMs": TAKE_WAIT_MS}
+        try:
+            while True:
+                take["max"] = self._worker.wait_for_slots(deadline)
+                reply = self._worker.send(deadline, take)
+                take["cursor"] = reply["cursor"]
+                self._start(reply)
+        except ClusterError as error:
+            if not deadline.cancelled:
+                self.abort(error)
+            raise self._reason or error from None
+        finally:
+            with self._changed:
+                self._retired.set()
+                self._changed.notify()
+
+    def abort(self, reason: ClusterError) -> None:
+        with self._changed:
+            self._reason = self._reason or reason
+            self._retired.set()
+            for job in self.jobs.values():
+                job._abort()
+            self._changed.notify()
+
+    def close(self, deadline: Deadline) -> None:
+        """Releases what it still holds. If that fails, the lease expires."""
+        self.abort(ClusterError("SHUTTING_DOWN", "The worker is closed"))
+        with self._closing:
+            if self.ended.is_set():
+                return
+            with suppress(ClusterError):
+                self._worker.send(deadline, {"op": "close", "consumer": self._id})
+            self.ended.set()
+        self._worker.session.on_close.discard(self.close)
+        self._worker.consumers.discard(self)
+
+    def _start(self, reply: Message) -> None:
+        with self._changed:
+            self._check_lease()  # After a pause, these jobs may belong to another consumer.
+            for delivery in [] if self._reason else reply["jobs"]:
+                job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self._send)
+                spawn(partial(self._run, job))
+                self.jobs[job.token] = job
+            self._changed.notify()
+
+    def _run(self, job: Job) -> None:
+        try:
+            job._run(self._worker.handler)
+        except ClusterError as error:
+            if not self._reason:
+                self._worker.report(error)
+        finally:
+            with self._changed:
+                self.jobs.pop(job.token, None)
+                self._changed.notify()
+            self._worker.slot_freed.set()
+
+    def _check_lease(self) -> None:
+        if not self._reason and time.monotonic() >= self._held_until:
+            self.abort(ClusterError("LEASE_NOT_FOUND", "No heartbeat was confirmed in time"))
+
+    def _supervise(self) -> None:
+        """Enforces the lease and the run timeouts, in a thread that no network call can delay."""
+        with self._changed:
+            while self.jobs or not self._retired.is_set():
+                now, wake_at = time.monotonic(), self._held_until
+                for job in self.jobs.values():
+                    if job.deadline <= now:
+                        job._abort(is_timeout=True)
+                    else:
+                        wake_at = min(wake_at, job.deadline)
+                self._changed.wait(None if self._reason else wake_at - now)
+                self._check_lease()
+        self.close(Deadline(HEARTBEAT_S))
+
+    def _send_heartbeats(self) -> None:
+        """Goes on after a loss: if the cluster was merely down, jobs stay held until they stop."""
+        try:
+            while not self.ended.wait(min(HEARTBEAT_S, self._lease_s / 3)):
+                sent_at = time.monotonic()
+                reply = self._send({"op": "heartbeat", "consumer": self._id})
+                with self._changed:
+                    self._held_until = sent_at + self._lease_s
+                    for token in self.jobs.keys() & reply["cancelled"]:
+                        self.jobs[token]._abort()
+        except ClusterError as error:
+            self.abort(error)
+
+
+BATCH_JOBS = 1_000  # The most in one request, and that one consumer holds.
+MAX_RETRY_S = 30  # Half of the time for which the cluster remembers a request id.
+RESULT_WAIT_S = 20  # The protocol's longest poll.
+RESULT_MARGIN_S = 1  # For the reply to a poll.
+
+_DURATIONS = {
+    "backoff",
+    "max_backoff",
+    "run_timeout",
+    "lease",
+    "dedup_window",
+    "keep_results",
+    "every",
+}
+
+
+class EnqueuedJob(NamedTuple):
+    """The job's id, and whether it is an earlier job with the same deduplication id."""
+
+    id: str
+    duplicate: bool
+
+
+def queue_request(
+    session: Session,
+    op: str,
+    timeout: float = STATE_TIMEOUT_S,
+    traceparent: str | None = None,
+    **fields: Any,
+) -> Message:
+    if op in ("put", "retry", "move", "purge", "schedule-run"):
+        fields["requestId"] = os.urandom(16).hex()
+    deadline = session.deadline(min(timeout, MAX_RETRY_S))
+    return session.request(
+        without_none(op=op, **fields), deadline, QUEUE_SERVICE, traceparent=traceparent
+    )
+
+
+def _option_fields(options: Message) -> Message:
+    fields: Message = {}
+    for name, value in options.items():
+        field = re.sub("_(.)", lambda match: match[1].upper(), name)
+        if name in _DURATIONS:
+            fields[f"{field}Ms"] = milliseconds(value)
+        elif name == "rate" and isinstance(value, (tuple, list)):
+            limit, seconds = value
+            fields[field] = {"limit": limit, "perMs": milliseconds(seconds)}
+        else:
+            fields[field] = value
+    return fields
+
+
+def _print_error(error: ClusterError) -> None:
+    print(f"muster: {error}", file=sys.stderr)
+
+
+class Queue:
+    """`client.queue(name)`. Requests are retried across failovers, and take effect once."""
+
+    def __init__(self, session: Callable[[], Session], name: str) -> None:
+        self.name = name
+        self._session = session
+
+    def create(self, **options: Any) -> Message:
+        """Creates it unless it exists with these options, such as `attempts=3, backoff=0.5`."""
+        return self._ask("create", options=_option_fields(options))
+
+    def alter(self, **options: Any) -> Message:
+        """Changes options. None removes `concurrency`, `rate` or `to`."""
+        return self._ask("alter", options=_option_fields(options))
+
+    def show(self) -> Message:
+        """Returns its settings and statistics."""
+        return self._ask("show")
+
+    def pause(self) -> Message:
+        """Stops deliveries. Puts still succeed."""
+        return self._ask("pause")
+
+    def resume(self) -> Message:
+        """Resumes deliveries."""
+        return self._ask("resume")
+
+    def delete(self, *, force: bool = False) -> int:
+        """Deletes it, with its jobs only if forced, and returns their number."""
+        return int(self._ask("delete", force=force)["count"])
+
+    def put(
+        self,
+        body: Any,
+        *,
+        timeout: float = STATE_TIMEOUT_S,
+        traceparent: str | None = None,
+        **options: Any,
+    ) -> EnqueuedJob:
+        """Enqueues a job. The options are the fields of `NewJob`."""
+        return self.put_many([NewJob(body, **options)], timeout=timeout, traceparent=traceparent)[0]
+
+    def put_many(
+        self,
+        jobs: Iterable[NewJob],
+        *,
+        timeout: float = STATE_TIMEOUT_S,
+        traceparent: str | None = None,
+    ) -> list[EnqueuedJob]:
+        """Enqueues up to 1,000 jobs: all of them or none."""
+        batch = [job_fields(job) for job in jobs]
+        reply = self._ask("put", jobs=batch, timeout=timeout, traceparent=traceparent)
+        return [EnqueuedJob(job["id"], job["duplicate"]) for job in reply["jobs"]]
+
+    def result(
+        self, id: str, *, timeout: float | None = None, cancelled: Cancellation | None = None
+    ) -> Any:
+        """Waits for a job's result. Raises JOB_FAILED if it is dead or cancelled."""
+        session = self._session()
+        deadline = session.deadline(timeout)
+        while True:
+            wait_ms = milliseconds(min(deadline.remaining, RESULT_WAIT_S))
+            poll = {"op": "result", "queue": self.name, "id": id, "waitMs": wait_ms}
+            answered = session.deadline(deadline.remaining + RESULT_MARGIN_S, cancelled)
+            job = session.request(poll, answered, QUEUE_SERVICE)
+            if job["state"] == "done":
+                return job["result"]
+            if job["state"] in ("dead", "cancelled"):
+                details = without_none(id=id, state=job["state"], reason=job.get("reason"))
+                fate = ": ".join(job[name] for name in ("state", "reason", "error") if name in job)
+                raise ClusterError("JOB_FAILED", f"Job {id} is {fate}", details=details)
+            if not deadline.remaining:
+                raise ClusterError("TIMEOUT", f"Job {id} did not finish within {timeout} s", True)
+
+    def job(self, id: str) -> Message:
+        """Describes a job."""
+        return self._ask("job", id=id)
+
+    def peek(self, state: str = "ready", *, limit: int = 20, after: str | None = None) -> Message:
+        """Returns `jobs` without taking them, and `next`: the `after` of the following page."""
+        return self._ask("peek", state=state, limit=limit, after=after)
+
+    def cancel(self, id: str) -> str:
+        """Cancels a job and returns its state. A running job is signalled, and never retried."""
+        return str(self._ask("cancel", id=id)["state"])
+
+    def retry(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
+        """Makes dead (default) or delayed jobs ready now, and returns their number."""
+        return self._in_batches(
+            "retry", state="dead" if state is None and ids is None else state, ids=ids
+        )
+
+    def move(self, to: str, state: str | None = None, *, ids: list[str] | None = None) -> int:
+        """Moves jobs to another queue, and returns their number."""
+        return self._in_batches("move", to=to, state=state, ids=ids)
+
+    def purge(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
+        """Deletes jobs, and returns their number."""
+        return self._in_batches("purge", state=state, ids=ids)
+
+    def work(
+        self,
+        handler: Callable[[Any], Any],
+        concurrency: int = 1,
+        cancelled: Cancellation | None = None,
+        *,
+        drain: float = 10,
+        on_error: Callable[[ClusterError], object] = _print_error,
+    ) -> None:
+        """Calls `handler` with each `Job` (or `AsyncJob`) until cancelled or interrupted.
+
+        Running jobs then get `drain` seconds, after which they are signalled and released. Outages
+        go to `on_error`; an error that will not pass, such as QUEUE_NOT_FOUND, is raised.
+        """
+        if not callable(handler):
+            raise TypeError("The handler must be a function")
+        if not 1 <= concurrency <= BATCH_JOBS:
+            raise ValueError(f"Invalid concurrency {concurrency}: expected 1 to {BATCH_JOBS}")
+        if inspect.iscoroutinefunction(handler):
+            handler = blocking_job_handler(handler, CoroutineRunner())
+        session = self._session()
+        worker = JobWorker(session, self.name, handler, concurrency, on_error)
+        worker.run(session.deadline(None, cancelled), drain)
+
+    def _ask(self, op: str, **fields: Any) -> Message:
+        return queue_request(self._session(), op, queue=self.name, **fields)
+
+    def _in_batches(self, op: str, **fields: Any) -> int:
+        """Stops at the number of jobs that it found at first, so it ends while producers go on."""
+        count, total = 0, math.inf
+        while count < total:
+            batch = self._ask(op, limit=min(BATCH_JOBS, total - count), **fields)
+            count += batch["count"]
+            total = min(total, count + batch["remaining"])
+        return count
+
+
+class Schedule:
+    """`client.schedule(name)`: enqueues a job at each occurrence of a cron time or an interval."""
+
+    def __init__(self, session: Callable[[], Session], name: str) -> None:
+        self.name = name
+        self._session = session
+
+    def set(self, queue: str, body: Any = None, **options: Any) -> Message:
+        """Creates or replaces it. Setting the same timing again keeps its next run.
+
+        Options: `cron` with `time_zone`, or `every` in seconds; `missed`, `overlap`, `priority`.
+        """
+        return self._ask("set", options={"queue": queue, "body": body, **_option_fields(options)})
+
+    def show(self) -> Message:
+        """Returns its definition and history."""
+        return self._ask("show")
+
+    def run(self) -> EnqueuedJob:
+        """Enqueues its job now."""
+        job = self._ask("run")
+        return EnqueuedJob(job["id"], job["duplicate"])
+
+    def pause(self) -> Message:
+        """Stops it."""
+        return self._ask("pause")
+
+    def resume(self) -> Message:
+        """Restarts it from now."""
+        return self._ask("resume")
+
+    def remove(self) -> None:
+        """Deletes it."""
+        self._ask("remove")
+
+    def _ask(self, op: str, **fields: Any) -> Message:
+        return queue_request(self._session(), f"schedule-{op}", name=self.name, **fields)
 
 
 class Collector:
@@ -1977,6 +2656,22 @@ class Client:
         session = self._session()
         return acquire_lock(session, name, ttl, wait, session.deadline(timeout, cancelled))
 
+    def queue(self, name: str) -> Queue:
+        """Returns a handle for a queue. Nothing is sent yet."""
+        return Queue(self._session, name)
+
+    def queues(self) -> list[Message]:
+        """Describes all queues."""
+        return list(queue_request(self._session(), "list")["queues"])
+
+    def schedule(self, name: str) -> Schedule:
+        """Returns a handle for a schedule. Nothing is sent yet."""
+        return Schedule(self._session, name)
+
+    def schedules(self) -> list[Message]:
+        """Describes all schedules, without their bodies."""
+        return list(queue_request(self._session(), "schedule-list")["schedules"])
+
     def members(self, **after: str) -> list[Message]:
         """Returns the members of the cluster."""
         page = self.ask({"type": "members", **after})
@@ -2133,14 +2828,64 @@ class AsyncLock:
         return self.lease.held
 
 
+class AsyncQueue:
+    """The methods of `Queue` as coroutines."""
+
+    def __init__(self, queue: Queue, adapt: AsyncAdapter) -> None:
+        self.name = queue.name
+        self._queue = queue
+        self.create = adapt(queue.create)
+        self.alter = adapt(queue.alter)
+        self.show = adapt(queue.show)
+        self.pause = adapt(queue.pause)
+        self.resume = adapt(queue.resume)
+        self.delete = adapt(queue.delete)
+        self.put = adapt(queue.put)
+        self.put_many = adapt(queue.put_many)
+        self.job = adapt(queue.job)
+        self.peek = adapt(queue.peek)
+        self.cancel = adapt(queue.cancel)
+        self.retry = adapt(queue.retry)
+        self.move = adapt(queue.move)
+        self.purge = adapt(queue.purge)
+
+    async def result(self, id: str, *, timeout: float | None = None) -> Any:
+        """See `Queue.result`."""
+        return await in_thread(lambda: self._queue.result(id, timeout=timeout))
+
+    async def work(
+        self, handler: Callable[[AsyncJob], Awaitable[Any]], concurrency: int = 1, **options: Any
+    ) -> None:
+        """Runs the handler on this event loop until the task is cancelled; see `Queue.work`."""
+        import asyncio
+
+        bound = blocking_job_handler(handler, CoroutineRunner(asyncio.get_running_loop()))
+        await in_thread(lambda: self._queue.work(bound, concurrency, **options))
+
+
+class AsyncSchedule:
+    """The methods of `Schedule` as coroutines."""
+
+    def __init__(self, schedule: Schedule, adapt: AsyncAdapter) -> None:
+        self.name = schedule.name
+        self.set = adapt(schedule.set)
+        self.show = adapt(schedule.show)
+        self.run = adapt(schedule.run)
+        self.pause = adapt(schedule.pause)
+        self.resume = adapt(schedule.resume)
+        self.remove = adapt(schedule.remove)
+
+
 class AsyncClient:
     """`Client` for asyncio. Cancelling a task cancels its operation."""
 
     def __init__(self, *addresses: str, token: str | None = None, authority: str = "") -> None:
         self._client = Client(*addresses, token=token, authority=authority)
-        adapt = AsyncAdapter()
+        adapt = self._adapt = AsyncAdapter()
         self.call = adapt(self._client.call)
         self.members = adapt(self._client.members)
+        self.queues = adapt(self._client.queues)
+        self.schedules = adapt(self._client.schedules)
         self.kv = AsyncKV(self._client.kv, adapt)
 
     async def __aenter__(self) -> AsyncClient:
@@ -2192,6 +2937,14 @@ class AsyncClient:
         finally:
             await in_thread(lock.release)
 
+    def queue(self, name: str) -> AsyncQueue:
+        """See `Client.queue`."""
+        return AsyncQueue(self._client.queue(name), self._adapt)
+
+    def schedule(self, name: str) -> AsyncSchedule:
+        """See `Client.schedule`."""
+        return AsyncSchedule(self._client.schedule(name), self._adapt)
+
     async def serve(self, handlers: Handlers, concurrency: int = 1) -> None:
         """Offers services until the task is cancelled. Async handlers run on this event loop."""
         import asyncio
@@ -2211,7 +2964,15 @@ __all__ = [
     "AsyncLock",
     "AsyncStream",
     "AsyncWatch",
+    "AsyncJob",
+    "AsyncQueue",
+    "AsyncSchedule",
     "Call",
+    "EnqueuedJob",
+    "Job",
+    "NewJob",
+    "Queue",
+    "Schedule",
     "Cancellation",
     "Change",
     "Client",

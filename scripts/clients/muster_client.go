@@ -5,19 +5,25 @@ package muster
 import (
 	"bufio"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log"
+	"math"
 	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
+	"runtime/debug"
 	"sort"
 	"strconv"
 	"strings"
@@ -519,6 +525,258 @@ func (c *connector) stop() {
 	}
 }
 
+const (
+	heartbeatInterval = time.Second     // also the time until a running job hears of its cancellation
+	takeWait          = 5 * time.Second // also how long a lost reply can go unnoticed
+	defaultDrain      = 10 * time.Second
+	abortGrace        = time.Second // for aborted handlers at shutdown; then their jobs are released
+)
+
+// WorkOptions say how Queue.Work runs.
+type WorkOptions struct {
+	Concurrency int           // jobs at once, up to 1,000; the default is 1
+	Drain       time.Duration // how long running jobs may go on after ctx ends; the default is 10 s
+	OnError     func(error)   // told of outages and lost leases, from any goroutine; the default logs
+}
+
+// A jobWorker runs a queue's jobs under one lease after another.
+type jobWorker struct {
+	WorkOptions
+	session *session
+	queue   string
+	handler JobHandler
+	slots   gate // has an item for each job that runs or is being asked for
+}
+
+// A consumer is one lease.
+type consumer struct {
+	*jobWorker
+	id         string
+	lease      time.Duration
+	held, open context.Context // end when its handlers must stop, and when it has closed
+	drop, end  context.CancelFunc
+	handlers   sync.WaitGroup
+	cancels    sync.Map // the context.CancelFunc of each running job, by token
+	closing    sync.Once
+
+	mutex     sync.Mutex // guards the fields below
+	heldUntil time.Time
+	reason    error
+}
+
+// Work runs handler for each job until ctx ends or the client is closed, and then returns nil. Jobs
+// that outlast Drain are signalled and released. It survives outages, and returns only errors that
+// will not pass, such as QUEUE_NOT_FOUND.
+func (q Queue) Work(ctx context.Context, handler JobHandler, options WorkOptions) error {
+	if handler == nil || options.Concurrency < 0 || options.Concurrency > batchJobs {
+		return fmt.Errorf("muster: Work needs a handler, and a concurrency of 1 to %d", batchJobs)
+	}
+	options = options.withDefaults()
+	w := &jobWorker{options, q.client.session(), q.Name, handler, make(gate, options.Concurrency)}
+	var consumers sync.WaitGroup
+	defer consumers.Wait()
+	ctx, stop := until(ctx, w.session.closing)
+	defer stop()
+	for {
+		c, err := w.openConsumer(ctx)
+		if err == nil {
+			err = c.takeJobs(ctx)
+			consumers.Add(1)
+			go func() {
+				defer consumers.Done()
+				c.finish(ctx)
+			}()
+		}
+		if ctx.Err() != nil || isClosed(w.session.closing) {
+			return nil
+		}
+		if Code(err) != "LEASE_NOT_FOUND" {
+			return err
+		}
+		w.OnError(err)
+	}
+}
+
+func (o WorkOptions) withDefaults() WorkOptions {
+	if o.Concurrency == 0 {
+		o.Concurrency = 1
+	}
+	if o.Drain == 0 {
+		o.Drain = defaultDrain
+	}
+	if o.OnError == nil {
+		o.OnError = func(err error) { log.Printf("muster: %v", err) }
+	}
+	return o
+}
+
+// send retries a request until ctx ends, and reports an outage now and then.
+func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, error) {
+	r := stateRequest{service: queueService, body: body.with(Fields{"queue": w.queue}), traceparent: jobTrace(ctx)}
+	if body["op"] == "take" {
+		r.wait, r.body["waitMs"] = takeWait, takeWait.Milliseconds()
+	}
+	for {
+		attempts, cancel := context.WithTimeout(ctx, stateTimeout)
+		reply, err := w.session.request(attempts, r)
+		cancel()
+		if !findError(err).Retryable || ctx.Err() != nil {
+			return reply, err
+		}
+		w.OnError(err)
+	}
+}
+
+func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
+	type opened struct {
+		Consumer string
+		LeaseMs  int64
+	}
+	sentAt := time.Now()
+	reply, err := As[opened](w.send(ctx, Fields{"op": "open"}))
+	if err != nil {
+		return nil, err
+	}
+	lease := time.Duration(reply.LeaseMs)*time.Millisecond - leaseMargin
+	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease)}
+	c.open, c.end = context.WithCancel(context.Background())
+	c.held, c.drop = context.WithCancel(valuesOnly{context.Background(), ctx})
+	w.session.consumers.Store(c, nil)
+	go c.sendHeartbeats()
+	go func() {
+		for sleep(c.held, c.checkLease()) {
+		}
+	}()
+	return c, nil
+}
+
+// takeJobs starts jobs until ctx ends, or it returns why the lease is lost.
+func (c *consumer) takeJobs(ctx context.Context) error {
+	type taken struct {
+		Jobs                 []*Job
+		Cursor, RunTimeoutMs int64
+	}
+	// Without ctx's deadline: the master does not let a take wait when that is near.
+	taking, cancel := until(c.held, ctx.Done())
+	defer cancel()
+	for cursor := int64(0); taking.Err() == nil && c.slots.enter(taking) == nil; {
+		reserved := 1
+		for ; len(c.slots) < cap(c.slots); reserved++ {
+			c.slots <- struct{}{}
+		}
+		reply, err := As[taken](c.send(taking, Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved}))
+		if err != nil && taking.Err() == nil {
+			c.abort(err)
+		}
+		// After a pause, these jobs may belong to another consumer.
+		if c.checkLease(); taking.Err() == nil {
+			cursor, reserved = reply.Cursor, reserved-len(reply.Jobs)
+			for _, job := range reply.Jobs {
+				c.start(job, time.Duration(reply.RunTimeoutMs)*time.Millisecond)
+			}
+		}
+		for ; reserved > 0; reserved-- {
+			c.slots.leave()
+		}
+	}
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return c.reason
+}
+
+func (c *consumer) start(job *Job, timeout time.Duration) {
+	running, cancel := context.WithTimeout(WithJobTrace(c.held, job.Traceparent), timeout)
+	job.Queue, job.consumer, job.running = c.queue, c, running
+	c.cancels.Store(job.Token, cancel)
+	c.handlers.Add(1)
+	go func() {
+		defer c.handlers.Done()
+		defer c.slots.leave()
+		defer c.cancels.Delete(job.Token)
+		defer cancel()
+		if err := job.run(c.handler); err != nil && c.held.Err() == nil {
+			c.OnError(err)
+		}
+	}()
+}
+
+// sendHeartbeats goes on after a loss: if the cluster was merely down, jobs stay held until they stop.
+func (c *consumer) sendHeartbeats() {
+	for sleep(c.open, clamp(c.lease/3, 0, heartbeatInterval)) {
+		sentAt := time.Now()
+		reply, err := As[struct{ Cancelled []string }](c.send(c.open, Fields{"op": "heartbeat", "consumer": c.id}))
+		if err != nil {
+			c.abort(err)
+			return
+		}
+		c.mutex.Lock()
+		c.heldUntil = sentAt.Add(c.lease)
+		c.mutex.Unlock()
+		for _, token := range reply.Cancelled {
+			if cancel, ok := c.cancels.Load(token); ok {
+				cancel.(context.CancelFunc)()
+			}
+		}
+	}
+}
+
+// checkLease returns the time that the lease has left, and aborts the jobs if there is none.
+func (c *consumer) checkLease() time.Duration {
+	c.mutex.Lock()
+	left := time.Until(c.heldUntil)
+	c.mutex.Unlock()
+	if left <= 0 {
+		c.abort(&Error{Code: "LEASE_NOT_FOUND", Message: "No heartbeat was confirmed in time"})
+	}
+	return left
+}
+
+func (c *consumer) abort(reason error) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.reason == nil {
+		c.reason = reason
+	}
+	c.drop()
+}
+
+// finish closes the consumer once its handlers have stopped. After ctx ends, their time is limited.
+func (c *consumer) finish(ctx context.Context) {
+	busy, idle := context.WithCancel(c.open)
+	go func() {
+		c.handlers.Wait()
+		idle()
+	}()
+	select {
+	case <-busy.Done():
+	case <-ctx.Done():
+		sleep(busy, c.Drain)
+		c.drop()
+		sleep(busy, abortGrace)
+	}
+	c.close(context.Background())
+}
+
+// close releases what the consumer still holds. If that fails, the lease expires.
+func (c *consumer) close(ctx context.Context) {
+	c.closing.Do(func() {
+		c.drop()
+		ctx, cancel := context.WithTimeout(ctx, heartbeatInterval)
+		defer cancel()
+		_, _ = c.send(ctx, Fields{"op": "close", "consumer": c.id})
+		c.end()
+		c.session.consumers.Delete(c)
+	})
+}
+
+// valuesOnly has the values of another context, without its deadline and cancellation.
+type valuesOnly struct {
+	context.Context
+	values context.Context
+}
+
+func (v valuesOnly) Value(key any) any { return v.values.Value(key) }
+
 var tokenShape = regexp.MustCompile(`^muster-1-([0-9a-f]{64})-([vjac][0-9a-f]{10}-[0-9a-f]{40})$`)
 
 // credentials are a token, and the means to check that a server may be shown it.
@@ -584,6 +842,173 @@ func (c *credentials) verify(state tls.ConnectionState) error {
 		return &Error{Code: "FORBIDDEN", Message: "an admin token is sent to voters only"}
 	}
 	return nil
+}
+
+const jobErrorCharacters = 4096 // what the cluster keeps of an error
+
+// A JobHandler runs a job and returns its result. An error fails the attempt; with the code REJECT
+// the job is dead. ctx ends on cancellation, run timeout, loss of the lease or shutdown, and after
+// that returning no longer finishes the job.
+type JobHandler func(ctx context.Context, job *Job) (any, error)
+
+// A Job is held by this process. Its methods retry until they are confirmed or the worker stops, so
+// they also work after the handler's context has ended. Once the job is settled or lost they fail
+// with NOT_HELD.
+type Job struct {
+	JobPayload
+	ID, Token, Queue string
+	Attempt          int
+	Checkpoint       json.RawMessage // the last one saved, or nil
+
+	consumer *consumer
+	running  context.Context
+	mutex    sync.Mutex // orders saves and settlements; guards Checkpoint and the fields below
+	saves    int
+	settled  bool
+}
+
+// JobEffects commit atomically with a job's completion, if all conditions of If hold.
+type JobEffects struct {
+	If   []Condition
+	Keys []Op // of OpPut and OpDelete
+	Jobs []NewJob
+}
+
+// Step runs action unless an earlier attempt did, and saves its value in the checkpoint.
+func Step[T any](job *Job, name string, action func() (T, error)) (T, error) {
+	job.mutex.Lock()
+	steps, err := job.steps()
+	job.mutex.Unlock()
+	if saved, ok := steps[name]; ok || err != nil {
+		return As[T](saved, err)
+	}
+	if job.running.Err() != nil {
+		return As[T](nil, contextError(job.running))
+	}
+	value, err := action()
+	if err != nil {
+		return value, err
+	}
+	job.mutex.Lock()
+	defer job.mutex.Unlock()
+	if steps, err = job.steps(); err != nil {
+		return value, err
+	}
+	if steps[name], err = json.Marshal(value); err != nil {
+		return value, err
+	}
+	return As[T](steps[name], job.save("checkpoint", steps))
+}
+
+// Save replaces the checkpoint, which later attempts receive.
+func (j *Job) Save(checkpoint any) error {
+	j.mutex.Lock()
+	defer j.mutex.Unlock()
+	return j.save("checkpoint", checkpoint)
+}
+
+// Progress reports progress, for Queue.Job to show.
+func (j *Job) Progress(progress any) error {
+	j.mutex.Lock()
+	defer j.mutex.Unlock()
+	return j.save("progress", progress)
+}
+
+// Done finishes the job together with its effects. After an error it is still held.
+func (j *Job) Done(result any, then JobEffects) error {
+	return j.end(Fields{"op": "complete", "token": j.Token, "result": result, "then": Fields{
+		"if": append([]Condition{}, then.If...), "keys": append([]Op{}, then.Keys...),
+		"jobs": jobFields(then.Jobs, Fields{"queue": j.Queue})}})
+}
+
+// Fail fails this attempt.
+func (j *Job) Fail(cause error) error { return j.settle("fail", errorField(cause)) }
+
+// Dead gives up without further attempts.
+func (j *Job) Dead(cause error) error { return j.settle("dead", errorField(cause)) }
+
+// Release returns the job to the queue without counting an attempt.
+func (j *Job) Release(delay time.Duration) error {
+	return j.settle("release", Fields{"delayMs": delay.Milliseconds()})
+}
+
+// run calls the handler, and settles the job unless the handler did.
+func (j *Job) run(handler JobHandler) error {
+	err := j.attempt(handler)
+	j.mutex.Lock()
+	settled := j.settled
+	j.mutex.Unlock()
+	switch {
+	case settled:
+		return nil
+	case errors.Is(j.running.Err(), context.DeadlineExceeded):
+		return j.Fail(errors.New("the job ran longer than its run timeout"))
+	case j.running.Err() != nil:
+		return j.Release(0)
+	case Code(err) == "REJECT":
+		return j.Dead(err)
+	}
+	return j.Fail(err)
+}
+
+func (j *Job) attempt(handler JobHandler) (err error) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			err = fmt.Errorf("panic: %v\n%s", reason, debug.Stack())
+		}
+	}()
+	result, err := handler(j.running, j)
+	if err != nil || j.running.Err() != nil {
+		return err
+	}
+	return j.settle("done", Fields{"result": result})
+}
+
+func (j *Job) steps() (map[string]json.RawMessage, error) {
+	if j.Checkpoint == nil || string(j.Checkpoint) == "null" {
+		return map[string]json.RawMessage{}, nil
+	}
+	return As[map[string]json.RawMessage](j.Checkpoint, nil)
+}
+
+func (j *Job) save(field string, value any) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	j.saves++
+	request := Fields{"op": "save", "token": j.Token, "version": j.saves, field: json.RawMessage(data)}
+	if _, err = j.consumer.send(j.consumer.open, request); err == nil && field == "checkpoint" {
+		j.Checkpoint = data
+	}
+	return err
+}
+
+func (j *Job) settle(action string, fields Fields) error {
+	return j.end(Fields{"op": "settle", "settle": []Fields{fields.with(Fields{"token": j.Token, "action": action})}})
+}
+
+func (j *Job) end(request Fields) error {
+	j.mutex.Lock()
+	defer j.mutex.Unlock()
+	if j.settled {
+		return &Error{Code: "NOT_HELD", Message: "Job " + j.ID + " was already settled"}
+	}
+	ctx := WithJobTrace(j.consumer.open, j.Traceparent)
+	reply, err := As[struct{ Refused map[string]*Error }](j.consumer.send(ctx, request))
+	if refusal := reply.Refused[j.Token]; refusal != nil {
+		err = refusal
+	}
+	// "settled" means that an attempt whose reply was lost took effect.
+	if details, _ := findError(err).Details.(map[string]any); details["settled"] == true {
+		err = nil
+	}
+	j.settled = err == nil
+	return err
+}
+
+func errorField(cause error) Fields {
+	return Fields{"error": fmt.Sprintf("%.*s", jobErrorCharacters, fmt.Sprint(cause))}
 }
 
 // An Entry is a key with its value and metadata.
@@ -1024,6 +1449,366 @@ func (c *Client) offer(
 	return member, nil
 }
 
+const (
+	queueService = "muster.queue"
+	batchJobs    = 1000             // the most in one request, and that one consumer holds
+	maxRetry     = 30 * time.Second // half of the time for which the cluster remembers a request id
+	resultWait   = 20 * time.Second // the protocol's longest poll
+)
+
+// A Queue holds jobs durably. Requests are retried across failovers, and take effect once.
+type Queue struct {
+	Name   string
+	client *Client
+}
+
+// Queue returns a handle for a queue. Nothing is sent yet.
+func (c *Client) Queue(name string) Queue { return Queue{name, c} }
+
+// Queues describes all queues.
+func (c *Client) Queues(ctx context.Context) ([]QueueInfo, error) {
+	reply, err := As[struct{ Queues []QueueInfo }](c.askQueues(ctx, "list", nil))
+	return reply.Queues, err
+}
+
+// Create creates the queue unless it exists with these options, which may be nil. A time.Duration
+// is converted: Fields{"attempts": 3, "backoffMs": time.Minute}.
+func (q Queue) Create(ctx context.Context, options Fields) (QueueInfo, error) {
+	return As[QueueInfo](q.ask(ctx, "create", Fields{"options": inMilliseconds(options)}))
+}
+
+// Alter changes the given options. nil removes "concurrency", "rate" or "to".
+func (q Queue) Alter(ctx context.Context, options Fields) (QueueInfo, error) {
+	return As[QueueInfo](q.ask(ctx, "alter", Fields{"options": inMilliseconds(options)}))
+}
+
+// Show returns the queue's settings and statistics.
+func (q Queue) Show(ctx context.Context) (QueueInfo, error) {
+	return As[QueueInfo](q.ask(ctx, "show", nil))
+}
+
+// Pause stops deliveries. Puts still succeed.
+func (q Queue) Pause(ctx context.Context) (QueueInfo, error) {
+	return As[QueueInfo](q.ask(ctx, "pause", nil))
+}
+
+// Resume resumes deliveries.
+func (q Queue) Resume(ctx context.Context) (QueueInfo, error) {
+	return As[QueueInfo](q.ask(ctx, "resume", nil))
+}
+
+// Delete deletes the queue, with its jobs only if forced, and returns their number.
+func (q Queue) Delete(ctx context.Context, force bool) (int, error) {
+	reply, err := As[struct{ Count int }](q.ask(ctx, "delete", Fields{"force": force}))
+	return reply.Count, err
+}
+
+// Put enqueues a job. With a handler's context, the job continues its trace.
+func (q Queue) Put(ctx context.Context, job NewJob) (EnqueuedJob, error) {
+	jobs, err := q.PutMany(ctx, []NewJob{job})
+	if err != nil {
+		return EnqueuedJob{}, err
+	}
+	return jobs[0], nil
+}
+
+// PutMany enqueues up to 1,000 jobs: all of them or none.
+func (q Queue) PutMany(ctx context.Context, jobs []NewJob) ([]EnqueuedJob, error) {
+	reply, err := As[struct{ Jobs []EnqueuedJob }](q.ask(ctx, "put", Fields{"jobs": jobFields(jobs, nil)}))
+	return reply.Jobs, err
+}
+
+// Result waits for a job's result until ctx ends. A dead or cancelled job is the error JOB_FAILED.
+func (q Queue) Result(ctx context.Context, id string) (json.RawMessage, error) {
+	poll := stateRequest{service: queueService, wait: resultWait,
+		body: Fields{"op": "result", "queue": q.Name, "id": id, "waitMs": resultWait.Milliseconds()}}
+	for session := q.client.session(); ; {
+		job, err := As[JobInfo](session.request(ctx, poll))
+		if err != nil || job.State == "done" {
+			return job.Result, err
+		}
+		if job.State == "dead" || job.State == "cancelled" {
+			text := fmt.Sprintf("Job %s is %s: %s: %s", id, job.State, job.Reason, job.Error)
+			return nil, &Error{Code: "JOB_FAILED", Message: strings.TrimRight(text, ": "),
+				Details: withoutZero(Fields{"id": id, "state": job.State, "reason": job.Reason})}
+		}
+		// Just before the deadline, the master answers without waiting.
+		if !sleep(ctx, minBackoff) {
+			return nil, contextError(ctx)
+		}
+	}
+}
+
+// Job describes a job.
+func (q Queue) Job(ctx context.Context, id string) (JobInfo, error) {
+	return As[JobInfo](q.ask(ctx, "job", Fields{"id": id}))
+}
+
+// Peek lists jobs in a state without taking them. after is "", or the Next of the previous page.
+func (q Queue) Peek(ctx context.Context, state string, limit int, after string) (JobPage, error) {
+	return As[JobPage](q.ask(ctx, "peek", withoutZero(Fields{"state": state, "limit": limit, "after": after})))
+}
+
+// Cancel cancels a job and returns its state. A running job is signalled, and never retried.
+func (q Queue) Cancel(ctx context.Context, id string) (string, error) {
+	job, err := As[JobInfo](q.ask(ctx, "cancel", Fields{"id": id}))
+	return job.State, err
+}
+
+// A JobFilter selects jobs. It is made by InState or WithIDs.
+type JobFilter Fields
+
+// InState selects the jobs that are "ready", "delayed" or "dead".
+func InState(state string) JobFilter { return JobFilter{"state": state} }
+
+// WithIDs selects up to 1,000 jobs by id.
+func WithIDs(ids ...string) JobFilter { return JobFilter{"ids": append([]string{}, ids...)} }
+
+// Retry makes dead or delayed jobs ready now, and returns their number.
+func (q Queue) Retry(ctx context.Context, jobs JobFilter) (int, error) {
+	return q.inBatches(ctx, "retry", Fields(jobs))
+}
+
+// Move moves jobs to another queue, and returns their number.
+func (q Queue) Move(ctx context.Context, to string, jobs JobFilter) (int, error) {
+	return q.inBatches(ctx, "move", Fields(jobs).with(Fields{"to": to}))
+}
+
+// Purge deletes jobs, and returns their number.
+func (q Queue) Purge(ctx context.Context, jobs JobFilter) (int, error) {
+	return q.inBatches(ctx, "purge", Fields(jobs))
+}
+
+// inBatches stops at the number of jobs that it found at first, so it ends while producers go on.
+func (q Queue) inBatches(ctx context.Context, op string, fields Fields) (int, error) {
+	count := 0
+	for left := math.MaxInt; left > 0; {
+		if left < batchJobs {
+			fields = fields.with(Fields{"limit": left})
+		}
+		batch, err := As[struct{ Count, Remaining int }](q.ask(ctx, op, fields))
+		if err != nil {
+			return count, err
+		}
+		count += batch.Count
+		if left -= batch.Count; batch.Remaining < left {
+			left = batch.Remaining
+		}
+	}
+	return count, nil
+}
+
+func (q Queue) ask(ctx context.Context, op string, fields Fields) (json.RawMessage, error) {
+	return q.client.askQueues(ctx, op, fields.with(Fields{"queue": q.Name}))
+}
+
+func (c *Client) askQueues(ctx context.Context, op string, fields Fields) (json.RawMessage, error) {
+	ctx, cancelDefault := orTimeout(ctx, stateTimeout)
+	defer cancelDefault()
+	ctx, cancel := context.WithTimeout(ctx, maxRetry)
+	defer cancel()
+	body := fields.with(Fields{"op": op})
+	switch op {
+	case "put", "retry", "move", "purge", "schedule-run":
+		var id [16]byte
+		if _, err := rand.Read(id[:]); err != nil {
+			return nil, err
+		}
+		body["requestId"] = hex.EncodeToString(id[:])
+	}
+	return c.session().request(ctx, stateRequest{service: queueService, body: body, traceparent: jobTrace(ctx)})
+}
+
+type jobTraceKey struct{}
+
+// WithJobTrace returns a context whose jobs are enqueued as part of a W3C trace.
+func WithJobTrace(ctx context.Context, traceparent string) context.Context {
+	return context.WithValue(ctx, jobTraceKey{}, traceparent)
+}
+
+func jobTrace(ctx context.Context) string {
+	if traceparent, ok := ctx.Value(jobTraceKey{}).(string); ok {
+		return traceparent
+	}
+	call, _ := ctx.Value(callKey{}).(servedCall)
+	return call.traceparent
+}
+
+// A NewJob is a job to enqueue. All fields are optional.
+type NewJob struct {
+	Body     any
+	ID       string        // a deduplication id: a repeated put returns the first job
+	Key      string        // jobs with the same key run one at a time, in order
+	Priority int           // 0 to 9; higher runs first
+	Delay    time.Duration // the earliest start, from now
+	At       time.Time     // the earliest start, instead of Delay
+	TTL      time.Duration // the job is dead if it still waits this long after it became due
+	Queue    string        // only in JobEffects, where the default is the finished job's queue
+}
+
+// An EnqueuedJob is the outcome of a put.
+type EnqueuedJob struct {
+	ID        string `json:"id"`
+	Duplicate bool   `json:"duplicate"` // it is an earlier job with the same deduplication id
+}
+
+// A JobPayload is what a job was enqueued with.
+type JobPayload struct {
+	Body                                 json.RawMessage
+	Key, DedupID, Principal, Traceparent string
+	Schedule                             *struct {
+		Name string
+		At   int64 // the occurrence, in milliseconds since 1970
+	}
+}
+
+// A JobInfo describes a job. A finished one has no payload.
+type JobInfo struct {
+	JobPayload
+	ID                           string
+	State                        string // "ready", "delayed", "running", "dead", "done" or "cancelled"
+	Reason, Error                string // why it is dead, and its last error
+	CreatedAt, At                int64  // in milliseconds since 1970
+	Priority                     int
+	Failures, Crashes, Losses    int
+	Progress, Checkpoint, Result json.RawMessage
+}
+
+// A JobPage is a part of a list of jobs. Next is "" on the last page.
+type JobPage struct {
+	Jobs []JobInfo
+	Next string
+}
+
+// A QueueInfo has a queue's settings and statistics.
+type QueueInfo struct {
+	Name               string
+	Options            Fields
+	Paused, Durable    bool
+	Counts             struct{ Ready, Delayed, Running, Dead, Done int64 }
+	Totals             struct{ Put, Failures, Crashes, Losses, Cancelled int64 }
+	Bytes, OldestAgeMs int64
+	Consumers          int
+	Problem            string // why the service of the option "to" gets no jobs
+}
+
+func jobFields(jobs []NewJob, defaults Fields) []Fields {
+	all := make([]Fields, len(jobs))
+	for i, job := range jobs {
+		options := withoutZero(Fields{"id": job.ID, "key": job.Key, "priority": job.Priority,
+			"delayMs": job.Delay, "at": job.At, "ttlMs": job.TTL, "queue": job.Queue})
+		all[i] = defaults.with(inMilliseconds(options), Fields{"body": job.Body})
+	}
+	return all
+}
+
+// withoutZero removes the fields that have their type's zero value. None may be nil.
+func withoutZero(fields Fields) map[string]any {
+	for name, value := range fields {
+		if reflect.ValueOf(value).IsZero() {
+			delete(fields, name)
+		}
+	}
+	return fields
+}
+
+// inMilliseconds returns a copy of fields with durations and times as the protocol has them.
+func inMilliseconds(fields Fields) Fields {
+	converted := fields.with()
+	for name, value := range fields {
+		switch value := value.(type) {
+		case time.Duration:
+			converted[name] = value.Milliseconds()
+		case time.Time:
+			converted[name] = value.UnixMilli()
+		case Fields:
+			converted[name] = inMilliseconds(value)
+		case map[string]any:
+			converted[name] = inMilliseconds(value)
+		}
+	}
+	return converted
+}
+
+// A Schedule enqueues a job at each occurrence of a cron expression or an interval.
+type Schedule struct {
+	Name   string
+	client *Client
+}
+
+// ScheduleOptions say what a schedule enqueues, and when. They need Queue, and Cron or Every.
+type ScheduleOptions struct {
+	Queue    string
+	Body     any
+	Cron     string // five fields, or six with seconds first
+	TimeZone string // of Cron; the default is UTC
+	Every    time.Duration
+	Missed   string // after downtime: "once" (default), "skip" or "all"
+	Overlap  string // while the previous job is unfinished: "skip" (default) or "allow"
+	Priority int
+}
+
+// A ScheduleInfo has a schedule's definition and history. Times are milliseconds since 1970.
+type ScheduleInfo struct {
+	Name, Queue, Cron, TimeZone string
+	Missed, Overlap             string
+	Body                        json.RawMessage
+	Priority                    int
+	Paused                      bool
+	EveryMs, Next, Runs, Misses int64
+	LastRun, LastMiss           *struct {
+		At         int64
+		ID, Reason string // of a run, and of a miss
+	}
+}
+
+// Schedule returns a handle for a schedule. Nothing is sent yet.
+func (c *Client) Schedule(name string) Schedule { return Schedule{name, c} }
+
+// Schedules describes all schedules, without their bodies.
+func (c *Client) Schedules(ctx context.Context) ([]ScheduleInfo, error) {
+	reply, err := As[struct{ Schedules []ScheduleInfo }](c.askQueues(ctx, "schedule-list", nil))
+	return reply.Schedules, err
+}
+
+// Set creates or replaces the schedule. Setting the same timing again keeps its next run.
+func (s Schedule) Set(ctx context.Context, o ScheduleOptions) (ScheduleInfo, error) {
+	options := inMilliseconds(withoutZero(Fields{"queue": o.Queue, "cron": o.Cron, "timeZone": o.TimeZone,
+		"everyMs": o.Every, "missed": o.Missed, "overlap": o.Overlap, "priority": o.Priority}))
+	options["body"] = o.Body
+	return As[ScheduleInfo](s.ask(ctx, "set", Fields{"options": options}))
+}
+
+// Show describes the schedule.
+func (s Schedule) Show(ctx context.Context) (ScheduleInfo, error) {
+	return As[ScheduleInfo](s.ask(ctx, "show", nil))
+}
+
+// Run enqueues the schedule's job now.
+func (s Schedule) Run(ctx context.Context) (EnqueuedJob, error) {
+	return As[EnqueuedJob](s.ask(ctx, "run", nil))
+}
+
+// Pause stops the schedule.
+func (s Schedule) Pause(ctx context.Context) (ScheduleInfo, error) {
+	return As[ScheduleInfo](s.ask(ctx, "pause", nil))
+}
+
+// Resume restarts the schedule from now.
+func (s Schedule) Resume(ctx context.Context) (ScheduleInfo, error) {
+	return As[ScheduleInfo](s.ask(ctx, "resume", nil))
+}
+
+// Remove deletes the schedule.
+func (s Schedule) Remove(ctx context.Context) error {
+	_, err := s.ask(ctx, "remove", nil)
+	return err
+}
+
+func (s Schedule) ask(ctx context.Context, op string, fields Fields) (json.RawMessage, error) {
+	return s.client.askQueues(ctx, "schedule-"+op, fields.with(Fields{"name": s.Name}))
+}
+
 // sequences are the write numbers of one server-side session.
 type sequences struct {
 	session int64
@@ -1096,16 +1881,18 @@ type session struct {
 	connector
 	closing   chan struct{}
 	leases    sync.Map // the keys are the *Lease values that are held
+	consumers sync.Map // the keys are the *consumer values that are open
 	numbering gate     // guards sequences
 	sequences *sequences
 }
 
 // A stateRequest is safe to repeat.
 type stateRequest struct {
-	service string
-	body    Fields
-	wait    time.Duration           // how long the member may hold it
-	check   func(*connection) error // optional: may reject the member
+	service     string
+	body        Fields
+	wait        time.Duration           // how long the member may hold it
+	check       func(*connection) error // optional: may reject the member
+	traceparent string                  // optional
 }
 
 // An outcome is the answer to a read or a command.
@@ -1119,6 +1906,9 @@ func (s *session) request(ctx context.Context, r stateRequest) (json.RawMessage,
 	inDoubt := false
 	for backoff := minBackoff; ; backoff = clamp(2*backoff, minBackoff, maxBackoff) {
 		reply, err := s.attempt(ctx, r)
+		if err == nil && r.service == queueService {
+			return reply, nil // An "error" in these replies is a job's.
+		}
 		if err == nil {
 			if err = refusalIn(reply); inDoubt && isForgotten(err) {
 				err = connectionLost(err).withDoubt()
@@ -1150,6 +1940,9 @@ func (s *session) attempt(ctx context.Context, r stateRequest) (json.RawMessage,
 	defer cancel()
 	var used *connection
 	call := Fields{"type": "call", "service": r.service, "body": r.body}
+	if r.traceparent != "" {
+		call["traceparent"] = r.traceparent
+	}
 	m, err := s.ask(ctx, call, func(member *connection) error {
 		if used = member; r.check != nil {
 			return r.check(member)
@@ -1221,6 +2014,10 @@ func (s *session) close() {
 	defer s.stop()
 	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 	defer cancel()
+	s.consumers.Range(func(key, _ any) bool {
+		key.(*consumer).close(ctx)
+		return true
+	})
 	s.leases.Range(func(key, _ any) bool {
 		lease := key.(*Lease)
 		lease.lose("the client was closed")

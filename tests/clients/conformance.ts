@@ -4,6 +4,7 @@ import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
 import { ClientProgram } from "./client_program.ts";
 import type { Language } from "./language.ts";
 import { LIBRARY_CASES } from "./library_cases.ts";
+import { QUEUE_CASES } from "./queue_cases.ts";
 import { NEEDS, WORKER_CASES } from "./worker_cases.ts";
 import { WorkerHost } from "./worker_host.ts";
 
@@ -52,7 +53,7 @@ export function testLanguage(language: Language): void {
   });
 }
 
-/** Runs `LIBRARY_CASES` with the driver that `language.client` starts. */
+/** Runs the library and queue cases with the driver that `language.client` starts. */
 export function testLibrary(language: Omit<Language, "worker">): void {
   testWith(
     [language.interpreter],
@@ -69,7 +70,7 @@ export function testLibrary(language: Omit<Language, "worker">): void {
       await using cluster = new LocalCluster();
       const node = await cluster.found();
       await using client = start([node.address]);
-      for (const [name, check] of Object.entries(LIBRARY_CASES)) {
+      for (const [name, check] of Object.entries({ ...LIBRARY_CASES, ...QUEUE_CASES })) {
         await test.step(name, () => check({ node, client, start }));
       }
     },

@@ -50,6 +50,7 @@ testWith(NEEDS, "the installed libraries run their manual pages", async (cwd, te
     go mod init example
     ${extractExamples("go.md", cwd)}
     go build app.go
+    go build jobs.go
     go build total.go
     ${extractExamples("c.md", cwd)}
     cc "$CLIENTS/examples/greeter.c" -o greeter $(pkg-config --cflags --libs muster)
@@ -65,9 +66,15 @@ testWith(NEEDS, "the installed libraries run their manual pages", async (cwd, te
     };
 
     await test.step(`the clients print what the pages say, ${kind}`, async () => {
-      for (const file of ["app.py", "async_app.py", "app.go"]) {
+      for (const file of ["app.py", "async_app.py", "jobs.py", "jobs.go", "app.go"]) {
         const shown = Deno.readTextFileSync(`${cwd}/${file}`).match(/(?<= => ).*/g);
-        const printed = await sh(file === "app.go" ? "./app" : `python3 ${file}`, env);
+        // Defining a queue needs the right to operate.
+        const rights = kind === "secured" && file.startsWith("jobs") &&
+          { MUSTER_TOKEN: await tokenFor(node, "admin") };
+        const printed = await sh(
+          file.endsWith(".go") ? `./${file.slice(0, -3)}` : `python3 ${file}`,
+          { ...env, ...rights },
+        );
         assertEquals(printed.split("\n"), shown);
       }
     });

@@ -4,18 +4,22 @@ import { parseAddress } from "../../lib/core/mod.ts";
 
 /** Forwards connections to a node, and can cut one in place of delivering an answer. */
 export async function lossyProxy(target: string): Promise<
-  AsyncDisposable & { address: string; dropNext(text: string): Promise<void> }
+  AsyncDisposable & {
+    address: string;
+    dropNext(text: string): Promise<void>;
+    dropAll(text: string | undefined): void;
+  }
 > {
   const sockets: Socket[] = [];
-  let trap: { text: string; resolve(): void } | undefined;
+  let trap: { text: string; resolve?(): void } | undefined;
   const server = createServer((client) => {
     const node = connect(parseAddress(target));
     const cut = () => [client, node].forEach((socket) => socket.destroy());
     for (const socket of [client, node]) sockets.push(socket.on("error", cut).on("close", cut));
     client.pipe(node).on("data", (chunk) => {
       if (trap === undefined || !chunk.includes(trap.text)) return void client.write(chunk);
-      trap.resolve();
-      trap = undefined;
+      trap.resolve?.();
+      if (trap.resolve !== undefined) trap = undefined;
       cut();
     });
   });
@@ -23,6 +27,7 @@ export async function lossyProxy(target: string): Promise<
   return {
     address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
     dropNext: (text) => new Promise((resolve) => trap = { text, resolve }),
+    dropAll: (text) => trap = text === undefined ? undefined : { text },
     async [Symbol.asyncDispose]() {
       for (const socket of sockets) socket.destroy();
       await once(server.close(), "close");

@@ -10,7 +10,10 @@ const withPackage = (program: string) => async (folder: string) => {
   const source = await Deno.readTextFile(new URL(program, import.meta.url));
   await Deno.writeTextFile(
     `${folder}/main.mjs`,
-    source.replace(/"\S+muster\.mjs"/, '"@muster/muster"'),
+    source.replace(/"\S+muster\.mjs"/, '"@muster/muster"').replaceAll(
+      'from "./',
+      `from "${new URL("library/", import.meta.url)}`,
+    ),
   );
 };
 

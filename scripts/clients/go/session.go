@@ -24,16 +24,18 @@ type session struct {
 	connector
 	closing   chan struct{}
 	leases    sync.Map // the keys are the *Lease values that are held
+	consumers sync.Map // the keys are the *consumer values that are open
 	numbering gate     // guards sequences
 	sequences *sequences
 }
 
 // A stateRequest is safe to repeat.
 type stateRequest struct {
-	service string
-	body    Fields
-	wait    time.Duration           // how long the member may hold it
-	check   func(*connection) error // optional: may reject the member
+	service     string
+	body        Fields
+	wait        time.Duration           // how long the member may hold it
+	check       func(*connection) error // optional: may reject the member
+	traceparent string                  // optional
 }
 
 // An outcome is the answer to a read or a command.
@@ -47,6 +49,9 @@ func (s *session) request(ctx context.Context, r stateRequest) (json.RawMessage,
 	inDoubt := false
 	for backoff := minBackoff; ; backoff = clamp(2*backoff, minBackoff, maxBackoff) {
 		reply, err := s.attempt(ctx, r)
+		if err == nil && r.service == queueService {
+			return reply, nil // An "error" in these replies is a job's.
+		}
 		if err == nil {
 			if err = refusalIn(reply); inDoubt && isForgotten(err) {
 				err = connectionLost(err).withDoubt()
@@ -78,6 +83,9 @@ func (s *session) attempt(ctx context.Context, r stateRequest) (json.RawMessage,
 	defer cancel()
 	var used *connection
 	call := Fields{"type": "call", "service": r.service, "body": r.body}
+	if r.traceparent != "" {
+		call["traceparent"] = r.traceparent
+	}
 	m, err := s.ask(ctx, call, func(member *connection) error {
 		if used = member; r.check != nil {
 			return r.check(member)
@@ -149,6 +157,10 @@ func (s *session) close() {
 	defer s.stop()
 	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 	defer cancel()
+	s.consumers.Range(func(key, _ any) bool {
+		key.(*consumer).close(ctx)
+		return true
+	})
 	s.leases.Range(func(key, _ any) bool {
 		lease := key.(*Lease)
 		lease.lose("the client was closed")

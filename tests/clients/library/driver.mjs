@@ -1,6 +1,7 @@
 /** The Node.js driver of `library_cases.ts`. */
 import process from "node:process";
 import { createInterface } from "node:readline";
+import { queueOperations } from "./queue_driver.mjs";
 
 // Only the project that the test installs can resolve this name.
 const PACKAGE = "@muster/muster";
@@ -15,6 +16,7 @@ const { kv } = cluster;
 const held = new Map();
 
 const operations = {
+  ...queueOperations(cluster),
   call: (service, body) => cluster.call(service, body),
   get: (key) => kv.get(key),
   put: async (key, value, lease) => (await kv.put(key, value, { lease })).revision,

@@ -5,6 +5,8 @@ import sys
 import threading
 from itertools import islice
 
+from queue_driver import queue_operations
+
 import muster
 
 client = muster.Client(*sys.argv[1:])
@@ -41,6 +43,7 @@ def lock(name, ttl_ms, wait_ms=None):
 
 
 OPERATIONS = {
+    **queue_operations(client),
     "call": client.call,
     "get": get,
     "put": lambda key, value, lease=None: kv.put(key, value, lease=lease),

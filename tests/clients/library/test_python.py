@@ -97,6 +97,43 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.client = muster.AsyncClient(ADDRESS)
         self.addAsyncCleanup(self.client.close)
 
+    async def test_a_timed_out_job_is_held_until_its_task_has_cleaned_up(self):
+        queue, states = self.client.queue("async"), []
+        await queue.create(run_timeout=0.5, backoff=0, attempts=100)
+
+        async def handle(job):
+            if job.attempt > 1:
+                return await job.step("echo", lambda: self.client.call("echo", job.body))
+            try:
+                await asyncio.Future()
+            finally:
+                for _ in range(10):
+                    states.append((await queue.job(job.id))["failures"])
+
+        working = asyncio.create_task(queue.work(handle))
+        self.assertEqual(await queue.result((await queue.put(7)).id, timeout=30), 7)
+        self.assertEqual(states, [0] * 10)
+        working.cancel()
+        await asyncio.wait([working])
+
+    def test_the_end_of_the_event_loop_releases_jobs(self):
+        async def main():
+            started = asyncio.Event()
+
+            async def handle(_):
+                started.set()
+                await asyncio.Future()
+
+            self.working = asyncio.create_task(self.client.queue("interrupted").work(handle))
+            await asyncio.wait_for(started.wait(), 30)
+
+        with muster.Client(ADDRESS) as client:
+            queue = client.queue("interrupted")
+            queue.create(attempts=1)
+            job = queue.put(None)
+            asyncio.run(main())
+            self.assertEqual(queue.job(job.id)["failures"], 0)
+
     async def test_more_calls_than_threads(self):
         replies = await asyncio.gather(*(self.client.call("echo", n, 60) for n in range(300)))
         self.assertEqual(replies, list(range(300)))

@@ -6,15 +6,26 @@ Example:
         print(c.call("greet", "Ada"))
 """
 
-from ._async_client import AsyncClient, AsyncKV, AsyncLease, AsyncLock, AsyncWatch
+from ._async_client import (
+    AsyncClient,
+    AsyncKV,
+    AsyncLease,
+    AsyncLock,
+    AsyncQueue,
+    AsyncSchedule,
+    AsyncWatch,
+)
+from ._async_job import AsyncJob
 from ._client import Client
 from ._codec import MESSAGE_BYTES
 from ._deadline import Cancellation
 from ._errors import UNKNOWN, ClusterError
+from ._job import Job, NewJob
 from ._kv import KV, Compare, Entry, Op, TransactionResult
 from ._lease import Lease
 from ._lock import Lock
 from ._peer import Call
+from ._queue import EnqueuedJob, Queue, Schedule
 from ._stream import AsyncStream, Stream
 from ._watch import Change, Watch
 from ._worker import Services, serve
@@ -30,7 +41,15 @@ __all__ = [
     "AsyncLock",
     "AsyncStream",
     "AsyncWatch",
+    "AsyncJob",
+    "AsyncQueue",
+    "AsyncSchedule",
     "Call",
+    "EnqueuedJob",
+    "Job",
+    "NewJob",
+    "Queue",
+    "Schedule",
     "Cancellation",
     "Change",
     "Client",

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import math
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING, Any, AsyncIterator, Callable, Coroutine
+from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Coroutine
 
+from ._async_job import AsyncJob, blocking_job_handler
 from ._client import Client
 from ._deadline import Deadline, task_cancellation
 from ._kv import KV
 from ._lease import LEASE_TTL_S, Lease
 from ._lock import Lock
 from ._peer import Handlers
+from ._queue import Queue, Schedule
 from ._stream import AsyncStream, Stream
 from ._threads import CoroutineRunner, T, in_thread
 from ._watch import Change, Watch
@@ -117,14 +119,64 @@ class AsyncLock:
         return self.lease.held
 
 
+class AsyncQueue:
+    """The methods of `Queue` as coroutines."""
+
+    def __init__(self, queue: Queue, adapt: AsyncAdapter) -> None:
+        self.name = queue.name
+        self._queue = queue
+        self.create = adapt(queue.create)
+        self.alter = adapt(queue.alter)
+        self.show = adapt(queue.show)
+        self.pause = adapt(queue.pause)
+        self.resume = adapt(queue.resume)
+        self.delete = adapt(queue.delete)
+        self.put = adapt(queue.put)
+        self.put_many = adapt(queue.put_many)
+        self.job = adapt(queue.job)
+        self.peek = adapt(queue.peek)
+        self.cancel = adapt(queue.cancel)
+        self.retry = adapt(queue.retry)
+        self.move = adapt(queue.move)
+        self.purge = adapt(queue.purge)
+
+    async def result(self, id: str, *, timeout: float | None = None) -> Any:
+        """See `Queue.result`."""
+        return await in_thread(lambda: self._queue.result(id, timeout=timeout))
+
+    async def work(
+        self, handler: Callable[[AsyncJob], Awaitable[Any]], concurrency: int = 1, **options: Any
+    ) -> None:
+        """Runs the handler on this event loop until the task is cancelled; see `Queue.work`."""
+        import asyncio
+
+        bound = blocking_job_handler(handler, CoroutineRunner(asyncio.get_running_loop()))
+        await in_thread(lambda: self._queue.work(bound, concurrency, **options))
+
+
+class AsyncSchedule:
+    """The methods of `Schedule` as coroutines."""
+
+    def __init__(self, schedule: Schedule, adapt: AsyncAdapter) -> None:
+        self.name = schedule.name
+        self.set = adapt(schedule.set)
+        self.show = adapt(schedule.show)
+        self.run = adapt(schedule.run)
+        self.pause = adapt(schedule.pause)
+        self.resume = adapt(schedule.resume)
+        self.remove = adapt(schedule.remove)
+
+
 class AsyncClient:
     """`Client` for asyncio. Cancelling a task cancels its operation."""
 
     def __init__(self, *addresses: str, token: str | None = None, authority: str = "") -> None:
         self._client = Client(*addresses, token=token, authority=authority)
-        adapt = AsyncAdapter()
+        adapt = self._adapt = AsyncAdapter()
         self.call = adapt(self._client.call)
         self.members = adapt(self._client.members)
+        self.queues = adapt(self._client.queues)
+        self.schedules = adapt(self._client.schedules)
         self.kv = AsyncKV(self._client.kv, adapt)
 
     async def __aenter__(self) -> AsyncClient:
@@ -175,6 +227,14 @@ class AsyncClient:
             lock.lease.check()
         finally:
             await in_thread(lock.release)
+
+    def queue(self, name: str) -> AsyncQueue:
+        """See `Client.queue`."""
+        return AsyncQueue(self._client.queue(name), self._adapt)
+
+    def schedule(self, name: str) -> AsyncSchedule:
+        """See `Client.schedule`."""
+        return AsyncSchedule(self._client.schedule(name), self._adapt)
 
     async def serve(self, handlers: Handlers, concurrency: int = 1) -> None:
         """Offers services until the task is cancelled. Async handlers run on this event loop."""

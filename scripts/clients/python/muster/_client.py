@@ -16,6 +16,7 @@ from ._kv import KV
 from ._lease import LEASE_TTL_S, Lease
 from ._lock import Lock, acquire_lock
 from ._peer import MAX_CALL_S, Handlers
+from ._queue import Queue, Schedule, queue_request
 from ._session import STATE_TIMEOUT_S, Session
 from ._stream import Stream
 from ._threads import CoroutineRunner
@@ -108,6 +109,22 @@ class Client:
         """Acquires a lock, in order of arrival. With `wait=False`, raises LOCKED if it is held."""
         session = self._session()
         return acquire_lock(session, name, ttl, wait, session.deadline(timeout, cancelled))
+
+    def queue(self, name: str) -> Queue:
+        """Returns a handle for a queue. Nothing is sent yet."""
+        return Queue(self._session, name)
+
+    def queues(self) -> list[Message]:
+        """Describes all queues."""
+        return list(queue_request(self._session(), "list")["queues"])
+
+    def schedule(self, name: str) -> Schedule:
+        """Returns a handle for a schedule. Nothing is sent yet."""
+        return Schedule(self._session, name)
+
+    def schedules(self) -> list[Message]:
+        """Describes all schedules, without their bodies."""
+        return list(queue_request(self._session(), "schedule-list")["schedules"])
 
     def members(self, **after: str) -> list[Message]:
         """Returns the members of the cluster."""

@@ -8,7 +8,7 @@ import time
 from contextlib import suppress
 from typing import Callable
 
-from ._codec import Message
+from ._codec import Message, without_none
 from ._connector import Connector
 from ._deadline import Cancellation, Deadline, task_cancellation
 from ._errors import UNKNOWN, ClusterError, error_from
@@ -66,9 +66,15 @@ class Session:
         deadline: Deadline,
         service: str = "muster.kv",
         on_peer: Callable[[Peer], None] | None = None,
+        traceparent: str | None = None,
     ) -> Message:
         """Sends a request that is safe to repeat until a member answers it."""
-        call = {"type": "call", "service": service, "body": body}
+        call = {
+            "type": "call",
+            "service": service,
+            "body": body,
+            **without_none(traceparent=traceparent),
+        }
         attempt_s = ATTEMPT_S + body.get("waitMs", 0) / 1_000
         backoff, in_doubt = MIN_BACKOFF_S, False
         used: list[Peer] = []
@@ -93,7 +99,7 @@ class Session:
                     if in_doubt:
                         error.details, error.started = {**UNKNOWN, **(error.details or {})}, None
                     raise
-        if answer["ok"]:
+        if answer.get("ok", True):
             return answer
         refusal = error_from(answer["error"])
         if in_doubt and refusal.code in _FORGOTTEN:

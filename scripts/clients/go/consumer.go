@@ -1,0 +1,262 @@
+package muster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log"
+	"sync"
+	"time"
+)
+
+const (
+	heartbeatInterval = time.Second     // also the time until a running job hears of its cancellation
+	takeWait          = 5 * time.Second // also how long a lost reply can go unnoticed
+	defaultDrain      = 10 * time.Second
+	abortGrace        = time.Second // for aborted handlers at shutdown; then their jobs are released
+)
+
+// WorkOptions say how Queue.Work runs.
+type WorkOptions struct {
+	Concurrency int           // jobs at once, up to 1,000; the default is 1
+	Drain       time.Duration // how long running jobs may go on after ctx ends; the default is 10 s
+	OnError     func(error)   // told of outages and lost leases, from any goroutine; the default logs
+}
+
+// A jobWorker runs a queue's jobs under one lease after another.
+type jobWorker struct {
+	WorkOptions
+	session *session
+	queue   string
+	handler JobHandler
+	slots   gate // has an item for each job that runs or is being asked for
+}
+
+// A consumer is one lease.
+type consumer struct {
+	*jobWorker
+	id         string
+	lease      time.Duration
+	held, open context.Context // end when its handlers must stop, and when it has closed
+	drop, end  context.CancelFunc
+	handlers   sync.WaitGroup
+	cancels    sync.Map // the context.CancelFunc of each running job, by token
+	closing    sync.Once
+
+	mutex     sync.Mutex // guards the fields below
+	heldUntil time.Time
+	reason    error
+}
+
+// Work runs handler for each job until ctx ends or the client is closed, and then returns nil. Jobs
+// that outlast Drain are signalled and released. It survives outages, and returns only errors that
+// will not pass, such as QUEUE_NOT_FOUND.
+func (q Queue) Work(ctx context.Context, handler JobHandler, options WorkOptions) error {
+	if handler == nil || options.Concurrency < 0 || options.Concurrency > batchJobs {
+		return fmt.Errorf("muster: Work needs a handler, and a concurrency of 1 to %d", batchJobs)
+	}
+	options = options.withDefaults()
+	w := &jobWorker{options, q.client.session(), q.Name, handler, make(gate, options.Concurrency)}
+	var consumers sync.WaitGroup
+	defer consumers.Wait()
+	ctx, stop := until(ctx, w.session.closing)
+	defer stop()
+	for {
+		c, err := w.openConsumer(ctx)
+		if err == nil {
+			err = c.takeJobs(ctx)
+			consumers.Add(1)
+			go func() {
+				defer consumers.Done()
+				c.finish(ctx)
+			}()
+		}
+		if ctx.Err() != nil || isClosed(w.session.closing) {
+			return nil
+		}
+		if Code(err) != "LEASE_NOT_FOUND" {
+			return err
+		}
+		w.OnError(err)
+	}
+}
+
+func (o WorkOptions) withDefaults() WorkOptions {
+	if o.Concurrency == 0 {
+		o.Concurrency = 1
+	}
+	if o.Drain == 0 {
+		o.Drain = defaultDrain
+	}
+	if o.OnError == nil {
+		o.OnError = func(err error) { log.Printf("muster: %v", err) }
+	}
+	return o
+}
+
+// send retries a request until ctx ends, and reports an outage now and then.
+func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, error) {
+	r := stateRequest{service: queueService, body: body.with(Fields{"queue": w.queue}), traceparent: jobTrace(ctx)}
+	if body["op"] == "take" {
+		r.wait, r.body["waitMs"] = takeWait, takeWait.Milliseconds()
+	}
+	for {
+		attempts, cancel := context.WithTimeout(ctx, stateTimeout)
+		reply, err := w.session.request(attempts, r)
+		cancel()
+		if !findError(err).Retryable || ctx.Err() != nil {
+			return reply, err
+		}
+		w.OnError(err)
+	}
+}
+
+func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
+	type opened struct {
+		Consumer string
+		LeaseMs  int64
+	}
+	sentAt := time.Now()
+	reply, err := As[opened](w.send(ctx, Fields{"op": "open"}))
+	if err != nil {
+		return nil, err
+	}
+	lease := time.Duration(reply.LeaseMs)*time.Millisecond - leaseMargin
+	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease)}
+	c.open, c.end = context.WithCancel(context.Background())
+	c.held, c.drop = context.WithCancel(valuesOnly{context.Background(), ctx})
+	w.session.consumers.Store(c, nil)
+	go c.sendHeartbeats()
+	go func() {
+		for sleep(c.held, c.checkLease()) {
+		}
+	}()
+	return c, nil
+}
+
+// takeJobs starts jobs until ctx ends, or it returns why the lease is lost.
+func (c *consumer) takeJobs(ctx context.Context) error {
+	type taken struct {
+		Jobs                 []*Job
+		Cursor, RunTimeoutMs int64
+	}
+	// Without ctx's deadline: the master does not let a take wait when that is near.
+	taking, cancel := until(c.held, ctx.Done())
+	defer cancel()
+	for cursor := int64(0); taking.Err() == nil && c.slots.enter(taking) == nil; {
+		reserved := 1
+		for ; len(c.slots) < cap(c.slots); reserved++ {
+			c.slots <- struct{}{}
+		}
+		reply, err := As[taken](c.send(taking, Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved}))
+		if err != nil && taking.Err() == nil {
+			c.abort(err)
+		}
+		// After a pause, these jobs may belong to another consumer.
+		if c.checkLease(); taking.Err() == nil {
+			cursor, reserved = reply.Cursor, reserved-len(reply.Jobs)
+			for _, job := range reply.Jobs {
+				c.start(job, time.Duration(reply.RunTimeoutMs)*time.Millisecond)
+			}
+		}
+		for ; reserved > 0; reserved-- {
+			c.slots.leave()
+		}
+	}
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return c.reason
+}
+
+func (c *consumer) start(job *Job, timeout time.Duration) {
+	running, cancel := context.WithTimeout(WithJobTrace(c.held, job.Traceparent), timeout)
+	job.Queue, job.consumer, job.running = c.queue, c, running
+	c.cancels.Store(job.Token, cancel)
+	c.handlers.Add(1)
+	go func() {
+		defer c.handlers.Done()
+		defer c.slots.leave()
+		defer c.cancels.Delete(job.Token)
+		defer cancel()
+		if err := job.run(c.handler); err != nil && c.held.Err() == nil {
+			c.OnError(err)
+		}
+	}()
+}
+
+// sendHeartbeats goes on after a loss: if the cluster was merely down, jobs stay held until they stop.
+func (c *consumer) sendHeartbeats() {
+	for sleep(c.open, clamp(c.lease/3, 0, heartbeatInterval)) {
+		sentAt := time.Now()
+		reply, err := As[struct{ Cancelled []string }](c.send(c.open, Fields{"op": "heartbeat", "consumer": c.id}))
+		if err != nil {
+			c.abort(err)
+			return
+		}
+		c.mutex.Lock()
+		c.heldUntil = sentAt.Add(c.lease)
+		c.mutex.Unlock()
+		for _, token := range reply.Cancelled {
+			if cancel, ok := c.cancels.Load(token); ok {
+				cancel.(context.CancelFunc)()
+			}
+		}
+	}
+}
+
+// checkLease returns the time that the lease has left, and aborts the jobs if there is none.
+func (c *consumer) checkLease() time.Duration {
+	c.mutex.Lock()
+	left := time.Until(c.heldUntil)
+	c.mutex.Unlock()
+	if left <= 0 {
+		c.abort(&Error{Code: "LEASE_NOT_FOUND", Message: "No heartbeat was confirmed in time"})
+	}
+	return left
+}
+
+func (c *consumer) abort(reason error) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.reason == nil {
+		c.reason = reason
+	}
+	c.drop()
+}
+
+// finish closes the consumer once its handlers have stopped. After ctx ends, their time is limited.
+func (c *consumer) finish(ctx context.Context) {
+	busy, idle := context.WithCancel(c.open)
+	go func() {
+		c.handlers.Wait()
+		idle()
+	}()
+	select {
+	case <-busy.Done():
+	case <-ctx.Done():
+		sleep(busy, c.Drain)
+		c.drop()
+		sleep(busy, abortGrace)
+	}
+	c.close(context.Background())
+}
+
+// close releases what the consumer still holds. If that fails, the lease expires.
+func (c *consumer) close(ctx context.Context) {
+	c.closing.Do(func() {
+		c.drop()
+		ctx, cancel := context.WithTimeout(ctx, heartbeatInterval)
+		defer cancel()
+		_, _ = c.send(ctx, Fields{"op": "close", "consumer": c.id})
+		c.end()
+		c.session.consumers.Delete(c)
+	})
+}
+
+// valuesOnly has the values of another context, without its deadline and cancellation.
+type valuesOnly struct {
+	context.Context
+	values context.Context
+}
+
+func (v valuesOnly) Value(key any) any { return v.values.Value(key) }

@@ -1,0 +1,206 @@
+"""Taking jobs under a lease, and running each in a thread."""
+
+from __future__ import annotations
+
+import math
+import threading
+import time
+import traceback
+from contextlib import suppress
+from functools import partial
+from typing import Any, Callable
+
+from ._codec import Message
+from ._deadline import Cancellation, Deadline
+from ._errors import ClusterError
+from ._job import Job
+from ._session import STATE_TIMEOUT_S, Session
+from ._threads import spawn
+
+QUEUE_SERVICE = "muster.queue"
+HEARTBEAT_S = 1.0  # Also the time until a running job hears of its cancellation.
+TAKE_WAIT_MS = 5_000  # Also how long a lost reply can go unnoticed.
+CONSUMER_MARGIN_S = 0.2  # The most that a stall of the master takes from a lease.
+ABORT_GRACE_S = 1.0  # For aborted handlers at shutdown. Then their jobs are released anyway.
+
+
+class JobWorker:
+    """Runs a queue's jobs under one lease after another."""
+
+    def __init__(
+        self,
+        session: Session,
+        queue: str,
+        handler: Callable[[Job], Any],
+        concurrency: int,
+        on_error: Callable[[ClusterError], object],
+    ) -> None:
+        self.session, self.queue, self.handler = session, queue, handler
+        self.consumers: set[Consumer] = set()  # Includes lost ones whose handlers still run.
+        self.slot_freed = Cancellation()
+        self._concurrency, self._on_error = concurrency, on_error
+
+    def run(self, deadline: Deadline, drain: float) -> None:
+        try:
+            while not deadline.cancelled:
+                try:
+                    Consumer(self, deadline).take_jobs(deadline)
+                except ClusterError as error:
+                    if error.code == "LEASE_NOT_FOUND":
+                        self.report(error)
+                    elif not deadline.cancelled:
+                        raise
+        finally:
+            self._stop(Deadline(drain))
+
+    def wait_for_slots(self, deadline: Deadline) -> int:
+        while True:
+            self.slot_freed.clear()
+            deadline.check()
+            if free := self._concurrency - sum(len(each.jobs) for each in self.consumers.copy()):
+                return free
+            deadline.narrow(math.inf, self.slot_freed).sleep(math.inf)
+
+    def send(self, deadline: Deadline, request: Message, traceparent: str | None = None) -> Message:
+        """Retries a request until the deadline, and reports an outage now and then."""
+        body = {**request, "queue": self.queue}
+        while True:
+            try:
+                attempts = deadline.narrow(STATE_TIMEOUT_S)
+                return self.session.request(body, attempts, QUEUE_SERVICE, traceparent=traceparent)
+            except ClusterError as error:
+                if not error.retryable or not deadline.remaining:
+                    raise
+                self.report(error)
+
+    def report(self, error: ClusterError) -> None:
+        try:
+            self._on_error(error)
+        except Exception:  # It must not end the heartbeats.
+            traceback.print_exc()
+
+    def _stop(self, drained: Deadline) -> None:
+        consumers = self.consumers.copy()
+        try:
+            for consumer in consumers:
+                drained.narrow(math.inf, consumer.ended).sleep(math.inf)
+            for consumer in consumers:
+                consumer.abort(ClusterError("SHUTTING_DOWN", "The worker is closing"))
+                consumer.ended.wait(ABORT_GRACE_S)
+        finally:
+            for consumer in consumers:
+                consumer.close(Deadline(HEARTBEAT_S))
+
+
+class Consumer:
+    """One lease. It closes itself once it takes no more jobs and all its handlers have stopped."""
+
+    def __init__(self, worker: JobWorker, deadline: Deadline) -> None:
+        sent_at = time.monotonic()
+        opened = worker.send(deadline, {"op": "open"})
+        self.jobs: dict[str, Job] = {}
+        self.ended = Cancellation()
+        self._worker = worker
+        self._id: str = opened["consumer"]
+        self._lease_s: float = opened["leaseMs"] / 1_000 - CONSUMER_MARGIN_S
+        self._held_until = sent_at + self._lease_s
+        self._retired = Cancellation()
+        self._reason: ClusterError | None = None
+        self._changed = threading.Condition()  # Guards `jobs`, `_reason` and aborts.
+        self._closing = threading.Lock()
+        self._send = partial(worker.send, Deadline(None, self.ended))
+        worker.consumers.add(self)
+        worker.session.on_close.add(self.close)
+        spawn(self._send_heartbeats)
+        spawn(self._supervise)
+
+    def take_jobs(self, deadline: Deadline) -> None:
+        """Starts jobs until it raises the reason to stop."""
+        deadline = deadline.narrow(math.inf, self._retired)
+        take = {"op": "take", "consumer": self._id, "cursor": 0, "waitMs": TAKE_WAIT_MS}
+        try:
+            while True:
+                take["max"] = self._worker.wait_for_slots(deadline)
+                reply = self._worker.send(deadline, take)
+                take["cursor"] = reply["cursor"]
+                self._start(reply)
+        except ClusterError as error:
+            if not deadline.cancelled:
+                self.abort(error)
+            raise self._reason or error from None
+        finally:
+            with self._changed:
+                self._retired.set()
+                self._changed.notify()
+
+    def abort(self, reason: ClusterError) -> None:
+        with self._changed:
+            self._reason = self._reason or reason
+            self._retired.set()
+            for job in self.jobs.values():
+                job._abort()
+            self._changed.notify()
+
+    def close(self, deadline: Deadline) -> None:
+        """Releases what it still holds. If that fails, the lease expires."""
+        self.abort(ClusterError("SHUTTING_DOWN", "The worker is closed"))
+        with self._closing:
+            if self.ended.is_set():
+                return
+            with suppress(ClusterError):
+                self._worker.send(deadline, {"op": "close", "consumer": self._id})
+            self.ended.set()
+        self._worker.session.on_close.discard(self.close)
+        self._worker.consumers.discard(self)
+
+    def _start(self, reply: Message) -> None:
+        with self._changed:
+            self._check_lease()  # After a pause, these jobs may belong to another consumer.
+            for delivery in [] if self._reason else reply["jobs"]:
+                job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self._send)
+                spawn(partial(self._run, job))
+                self.jobs[job.token] = job
+            self._changed.notify()
+
+    def _run(self, job: Job) -> None:
+        try:
+            job._run(self._worker.handler)
+        except ClusterError as error:
+            if not self._reason:
+                self._worker.report(error)
+        finally:
+            with self._changed:
+                self.jobs.pop(job.token, None)
+                self._changed.notify()
+            self._worker.slot_freed.set()
+
+    def _check_lease(self) -> None:
+        if not self._reason and time.monotonic() >= self._held_until:
+            self.abort(ClusterError("LEASE_NOT_FOUND", "No heartbeat was confirmed in time"))
+
+    def _supervise(self) -> None:
+        """Enforces the lease and the run timeouts, in a thread that no network call can delay."""
+        with self._changed:
+            while self.jobs or not self._retired.is_set():
+                now, wake_at = time.monotonic(), self._held_until
+                for job in self.jobs.values():
+                    if job.deadline <= now:
+                        job._abort(is_timeout=True)
+                    else:
+                        wake_at = min(wake_at, job.deadline)
+                self._changed.wait(None if self._reason else wake_at - now)
+                self._check_lease()
+        self.close(Deadline(HEARTBEAT_S))
+
+    def _send_heartbeats(self) -> None:
+        """Goes on after a loss: if the cluster was merely down, jobs stay held until they stop."""
+        try:
+            while not self.ended.wait(min(HEARTBEAT_S, self._lease_s / 3)):
+                sent_at = time.monotonic()
+                reply = self._send({"op": "heartbeat", "consumer": self._id})
+                with self._changed:
+                    self._held_until = sent_at + self._lease_s
+                    for token in self.jobs.keys() & reply["cancelled"]:
+                        self.jobs[token]._abort()
+        except ClusterError as error:
+            self.abort(error)

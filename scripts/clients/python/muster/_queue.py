@@ -1,0 +1,250 @@
+"""Queues and schedules. Descriptions are dicts with the fields of the queue protocol."""
+
+from __future__ import annotations
+
+import inspect
+import math
+import os
+import re
+import sys
+from typing import Any, Callable, Iterable, NamedTuple
+
+from ._async_job import blocking_job_handler
+from ._codec import Message, without_none
+from ._consumer import QUEUE_SERVICE, JobWorker
+from ._deadline import Cancellation
+from ._errors import ClusterError
+from ._job import NewJob, job_fields, milliseconds
+from ._session import STATE_TIMEOUT_S, Session
+from ._threads import CoroutineRunner
+
+BATCH_JOBS = 1_000  # The most in one request, and that one consumer holds.
+MAX_RETRY_S = 30  # Half of the time for which the cluster remembers a request id.
+RESULT_WAIT_S = 20  # The protocol's longest poll.
+RESULT_MARGIN_S = 1  # For the reply to a poll.
+
+_DURATIONS = {
+    "backoff",
+    "max_backoff",
+    "run_timeout",
+    "lease",
+    "dedup_window",
+    "keep_results",
+    "every",
+}
+
+
+class EnqueuedJob(NamedTuple):
+    """The job's id, and whether it is an earlier job with the same deduplication id."""
+
+    id: str
+    duplicate: bool
+
+
+def queue_request(
+    session: Session,
+    op: str,
+    timeout: float = STATE_TIMEOUT_S,
+    traceparent: str | None = None,
+    **fields: Any,
+) -> Message:
+    if op in ("put", "retry", "move", "purge", "schedule-run"):
+        fields["requestId"] = os.urandom(16).hex()
+    deadline = session.deadline(min(timeout, MAX_RETRY_S))
+    return session.request(
+        without_none(op=op, **fields), deadline, QUEUE_SERVICE, traceparent=traceparent
+    )
+
+
+def _option_fields(options: Message) -> Message:
+    fields: Message = {}
+    for name, value in options.items():
+        field = re.sub("_(.)", lambda match: match[1].upper(), name)
+        if name in _DURATIONS:
+            fields[f"{field}Ms"] = milliseconds(value)
+        elif name == "rate" and isinstance(value, (tuple, list)):
+            limit, seconds = value
+            fields[field] = {"limit": limit, "perMs": milliseconds(seconds)}
+        else:
+            fields[field] = value
+    return fields
+
+
+def _print_error(error: ClusterError) -> None:
+    print(f"muster: {error}", file=sys.stderr)
+
+
+class Queue:
+    """`client.queue(name)`. Requests are retried across failovers, and take effect once."""
+
+    def __init__(self, session: Callable[[], Session], name: str) -> None:
+        self.name = name
+        self._session = session
+
+    def create(self, **options: Any) -> Message:
+        """Creates it unless it exists with these options, such as `attempts=3, backoff=0.5`."""
+        return self._ask("create", options=_option_fields(options))
+
+    def alter(self, **options: Any) -> Message:
+        """Changes options. None removes `concurrency`, `rate` or `to`."""
+        return self._ask("alter", options=_option_fields(options))
+
+    def show(self) -> Message:
+        """Returns its settings and statistics."""
+        return self._ask("show")
+
+    def pause(self) -> Message:
+        """Stops deliveries. Puts still succeed."""
+        return self._ask("pause")
+
+    def resume(self) -> Message:
+        """Resumes deliveries."""
+        return self._ask("resume")
+
+    def delete(self, *, force: bool = False) -> int:
+        """Deletes it, with its jobs only if forced, and returns their number."""
+        return int(self._ask("delete", force=force)["count"])
+
+    def put(
+        self,
+        body: Any,
+        *,
+        timeout: float = STATE_TIMEOUT_S,
+        traceparent: str | None = None,
+        **options: Any,
+    ) -> EnqueuedJob:
+        """Enqueues a job. The options are the fields of `NewJob`."""
+        return self.put_many([NewJob(body, **options)], timeout=timeout, traceparent=traceparent)[0]
+
+    def put_many(
+        self,
+        jobs: Iterable[NewJob],
+        *,
+        timeout: float = STATE_TIMEOUT_S,
+        traceparent: str | None = None,
+    ) -> list[EnqueuedJob]:
+        """Enqueues up to 1,000 jobs: all of them or none."""
+        batch = [job_fields(job) for job in jobs]
+        reply = self._ask("put", jobs=batch, timeout=timeout, traceparent=traceparent)
+        return [EnqueuedJob(job["id"], job["duplicate"]) for job in reply["jobs"]]
+
+    def result(
+        self, id: str, *, timeout: float | None = None, cancelled: Cancellation | None = None
+    ) -> Any:
+        """Waits for a job's result. Raises JOB_FAILED if it is dead or cancelled."""
+        session = self._session()
+        deadline = session.deadline(timeout)
+        while True:
+            wait_ms = milliseconds(min(deadline.remaining, RESULT_WAIT_S))
+            poll = {"op": "result", "queue": self.name, "id": id, "waitMs": wait_ms}
+            answered = session.deadline(deadline.remaining + RESULT_MARGIN_S, cancelled)
+            job = session.request(poll, answered, QUEUE_SERVICE)
+            if job["state"] == "done":
+                return job["result"]
+            if job["state"] in ("dead", "cancelled"):
+                details = without_none(id=id, state=job["state"], reason=job.get("reason"))
+                fate = ": ".join(job[name] for name in ("state", "reason", "error") if name in job)
+                raise ClusterError("JOB_FAILED", f"Job {id} is {fate}", details=details)
+            if not deadline.remaining:
+                raise ClusterError("TIMEOUT", f"Job {id} did not finish within {timeout} s", True)
+
+    def job(self, id: str) -> Message:
+        """Describes a job."""
+        return self._ask("job", id=id)
+
+    def peek(self, state: str = "ready", *, limit: int = 20, after: str | None = None) -> Message:
+        """Returns `jobs` without taking them, and `next`: the `after` of the following page."""
+        return self._ask("peek", state=state, limit=limit, after=after)
+
+    def cancel(self, id: str) -> str:
+        """Cancels a job and returns its state. A running job is signalled, and never retried."""
+        return str(self._ask("cancel", id=id)["state"])
+
+    def retry(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
+        """Makes dead (default) or delayed jobs ready now, and returns their number."""
+        return self._in_batches(
+            "retry", state="dead" if state is None and ids is None else state, ids=ids
+        )
+
+    def move(self, to: str, state: str | None = None, *, ids: list[str] | None = None) -> int:
+        """Moves jobs to another queue, and returns their number."""
+        return self._in_batches("move", to=to, state=state, ids=ids)
+
+    def purge(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
+        """Deletes jobs, and returns their number."""
+        return self._in_batches("purge", state=state, ids=ids)
+
+    def work(
+        self,
+        handler: Callable[[Any], Any],
+        concurrency: int = 1,
+        cancelled: Cancellation | None = None,
+        *,
+        drain: float = 10,
+        on_error: Callable[[ClusterError], object] = _print_error,
+    ) -> None:
+        """Calls `handler` with each `Job` (or `AsyncJob`) until cancelled or interrupted.
+
+        Running jobs then get `drain` seconds, after which they are signalled and released. Outages
+        go to `on_error`; an error that will not pass, such as QUEUE_NOT_FOUND, is raised.
+        """
+        if not callable(handler):
+            raise TypeError("The handler must be a function")
+        if not 1 <= concurrency <= BATCH_JOBS:
+            raise ValueError(f"Invalid concurrency {concurrency}: expected 1 to {BATCH_JOBS}")
+        if inspect.iscoroutinefunction(handler):
+            handler = blocking_job_handler(handler, CoroutineRunner())
+        session = self._session()
+        worker = JobWorker(session, self.name, handler, concurrency, on_error)
+        worker.run(session.deadline(None, cancelled), drain)
+
+    def _ask(self, op: str, **fields: Any) -> Message:
+        return queue_request(self._session(), op, queue=self.name, **fields)
+
+    def _in_batches(self, op: str, **fields: Any) -> int:
+        """Stops at the number of jobs that it found at first, so it ends while producers go on."""
+        count, total = 0, math.inf
+        while count < total:
+            batch = self._ask(op, limit=min(BATCH_JOBS, total - count), **fields)
+            count += batch["count"]
+            total = min(total, count + batch["remaining"])
+        return count
+
+
+class Schedule:
+    """`client.schedule(name)`: enqueues a job at each occurrence of a cron time or an interval."""
+
+    def __init__(self, session: Callable[[], Session], name: str) -> None:
+        self.name = name
+        self._session = session
+
+    def set(self, queue: str, body: Any = None, **options: Any) -> Message:
+        """Creates or replaces it. Setting the same timing again keeps its next run.
+
+        Options: `cron` with `time_zone`, or `every` in seconds; `missed`, `overlap`, `priority`.
+        """
+        return self._ask("set", options={"queue": queue, "body": body, **_option_fields(options)})
+
+    def show(self) -> Message:
+        """Returns its definition and history."""
+        return self._ask("show")
+
+    def run(self) -> EnqueuedJob:
+        """Enqueues its job now."""
+        job = self._ask("run")
+        return EnqueuedJob(job["id"], job["duplicate"])
+
+    def pause(self) -> Message:
+        """Stops it."""
+        return self._ask("pause")
+
+    def resume(self) -> Message:
+        """Restarts it from now."""
+        return self._ask("resume")
+
+    def remove(self) -> None:
+        """Deletes it."""
+        self._ask("remove")
+
+    def _ask(self, op: str, **fields: Any) -> Message:
+        return queue_request(self._session(), f"schedule-{op}", name=self.name, **fields)

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strings"
+	"time"
+
+	"muster"
+)
+
+// The operations of queue_cases.ts.
+func init() {
+	operations["enqueue"] = func(a arguments) (any, error) {
+		return client.Queue(a.text(0)).Put(ctx, muster.NewJob{Body: a[1]})
+	}
+	operations["enqueue-with"] = func(a arguments) (any, error) {
+		return client.Queue(a.text(0)).Put(muster.WithJobTrace(ctx, a.text(3)), muster.NewJob{
+			ID: a.text(1), Key: a.text(1), Priority: 3, At: time.UnixMilli(a.integer(2)), TTL: time.Minute})
+	}
+	operations["result"] = func(a arguments) (any, error) {
+		waiting, cancel := context.WithTimeout(ctx, a.duration(2))
+		defer cancel()
+		return client.Queue(a.text(0)).Result(waiting, a.text(1))
+	}
+	operations["work"] = func(a arguments) (any, error) {
+		working, stop := context.WithCancel(ctx)
+		held.Store(a[0], &stop)
+		return nil, client.Queue(a.text(0)).Work(working, handleJob, muster.WorkOptions{
+			Concurrency: int(a.integer(1)), Drain: a.duration(2), OnError: func(error) {}})
+	}
+	operations["stop"] = func(a arguments) (any, error) {
+		(*find[context.CancelFunc](a[0]))()
+		return nil, nil
+	}
+	operations["administer"] = administer
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func handleJob(running context.Context, job *muster.Job) (any, error) {
+	attempt := func() (int, error) { return job.Attempt, nil }
+	switch must(muster.As[any](job.Body, nil)) {
+	case "fail":
+		panic(strings.Repeat("boom", 500_000))
+	case "reject":
+		return nil, &muster.Error{Code: "REJECT", Message: "boom"}
+	case "steps":
+		first := must(muster.Step(job, "first", attempt))
+		if job.Attempt == 1 {
+			return nil, job.Fail(errors.New("again"))
+		}
+		return []int{first, must(muster.Step(job, "second", attempt))}, nil
+	case "release":
+		return nil, job.Release(time.Hour)
+	case "then":
+		return nil, job.Done("committed", muster.JobEffects{
+			If:   []muster.Condition{muster.Compare(job.Queue, "version", "=", 0)},
+			Keys: []muster.Op{muster.OpPut(job.Queue, job.ID)},
+			Jobs: []muster.NewJob{{Body: "next", Delay: time.Hour}},
+		})
+	case "hang":
+		must(0, job.Progress("hanging"))
+		<-running.Done()
+		fallthrough
+	case "gate":
+		waiting, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		return client.Call(waiting, job.Queue, job.ID)
+	case "huge":
+		return strings.Repeat("x", 70_000), nil
+	case "nan":
+		return math.NaN(), nil
+	}
+	return job.Body, nil
+}
+
+func administer(a arguments) (any, error) {
+	q, s := client.Queue(a.text(0)), client.Schedule(a.text(0))
+	created := must(q.Create(ctx, muster.Fields{"backoffMs": 1500 * time.Millisecond,
+		"rate": muster.Fields{"limit": 2, "perMs": time.Second}})).Options
+	jobs := make([]muster.NewJob, 1000)
+	for n := range jobs {
+		jobs[n] = muster.NewJob{Body: n, Delay: time.Hour}
+	}
+	must(q.PutMany(ctx, jobs))
+	last := must(q.Put(ctx, muster.NewJob{Delay: time.Hour})).ID
+	seen := []any{created["backoffMs"], created["rate"], must(q.Alter(ctx, muster.Fields{"rate": nil})).Options["rate"],
+		must(q.Pause(ctx)).Paused, must(q.Resume(ctx)).Paused, must(q.Retry(ctx, muster.InState("delayed"))),
+		must(q.Peek(ctx, "ready", 1, must(q.Peek(ctx, "ready", 2, "")).Next)).Jobs[0].Body,
+		must(q.Move(ctx, a.text(1), muster.WithIDs(last))),
+		must(q.Purge(ctx, muster.WithIDs())), must(q.Purge(ctx, muster.InState("ready"))),
+		must(s.Set(ctx, muster.ScheduleOptions{Queue: q.Name, Every: time.Hour})).EveryMs}
+	must(s.Set(ctx, muster.ScheduleOptions{Queue: q.Name, Body: 7, Cron: "0 3 29 2 *", TimeZone: "Europe/Riga"}))
+	run := must(s.Run(ctx)).ID
+	seen = append(seen, must(s.Show(ctx)).TimeZone, must(q.Job(ctx, run)).Body, must(q.Cancel(ctx, run)),
+		must(s.Pause(ctx)).Paused, must(s.Resume(ctx)).Paused, len(must(client.Schedules(ctx))))
+	must(0, s.Remove(ctx))
+	return append(seen, must(q.Show(ctx)).Totals.Put, must(q.Delete(ctx, false)), must(client.Queues(ctx))[0].Name), nil
+}

@@ -1,0 +1,69 @@
+"""The Python operations of queue_cases.ts."""
+
+import muster
+
+
+def queue_operations(client):
+    stop = {}
+
+    def handle(job):
+        if job.body == "fail":
+            raise KeyError("boom" * 500_000)
+        if job.body == "reject":
+            raise muster.ClusterError("REJECT", "boom")
+        if job.body == "steps":
+            first = job.step("first", lambda: job.attempt)
+            return (
+                job.fail() if job.attempt == 1 else [first, job.step("second", lambda: job.attempt)]
+            )
+        if job.body == "release":
+            return job.release(3600)
+        if job.body == "then":
+            return job.done(
+                "committed",
+                compare=[muster.Compare(job.queue, "version", "=", 0)],
+                keys=[muster.Op.put(job.queue, job.id)],
+                jobs=[muster.NewJob("next", delay=3600)],
+            )
+        if job.body == "hang":
+            job.progress("hanging")
+            job.cancelled.wait()
+        if job.body in ("hang", "gate"):
+            return client.call(job.queue, job.id, 60)
+        return {"huge": "x" * 70_000, "nan": float("nan")}.get(job.body, job.body)
+
+    def work(name, concurrency, drain_ms):
+        stop[name] = muster.Cancellation()
+        client.queue(name).work(
+            handle, concurrency, stop[name], drain=drain_ms / 1000, on_error=lambda _: None
+        )
+
+    def administer(name, other):
+        queue, schedule = client.queue(name), client.schedule(name)
+        created = queue.create(backoff=1.5, rate=(2, 1), max_jobs=5000)["options"]
+        queue.put_many(muster.NewJob(n, delay=3600) for n in range(1000))
+        last = queue.put(None, delay=3600).id
+        seen = [created["backoffMs"], created["rate"], queue.alter(rate=None)["options"]["rate"]]
+        seen += [queue.pause()["paused"], queue.resume()["paused"], queue.retry("delayed")]
+        seen += [queue.peek(limit=1, after=queue.peek(limit=2)["next"])["jobs"][0]["body"]]
+        seen += [queue.move(other, ids=[last]), queue.purge(ids=[]), queue.purge("ready")]
+        seen += [schedule.set(name, every=3600)["everyMs"]]
+        schedule.set(name, 7, cron="0 3 29 2 *", time_zone="Europe/Riga")
+        run = schedule.run().id
+        seen += [schedule.show()["timeZone"], queue.job(run)["body"], queue.cancel(run)]
+        seen += [schedule.pause()["paused"], schedule.resume()["paused"], len(client.schedules())]
+        schedule.remove()
+        return [*seen, queue.show()["totals"]["put"], queue.delete(), client.queues()[0]["name"]]
+
+    return {
+        "enqueue": lambda name, body: client.queue(name).put(body)._asdict(),
+        "enqueue-with": lambda name, text, at, traceparent: (
+            client.queue(name)
+            .put(None, id=text, key=text, priority=3, at=at / 1000, ttl=60, traceparent=traceparent)
+            ._asdict()
+        ),
+        "result": lambda name, job, ms: client.queue(name).result(job, timeout=ms / 1000),
+        "work": work,
+        "stop": lambda name: stop[name].set(),
+        "administer": administer,
+    }

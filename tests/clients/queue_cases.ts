@@ -1,0 +1,204 @@
+/**
+ * What every library must do with queues. `library/queue_driver.*` add these operations to those of
+ * `library_cases.ts`:
+ *
+ * | do | arguments | result |
+ * | --- | --- | --- |
+ * | enqueue | queue, body | `{id, duplicate}` |
+ * | enqueue-with | queue, id and key, at, traceparent | the same, with priority 3 |
+ * | result | queue, id, timeoutMs | the job's result |
+ * | work | queue, concurrency, drainMs | once the worker has stopped |
+ * | stop | queue | at once |
+ * | administer | queue, another queue | what each administrative method returned |
+ *
+ * A job's body selects what its handler does. "gate" calls the service named like the queue, and
+ * "hang" does so once it is told to stop; other bodies are explained by their cases.
+ *
+ * @module
+ */
+import { assertEquals, assertMatch } from "@std/assert";
+import type { EnqueuedJob, JobInfo, Json, Node, QueueOptions } from "../../lib/mod.ts";
+import { eventually } from "../support/eventually.ts";
+import { failureOf } from "../support/local_cluster.ts";
+import type { ClientProgram } from "./client_program.ts";
+import type { LibraryFixture } from "./library_cases.ts";
+import { lossyProxy } from "./lossy_proxy.ts";
+
+const PATIENCE_MS = 30_000;
+
+/** A new queue with a worker of two slots. */
+async function workedQueue(
+  { node, client }: { node: Node; client: ClientProgram },
+  options: Partial<QueueOptions> = {},
+  drainMs = PATIENCE_MS,
+) {
+  const name = `q-${crypto.randomUUID()}`;
+  const queue = node.queue(name);
+  await queue.create({ attempts: 2, backoffMs: 0, ...options });
+  const gate = Promise.withResolvers<Json>();
+  const arrived: Json[] = [];
+  node.handle(name, (id) => {
+    arrived.push(id);
+    return gate.promise;
+  });
+  const stopped = client.do("work", [name, 2, drainMs]);
+  const put = async (body: Json) =>
+    (await client.do("enqueue", [name, body]) as unknown as EnqueuedJob).id;
+  const result = (id: string, timeoutMs = PATIENCE_MS) =>
+    client.do("result", [name, id, timeoutMs]);
+  return {
+    queue,
+    put,
+    result,
+    stopped,
+    run: async (body: Json) => await result(await put(body)),
+    atGate: (count: number) =>
+      eventually("handlers are at the gate", () => arrived.length >= count),
+    openGate: () => gate.resolve("passed"),
+    stop: () => client.do("stop", [name]),
+    async until(id: string, condition: (job: JobInfo) => boolean) {
+      let job = await queue.job(id);
+      await eventually(String(condition), () => {
+        queue.job(id).then((current) => job = current, () => {});
+        return condition(job);
+      });
+    },
+    async [Symbol.asyncDispose]() {
+      this.openGate();
+      await this.stop();
+      await stopped;
+    },
+  };
+}
+
+const isHanging = ({ progress }: JobInfo) => progress === "hanging";
+
+/** The cases, by name. */
+export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<void>> = {
+  async "queues and schedules are administered"({ node, client }) {
+    await node.queue("0-first").create();
+    assertEquals(await client.do("administer", ["admin", "0-first"]), [
+      ...[1_500, { limit: 2, perMs: 1_000 }, null], // create, alter
+      ...[true, false, 1_001, 2], // pause, resume, retry, peek
+      ...[1, 0, 1_000], // move, purge of no ids, purge
+      ...[3_600_000, "Europe/Riga", 7, "cancelled", true, false, 1], // a schedule
+      ...[1_002, 0, "0-first"], // show, delete, list
+    ]);
+    assertEquals((await failureOf(client.do("enqueue", ["admin", 1]))).code, "QUEUE_NOT_FOUND");
+    assertEquals((await failureOf(client.do("work", ["admin", 1, 1]))).code, "QUEUE_NOT_FOUND");
+  },
+
+  async "a job keeps its options and trace, and a full queue refuses more"({ node, client }) {
+    await node.queue("small").create({ maxJobs: 1 });
+    const [at, trace] = [Date.now() + 3_600_000, `00-${"a".repeat(32)}-${"b".repeat(16)}-01`];
+    const put = () => client.do("enqueue-with", ["small", "é", at, trace]);
+    const { id } = await put() as unknown as EnqueuedJob;
+    assertEquals(await put(), { id, duplicate: true });
+    const job = await node.queue("small").job(id);
+    assertEquals([job.key, job.priority, job.at, job.traceparent], ["é", 3, at, trace]);
+    assertEquals((await failureOf(client.do("result", ["small", id, 50]))).code, "TIMEOUT");
+    assertEquals((await failureOf(client.do("enqueue", ["small", 1]))).code, "QUEUE_FULL");
+  },
+
+  async "a handler's outcome settles its job"(fixture) {
+    await using jobs = await workedQueue(fixture);
+    for (const body of [null, false, 0, "é"]) assertEquals(await jobs.run(body), body);
+    assertEquals(await jobs.run("steps"), [1, 2]);
+    const failures = {
+      fail: /failures.*boom/,
+      reject: /rejected.*boom/,
+      huge: /65536/,
+      nan: /json/i,
+    };
+    for (const [body, pattern] of Object.entries(failures)) {
+      const { code, message } = await failureOf(jobs.run(body));
+      assertEquals(code, "JOB_FAILED");
+      assertMatch(message, pattern);
+    }
+    await jobs.until(
+      await jobs.put("release"),
+      (job) => job.state === "delayed" && job.failures === 0,
+    );
+  },
+
+  async "lost replies neither repeat nor lose a job or its effects"({ node, start }) {
+    await using proxy = await lossyProxy(node.address);
+    await using client = start([proxy.address]);
+    await using jobs = await workedQueue({ node, client });
+    let dropped = 0;
+    for (const text of ['"duplicate"', '"token"']) {
+      proxy.dropNext(text).then(() => dropped++);
+      assertEquals(await jobs.run(1), 1);
+    }
+    proxy.dropNext('"duplicate"').then(() => dropped++);
+    const { id } = await jobs.queue.put("then");
+    assertEquals(await jobs.result(id), "committed");
+    assertMatch((await failureOf(jobs.run("then"))).message, /condition/);
+    assertEquals([dropped, (await node.kv.get(jobs.queue.name))?.value], [3, id]);
+    assertEquals((await jobs.queue.show()).counts, {
+      ready: 0,
+      delayed: 1,
+      running: 0,
+      dead: 1,
+      done: 3,
+    });
+  },
+
+  async "a timed-out or cancelled job stays held until its handler stops"(fixture) {
+    await using late = await workedQueue(fixture, { runTimeoutMs: 50, attempts: 1 });
+    await using unwanted = await workedQueue(fixture);
+    const [lateId, unwantedId] = [await late.put("hang"), await unwanted.put("hang")];
+    await unwanted.until(unwantedId, isHanging);
+    await unwanted.queue.cancel(unwantedId);
+    for (
+      const [jobs, id, pattern] of [[unwanted, unwantedId, /cancelled/], [
+        late,
+        lateId,
+        /ran longer/,
+      ]] as const
+    ) {
+      await jobs.atGate(1);
+      assertEquals((await jobs.queue.job(id)).state, "running");
+      jobs.openGate();
+      assertMatch((await failureOf(jobs.result(id))).message, pattern);
+    }
+  },
+
+  async "a worker keeps to its slots, and finishes its jobs before it stops"(fixture) {
+    await using jobs = await workedQueue(fixture);
+    await jobs.queue.putMany(Array(3).fill({ body: "gate" }));
+    await jobs.atGate(2);
+    await jobs.stop();
+    assertEquals((await jobs.queue.show()).counts.running, 2);
+    jobs.openGate();
+    await jobs.stopped;
+    const { counts } = await jobs.queue.show();
+    assertEquals([counts.done, counts.ready], [2, 1]);
+  },
+
+  async "a job that outlasts the drain is released at no cost"(fixture) {
+    await using jobs = await workedQueue(fixture, {}, 1);
+    const id = await jobs.put("hang");
+    await jobs.until(id, isHanging);
+    jobs.openGate();
+    await jobs.stop();
+    await jobs.until(
+      id,
+      ({ state, failures, losses }) => state === "ready" && failures + losses === 0,
+    );
+  },
+
+  async "without heartbeat replies, a worker stops its handlers and opens a new lease"(
+    { node, start },
+  ) {
+    await using proxy = await lossyProxy(node.address);
+    await using client = start([proxy.address]);
+    await using jobs = await workedQueue({ node, client }, { leaseMs: 2_000 }, 1);
+    await jobs.until(await jobs.put("hang"), isHanging);
+    proxy.dropAll('"cancelled":[');
+    await jobs.atGate(1);
+    proxy.dropAll(undefined);
+    jobs.openGate();
+    assertEquals(await jobs.run(1), 1);
+  },
+};
