@@ -30,6 +30,8 @@ const MEANT: ReadonlySet<string> = new Set([
   "ServedProgram.stop",
   "CallContext.abandon",
   "Lease.lose",
+  "Queue.resume",
+  "Schedule.resume",
 ]);
 
 async function exportsOf(path: string): Promise<Exported[]> {

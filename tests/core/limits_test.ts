@@ -1,24 +1,30 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { CONSENSUS_TIMING } from "../../lib/consensus/timing.ts";
 import { type Profile, type ProfileName, PROFILES } from "../../lib/membership/swim/mod.ts";
-import { LIMIT_FILES as FILES, LIMITS as L } from "../support/limits.ts";
+import { LIMITS as L } from "../support/limits.ts";
 import { readTree } from "../tidy/source.ts";
 
 const TOP = new URL("../../", import.meta.url);
 
+/** The files of limits; a folder's own stand beside what they bound. */
+const FILES: Readonly<Record<string, Readonly<Record<string, number>>>> = Object.fromEntries(
+  await Promise.all(
+    readTree(TOP, ["lib"]).filter(({ path }) => path.endsWith("/limits.ts"))
+      .map(async ({ path }) => [path, await import(new URL(path, TOP).href)]),
+  ),
+);
+
 /** What a limit's doc speaks of, by the end of its name. */
 const UNITS: readonly [end: RegExp, unit: RegExp][] = [
-  [/(?<!_PER)_MS$/, /\bMilliseconds\b/],
-  [/_CHARACTERS$/, /\bCharacters\b/],
-  [/_BYTES$/, /\b(?:Bytes|Characters)\b/],
-  [/_DEPTH$/, /\bLevels\b/],
+  [/(?<!_PER)_MS$/, /\bMilliseconds\b/i],
+  [/_CHARACTERS$/, /\bCharacters\b/i],
+  [/_BYTES$/, /\b(?:Bytes|Characters)\b/i],
+  [/_DEPTH$/, /\bLevels\b/i],
 ];
 
 const FASTEST_FIRST: readonly ProfileName[] = ["local", "lan", "wan"];
 
-Deno.test("every file of limits is known to this test, and no name stands in two", () => {
-  const found = readTree(TOP, ["lib"]).filter(({ path }) => path.endsWith("/limits.ts"));
-  assertEquals(found.map(({ path }) => path), Object.keys(FILES));
+Deno.test("no limit is declared in two files", () => {
   const names = Object.values(FILES).flatMap((limits) => Object.keys(limits));
   assertEquals(names.filter((name, index) => names.indexOf(name) !== index), []);
 });

@@ -28,39 +28,6 @@ import * as wire from "../../lib/wire/limits.ts";
 import * as workers from "../../lib/workers/limits.ts";
 import * as supervision from "../../lib/workers/supervision/limits.ts";
 
-/** The files of limits; a folder's own stand beside what they bound. */
-export const LIMIT_FILES: Readonly<Record<string, Readonly<Record<string, number>>>> = {
-  "lib/admin/limits.ts": admin,
-  "lib/bootstrap/limits.ts": bootstrap,
-  "lib/cli/limits.ts": cli,
-  "lib/client/limits.ts": client,
-  "lib/client/surveys/limits.ts": surveys,
-  "lib/consensus/limits.ts": consensus,
-  "lib/consensus/raft/limits.ts": raft,
-  "lib/core/limits.ts": core,
-  "lib/etcd/engine/limits.ts": stateOnEtcd,
-  "lib/etcd/protocol/limits.ts": etcd,
-  "lib/http/limits.ts": http,
-  "lib/io/limits.ts": io,
-  "lib/io/tls/limits.ts": tls,
-  "lib/membership/swim/limits.ts": swim,
-  "lib/rehearsal/limits.ts": rehearsal,
-  "lib/rpc/limits.ts": rpc,
-  "lib/security/rules/limits.ts": security,
-  "lib/services/limits.ts": services,
-  "lib/services/routing/limits.ts": routing,
-  "lib/state/access/limits.ts": access,
-  "lib/state/limits.ts": state,
-  "lib/state/store/limits.ts": store,
-  "lib/tracing/limits.ts": tracing,
-  "lib/tracing/spans/limits.ts": spans,
-  "lib/transport/limits.ts": transport,
-  "lib/tutorial/limits.ts": tutorial,
-  "lib/wire/limits.ts": wire,
-  "lib/workers/limits.ts": workers,
-  "lib/workers/supervision/limits.ts": supervision,
-};
-
 /** All limits by their names, which no two files share. */
 export const LIMITS = {
   ...access,

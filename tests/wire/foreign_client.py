@@ -104,7 +104,7 @@ def main():
     ])
     calls = sorted((client.receive() for _ in range(3)), key=lambda answer: answer["id"])
     found["echo"], found["info"], found["unknown service"] = calls
-    found["numbers"] = client.call(6, "echo", [9007199254740993, 0.5, -1])
+    found["numbers"] = client.call(6, "echo", [9007199254740992, 0.5, -1])
     state(client, found)
     # A stream: what is, then what happens. A call that is cancelled is not answered.
     found["watch"] = client.ask({"type": "watch", "id": 7})

@@ -16,7 +16,7 @@ export const CLUSTER_FLAG: Flag = {
   aliases: ["e", "endpoints"],
   value: "HOST:PORT[,…]",
   isRepeatable: true,
-  summary: "members to connect to; any that answers is used (127.0.0.1:8001)",
+  summary: "members to try connecting to (127.0.0.1:8001)",
 };
 /** `--json`, of every command. */
 export const JSON_FLAG: Flag = {

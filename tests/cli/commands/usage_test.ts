@@ -17,7 +17,7 @@ function argumentsIn(form: string, command: Command): [fewest: number, most: num
       continue;
     }
     if (!word.startsWith("[")) fewest++;
-    most += word.endsWith("…") || word === "[ARGUMENTS]" ? Infinity : 1;
+    most += /…\]?$/.test(word) || word === "[ARGUMENTS]" ? Infinity : 1;
   }
   return [fewest, most];
 }
