@@ -7,7 +7,7 @@
  * | owns                                                    | file           |
  * |---------------------------------------------------------|----------------|
  * | what is shown, and what keys do to it                   | `top_model.ts` |
- * | how it looks in so many rows and columns                | `top_lines.ts` |
+ * | how it looks in so many rows and columns                | `top_lines.ts`, `queue_lines.ts` |
  * | members that are asked, one after another, and the terminal | `run_top.ts`   |
  *
  * All but the last are pure.

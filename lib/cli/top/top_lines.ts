@@ -14,6 +14,7 @@ import {
   wrapText,
 } from "../terminal/mod.ts";
 import { historyText } from "../output/why_text.ts";
+import { queueLines } from "./queue_lines.ts";
 import { chosenPlace, ORDERS, shownMembers, type TopState } from "./top_model.ts";
 
 const HEADER = [
@@ -40,6 +41,7 @@ const KEYS = [
   ["Enter", "explain its state"],
   ["s", "sort by the next column"],
   ["/", "filter by name, tag, service, …"],
+  ["u", "list all queues"],
   ["p", "pause or resume"],
   ["Esc", "go back, or clear the filter"],
   ["q, Ctrl-C", "end"],
@@ -88,7 +90,13 @@ function linesAbove({ view }: TopState, rows: number, paint: Paint): string[] {
 /** The same as text that is printed once, with all members. */
 export function plainTopLines(view: NumbersView, paint: Paint): string[] {
   const members = shownMembers({ view, filter: "", order: 0 });
-  return [...headLines(view, paint), "", ...tableLines(members, paint)];
+  const queues = queueLines(view, paint);
+  return [
+    ...headLines(view, paint),
+    "",
+    ...tableLines(members, paint),
+    ...queues.length === 0 ? [] : ["", ...queues],
+  ];
 }
 
 /** How the cluster is, and what it does. */
@@ -128,7 +136,11 @@ function memberLines(state: TopState, room: number, isRoomy: boolean, paint: Pai
   const place = chosenPlace(state, members);
   const gap = isRoomy ? 1 : 0;
   const [fewest, most] = EVENTS_SHOWN;
-  const free = room - 1 - members.length - gap;
+  const spare = room - 1 - members.length - gap;
+  // Queues get the rows that the members and the fewest events leave.
+  const queues = queueLines(state.view, paint, spare - fewest - 1);
+  if (queues.length > 0) queues.unshift("");
+  const free = spare - queues.length;
   const wanted = isRoomy ? Math.min(most, Math.max(fewest, free)) : Math.max(0, free);
   const events = state.events.slice(-wanted || Infinity).map(({ at, text, tone }) =>
     `${paint("gone", timeOf(at))} ${paint(tone, text)}`
@@ -140,10 +152,10 @@ function memberLines(state: TopState, room: number, isRoomy: boolean, paint: Pai
   const table = tableLines(members.slice(first, first + rows), paint, place - first);
   const nobody = members.length === 0 && state.view !== undefined ? ["  no such member"] : [];
   const space = Array.from(
-    { length: room - table.length - nobody.length - below.length },
+    { length: room - table.length - nobody.length - queues.length - below.length },
     () => "",
   );
-  return [...table, ...nobody, ...isRoomy ? space : [], ...below];
+  return [...table, ...nobody, ...queues, ...isRoomy ? space : [], ...below];
 }
 
 function tableLines(
@@ -187,6 +199,9 @@ function cellsOf(
 }
 
 function pageLines({ page, why, view }: TopState, paint: Paint): readonly string[] {
+  if (page === "queues") {
+    return view?.queues?.length ? queueLines(view, paint) : ["no queues reported"];
+  }
   if (page === "help") {
     const { columns = Infinity } = paint;
     const keys = formatTable(KEYS, [], { columns, wrap: 1 }).split("\n");

@@ -24,7 +24,7 @@ export interface TopWhy {
 }
 
 /** What stands in the place of the members. */
-export type TopPage = "members" | "why" | "help";
+export type TopPage = "members" | "queues" | "why" | "help";
 
 /** All that `muster top` shows, and what a person did to it. */
 export interface TopState {
@@ -162,6 +162,8 @@ function pressed(
       return state.page === "members" ? asked(state) : { state: back };
     case "?":
       return { state: state.page === "help" ? back : { ...back, page: "help" } };
+    case "u":
+      return { state: state.page === "queues" ? back : { ...back, page: "queues" } };
     case "p":
       return { state: { ...state, isPaused: !state.isPaused } };
     case "s":

@@ -9,6 +9,7 @@ import {
 import { askEach, type SurveyAccess } from "./asked_members.ts";
 import { type ClusterHealth, clusterHealth, timeOfView } from "./cluster_health.ts";
 import { ROUND_TRIP_MEMBERS } from "./limits.ts";
+import { type QueueNumbers, queueNumbers } from "./queue_numbers.ts";
 
 /**
  * What a member does, or all of them together. Rates are of the time since the last look; at the
@@ -89,6 +90,8 @@ export interface NumbersView {
   readonly totals: MemberNumbers;
   /** In the order in which they joined. */
   readonly members: readonly NumberedMember[];
+  /** The fullest first; absent if the master reports none. */
+  readonly queues?: readonly QueueNumbers[];
 }
 
 /** Looks at the numbers of a whole cluster again and again, and makes rates of what is counted. */
@@ -134,6 +137,9 @@ export class ClusterNumbers {
       };
       return { member, numbers, error: errors.get(member.id) ?? null };
     });
+    const queues = view.master === null
+      ? []
+      : queueNumbers(readings.get(view.master)?.metrics, before.get(view.master)?.metrics);
     const wallTime = this.#clock.wallTime();
     return {
       time: new Date(wallTime).toISOString(),
@@ -142,6 +148,7 @@ export class ClusterNumbers {
       term: view.term,
       totals: totalsOf(members, readings, before),
       members,
+      ...queues.length > 0 && { queues },
     };
   }
 }

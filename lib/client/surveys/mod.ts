@@ -14,7 +14,7 @@
  * | the services, and how they do               | `service_document.ts` |
  * | who holds which lock, and which leases live | `cluster_locks.ts`    |
  * | the programs that members run               | `cluster_programs.ts` |
- * | what every member does, in numbers          | `cluster_numbers.ts`  |
+ * | what every member does, in numbers          | `cluster_numbers.ts`, `queue_numbers.ts` |
  * | bounds                                      | `limits.ts`           |
  *
  * @module
@@ -27,3 +27,4 @@ export * from "./cluster_programs.ts";
 export * from "./cluster_status.ts";
 export * from "./members_document.ts";
 export * from "./service_document.ts";
+export type { QueueNumbers } from "./queue_numbers.ts";
