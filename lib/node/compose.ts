@@ -206,6 +206,7 @@ function composeParts(
   // Upwards parts speak by subscription, and by what is set here once.
   acceptor.gatekeeper = reception;
   registry.chooser = services;
+  pubsub.store = queues.bindings;
   policies.onChange.subscribe((all) => services.follow(all));
   acceptor.onDialled.subscribe((address) => bootstrap.addressCheck.dialled(address));
   acceptor.onRejected.subscribe((...rejected) => reception.rejected(...rejected));

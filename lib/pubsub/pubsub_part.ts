@@ -48,6 +48,8 @@ const PASSED_TIME = 0.95;
 
 /** Stores events in the queues that are bound to their topics. */
 export interface EventStore {
+  /** Events that `storeLater` could not store. */
+  readonly lost: number;
   /** Stores them in all those queues or in none, and resolves to the number of jobs. */
   store(publication: Publication): Promise<number>;
   /** Stores them in the background, and counts what it cannot store. */
@@ -163,6 +165,7 @@ export class PubSub implements Part {
     yield ["muster_events_delivered_total", counts.delivered];
     yield ["muster_events_lost_total", counts.slow, { reason: "slow" }];
     yield ["muster_events_lost_total", counts.transit, { reason: "transit" }];
+    yield ["muster_events_lost_total", this.store?.lost ?? 0, { reason: "queue" }];
     yield ["muster_events_backlog_bytes", budget.characters];
   }
 

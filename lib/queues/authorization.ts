@@ -2,6 +2,7 @@ import { type Clock, type Need, OPERATE_NEEDS, SEE_NEEDS } from "../core/mod.ts"
 import type { CallContext } from "../rpc/mod.ts";
 import { needsOf } from "../state/mod.ts";
 import { type JobEffects, type QueueCaller, type QueueRequest, waitOf } from "./protocol/mod.ts";
+import { needToPublish, needToSubscribe } from "../pubsub/fanout/mod.ts";
 
 /** Milliseconds of a caller's time kept for the reply, so that it hears why a request failed. */
 const REPLY_MARGIN_MS = 100;
@@ -19,6 +20,8 @@ export function needsOfQueueRequest(request: QueueRequest): readonly Need[] {
       return [{ action: "see", or: { ...enqueue, or: consume } }];
     case "put":
       return [enqueue];
+    case "publish":
+      return request.events.map(({ topic }) => needToPublish(topic));
     case "result":
       return [{ ...enqueue, or: consume }];
     case "cancel":
@@ -38,9 +41,8 @@ export function needsOfQueueRequest(request: QueueRequest): readonly Need[] {
     case "create":
     case "alter": {
       const to = request.options?.to;
-      return typeof to === "string"
-        ? [...OPERATE_NEEDS, consume, { action: "call", name: to }]
-        : OPERATE_NEEDS;
+      const needs = [...OPERATE_NEEDS, ...request.options?.topics?.map(needToSubscribe) ?? []];
+      return typeof to === "string" ? [...needs, consume, { action: "call", name: to }] : needs;
     }
     case "move":
       return [...OPERATE_NEEDS, consume, { action: "enqueue", name: request.to }];

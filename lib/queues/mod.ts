@@ -8,6 +8,7 @@
  * | the part: service, metrics, traces | `queues_part.ts`, `queue_metrics.ts` |
  * | the rights that each request takes              | `authorization.ts` |
  * | queues that feed a service | `service_dispatch.ts`, `service_runner.ts` |
+ * | queues that store events | `topic_bindings.ts` |
  * | cron and interval arithmetic                    | `timetable.ts`     |
  * | the data model, operations and the engine port  | `protocol/`        |
  * | the API that programs use                       | `client/`          |

@@ -27,6 +27,7 @@ import {
 import { queueMetrics } from "./queue_metrics.ts";
 import { ServiceDispatch } from "./service_dispatch.ts";
 import { QUEUE_TABLE, type QueueTable } from "./table/mod.ts";
+import { TopicBindings } from "./topic_bindings.ts";
 
 /** How long after its deadline a request is abandoned, if the engine has not explained why. */
 const OVERDUE_MS = 100;
@@ -51,6 +52,8 @@ export class Queues implements Part, QueueEngine {
   readonly client: QueueClient;
   /** Runs the jobs of queues that call a service. */
   readonly dispatch: ServiceDispatch;
+  /** Stores events in the queues that are bound to their topics. */
+  readonly bindings: TopicBindings;
   /** The embedded engine; absent with the etcd backend. */
   readonly engine: EmbeddedQueues | undefined;
   readonly #node: NodeContext;
@@ -83,6 +86,7 @@ export class Queues implements Part, QueueEngine {
     this.engine?.onTerm.subscribe((queues, signal) => {
       if (this.#external === undefined) dispatch.announce(queues, signal);
     });
+    this.bindings = new TopicBindings(node, this);
     this.services = {
       [QUEUE_SERVICE]: {
         from: "anyone",
@@ -90,6 +94,7 @@ export class Queues implements Part, QueueEngine {
         serve: (body, call) => this.#serve(parseQueueRequest(body), call),
       },
       ...dispatch.services,
+      ...this.bindings.services,
       ...this.engine?.services,
     };
   }
@@ -145,6 +150,9 @@ export class Queues implements Part, QueueEngine {
 
   async #serve(request: QueueRequest, call: ServedCall): Promise<Json> {
     const { id, ports: { clock, ids } } = this.#node;
+    if (request.op === "publish") {
+      throw new ClusterError("BAD_REQUEST", 'Publish events with the service "muster.publish"');
+    }
     // This member's own retries must not take effect twice either.
     if (takesRequestId(request)) request.requestId ??= ids.next();
     const reply = await this.#execute(request, callerOf(request, call, clock)) as Record<
@@ -168,6 +176,7 @@ export class Queues implements Part, QueueEngine {
   ): Promise<QueueReply<Request["op"]>> {
     const engine: QueueEngine | undefined = this.#external ?? this.engine;
     if (engine === undefined) {
+      if (request.op === "publish") return { jobs: 0 } as QueueReply<Request["op"]>;
       throw new ClusterError(
         "NOT_SUPPORTED",
         "Queues cannot be stored in etcd: start the members with --queues postgres://…",
@@ -176,7 +185,12 @@ export class Queues implements Part, QueueEngine {
     if (this.#node.phase === "stopped") {
       throw new ClusterError("SHUTTING_DOWN", "This node has stopped");
     }
-    const { tracer } = this.#below.rpc.registry;
+    const { membership, rpc: { client, registry: { tracer } } } = this.#below;
+    if ((request.op === "create" || request.op === "alter") && request.options?.topics) {
+      const reply = await engine.execute<Request>(request, caller);
+      await this.bindings.announce(membership, client);
+      return reply;
+    }
     if (tracer === undefined || request.op !== "put") return await engine.execute(request, caller);
     return await tracer.job(
       "enqueue",

@@ -1,6 +1,7 @@
 import {
   type Address,
   ClusterError,
+  EncodedJson,
   FRAME_BYTES,
   LINGER_MS,
   type Link,
@@ -111,6 +112,7 @@ export class SimLink implements Link {
       this.#abort({ kind: "local", message: "The other side is not reading" });
       return false;
     }
+    if (message["body"] instanceof EncodedJson) message = JSON.parse(text);
     this.#emit({ type: "message", text, message });
     return this.isWritable;
   }

@@ -1,11 +1,12 @@
 import { ClusterError, type Millis, sleep } from "../../core/mod.ts";
-import type {
-  JobInfo,
-  QueueCaller,
-  QueueInfo,
-  QueueReply,
-  QueueRequest,
-  Refusals,
+import {
+  type JobInfo,
+  MAX_QUEUES,
+  type QueueCaller,
+  type QueueInfo,
+  type QueueReply,
+  type QueueRequest,
+  type Refusals,
 } from "../protocol/mod.ts";
 import {
   consumerNotFound,
@@ -33,6 +34,7 @@ export async function executeOnMaster(
 ): Promise<unknown> {
   const { catalog, context: { log } } = term;
   const { principal } = caller;
+  if (request.op === "publish") return await publish(term, request, caller);
   if (catalog.record.epochs.length === 0) await checkFirstUse(term, request);
   switch (request.op) {
     case "put": {
@@ -132,6 +134,32 @@ async function checkFirstUse(term: MasterTerm, request: QueueRequest): Promise<v
   if (request.op === "schedule-set") orThrow(term.catalog.queue(request.options.queue));
   else if ("queue" in request) orThrow(term.catalog.queue(request.queue));
   else if ("name" in request) orThrow(term.catalog.schedule(request.name));
+}
+
+async function publish(
+  term: MasterTerm,
+  { events, requestId }: QueueRequest<"publish">,
+  caller: QueueCaller,
+): Promise<QueueReply<"publish">> {
+  const { catalog } = term;
+  const { principal } = caller;
+  const topics = events.map(({ topic }) => topic);
+  const copies = (): number => Math.max(0, ...catalog.boundTo(topics).map(({ length }) => length));
+  // Events that no queue wants stay out of the log, but a deposed master must not decide that.
+  if (copies() === 0) await term.confirm();
+  if (events.length === 0) {
+    const bound = new Set(
+      catalog.queues.values().flatMap(({ record }) => record.options.topics ?? []),
+    );
+    return { jobs: 0, topics: bound.size > MAX_QUEUES ? [">"] : [...bound] };
+  }
+  const most = copies();
+  if (most === 0) return { jobs: 0 };
+  const { jobs, characters } = logJobs(events.map((body) => ({ body })), caller);
+  if (!catalog.isRepeated({ principal, queue: "", requestId })) {
+    term.context.log.checkRoom(characters * most);
+  }
+  return await term.propose("publish", { topics, jobs, requestId }, principal) as { jobs: number };
 }
 
 function proposeRequest(

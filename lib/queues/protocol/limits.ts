@@ -34,3 +34,7 @@ export const MAX_LOSSES = 20;
 export const MAX_CATCH_UP = 100;
 /** Unfinished jobs in all queues: their index takes about 80 bytes each of a voter's memory. */
 export const MAX_JOBS = 10_000_000;
+/** Patterns that one queue is bound to: every stored event is matched against them. */
+export const QUEUE_TOPICS = 16;
+/** Jobs that one publication may make: a full batch of events for 64 queues. */
+export const PUBLISHED_JOBS = 64_000;

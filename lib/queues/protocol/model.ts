@@ -27,6 +27,8 @@ export interface QueueOptions {
   rate: { limit: number; perMs: Millis } | null;
   /** A service that is called with each job's body. Default `null`: none. */
   to: string | null;
+  /** Up to 16 patterns whose events become jobs, as `{topic, body}`. Default `null`: none. */
+  topics: string[] | null;
   /** Whether each call of `to` is a transaction that also marks its job done. Default false. */
   transactional: boolean;
   /** Waiting, running and dead jobs at which puts are refused. Default 2 million. */

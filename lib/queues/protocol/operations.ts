@@ -76,6 +76,14 @@ export interface QueueOperations {
   list: [Record<never, never>, { queues: QueueInfo[] }];
   /** Enqueues all the jobs or none. A repeated `requestId` returns the first reply. */
   put: [{ queue: string; jobs: NewJob[]; requestId?: string }, { jobs: EnqueuedJob[] }];
+  /**
+   * For members only. Enqueues each event in every queue that is bound to its topic, all or none,
+   * once for each `requestId`. Without events, it returns patterns that cover all bindings.
+   */
+  publish: [
+    { events: { topic: string; body: Json }[]; requestId?: string },
+    { jobs: number; topics?: string[] },
+  ];
   /** Describes a job. */
   job: [{ queue: string; id: string }, JobInfo];
   /** Describes a job without its payload, once it is done, dead or cancelled, or after `waitMs`. */

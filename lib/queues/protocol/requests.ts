@@ -20,10 +20,12 @@ import {
   MAX_RUN_MS,
   MAX_WAIT_MS,
   PROGRESS_BYTES,
+  QUEUE_TOPICS,
   RESULT_BYTES,
 } from "./limits.ts";
 import type { QueueOptions } from "./model.ts";
 import type { QueueOp, QueueRequest } from "./operations.ts";
+import { checkName } from "../../pubsub/fanout/mod.ts";
 
 /** The system service that takes a {@linkcode QueueRequest} at any member. */
 export const QUEUE_SERVICE = "muster.queue";
@@ -42,6 +44,7 @@ export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {
   concurrency: null,
   rate: null,
   to: null,
+  topics: null,
   transactional: false,
   maxJobs: 2_000_000,
   maxBytes: 2 ** 32,
@@ -85,10 +88,10 @@ function json(limit: number): Check {
   };
 }
 
-function array(check: Check): Check {
+function array(check: Check, most: number = BATCH_JOBS): Check {
   return (value, field) => {
-    if (!Array.isArray(value) || value.length > BATCH_JOBS) {
-      throw invalid(`"${field}" must be an array of at most ${BATCH_JOBS} items`);
+    if (!Array.isArray(value) || value.length > most) {
+      throw invalid(`"${field}" must be an array of at most ${most} items`);
     }
     for (const item of value) check(item, field);
   };
@@ -181,6 +184,7 @@ const options = object(
     concurrency: nullable(integer(1, 1_000_000)),
     rate: nullable(object({ limit: integer(1, 1e9), perMs: integer(1, MAX_DELAY_MS) })),
     to: nullable(service),
+    topics: nullable(array((value) => checkName("pattern", value), QUEUE_TOPICS)),
     transactional: boolean,
     maxJobs: integer(1),
     maxBytes: integer(1),
@@ -264,6 +268,9 @@ const request = tagged(
     show: object({ queue }),
     list: object({}),
     put: object({ queue, jobs: array(job({ body })) }, { requestId: id }),
+    publish: object({
+      events: array(object({ topic: (value) => checkName("topic", value), body })),
+    }, { requestId: id }),
     job: object({ queue, id }),
     result: object({ queue, id }, { waitMs }),
     peek: object({ queue }, {

@@ -4,6 +4,7 @@ import {
   type EnqueuedJob,
   MAX_DELAY_MS,
   MAX_JOBS,
+  PUBLISHED_JOBS,
   REQUEST_WINDOW_MS,
   type ScheduleInfo,
   suggestion,
@@ -19,6 +20,7 @@ import { DedupWindow, type Digest, digestOf } from "./dedup_window.ts";
 import { Deliveries, type Hold } from "./deliveries.ts";
 import type { JobRecord } from "./job_index.ts";
 import { QueueState } from "./queue_state.ts";
+import { PatternIndex } from "../../pubsub/fanout/mod.ts";
 
 /** Request ids remembered: a full window at more than 60,000 requests a second. */
 const MAX_REQUESTS = 4_000_000;
@@ -82,7 +84,7 @@ export class Catalog {
   readonly deleted: StoredQueue[] = [];
   /** The schedules, by name. */
   readonly schedules: Map<string, ScheduleRecord> = new Map();
-  /** The first serial of each recent put, or the count of a bulk operation, by request id. */
+  /** The first serial of each recent put, or the count of another operation, by request id. */
   readonly requests: DedupWindow = new DedupWindow();
   /** Payloads, results, checkpoints and errors, each as JSON. */
   readonly blobs: Blobs;
@@ -166,6 +168,39 @@ export class Catalog {
       this.requests.add(request, next, now + REQUEST_WINDOW_MS, now);
     }
     return commit();
+  }
+
+  /** For each topic, the names of the queues that are bound to it. */
+  boundTo(topics: readonly string[]): string[][] {
+    const index = new PatternIndex<string>();
+    for (const [name, { record }] of this.queues) {
+      for (const pattern of record.options.topics ?? []) index.add(pattern, name);
+    }
+    return topics.map((topic) => [...new Set(index.match(topic))].sort());
+  }
+
+  /** Enqueues events in all their queues or in none, once for each request id. */
+  publish(command: Stamped<"publish">): { jobs: number } | CommandError {
+    const { uptime: now } = this.record;
+    const request = this.#digestOfRequest({ ...command, queue: "" });
+    const known = request && this.requests.find(request, now);
+    if (known !== undefined) return { jobs: known };
+    const bound = this.boundTo(command.topics);
+    if (bound.reduce((sum, { length }) => sum + length, 0) > PUBLISHED_JOBS) {
+      return new CommandError("TOO_LARGE", `These events would make over ${PUBLISHED_JOBS} jobs`);
+    }
+    if (request !== undefined && !this.requests.makeRoom(1, MAX_REQUESTS, request, now)) {
+      return new CommandError("OVERLOADED", "Too many publish requests a minute: use batches");
+    }
+    const jobs = command.jobs.flatMap((job, at) =>
+      bound[at]?.map((queue) => ({ ...job, queue })) ?? []
+    );
+    const commit = this.prepare({ jobs }, command, undefined);
+    if (commit instanceof CommandError) return commit;
+    if (request !== undefined) {
+      this.requests.add(request, jobs.length, now + REQUEST_WINDOW_MS, now);
+    }
+    return { jobs: commit().length };
   }
 
   /**

@@ -95,6 +95,8 @@ export type PlainOp =
 /** The arguments of each command. Its type in the log is `queues-NAME`. */
 export type QueueCommands = { [Op in PlainOp]: Arguments<Op> } & {
   put: { queue: string; jobs: LoggedJob[]; requestId?: string | undefined };
+  /** Each job goes to the queues that are bound to the topic at its position. */
+  publish: { topics: string[]; jobs: LoggedJob[]; requestId?: string | undefined };
   complete: JobChanges & KeyChanges;
   /** Ends a consumer whose lease ran out. */
   expire: { queue: string; consumer: string };

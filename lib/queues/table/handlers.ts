@@ -64,6 +64,7 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
     const jobs = catalog.put(command);
     return jobs instanceof CommandError ? jobs : { jobs };
   },
+  publish: (catalog, command) => catalog.publish(command),
   cancel: inQueue((queue, command, catalog) => {
     const job = catalog.job(queue, command.id);
     if (job instanceof CommandError) return job;

@@ -73,6 +73,12 @@ function period(least?: Millis, most?: Millis): Format {
 const SWITCH: Format = { read: (args, name) => args.isOn(name), show: String };
 const SERVICE: Format = { value: "SERVICE", read: (args, name) => args.text(name), show: String };
 
+const PATTERNS: Format = {
+  value: "PATTERNS",
+  read: (args, name) => args.text(name)?.split(/, */),
+  show: String,
+};
+
 const SIZE: Format = {
   value: "SIZE",
   read(args, name) {
@@ -98,6 +104,7 @@ const RATE: Format = {
 const OPTIONS: Record<keyof QueueOptions, [flag: string, format: Format, summary: string]> = {
   to: ["to", SERVICE, "call this service with each job"],
   transactional: ["transactional", SWITCH, "commit each job together with its database changes"],
+  topics: ["topics", PATTERNS, "store the events that match these, separated by commas"],
   attempts: ["attempts", count(1_000_000), "failures after which a job is dead"],
   backoffMs: ["backoff", period(), "wait after the first failure; it doubles each time"],
   maxBackoffMs: ["max-backoff", period(), "the longest wait between attempts"],

@@ -1,0 +1,170 @@
+import {
+  CALL_TIMEOUT_MS,
+  capabilitiesIn,
+  ClusterError,
+  type Millis,
+  RateLimit,
+} from "../core/mod.ts";
+import type { MembershipService } from "../membership/mod.ts";
+import { isLive } from "../membership/swim/mod.ts";
+import type { NodeContext } from "../part/mod.ts";
+import type { Publication } from "../pubsub/client/mod.ts";
+import {
+  BACKLOG_CHARACTERS,
+  type EncodedEvent,
+  Fifo,
+  LOSS_WARNING_MS,
+  PatternIndex,
+  PUBLISH_CHARACTERS,
+  SYNC_MS,
+} from "../pubsub/fanout/mod.ts";
+import type { EventStore } from "../pubsub/mod.ts";
+import type { MemberCalls, SystemServices } from "../rpc/mod.ts";
+import { BATCH_JOBS, type QueueEngine, type QueueReply } from "./protocol/mod.ts";
+
+/** The system service that tells a member that the bound topics have changed. */
+const CHANGED_SERVICE = "muster.queue-topics";
+/** Milliseconds for which a member trusts its copy of them, in case it missed that call. */
+const COPY_MS = 5_000;
+
+/**
+ * Passes events to the queues bound to their topics. The engine does the matching; the copy
+ * of the patterns here only spares it the events that nobody waits for and no queue wants.
+ */
+export class TopicBindings implements EventStore {
+  /** What other members call. */
+  readonly services: SystemServices = {
+    [CHANGED_SERVICE]: { from: "member", serve: () => void (this.#freshUntil = -Infinity) },
+  };
+  lost = 0;
+  readonly #node: NodeContext;
+  readonly #engine: QueueEngine;
+  readonly #warnings = new RateLimit(1, LOSS_WARNING_MS);
+  readonly #waiting = new Fifo<Publication & { characters: number }>();
+  /** The last of those, which more events may join. */
+  #open: Publication & { characters: number } | undefined;
+  #characters = 0;
+  #storing: Promise<void> | undefined;
+  #bound = indexOf([">"]);
+  #freshUntil: Millis = -Infinity;
+
+  /** Asks nothing until an event is published. */
+  constructor(node: NodeContext, engine: QueueEngine) {
+    this.#node = node;
+    this.#engine = engine;
+  }
+
+  /** Resolves when the reachable members know that a binding has changed. */
+  async announce(membership: MembershipService, calls: MemberCalls): Promise<void> {
+    const request = { service: CHANGED_SERVICE, body: null, timeoutMs: SYNC_MS };
+    const members = membership.members()
+      .filter(({ state, tags }) => isLive(state) && capabilitiesIn(tags).includes("events"));
+    await Promise.allSettled(members.map(({ id }) => calls.call(id, request)));
+  }
+
+  async store(publication: Publication): Promise<number> {
+    return (await this.#request(publication)).jobs;
+  }
+
+  storeLater(publication: Publication): void {
+    const isKnown = this.#storing === undefined && this.#isFresh;
+    const events = isKnown ? this.#wanted(publication.events) : publication.events;
+    if (events.length === 0) return;
+    if (this.#characters >= BACKLOG_CHARACTERS) {
+      const error = new ClusterError("OVERLOADED", "they are published too fast");
+      return this.#lose(this.#wanted(events), error);
+    }
+    const { principal, traceparent } = publication;
+    for (const event of events) {
+      let open = this.#open;
+      if (
+        open === undefined || open.principal !== principal || open.traceparent !== traceparent ||
+        open.events.length >= BATCH_JOBS || open.characters >= PUBLISH_CHARACTERS
+      ) {
+        open = this.#open = {
+          ...publication,
+          timeoutMs: CALL_TIMEOUT_MS,
+          events: [],
+          characters: 0,
+        };
+        this.#waiting.push(open);
+      }
+      open.events.push(event);
+      open.characters += event.text.length;
+      this.#characters += event.text.length;
+    }
+    this.#storing ??= this.#storeAll();
+  }
+
+  async emptied(): Promise<void> {
+    await this.#storing;
+  }
+
+  get #isFresh(): boolean {
+    return this.#node.ports.clock.now() < this.#freshUntil;
+  }
+
+  #wanted(events: readonly EncodedEvent[]): EncodedEvent[] {
+    const bound = this.#bound;
+    return bound === undefined ? [] : events.filter(({ topic }) => bound.match(topic).length > 0);
+  }
+
+  async #storeAll(): Promise<void> {
+    for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) {
+      if (next === this.#open) this.#open = undefined;
+      if (!this.#isFresh) await this.#refresh();
+      await this.#storeOrCount({ ...next, events: this.#wanted(next.events) });
+      this.#characters -= next.characters;
+    }
+    this.#storing = undefined;
+  }
+
+  async #storeOrCount(publication: Publication): Promise<void> {
+    const { events } = publication;
+    try {
+      if (events.length > 0) await this.#request(publication);
+    } catch (thrown) {
+      const error = ClusterError.from(thrown);
+      const byTopic = Map.groupBy(events, ({ topic }) => topic);
+      if (error.code !== "QUEUE_FULL" || byTopic.size === 1) return this.#lose(events, error);
+      // A full queue must not cost the events on topics that it is not bound to.
+      await Promise.all(
+        byTopic.values().map((events) => this.#storeOrCount({ ...publication, events })),
+      );
+    }
+  }
+
+  async #refresh(): Promise<void> {
+    const { clock } = this.#node.ports;
+    // A change that is announced during the request resets this.
+    this.#freshUntil = Infinity;
+    const request = { events: [], isAwaited: false, timeoutMs: CALL_TIMEOUT_MS };
+    try {
+      this.#bound = indexOf((await this.#request(request)).topics ?? []);
+    } catch (error) {
+      // A master of an older version has no queues. Otherwise the last copy has to do.
+      if (ClusterError.from(error).details?.["missing"] !== undefined) this.#bound = undefined;
+    }
+    this.#freshUntil = Math.min(this.#freshUntil, clock.now() + COPY_MS);
+  }
+
+  async #request({ events: encoded, ...caller }: Publication): Promise<QueueReply<"publish">> {
+    const events = encoded.map(({ text }) => JSON.parse(text));
+    const requestId = this.#node.ports.ids.next();
+    return await this.#engine.execute({ op: "publish", events, requestId }, caller);
+  }
+
+  #lose(events: readonly EncodedEvent[], { code, message: reason }: ClusterError): void {
+    const [first] = events;
+    this.lost += events.length;
+    if (first === undefined || !this.#warnings.take(this.#node.ports.clock.now())) return;
+    const message = `Any queues bound to "${first.topic}" are losing events: ${reason}`;
+    this.#node.events.emit({ event: "warning", code, message });
+  }
+}
+
+function indexOf(patterns: readonly string[]): PatternIndex<true> | undefined {
+  const index = new PatternIndex<true>();
+  for (const pattern of patterns) index.add(pattern, true);
+  return patterns.length > 0 ? index : undefined;
+}
