@@ -64,12 +64,18 @@ import { parseToken, type Token, tokenText } from "./security/rules/mod.ts";
 // A node, and a client without one: what `join` and `connect` give, and how calls are made and
 // served.
 export type {
+  CacheOptions,
   CallContext,
   CallOptions,
+  CallRequest,
   HandleOptions,
   LeaveOptions,
+  Middleware,
   NodeOptions,
   ProfileName,
+  QueryAnswer,
+  QueryOptions,
+  ServiceFeatures,
   ServiceHandler,
   Stopped,
   Stream,

@@ -15,7 +15,17 @@ import {
   SharedTurns,
 } from "../core/mod.ts";
 import { type MembersView, type NodeEvent, readMembersView } from "../wire/mod.ts";
-import { type CallOptions, checkCall, type StreamOptions } from "../rpc/mod.ts";
+import {
+  type CallOptions,
+  checkCall,
+  isClusterService,
+  type Middleware,
+  MiddlewareStack,
+  openQuery,
+  type QueryAnswer,
+  type QueryOptions,
+  type StreamOptions,
+} from "../rpc/mod.ts";
 import {
   type AnswerTo,
   type AskOptions,
@@ -36,7 +46,13 @@ import type { QueueInfo, ScheduleInfo } from "../queues/protocol/mod.ts";
 import { remoteQueues } from "./remote_queues.ts";
 import { FailoverClient } from "./failover_client.ts";
 import { ClientEngine } from "./client_engine.ts";
-import { type Handlers, type Offer, type OfferOptions, StandingOffer } from "./serving/mod.ts";
+import {
+  type Handlers,
+  type Offer,
+  type OfferOptions,
+  StandingOffer,
+  validating,
+} from "./serving/mod.ts";
 import { openStream, type Stream } from "../streams/mod.ts";
 import {
   type DistributedTransaction,
@@ -105,6 +121,14 @@ export interface ClusterClient
     body?: Body,
     options?: CallOptions,
   ): Promise<NoInfer<Reply>>;
+  /** Calls a service on every member that offers it, and yields one answer for each. */
+  query<Reply = Json>(
+    service: string,
+    body?: unknown,
+    options?: QueryOptions,
+  ): AsyncIterable<QueryAnswer<Reply>>;
+  /** Adds middleware, and returns the function that removes it. */
+  use(middleware: Pick<Middleware, "call">): () => void;
   /** Calls a service as a stream: iterate its chunks, `send` it input, and await its `result`. */
   stream<Output = Json, Result = Json>(
     service: string,
@@ -175,6 +199,7 @@ class MemberlessClient implements ClusterClient {
   readonly #ports: Ports;
   readonly #offers = new Set<Offer>();
   readonly #closing = new AbortController();
+  readonly #middleware = new MiddlewareStack();
   readonly #events: EventClient;
   #inboxId: string | undefined;
   /** The topic of that inbox, which calls carry. */
@@ -206,11 +231,17 @@ class MemberlessClient implements ClusterClient {
     return this.#client.member;
   }
 
-  async call<Reply>(
-    service: string,
-    body: unknown = null,
-    options: CallOptions = {},
-  ): Promise<Reply> {
+  call<Reply>(service: string, body: unknown = null, options: CallOptions = {}): Promise<Reply> {
+    if (this.#middleware.isEmpty || isClusterService(service)) {
+      return this.#call(service, body, options);
+    }
+    return this.#middleware.call(
+      { service, body: body as Json, options },
+      (next) => this.#call(next.service, next.body, next.options),
+    ) as Promise<Reply>;
+  }
+
+  async #call<Reply>(service: string, body: unknown, options: CallOptions): Promise<Reply> {
     checkCall(service, options);
     const request = { service, body: body as Json, inbox: this.#inbox, ...options };
     return await this.#turns.take(() => this.#client.call(request)) as Reply;
@@ -225,6 +256,7 @@ class MemberlessClient implements ClusterClient {
   }
 
   async offer(handlers: Handlers, options: OfferOptions = {}): Promise<Offer> {
+    if (options.schemas !== undefined) handlers = await validating(handlers, options.schemas);
     if (this.#closed !== undefined) throw new ClusterError("SHUTTING_DOWN", CLOSED);
     const offer = new StandingOffer(this.#ports, this.#client, handlers, options);
     this.#offers.add(offer);
@@ -238,6 +270,19 @@ class MemberlessClient implements ClusterClient {
     options?: TransactOptions,
   ): Promise<TransactResult<Value>> {
     return this.#initiator.transact(work, options);
+  }
+
+  query<Reply = Json>(
+    service: string,
+    body?: unknown,
+    options?: QueryOptions,
+  ): AsyncIterable<QueryAnswer<Reply>> {
+    return openQuery(this, service, body, options);
+  }
+
+  use(middleware: Middleware): () => void {
+    if (middleware?.handle) throw new TypeError("Only a node takes handle middleware");
+    return this.#middleware.use(middleware);
   }
 
   publish(topic: string, body?: unknown, options?: PublishOptions): void {

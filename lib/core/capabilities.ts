@@ -9,6 +9,7 @@ export const CAPABILITIES = [
   "streams",
   "forward",
   "events",
+  "routes",
   "transactions",
 ] as const;
 

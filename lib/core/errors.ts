@@ -9,6 +9,8 @@ import { ERROR_CHARACTERS, ERROR_CODE_CHARACTERS } from "./limits.ts";
 export const CODES = {
   /** No such service on the node or nodes asked. */
   UNKNOWN_SERVICE: false,
+  /** No rule of the service's route matches the call. */
+  NO_ROUTE: false,
   /** No member of that id or name. */
   UNKNOWN_MEMBER: false,
   /** A `type` that this version does not know. */

@@ -13,6 +13,7 @@
  * | loading the rest of a node before it is asked for    | `load_soon.ts`                    |
  * | how a part tells those above it                      | `signal.ts`                       |
  * | a body that is encoded once for many receivers       | `encoded_json.ts`                 |
+ * | JSON pointers                                        | `json_pointer.ts`                 |
  * | waiting for one thing after another, until an end    | `ending.ts`                       |
  * | randomness that a seed repeats                       | `random.ts`                       |
  * | the conditions of a cluster, and broken invariants   | `errors.ts`                       |
@@ -47,6 +48,7 @@ export * from "./held.ts";
 export * from "./id_set.ts";
 export * from "./ids.ts";
 export * from "./json.ts";
+export * from "./json_pointer.ts";
 export * from "./limits.ts";
 export * from "./load_soon.ts";
 export type * from "./link_security.ts";

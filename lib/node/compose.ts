@@ -13,7 +13,17 @@ import { MetricsService } from "../metrics/mod.ts";
 import type { HostNode, Part } from "../part/mod.ts";
 import { QUEUE_TABLE, Queues } from "../queues/mod.ts";
 import { Rpc } from "../rpc/mod.ts";
-import { Policies, POLICY_TABLE, ServiceCalls, ServiceStats } from "../services/mod.ts";
+import {
+  Policies,
+  POLICY_KIND,
+  POLICY_TABLE,
+  queries,
+  type Route,
+  ROUTE_KIND,
+  ROUTE_TABLE,
+  ServiceCalls,
+  ServiceStats,
+} from "../services/mod.ts";
 import {
   embeddedEngine,
   type Engine,
@@ -36,6 +46,7 @@ import { Workers } from "../workers/mod.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import { TRANSACTION_TABLE, Transactions } from "../transactions/mod.ts";
 import { PubSub } from "../pubsub/mod.ts";
+import { FeaturesPart } from "../middleware/mod.ts";
 
 /** The replicated tables that every node has beyond the first four. */
 export const OWN_TABLES: readonly TableKind[] = [
@@ -43,6 +54,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   ROLE_ACTIONS_GATE,
   EPOCH_TABLE,
   QUEUE_TABLE,
+  ROUTE_TABLE,
   TRANSACTION_TABLE,
 ];
 
@@ -72,6 +84,8 @@ export interface OwnParts {
   readonly services: ServiceCalls;
   /** How services are called, cluster-wide. */
   readonly policies: Policies;
+  /** Which variants serve them. */
+  readonly routes: Policies<Route>;
   /** Programs of this machine that serve. */
   readonly workers: Workers;
   /** Events. */
@@ -142,6 +156,8 @@ export function compose(
     parts.consensus,
     parts.state,
     parts.policies,
+    parts.routes,
+    queries(node.ports.clock, parts.membership, parts.rpc),
     new ServiceStats(node.ports.clock, registry, parts.services),
     parts.members,
     parts.admin,
@@ -150,6 +166,7 @@ export function compose(
     parts.tutorial,
     nodeInfo(node, registry),
     parts.pubsub,
+    new FeaturesPart(node, parts.rpc, parts.pubsub.client),
     parts.workers,
     parts.queues,
     parts.transactions,
@@ -187,7 +204,8 @@ function composeParts(
   const { consensus, state, identity } = engine(ground);
   local.engine = identity;
   const services = new ServiceCalls(node, membership, peers, rpc);
-  const policies = new Policies(node, membership, consensus, state);
+  const policies = new Policies(node, membership, consensus, state, POLICY_KIND);
+  const routes = new Policies(node, membership, consensus, state, ROUTE_KIND);
   const pubsub = new PubSub(node, membership, rpc);
   const workers = new Workers(node, rpc, services, state.leases);
   const queues = new Queues(node, { membership, consensus, state, rpc });
@@ -208,6 +226,8 @@ function composeParts(
   registry.chooser = services;
   pubsub.store = queues.bindings;
   policies.onChange.subscribe((all) => services.follow(all));
+  routes.onChange.subscribe((all) => services.followRoutes(all));
+  routes.onLoading.subscribe((loaded) => services.awaitRoutes(loaded));
   acceptor.onDialled.subscribe((address) => bootstrap.addressCheck.dialled(address));
   acceptor.onRejected.subscribe((...rejected) => reception.rejected(...rejected));
   peers.onLinkMade.subscribe((member) => consensus.link(member, "link-made"));
@@ -236,6 +256,7 @@ function composeParts(
     state,
     services,
     policies,
+    routes,
     pubsub,
     workers,
     queues,

@@ -39,9 +39,15 @@ export { Lifecycle, type LivingParts } from "./lifecycle.ts";
 
 // What its users name, and may not import from where it is at home.
 export type {
+  CacheOptions,
   CallContext,
   CallOptions,
+  CallRequest,
   HandleOptions,
+  Middleware,
+  QueryAnswer,
+  QueryOptions,
+  ServiceFeatures,
   ServiceHandler,
   StreamOptions,
 } from "../rpc/mod.ts";

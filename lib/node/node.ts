@@ -1,5 +1,13 @@
 import type { ClusterError, ClusterId, Json, JsonObject, Millis, NodeId } from "../core/mod.ts";
-import type { CallContext, CallOptions, HandleOptions, StreamOptions } from "../rpc/mod.ts";
+import type {
+  CallContext,
+  CallOptions,
+  HandleOptions,
+  Middleware,
+  QueryAnswer,
+  QueryOptions,
+  StreamOptions,
+} from "../rpc/mod.ts";
 import type { QueueAccess } from "../queues/client/mod.ts";
 import type { KvClient, Lease, Lock, LockOptions } from "../state/mod.ts";
 import type { ProgramOptions, ServedProgram } from "../workers/mod.ts";
@@ -102,6 +110,14 @@ export interface Node extends AsyncDisposable, EventAccess, QueueAccess, Transac
     body?: Body,
     options?: CallOptions,
   ): Promise<NoInfer<Reply>>;
+  /** Calls a service on every member that offers it, and yields one answer for each. */
+  query<Reply = Json>(
+    service: string,
+    body?: unknown,
+    options?: QueryOptions,
+  ): AsyncIterable<QueryAnswer<Reply>>;
+  /** Adds middleware, and returns the function that removes it. */
+  use(middleware: Middleware): () => void;
   /** Calls a service as a stream: iterate its chunks, `send` it input, and await its `result`. */
   stream<Output = Json, Result = Json>(
     service: string,

@@ -13,12 +13,16 @@ import {
 } from "../core/mod.ts";
 import { checkDrainTimeout, removeMember, statusOf } from "../admin/mod.ts";
 import { GIVE_UP_MS } from "../bootstrap/mod.ts";
-import type {
-  CallContext,
-  CallOptions,
-  HandleOptions,
-  ServiceHandler,
-  StreamOptions,
+import {
+  type CallContext,
+  type CallOptions,
+  type HandleOptions,
+  type Middleware,
+  openQuery,
+  type QueryAnswer,
+  type QueryOptions,
+  type ServiceHandler,
+  type StreamOptions,
 } from "../rpc/mod.ts";
 import type { AskOptions, Engine, KvClient, Lease, Lock, LockOptions } from "../state/mod.ts";
 import type { Queue, Schedule } from "../queues/client/mod.ts";
@@ -195,6 +199,18 @@ export class RunningNode implements Node {
     options?: TransactOptions,
   ): Promise<TransactResult<Value>> {
     return this.parts.transactions.transact(work, options);
+  }
+
+  query<Reply = Json>(
+    service: string,
+    body?: unknown,
+    options?: QueryOptions,
+  ): AsyncIterable<QueryAnswer<Reply>> {
+    return openQuery(this, service, body, options);
+  }
+
+  use(middleware: Middleware): () => void {
+    return this.parts.rpc.registry.middleware.use(middleware);
   }
 
   publish(topic: string, body?: unknown, options?: PublishOptions): void {

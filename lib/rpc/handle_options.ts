@@ -2,6 +2,7 @@ import type { Json } from "../core/mod.ts";
 import type { CallFate, ServiceHandler } from "./call_context.ts";
 import type { ServedCall } from "./served_call.ts";
 import type { ParticipantPool } from "./participation.ts";
+import type { ServiceFeatures } from "./middleware.ts";
 
 /**
  * Two-phase commit for state that is not in an SQL database. Each hook gets a `context.branch`.
@@ -25,7 +26,7 @@ export interface TransactionalOptions {
 }
 
 /** How many calls of a service may be under way at once, over all callers. */
-export interface HandleOptions extends TransactionalOptions {
+export interface HandleOptions extends ServiceFeatures, TransactionalOptions {
   /** Calls that run at once; further ones wait. Default: no bound. */
   readonly concurrency?: number | undefined;
   /** Calls that wait; further ones are refused with `OVERLOADED`. Default 256. */

@@ -28,6 +28,7 @@
  * | which services a node has, and who may call them     | `service_registry.ts`                  |
  * | how a call is made, and what its handler knows of it | `call_context.ts`, `served_call.ts`    |
  * | a result that hands the call to another service      | `forward.ts`                           |
+ * | code around calls; a call to every member | `middleware.ts`, `query.ts` |
  * | how a service is served                              | `handle_options.ts`                    |
  * | how many calls of a service run, and wait            | `bulkhead.ts`                          |
  * | whoever records traces of all that                   | `call_tracer.ts`                       |
@@ -61,6 +62,8 @@ export * from "./connection_calls.ts";
 export type * from "./handle_options.ts";
 export { endHere, IncomingCall } from "./incoming_call.ts";
 export * from "./forward.ts";
+export * from "./middleware.ts";
+export * from "./query.ts";
 export * from "./outgoing_call.ts";
 export * from "./rpc.ts";
 export * from "./rpc_client.ts";

@@ -39,6 +39,8 @@ export interface ServiceChooser {
     fate: CallFate,
     wish: ClientWish,
   ): ReturnType<ServiceHandler>;
+  /** Whether the service has a route. */
+  isRouted?(service: string): boolean;
   /** Calls a service for a handler, within the call that it serves: see `CallContext.call`. */
   callWithin(
     context: CallContext,
@@ -50,7 +52,8 @@ export interface ServiceChooser {
 
 /** A call that this node serves. */
 export class ServedCall implements CallContext {
-  readonly service: string;
+  /** A route changes it to a variant. */
+  service: string;
   readonly from: NodeId | undefined;
   readonly deadline: Millis;
   /** Whether it waits for news that may never come: a node that leaves does not wait for it. */

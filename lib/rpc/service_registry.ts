@@ -32,6 +32,7 @@ import type { ServedCall, ServiceChooser } from "./served_call.ts";
 import { ServiceCounts } from "./service_counts.ts";
 import { StreamCounts } from "../streams/mod.ts";
 import { notTransactional, type ParticipantPool, type TransactionHost } from "./participation.ts";
+import { type Interceptor, MiddlewareStack, type ServiceFeatures } from "./middleware.ts";
 
 /** A service of the cluster itself, which every member has without offering it. */
 export interface SystemService {
@@ -77,6 +78,7 @@ export interface OfferingNode {
 interface OfferedService extends QueueingOptions {
   readonly handler: QueueingHandler;
   readonly counts: ServiceCounts;
+  readonly interceptor: Interceptor | undefined;
   readonly bulkhead?: Bulkhead;
 }
 
@@ -98,6 +100,10 @@ export class ServiceRegistry {
   tracer: CallTracer | undefined;
   /** Serves the calls that are in a transaction. */
   transactions: TransactionHost | undefined;
+  /** What the node's program has wrapped around calls. */
+  readonly middleware: MiddlewareStack = new MiddlewareStack();
+  /** Sets up a service's features, or throws a `TypeError`; set by the part that has them. */
+  intercept: ((service: string, features: ServiceFeatures) => Interceptor | undefined) | undefined;
   /** Counts the streams that pass through this node. */
   readonly streams: StreamCounts = new StreamCounts();
   readonly #node: OfferingNode;
@@ -145,7 +151,13 @@ export class ServiceRegistry {
 
   /** Whether what serves that service here copies what it is given. */
   isCopying(service: string): boolean {
-    return this.#offered.get(service)?.isCopying === true;
+    const offered = this.#offered.get(service);
+    return offered?.isCopying === true && !this.#isWrapped(offered);
+  }
+
+  /** Forgets a service's cached replies. */
+  invalidate(service: string): void {
+    this.#offered.get(service)?.interceptor?.invalidate();
   }
 
   /** Whether a call of that service, which is offered here, would be started at once. */
@@ -233,16 +245,18 @@ export class ServiceRegistry {
       );
     }
     const bulkhead = bulkheadOf(this.#clock, service, handler as ServiceHandler, options);
+    const interceptor = this.intercept?.(service, options);
     if (bulkhead !== undefined) this.#bulkheads.add(bulkhead);
     const counts = this.#countsOf(service);
     const offered: OfferedService = bulkhead === undefined
-      ? { ...options, handler, counts }
-      : { ...options, ...bulkhead.options, bulkhead, handler: bulkhead.serve, counts };
+      ? { ...options, handler, counts, interceptor }
+      : { ...options, ...bulkhead.options, bulkhead, handler: bulkhead.serve, counts, interceptor };
     this.#offered.set(service, offered);
     this.#changed();
     return () => {
       if (this.#offered.get(service) !== offered) return;
       this.#offered.delete(service);
+      interceptor?.close();
       if (bulkhead !== undefined) bulkhead.isWithdrawn = true;
       for (const each of this.#bulkheads) if (each.isOver) this.#bulkheads.delete(each);
       this.#changed();
@@ -349,8 +363,41 @@ export class ServiceRegistry {
   }
 
   #serve(body: Json, context: ServedCall, fate: CallFate): ReturnType<ServiceHandler> {
+    const offered = this.#offered.get(context.service);
+    return offered !== undefined && this.#isWrapped(offered)
+      ? this.#serveWrapped(offered, body, context, fate)
+      : this.#run(offered, body, context, fate);
+  }
+
+  #isWrapped({ interceptor }: OfferedService): boolean {
+    return interceptor !== undefined || !this.middleware.isEmpty;
+  }
+
+  #serveWrapped(
+    offered: OfferedService,
+    given: Json,
+    context: ServedCall,
+    fate: CallFate,
+  ): Promise<Json> {
+    fate.counts = offered.counts;
+    return this.middleware.handle(given, context, (body) => {
+      const run = async (): Promise<Json> => {
+        // Its caller may have been told that it never started.
+        if (context.isAbandoned) throw context.signal.reason;
+        // The service may have been withdrawn or replaced meanwhile.
+        return await this.#run(this.#offered.get(context.service), body, context, fate) ?? null;
+      };
+      return offered.interceptor?.serve(body, context, run) ?? run();
+    });
+  }
+
+  #run(
+    offered: OfferedService | undefined,
+    body: Json,
+    context: ServedCall,
+    fate: CallFate,
+  ): ReturnType<ServiceHandler> {
     const { service } = context;
-    const offered = this.#offered.get(service);
     if (context.tx !== undefined && !isSystemService(service)) {
       if (this.transactions === undefined) throw notTransactional(service);
       fate.counts = offered?.counts;

@@ -19,7 +19,8 @@
  * | calls to the members that were chosen       | `call_sender.ts`                 |
  * | a call that is made again, or waits         | `repeated_call.ts`               |
  * | services that may be back in a moment       | `lately_offered.ts`              |
- * | how services are called, cluster-wide       | `policies.ts`, `policy_table.ts` |
+ * | policies and routes, cluster-wide           | `policies.ts`, `policy_table.ts` |
+ * | a call to every member                      | `queries.ts`                     |
  * | what is counted of all that                 | `service_stats.ts`               |
  * | bounds                                      | `limits.ts`                      |
  *
@@ -31,6 +32,7 @@ export * from "./member_chooser.ts";
 export * from "./repeated_call.ts";
 export * from "./policies.ts";
 export * from "./policy_table.ts";
+export * from "./queries.ts";
 export * from "./routing/mod.ts";
 export * from "./service_calls.ts";
 export * from "./service_stats.ts";

@@ -1,5 +1,7 @@
 import {
   CALL_TIMEOUT_MS,
+  capabilitiesIn,
+  type Capability,
   ClusterError,
   isJsonObject,
   isNonEmptyString,
@@ -13,16 +15,19 @@ import {
   retry,
   SERVICE_NAME_CHARACTERS,
   Signal,
+  sleep,
+  unsupported,
 } from "../core/mod.ts";
 import type { Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { Part, SystemServices } from "../part/mod.ts";
 import { isSystemService } from "../rpc/mod.ts";
 import type { AgreedTable, KeyMirror, SharedState } from "../state/mod.ts";
-import type { ReplicatedTable } from "../state/store/mod.ts";
+import type { ReplicatedTable, TableKind } from "../state/store/mod.ts";
 import type { EventSink } from "../wire/mod.ts";
-import { POLICY_PREFIX, POLICY_TABLE, type PolicyCommand } from "./policy_table.ts";
-import { checkPolicy, readPolicy, type ServicePolicy } from "./routing/mod.ts";
+import { POLICY_TABLE, type PolicyCommand, ROUTE_TABLE } from "./policy_table.ts";
+import { checkPolicy, readPolicy, Route, type ServicePolicy } from "./routing/mod.ts";
+import { isLive } from "../membership/swim/mod.ts";
 
 /**
  * The tag by which the master says at which revision policies changed last: members without a copy
@@ -34,8 +39,6 @@ export const POLICIES_TAG: string = `${RESERVED_TAG_PREFIX}policies`;
  * "service"}`. They are read as the keys that they are.
  */
 export const POLICY_SERVICE = "muster.policy";
-/** The same at the master, for members that were asked. */
-const LEADER_SERVICE = "muster.policies";
 /** Milliseconds between two tries to have a policy agreed on. */
 const RETRY_MS = 50;
 
@@ -52,19 +55,48 @@ export interface PolicyNode {
   readonly events: EventSink;
 }
 
+/** Policies or routes. Both are stored, changed and spread in the same way. */
+export interface SettingKind<Setting> {
+  /** Names the service that changes them, and the field of its request. */
+  readonly noun: string;
+  /** Its name is also that of the part, of the master's service, and of the tag. */
+  readonly table: TableKind;
+  /** What every member must support before one is set. */
+  readonly requires?: Capability;
+  /** Throws `BAD_REQUEST` for one that cannot be set. Default: `read`. */
+  check?(value: Json): void;
+  /** Reads a stored one, or throws. */
+  read(value: Json, service: string): Setting;
+}
+
+/** Timeouts, retries and load balancing. */
+export const POLICY_KIND: SettingKind<ServicePolicy> = {
+  noun: "policy",
+  table: POLICY_TABLE,
+  check: checkPolicy,
+  read: (value) => readPolicy(value),
+};
+
+/** Which variant serves a call. */
+export const ROUTE_KIND: SettingKind<Route> = {
+  noun: "route",
+  table: ROUTE_TABLE,
+  requires: "routes",
+  read: (value, service) => new Route(service, value),
+};
+
 /** How services are called in this cluster, as this node heard last. */
-export class Policies implements Part {
-  readonly name = "policies";
-  readonly services: SystemServices = {
-    [POLICY_SERVICE]: {
-      from: "anyone",
-      needs: () => OPERATE_NEEDS,
-      serve: (body) => this.#serve(body),
-    },
-    [LEADER_SERVICE]: { from: "member", serve: (body) => this.#propose(commandOf(body)) },
-  };
-  /** Told of all policies whenever one has changed. */
-  readonly onChange: Signal<[policies: PoliciesByService]> = new Signal();
+export class Policies<Setting = ServicePolicy> implements Part {
+  readonly name: string;
+  readonly services: SystemServices;
+  /** Told of all of them whenever one has changed. */
+  readonly onChange: Signal<[all: ReadonlyMap<string, Setting>]> = new Signal();
+  /** This node first hears of some that it has not read; the promise waits a while for them. */
+  readonly onLoading: Signal<[loaded: Promise<void>]> = new Signal();
+  readonly #kind: SettingKind<Setting>;
+  readonly #prefix: string;
+  readonly #tag: string;
+  #loaded: AbortController | undefined;
   readonly #node: PolicyNode;
   readonly #membership: MembershipService;
   readonly #consensus: Leadership;
@@ -81,13 +113,30 @@ export class Policies implements Part {
     membership: MembershipService,
     consensus: Leadership,
     state: SharedState,
+    kind: SettingKind<Setting>,
   ) {
+    const { noun, table } = this.#kind = kind;
+    this.name = table.name;
+    this.#prefix = table.livesUnder as string;
+    this.#tag = RESERVED_TAG_PREFIX + table.name;
+    this.services = {
+      [`muster.${noun}`]: {
+        from: "anyone",
+        needs: () => OPERATE_NEEDS,
+        serve: (body) => this.#serve(body),
+      },
+      [`muster.${table.name}`]: {
+        from: "member",
+        needs: () => OPERATE_NEEDS,
+        serve: (body) => this.#propose(commandOf(kind, body)),
+      },
+    };
     this.#node = node;
     this.#membership = membership;
     this.#consensus = consensus;
     this.#state = state;
-    this.#table = state.table(POLICY_TABLE);
-    this.#mirror = state.mirror(POLICY_PREFIX);
+    this.#table = state.table(table);
+    this.#mirror = state.mirror(this.#prefix);
     this.#mirror.onChange.subscribe((keys) => this.#read(keys));
     consensus.onLeading.subscribe(() => this.#announce());
     membership.onChange.subscribe(({ member }) => this.#hear(member.tags));
@@ -102,6 +151,7 @@ export class Policies implements Part {
 
   stop(): void {
     this.#mirror.stop();
+    this.#loaded?.abort();
   }
 
   status(): JsonObject {
@@ -110,9 +160,16 @@ export class Policies implements Part {
 
   /** What is wrong is said here, and not by a master that may be of another version. */
   async #serve(body: Json): Promise<Json> {
-    const command = commandOf(body);
-    if (command.type === "policies-set") checkPolicy(command.policy);
-    return await this.#state.leaderCalls.call(LEADER_SERVICE, body, CALL_TIMEOUT_MS);
+    const command = commandOf(this.#kind, body);
+    const { read, check = read, requires } = this.#kind;
+    if (command.policy !== undefined) check(command.policy, command.service);
+    if (command.policy !== undefined && requires !== undefined) {
+      const older = this.#membership.members().find(({ state, tags }) =>
+        isLive(state) && !capabilitiesIn(tags).includes(requires)
+      );
+      if (older !== undefined) throw unsupported(requires, `Member ${older.name}`);
+    }
+    return await this.#state.leaderCalls.call(`muster.${this.name}`, body, CALL_TIMEOUT_MS);
   }
 
   /** A voter that has just come takes a moment to say which tables it knows. */
@@ -128,21 +185,22 @@ export class Policies implements Part {
   }
 
   #read(keys: ReadonlyMap<string, Json>): void {
-    const policies = new Map<string, ServicePolicy>();
+    const policies = new Map<string, Setting>();
     for (const [key, value] of keys) {
-      const service = key.slice(POLICY_PREFIX.length);
+      const service = key.slice(this.#prefix.length);
       try {
-        policies.set(service, readPolicy(value));
+        policies.set(service, this.#kind.read(value, service));
         this.#malformed.delete(service);
       } catch (error) {
         this.#warn(service, (error as ClusterError).message);
       }
     }
     for (const service of this.#malformed.keys()) {
-      if (!keys.has(POLICY_PREFIX + service)) this.#malformed.delete(service);
+      if (!keys.has(this.#prefix + service)) this.#malformed.delete(service);
     }
     this.#count = policies.size;
     this.onChange.emit(policies);
+    if (!this.#mirror.isBehind) this.#loaded?.abort();
     this.#announce();
   }
 
@@ -151,19 +209,23 @@ export class Policies implements Part {
     const own = this.#membership.member(this.#node.id);
     const revision = String(this.#mirror.changedAt);
     if (own === undefined || !this.#consensus.isLeading) return;
-    if (revision === (own.tags[POLICIES_TAG] ?? "0")) return;
-    const tags = { ...own.tags, [POLICIES_TAG]: revision };
+    if (revision === (own.tags[this.#tag] ?? "0")) return;
+    const tags = { ...own.tags, [this.#tag]: revision };
     this.#membership.step({ type: "describe", tags });
   }
 
-  #hear({ [POLICIES_TAG]: revision }: Readonly<Record<string, string>>): void {
-    if (revision !== undefined && /^\d{1,16}$/.test(revision)) this.#mirror.tell(Number(revision));
+  #hear({ [this.#tag]: revision }: Readonly<Record<string, string>>): void {
+    if (revision === undefined || !/^\d{1,16}$/.test(revision)) return;
+    this.#mirror.tell(Number(revision));
+    if (this.#loaded !== undefined || this.#count > 0 || !this.#mirror.isBehind) return;
+    this.#loaded = new AbortController();
+    this.onLoading.emit(sleep(this.#node.ports.clock, LEADER_WAIT_MS, this.#loaded.signal));
   }
 
   #warn(service: string, fault: string): void {
     if (this.#malformed.get(service) === fault) return;
     this.#malformed.set(service, fault);
-    const message = `The policy of "${service}" is ignored: ${fault}`;
+    const message = `The ${this.#kind.noun} of "${service}" is ignored: ${fault}`;
     this.#node.events.emit({ event: "warning", code: "BAD_REQUEST", message });
   }
 }
@@ -173,22 +235,26 @@ export class Policies implements Part {
  *
  * @throws {ClusterError} `BAD_REQUEST` that says what is wrong.
  */
-function commandOf(body: Json): PolicyCommand {
-  const { op, service, policy = null } = (isJsonObject(body) ? body : {}) as Record<string, Json>;
+function commandOf({ noun, table }: SettingKind<unknown>, body: Json): PolicyCommand {
+  const { op, service, [noun]: policy = null } = (isJsonObject(body) ? body : {}) as Record<
+    string,
+    Json
+  >;
   if (op !== "set" && op !== "del") {
-    throw new ClusterError("BAD_REQUEST", `"${POLICY_SERVICE}" takes {"op":"set"} or {"op":"del"}`);
+    throw new ClusterError("BAD_REQUEST", `"muster.${noun}" takes {"op":"set"} or {"op":"del"}`);
   }
   if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS) || isSystemService(service)) {
-    const reason = "A policy needs the name of a non-system service";
+    const reason = `A ${noun} needs the name of a non-system service`;
     throw new ClusterError("BAD_REQUEST", reason);
   }
   return op === "set"
-    ? { type: "policies-set", service, policy }
-    : { type: "policies-delete", service };
+    ? { type: `${table.name}-set`, service, policy }
+    : { type: `${table.name}-delete`, service };
 }
 
 /** The tags of a member without that one, which means nothing to people. */
 export function withoutPolicies(tags: Readonly<Record<string, string>>): Record<string, string> {
-  const { [POLICIES_TAG]: _policies, ...shown } = tags;
+  const { [POLICIES_TAG]: _policies, [RESERVED_TAG_PREFIX + ROUTE_TABLE.name]: _routes, ...shown } =
+    tags;
   return shown;
 }

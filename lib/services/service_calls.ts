@@ -32,7 +32,15 @@ import { CALLED_SERVICES, FORWARDS } from "./limits.ts";
 import { MemberChooser, type ServiceNode } from "./member_chooser.ts";
 import type { PoliciesByService } from "./policies.ts";
 import { RepeatedCall } from "./repeated_call.ts";
-import { type FailedTry, judgeFailure, NO_POLICY, REPEATS, Retry } from "./routing/mod.ts";
+import {
+  type FailedTry,
+  judgeFailure,
+  NO_POLICY,
+  REPEATS,
+  Retry,
+  type Route,
+  type ServicePolicy,
+} from "./routing/mod.ts";
 
 const NO_OPTIONS: CallOptions = {};
 
@@ -47,6 +55,9 @@ export class ServiceCalls implements ServiceChooser {
   /** The services that were called; the one that was looked at last is the last. */
   readonly #called = new Map<string, CalledService>();
   #policies: PoliciesByService = new Map();
+  #routes: ReadonlyMap<string, Route> = new Map();
+  /** Set while a node that has just joined reads the routes. */
+  #loading: Promise<void> | undefined;
 
   /** Chooses among the members that membership knows. */
   constructor(
@@ -72,8 +83,36 @@ export class ServiceCalls implements ServiceChooser {
   follow(policies: PoliciesByService): void {
     this.#policies = policies;
     for (const service of this.#called.values()) {
-      service.policy = policies.get(service.name) ?? NO_POLICY;
+      service.policy = this.#policyOf(service.name) ?? NO_POLICY;
     }
+  }
+
+  /** Sends calls to variants as these routes say from now on. */
+  followRoutes(routes: ReadonlyMap<string, Route>): void {
+    this.#routes = routes;
+    this.follow(this.#policies);
+  }
+
+  /** Holds calls back until the routes are known. */
+  awaitRoutes(loaded: Promise<void>): void {
+    this.#loading = loaded.then(() => this.#loading = undefined);
+  }
+
+  isRouted(service: string): boolean {
+    return this.#routes.size > 0 && this.#routes.has(service);
+  }
+
+  #variantFor(service: string, body: Json, { node, key }: CallOptions): string {
+    if (this.#routes.size === 0 || node !== undefined) return service;
+    return this.#routes.get(service)?.choose(body, key, this.#node.ports.random) ?? service;
+  }
+
+  /** A variant of a routed service has that service's policy, unless it has its own. */
+  #policyOf(service: string): ServicePolicy | undefined {
+    const own = this.#policies.get(service);
+    if (own !== undefined || this.#routes.size === 0) return own;
+    const plain = service.replace(/@[^@]+$/, "");
+    return this.#routes.has(plain) ? this.#policies.get(plain) : undefined;
   }
 
   /** See `Node.call`. */
@@ -81,10 +120,43 @@ export class ServiceCalls implements ServiceChooser {
     const { tracer } = this.#rpc.registry;
     const given = options.traceparent;
     const traceparent = tracer === undefined ? given || undefined : tracer.begin(service, given);
-    return this.#turns.take(() => this.#call(service, body, options, traceparent));
+    return this.#turns.take(() => this.#begin(service, body, options, traceparent));
+  }
+
+  #begin(
+    service: string,
+    body: Json,
+    options: CallOptions,
+    traceparent: string | undefined,
+  ): Promise<Json> {
+    const { middleware } = this.#rpc.registry;
+    if (middleware.isEmpty || isClusterService(service)) {
+      return this.#call(service, body, options, traceparent);
+    }
+    return middleware.call(
+      { service, body, options },
+      (next) =>
+        this.#call(next.service, next.body, next.options, next.options.traceparent || traceparent),
+    );
   }
 
   #call(
+    service: string,
+    body: Json,
+    options: InternalCallOptions,
+    traceparent: string | undefined,
+  ): Promise<Json> {
+    if (this.#loading !== undefined) {
+      return this.#loading.then(() => this.#call(service, body, options, traceparent));
+    }
+    try {
+      return this.#send(this.#variantFor(service, body, options), body, options, traceparent);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  #send(
     service: string,
     body: Json,
     options: InternalCallOptions,
@@ -94,55 +166,51 @@ export class ServiceCalls implements ServiceChooser {
       options;
     const { pipe, forwards, principal } = options;
     const tracestate = tracestateOf(options.traceparent, options.tracestate);
-    try {
-      checkCall(service, options);
-      if (pipe !== undefined) {
-        pipe.watchIdle(this.#node.ports.clock, service);
-        this.#rpc.registry.streams.add(pipe);
-      }
-      if (node !== undefined) {
-        const member = this.#membership.directory.find(node).id;
-        const limitMs = timeoutMs ?? this.#policies.get(service)?.timeoutMs;
-        const timed = {
-          service,
-          body,
-          timeoutMs: limitMs,
-          signal,
-          trace,
-          traceparent,
-          tracestate,
-          pipe,
-          tx,
-        };
-        return this.#sender.sendTo(member, timed);
-      }
-      const called = this.#calledService(service);
-      const member = this.#members.first(called, key);
-      const follower = member === undefined ? undefined : called.at(member);
-      const limitMs = timeoutMs ?? called.policy.timeoutMs;
-      const request = {
+    checkCall(service, options);
+    if (pipe !== undefined) {
+      pipe.watchIdle(this.#node.ports.clock, service);
+      this.#rpc.registry.streams.add(pipe);
+    }
+    if (node !== undefined) {
+      const member = this.#membership.directory.find(node).id;
+      const limitMs = timeoutMs ?? this.#policyOf(service)?.timeoutMs;
+      const timed = {
         service,
         body,
         timeoutMs: limitMs,
         signal,
-        key,
-        idempotent,
         trace,
         traceparent,
         tracestate,
-        follower,
         pipe,
-        forwards,
-        inbox: options.inbox,
-        principal,
         tx,
       };
-      return member === undefined
-        ? this.#whenOffered(called, request)
-        : this.#sender.send(called, member, request);
-    } catch (error) {
-      return Promise.reject(error);
+      return this.#sender.sendTo(member, timed);
     }
+    const called = this.#calledService(service);
+    const member = this.#members.first(called, key);
+    const follower = member === undefined ? undefined : called.at(member);
+    const limitMs = timeoutMs ?? called.policy.timeoutMs;
+    const request = {
+      service,
+      body,
+      timeoutMs: limitMs,
+      signal,
+      key,
+      idempotent,
+      trace,
+      traceparent,
+      tracestate,
+      follower,
+      pipe,
+      forwards,
+      inbox: options.inbox,
+      principal,
+      tx,
+    };
+    return member === undefined
+      ? this.#whenOffered(called, request)
+      : this.#sender.send(called, member, request);
   }
 
   /** The next call has no `fate`, so no later error claims that nothing was started. */
@@ -181,7 +249,7 @@ export class ServiceCalls implements ServiceChooser {
   ): Promise<Json> {
     const leftMs = Math.ceil(context.deadline - this.#node.ports.clock.now());
     if (leftMs <= 0) return Promise.reject(timedOut(service, 0, undefined));
-    const ownMs = options.timeoutMs ?? this.#policies.get(service)?.timeoutMs ??
+    const ownMs = options.timeoutMs ?? this.#policyOf(service)?.timeoutMs ??
       CALL_TIMEOUT_MS;
     const { signal, trace = context.trace, traceparent = context.traceparent } = options;
     const { tracestate = inheritedTracestate(context, traceparent) } = options;
@@ -191,7 +259,7 @@ export class ServiceCalls implements ServiceChooser {
     };
     // A call that is not traced begins no trace on its way.
     return this.#turns.take(() =>
-      this.#call(
+      this.#begin(
         service,
         body,
         { ...options, ...bounds, trace, traceparent, tracestate },
@@ -206,6 +274,13 @@ export class ServiceCalls implements ServiceChooser {
     fate: CallFate,
     wish: ClientWish,
   ): ReturnType<ServiceHandler> {
+    if (this.#loading !== undefined && !isClusterService(context.service)) {
+      return this.#loading.then(() => {
+        context.signal.throwIfAborted();
+        return this.serve(body, context, fate, wish);
+      });
+    }
+    context.service = this.#variantFor(context.service, body, wish);
     const { service, trace, principal, pipe, tx } = context;
     pipe?.watchIdle(this.#node.ports.clock, service);
     const { node = this.#fallback(service, tx), key, idempotent, hasTimeout } = wish;
@@ -361,7 +436,7 @@ export class ServiceCalls implements ServiceChooser {
     if (called !== undefined) return called;
     this.#members.checkOffered(name);
     called = new CalledService(name, (...first) => this.#failed(...first));
-    called.policy = this.#policies.get(name) ?? NO_POLICY;
+    called.policy = this.#policyOf(name) ?? NO_POLICY;
     this.#called.set(name, called);
     this.#review();
     return called;

@@ -10,6 +10,9 @@ import type { KeyEvent } from "./store/mod.ts";
  */
 const READS_BEHIND = 10;
 
+/** Milliseconds before a read is repeated after an election, when the copy is about to be ready. */
+const QUICK_RETRY_MS = 10;
+
 /**
  * A copy of the few keys with a prefix: what everybody goes by must be there also while there is no
  * leader. Then it is what was heard last.
@@ -34,6 +37,8 @@ export class KeyMirror {
   #told = 0;
   /** How often in a row a copy was read that lacks that change. */
   #readsBehind = 0;
+  #retryMs = MIRROR_RETRY_MS;
+  #pause: AbortController | undefined;
   #wake: (() => void) | undefined;
 
   /** Copies nothing before it is started. */
@@ -53,6 +58,11 @@ export class KeyMirror {
     return this.#changedAt;
   }
 
+  /** Whether it was told of a change that it has not read. */
+  get isBehind(): boolean {
+    return this.#revision < this.#told;
+  }
+
   /** Somebody says that a key changed at that revision. */
   tell(revision: number): void {
     if (revision <= this.#told) return;
@@ -63,6 +73,8 @@ export class KeyMirror {
   /** Perhaps this node has a copy of the state by now. */
   look(): void {
     if (this.#consensus.hasCopyHere) this.#wake?.();
+    this.#retryMs = QUICK_RETRY_MS;
+    this.#pause?.abort();
   }
 
   /** Keeps the copy up to date until it is stopped. */
@@ -80,7 +92,11 @@ export class KeyMirror {
         }
       } catch {
         // Nobody has a copy that can be read, or history went on without this one.
-        await sleep(this.#clock, MIRROR_RETRY_MS, signal);
+        const pauseMs = this.#retryMs;
+        this.#retryMs = Math.min(2 * pauseMs, MIRROR_RETRY_MS);
+        this.#pause = new AbortController();
+        await sleep(this.#clock, pauseMs, signal, this.#pause.signal);
+        if (this.#retryMs < MIRROR_RETRY_MS) continue;
       }
       if (this.#revision >= this.#told) this.#readsBehind = 0;
       else if (++this.#readsBehind < READS_BEHIND) {

@@ -183,8 +183,9 @@ export class Transactions implements Part, TransactionAccess {
   /** Offers an in-process handler, as a participant if it is `transactional`. */
   handle(service: string, handler: ServiceHandler, options: HandleOptions): () => void {
     const { registry } = this.#below.rpc;
-    const { concurrency, queue, transactional } = options;
-    if (!transactional) return registry.handle(service, handler, { concurrency, queue });
+    const { concurrency, queue, schema, cache, subscribe, transactional } = options;
+    const plain = { concurrency, queue, schema, cache, subscribe };
+    if (!transactional) return registry.handle(service, handler, plain);
     const participant = new Participant(
       transactional,
       (resource) => this.#keepers.get(resource)?.resource.connect(),
@@ -204,7 +205,7 @@ export class Transactions implements Part, TransactionAccess {
         release: await registry.occupy(service, context),
       }),
     };
-    const withdraw = registry.handle(service, handler, { concurrency, queue, participants });
+    const withdraw = registry.handle(service, handler, { ...plain, participants });
     participant.recover().then((gids) => this.#host.recover({ call }, [service], gids), (error) => {
       const message = `"${service}" cannot list its prepared branches: ${messageOf(error)}`;
       this.#node.events.emit({ event: "warning", code: "HANDLER_FAILED", message });

@@ -1,13 +1,16 @@
 import type { Millis } from "../core/mod.ts";
 import type { SupervisionOptions, WorkerProtocol } from "./supervision/mod.ts";
 import type { ProgramView } from "../wire/mod.ts";
+import type { ServiceFeatures } from "../rpc/mod.ts";
 
 /** How a program is run so that it serves, as a person says it; the names are those of a file. */
-export interface ProgramOptions {
+export interface ProgramOptions extends ServiceFeatures {
   /** The program, and what it is given. */
   command: readonly string[];
   /** What it offers. Default: a service of its own name; of the protocol `none` nothing. */
   services?: readonly string[];
+  /** The `schema`, `cache` and `subscribe` of each service, if it has several. */
+  perService?: Readonly<Record<string, ServiceFeatures>>;
   /** Processes: so many, or `MIN..MAX`, of which more run while calls wait. Default 1. */
   workers?: number | string;
   /** Calls at once in one worker. Default 1; with the protocol `plain` no more. */
@@ -55,6 +58,8 @@ export interface ProgramPlan {
   readonly command: readonly string[];
   /** What it offers. */
   readonly services: readonly string[];
+  /** The features of those services that have any. */
+  readonly features?: Readonly<Record<string, ServiceFeatures>>;
   /** Where it runs; `undefined`: where the node does. */
   readonly cwd: string | undefined;
   /** What it finds in its environment beside the node's. */

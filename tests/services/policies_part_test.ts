@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import type { ConsensusService } from "../../lib/consensus/mod.ts";
 import { ClusterError, type Json, LEADER_WAIT_MS, Signal } from "../../lib/core/mod.ts";
 import type { MembershipService } from "../../lib/membership/mod.ts";
-import { Policies, type PoliciesByService } from "../../lib/services/mod.ts";
+import { Policies, type PoliciesByService, POLICY_KIND } from "../../lib/services/mod.ts";
 import { POLICIES_TAG } from "../../lib/services/policies.ts";
 import type { SharedState } from "../../lib/state/mod.ts";
 import type { NodeEvent } from "../../lib/wire/mod.ts";
@@ -68,6 +68,7 @@ class PoliciesNode {
       membership as unknown as MembershipService,
       consensus as unknown as ConsensusService,
       state as unknown as SharedState,
+      POLICY_KIND,
     );
     this.part.onChange.subscribe((all) => this.heard = all);
   }

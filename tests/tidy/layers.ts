@@ -63,7 +63,7 @@ const ADMIN = [...CAPABILITY, "security"];
 const NODE = [
   ...ADMIN,
   ...["workers", "workers/supervision", "pubsub", "queues", "transactions", "metrics", "http"],
-  ...["bootstrap", "client", "admin", "tutorial", "maelstrom"],
+  ...["bootstrap", "client", "admin", "tutorial", "maelstrom", "middleware"],
 ];
 
 /**
@@ -87,7 +87,8 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   etcd: [...SERVICES, "transactions", "etcd/protocol"],
   services: [...SERVICES, "services/routing"],
   security: [...SERVICES, "security/rules"],
-  workers: [...CAPABILITY, "workers/supervision"],
+  middleware: [...MEMBERSHIP, "pubsub", "pubsub/fanout"],
+  workers: [...CAPABILITY, "middleware", "workers/supervision"],
   pubsub: [...CAPABILITY, "pubsub/fanout"],
   queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
   transactions: [...CAPABILITY, "queues"],
@@ -95,6 +96,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   client: [
     ...RPC,
     "rpc",
+    "middleware",
     "pubsub",
     "transactions",
     "queues",

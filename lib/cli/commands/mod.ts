@@ -34,10 +34,12 @@ const TOPICS: Catalog["topics"] = {
   },
   "Services": {
     call: async () => (await import("./call_command.ts")).callCommand,
+    query: async () => (await import("./query_command.ts")).queryCommand,
     services: async () => (await import("./services_command.ts")).servicesCommand,
     stats: async () => (await import("./stats_command.ts")).statsCommand,
     // After kv, so that a bare `get` or `set` suggests the kv command.
     policy: async () => (await import("./policy_command.ts")).policyCommand,
+    route: async () => (await import("./route_command.ts")).routeCommand,
     tx: async () => (await import("./tx_command.ts")).txCommand,
   },
   "Events": {

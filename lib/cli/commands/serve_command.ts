@@ -182,6 +182,10 @@ function planOf(name: string, command: readonly string[], args: ParsedArguments)
     drainTimeoutMs: durationOf(args, "drain-timeout"),
     stopTimeoutMs: durationOf(args, "stop-timeout"),
     hungAfterMs: undefined,
+    schema: undefined,
+    cache: undefined,
+    subscribe: undefined,
+    perService: undefined,
   };
   try {
     return readProgram(name, given, (field) => FLAG_OF[field] ?? field);

@@ -18,6 +18,8 @@ import type { TransactionalOptions } from "../../rpc/mod.ts";
 export interface OfferOptions extends TransactionalOptions {
   /** How many calls run at once, over all services of the offer. Default: 64. */
   concurrency?: number | undefined;
+  /** JSON Schemas for requests, by service. They run in this process, never on a member. */
+  schemas?: Readonly<Record<string, object | boolean>> | undefined;
 }
 
 /** Services that a client offers. Disposing of the offer withdraws it. */
@@ -148,4 +150,24 @@ export class StandingOffer implements Offer {
       .then(close, close).then(() => this.#draining.delete(drained));
     this.#draining.add(drained);
   }
+}
+
+/** Wraps handlers so that they validate their requests. Throws a `TypeError` for a bad schema. */
+export async function validating(
+  handlers: Handlers,
+  schemas: NonNullable<OfferOptions["schemas"]>,
+): Promise<Handlers> {
+  const { checkSchema, loadValidator } = await import("../../middleware/schema/mod.ts");
+  const wrapped = { ...handlers };
+  for (const [service, schema] of Object.entries(schemas)) {
+    if (!servicesOf(handlers).includes(service)) {
+      throw new TypeError(`schemas.${service} has no handler`);
+    }
+    const validate = await loadValidator(service, checkSchema(schema, `schemas.${service}`));
+    wrapped[service] = (body, context) => {
+      validate(body);
+      return handlers[service]?.(body, context);
+    };
+  }
+  return wrapped;
 }

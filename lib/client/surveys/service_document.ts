@@ -61,10 +61,14 @@ export async function serviceDocument(
 }
 
 /** The policy of a service, as any member has it; `null` when it has none. */
-export async function policyOf(access: SurveyAccess, service: string): Promise<Json> {
+export async function policyOf(
+  access: SurveyAccess,
+  service: string,
+  prefix: string = POLICY_KEYS,
+): Promise<Json> {
   const { result } = await askState<{ entry: KeyValue | null }>(access, {
     op: "get",
-    key: POLICY_KEYS + service,
+    key: prefix + service,
     stale: true,
   });
   return result.entry?.value ?? null;
@@ -87,6 +91,8 @@ export async function namingServices(
   access: Pick<SurveyAccess, "ask">,
   service: string,
 ): Promise<ClusterError> {
+  // A route may have chosen a variant that nobody offers.
+  if (error.message.includes(`"${service}@`)) return error;
   try {
     const { members } = readMembersView(await access.ask({ type: "members" }));
     const living = members.filter(({ state }) => state === "alive" || state === "suspect");

@@ -196,6 +196,18 @@ export const METRICS: readonly MetricKind[] = [
     labels: [],
   },
   {
+    name: "muster_cache_requests_total",
+    type: "counter",
+    help: "Calls to cached services, as `hit` or `miss`",
+    labels: ["result"],
+  },
+  {
+    name: "muster_cache_bytes",
+    type: "gauge",
+    help: "Size of the reply cache",
+    labels: [],
+  },
+  {
     name: "muster_forwards_total",
     type: "counter",
     help: "Forwards that this node followed for its callers",

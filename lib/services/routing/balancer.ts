@@ -58,7 +58,7 @@ export function memberOfKey(key: string, candidates: readonly NodeId[]): NodeId 
 }
 
 /** FNV-1a over the text's UTF-16 units, and MurmurHash3's last steps, which spread what differs. */
-function hashOf(text: string, seed: number): number {
+export function hashOf(text: string, seed: number): number {
   let hash = (0x811c9dc5 ^ seed) | 0;
   for (let at = 0; at < text.length; at++) {
     hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);

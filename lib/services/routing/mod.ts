@@ -10,6 +10,7 @@
  * |-------------------------------------------|----------------------|
  * | how a service is called, cluster-wide     | `policy.ts`          |
  * | one of several members, by load or by key | `balancer.ts`        |
+ * | which variant of a service is called      | `route.ts`           |
  * | members at which calls fail               | `circuit_breaker.ts` |
  * | whether a call is made again, and when    | `retry.ts`           |
  * | bounds                                    | `limits.ts`          |
@@ -23,4 +24,5 @@ export * from "./balancer.ts";
 export * from "./circuit_breaker.ts";
 export * from "./policy.ts";
 export * from "./retry.ts";
+export * from "./route.ts";
 export { REPEATS, RETURN_MS } from "./limits.ts";

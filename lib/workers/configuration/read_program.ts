@@ -5,7 +5,7 @@ import {
   SERVICE_NAME_CHARACTERS,
   SERVICES_PER_NODE,
 } from "../../core/mod.ts";
-import { isSystemService } from "../../rpc/mod.ts";
+import { isSystemService, type ServiceFeatures } from "../../rpc/mod.ts";
 import {
   CALLS_PER_WORKER,
   CALLS_QUEUED,
@@ -15,13 +15,15 @@ import {
 } from "../limits.ts";
 import type { ProgramOptions, ProgramPlan } from "../program_options.ts";
 import type { SupervisionOptions, WorkerProtocol } from "../supervision/mod.ts";
-import { FieldReader, type PlaceOf } from "./field_reader.ts";
+import { FieldReader, type PlaceOf, within } from "./field_reader.ts";
+import { readFeatures } from "../../middleware/mod.ts";
 
+const FEATURES = ["schema", "cache", "subscribe"] as const;
 /** In the order in which a person reads them. */
 const FIELDS: readonly (keyof ProgramOptions)[] = [
   ...["command", "services", "workers", "concurrency", "queue", "protocol", "cwd", "env"] as const,
   ...["maxMemory", "startTimeoutMs", "drainTimeoutMs", "stopTimeoutMs", "hungAfterMs"] as const,
-  ...["after", "group", "fenced"] as const,
+  ...["after", "group", "fenced", ...FEATURES, "perService"] as const,
 ];
 
 const PROTOCOLS: readonly WorkerProtocol[] = ["messages", "plain", "none"];
@@ -54,10 +56,12 @@ export function readProgram(
         `refuse to work under an old MUSTER_GROUP_TOKEN; set ${placeOf("fenced")} if it does`,
     );
   }
+  const services = readServices(name, fields, supervision.protocol);
   return {
     name,
     command,
-    services: readServices(name, fields, supervision.protocol),
+    services,
+    ...featuresOf(services, fields),
     cwd: fields.text("cwd", "a directory"),
     env: readEnvironment(fields),
     after: fields.texts("after", "names of programs") ?? [],
@@ -155,6 +159,37 @@ function readServices(
     throw new TypeError(`${place} has "${taken}": every node has that service already`);
   }
   return services;
+}
+
+function featuresOf(
+  services: readonly string[],
+  fields: FieldReader,
+): Pick<ProgramPlan, "features"> {
+  const read = (from: FieldReader): ServiceFeatures => {
+    const features = Object.fromEntries(FEATURES.map((field) => [field, from.value(field)]));
+    readFeatures(features, from.placeOf);
+    return features;
+  };
+  const direct = FEATURES.find((field) => fields.value(field) !== undefined);
+  const given = fields.value("perService");
+  if (direct !== undefined) {
+    if (services.length === 1 && given === undefined) {
+      return { features: { [String(services)]: read(fields) } };
+    }
+    throw fields.wrong(
+      direct,
+      'this needs exactly one service; for several, use only "perService"',
+    );
+  }
+  if (given === undefined) return {};
+  const all = new FieldReader(within(fields.placeOf("perService")), given, services);
+  const entries = Object.keys(given as object).map((
+    service,
+  ) => [
+    service,
+    read(new FieldReader(within(all.placeOf(service)), all.value(service), FEATURES)),
+  ]);
+  return { features: Object.fromEntries(entries) };
 }
 
 function readEnvironment(fields: FieldReader): Readonly<Record<string, string>> {

@@ -56,6 +56,8 @@ export class MessageSpeech implements Speech {
   capabilities: readonly Capability[] = [];
   /** The streams that the worker serves. */
   readonly #pipes = new Map<unknown, Pipe>();
+  /** The plain names by which the worker knows the variants that it serves. */
+  readonly #plainNames = new Map<string, string>();
   readonly #greeting: Greeting;
   readonly #write: (line: string) => void;
   readonly #listener: Listener;
@@ -85,6 +87,7 @@ export class MessageSpeech implements Speech {
   }
 
   call(call: CallNumber, { body, pipe, ...rest }: WorkerCall): void {
+    rest.service = this.#plainNames.get(rest.service) ?? rest.service;
     const about = JSON.stringify({ type: "call", id: call, stream: pipe && true, ...rest });
     this.#write(`${about.slice(0, -1)},"body":${body}}`);
     if (pipe === undefined) return;
@@ -176,9 +179,26 @@ export class MessageSpeech implements Speech {
     this.#listener.failed(Number(id), new ClusterError("HANDLER_FAILED", reason));
   }
 
+  /** A program with a handler `greet` can run unchanged as `greet@v2`. */
+  #asVariants(announced: unknown): unknown {
+    const { services: offered } = this.#greeting;
+    if (!Array.isArray(announced)) return announced;
+    for (const service of offered) {
+      const plain = service.replace(/@[^@]+$/, "");
+      if (announced.includes(plain) && !offered.includes(plain) && !announced.includes(service)) {
+        this.#plainNames.set(service, plain);
+      }
+    }
+    if (this.#plainNames.size === 0) return announced;
+    return offered.filter((service) =>
+      this.#plainNames.has(service) || announced.includes(service)
+    );
+  }
+
   #ready(message: JsonObject): void {
     const { services: offered, concurrency: most } = this.#greeting;
-    const { services, concurrency, ping } = message;
+    const { concurrency, ping } = message;
+    const services = this.#asVariants(message["services"]);
     const isKnown = services === undefined || Array.isArray(services) &&
         services.every((service) => offered.includes(service as string));
     if (!isKnown) {

@@ -41,7 +41,7 @@ export interface ProgramWorld {
   /** Programs of this machine. */
   readonly processes: Processes;
   /** Where services are offered. */
-  readonly registry: Pick<ServiceRegistry, "handle" | "has" | "transactions">;
+  readonly registry: Pick<ServiceRegistry, "handle" | "has" | "invalidate" | "transactions">;
   /** Calls a service for a worker. */
   readonly call: CallForWorker;
   /** What workers write. */
@@ -400,6 +400,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
       const { registry, node } = this.#world;
       try {
         const options = {
+          ...this.plan.features?.[service],
           isQueueing: true,
           isCopying: true,
           participants,
@@ -418,6 +419,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   #done(order: ProgramOrder, error: string | undefined): void {
     const asked = this.#asked.get(order);
     this.#asked.delete(order);
+    for (const service of this.#withdrawals.keys()) this.#world.registry.invalidate(service);
     if (error === undefined) {
       // Its group says itself that it goes elsewhere, as its workers do that they are ready.
       const hasMoved = order === "stop" && this.#group?.wants(this) === true;

@@ -1,0 +1,44 @@
+import { ClusterError, type JsonObject, messageOf } from "../../core/mod.ts";
+
+/** Violations that an error lists: a request may have thousands. */
+const LISTED = 5;
+/** Characters of each path and message, which may quote the request. */
+const SHOWN = 200;
+/** Keywords whose errors only say that a part is invalid, which has an error of its own. */
+const SUMMARIES =
+  /^(?:\$ref|allOf|if|items|prefixItems|properties|patternProperties|(?:additional|unevaluated)\w+)$/;
+
+/** Throws `BAD_REQUEST` for an invalid request, with `details.errors` as `{path, message}`. */
+export type Validate = (body: unknown) => void;
+
+/** Loads the validator for a schema that `checkSchema` has returned. */
+export async function loadValidator(
+  service: string,
+  schema: JsonObject | boolean,
+): Promise<Validate> {
+  const { Validator } = await import("npm:@cfworker/json-schema@4.1.8");
+  const validator = new Validator(schema, "2020-12");
+  const violationsOf = (body: unknown): { path: string; message: string }[] | undefined => {
+    try {
+      const { valid, errors } = validator.validate(body);
+      if (valid) return undefined;
+      return errors.filter(({ keyword }) => !SUMMARIES.test(keyword)).slice(0, LISTED).map((
+        { instanceLocation, keyword, error },
+      ) => ({
+        path: decodeURIComponent(instanceLocation).slice(1, SHOWN),
+        message: keyword === "false" ? "Not allowed." : error.slice(0, SHOWN),
+      }));
+    } catch (error) {
+      // It throws for a key that is not well-formed Unicode.
+      return [{ path: "", message: messageOf(error) }];
+    }
+  };
+  return (body) => {
+    const errors = violationsOf(body);
+    if (errors === undefined) return;
+    const list = errors.map(({ path, message }) => path === "" ? message : `${path}: ${message}`);
+    throw new ClusterError("BAD_REQUEST", `Invalid request for "${service}": ${list.join(" ")}`, {
+      details: { errors },
+    });
+  };
+}

@@ -1,0 +1,98 @@
+import { checkCallback, type Json, type Millis } from "../core/mod.ts";
+import type { CallContext, CallOptions } from "./call_context.ts";
+import type { ServedCall } from "./served_call.ts";
+
+/** A call, as middleware sees it. */
+export interface CallRequest {
+  /** What is called. */
+  readonly service: string;
+  /** What it is given. */
+  readonly body: Json;
+  /** Pass on the options that you do not change. */
+  readonly options: CallOptions;
+}
+
+/** Code that runs around calls. It may change them, answer them itself, or throw. */
+export interface Middleware {
+  /** Wraps each call that is made here, with all of its retries. */
+  call?(request: CallRequest, next: (request?: CallRequest) => Promise<Json>): unknown;
+  /** Wraps each call that is served here, before validation and the cache. */
+  handle?(body: Json, context: CallContext, next: (body?: Json) => Promise<Json>): unknown;
+}
+
+/** How a service's replies are cached on the member that serves it. */
+export interface CacheOptions {
+  /** How long a reply may be reused, from the start of its call. */
+  readonly ttlMs: Millis;
+  /** JSON pointers to the parts of the request that matter. Default: all of it. */
+  readonly key?: readonly string[];
+  /** Topic patterns whose events empty the cache. */
+  readonly on?: readonly string[];
+  /** Whether callers with different tokens share replies. Default: false. */
+  readonly shared?: boolean;
+}
+
+/** What a member does around a service's handler. */
+export interface ServiceFeatures {
+  /** A JSON Schema (2020-12) for requests. Others fail with `BAD_REQUEST`. */
+  readonly schema?: object | boolean | undefined;
+  /** Reuses replies. */
+  readonly cache?: CacheOptions | undefined;
+  /** Patterns whose events are passed to the service, one at a time, as `{topic, body}`. */
+  readonly subscribe?: readonly (string | { pattern: string; group?: string })[] | undefined;
+}
+
+/** The features of one service, while it is offered. */
+export interface Interceptor {
+  /** Serves a call, usually through `next`. */
+  serve(body: Json, context: ServedCall, next: () => Promise<Json>): Promise<Json>;
+  /** The service's code may have changed. */
+  invalidate(): void;
+  /** The service is withdrawn. */
+  close(): void;
+}
+
+/** The middleware of a node or a client. The first that was added is the outermost. */
+export class MiddlewareStack {
+  /** Replaced on each change, so that a call in flight keeps its own list. */
+  #all: readonly Middleware[] = [];
+
+  /** Whether there is none. */
+  get isEmpty(): boolean {
+    return this.#all.length === 0;
+  }
+
+  /** Adds middleware, and returns the function that removes it. */
+  use(middleware: Middleware): () => void {
+    const hooks = (["call", "handle"] as const).filter((name) => Object(middleware)[name]);
+    if (typeof middleware !== "object" || hooks.length === 0) {
+      throw new TypeError("Invalid middleware: expected an object with call, handle or both");
+    }
+    for (const name of hooks) checkCallback(name, middleware[name]);
+    this.#all = [...this.#all, middleware];
+    return () => void (this.#all = this.#all.filter((each) => each !== middleware));
+  }
+
+  /** Makes a call through the middleware. */
+  call(request: CallRequest, last: (request: CallRequest) => Promise<Json>): Promise<Json> {
+    return this.#all.reduceRight<typeof last>(
+      (next, each) =>
+        each.call === undefined
+          ? next
+          : async (given) => await each.call?.(given, (changed = given) => next(changed)) as Json,
+      last,
+    )(request);
+  }
+
+  /** Serves a call through the middleware. */
+  handle(body: Json, context: CallContext, last: (body: Json) => Promise<Json>): Promise<Json> {
+    return this.#all.reduceRight<typeof last>(
+      (next, each) =>
+        each.handle === undefined
+          ? next
+          : async (given) =>
+            await each.handle?.(given, context, (changed = given) => next(changed)) as Json,
+      last,
+    )(body);
+  }
+}

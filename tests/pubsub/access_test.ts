@@ -1,0 +1,108 @@
+import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { connect } from "../../lib/mod.ts";
+import { foundSecured } from "../clients/secured_node.ts";
+import { eventually } from "../support/eventually.ts";
+import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { ProcessCluster } from "../support/process_cluster.ts";
+import { HAS_RELEASES, mainOf } from "../support/release.ts";
+
+Deno.test("principals keep to their own events and cached replies", async (test) => {
+  await using cluster = new LocalCluster();
+  const node = await foundSecured(cluster);
+  const secure = (request: object) => node.call<{ token: string }>("muster.security", request);
+  const setRole = (...rules: string[]) => secure({ op: "role-put", name: "shop", rules });
+  await setRole("call:who*", "publish:orders.new", "subscribe:orders.>");
+  const relay = await cluster.join(node, {
+    token: (await secure({ op: "token-create", kind: "join" })).token,
+  });
+  const logIn = async () => {
+    const { token } = await secure({ op: "token-create", kind: "client", roles: ["shop"] });
+    return await connect({ clusterip: [relay.address], token });
+  };
+  await using ada = await logIn();
+  await using bob = await logIn();
+  const there = { node: node.id };
+
+  await test.step("a cached reply is shared only if the service says so", async () => {
+    node.handle("who", (_, { principal }) => principal, { cache: { ttlMs: 60_000 } });
+    node.handle("whoever", (_, { principal }) => principal, {
+      cache: { ttlMs: 60_000, shared: true },
+    });
+    const ask = (service: string) =>
+      Promise.all([ada, bob, relay].map((each) => each.call(service, 1, there)));
+    const first = await ask("who");
+    assertEquals([new Set(first).size, await ask("who")], [3, first]);
+    assertEquals(new Set(await ask("whoever")).size, 1);
+    await eventually(
+      "it is offered",
+      () => relay.members.some(({ services }) => services.includes("who")),
+    );
+    assertEquals((await Array.fromAsync(bob.query("who", 1)))[0]?.reply, first[1]);
+    assertEquals((await failureOf(Array.fromAsync(bob.query("other")))).code, "FORBIDDEN");
+  });
+
+  await test.step("the same inbox id is another topic for another principal", async () => {
+    const topics = [];
+    for (const client of [ada, bob]) {
+      await using stream = client.stream("muster.subscribe", { inbox: "x".repeat(16) });
+      topics.push((await stream[Symbol.asyncIterator]().next()).value.subscribed);
+    }
+    assertNotEquals(topics[0], topics[1]);
+    assertEquals(
+      (await failureOf(bob.stream("muster.subscribe", { pattern: topics[0] }).result)).code,
+      "BAD_REQUEST",
+    );
+    assertEquals((await failureOf(bob.publishAndWait(topics[0]))).code, "FORBIDDEN");
+  });
+
+  await test.step("a subscription lies inside the grant, and ends with it", async () => {
+    for (const pattern of [">", "*.new", "orders", "ordersx.>"]) {
+      assertEquals((await failureOf(ada.subscribe(pattern))).code, "FORBIDDEN");
+    }
+    const events = (await ada.subscribe("orders.*"))[Symbol.asyncIterator]();
+    bob.publish("orders.paid", 1);
+    bob.publish("orders.new", 2);
+    assertEquals((await failureOf(bob.flush())).details, {
+      action: "publish",
+      name: "orders.paid",
+      lost: 1,
+    });
+    assertEquals((await events.next()).value, { topic: "orders.new", body: 2 });
+    await setRole("subscribe:orders.new");
+    assertEquals((await failureOf(events.next())).code, "FORBIDDEN");
+  });
+});
+
+Deno.test(
+  "a be12f763 member refuses events and routes by name",
+  { ignore: !HAS_RELEASES },
+  async () => {
+    await using cluster = new LocalCluster();
+    await using processes = new ProcessCluster(await mainOf("be12f763"));
+    const node = await cluster.found();
+    const setRoute = () =>
+      node.call("muster.route", { op: "set", service: "s", route: { else: "v2" } });
+    for (const name of ["s", "s@v2"]) node.handle(name, () => name);
+    await setRoute();
+    const old = await processes.start("old", node, "--observer");
+    await using client = await connect({ clusterip: [old.address] });
+    for (
+      const attempt of [
+        () => client.publishAndWait("t"),
+        () => client.subscribe("t"),
+        () => Array.fromAsync(client.query("s")),
+        () => client.call("s"),
+        setRoute,
+      ]
+    ) {
+      const { code, message } = await failureOf(attempt());
+      assertMatch(`${code} ${message}`, /^NOT_SUPPORTED Member old does not support/);
+    }
+    assertEquals(await client.call("s@v2"), "s@v2");
+    assertEquals((await Array.fromAsync(node.query("echo", 1))).map(({ reply }) => reply), [1, 1]);
+    const events = (await node.subscribe("t"))[Symbol.asyncIterator]();
+    await node.publishAndWait("t", 1);
+    assertEquals((await events.next()).value.body, 1);
+    await Promise.all([client.close(), processes.leave(old)]);
+  },
+);
