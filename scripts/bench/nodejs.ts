@@ -4,12 +4,11 @@
  *
  * @module
  */
-import { TextLineStream } from "@std/streams/text-line-stream";
 import { TOP } from "../package/bundle.ts";
 import { packForNpm } from "../package/npm.ts";
 import { readArguments } from "../read_arguments.ts";
 import { MUSTER } from "./idle.ts";
-import { median } from "./statistics.ts";
+import { compare, FROM_SOURCE, NATS_CLIENT, READY, start, startNats } from "./side_by_side.ts";
 
 const HELP = `Measures the npm package. Needs node, npm and nats-server.
 
@@ -18,54 +17,6 @@ Usage: deno run --allow-all scripts/bench/nodejs.ts [FLAGS]
   --rounds N     rounds of calls; there are three times as many starts (default: 5)
   --duration MS  of each measurement of calls (default: 2000)
   --in-flight N  calls at once (default: 64)`;
-
-const NATS_CLIENT = "@nats-io/transport-node@3.5.0";
-const FROM_SOURCE = [Deno.execPath(), "run", "--allow-net", ...MUSTER];
-/** The line in which a member tells its address. */
-export const READY = /^ready .*?(127\.0\.0\.1:\d+)/;
-
-/** Starts a program and waits for a line; `found` is the pattern's first group. */
-export async function start(
-  [program = "", ...args]: readonly string[],
-  cwd: string | URL,
-  pattern: RegExp,
-  stream: "stdout" | "stderr" = "stdout",
-): Promise<{ found: string; pid: number } & AsyncDisposable> {
-  const child = new Deno.Command(program, { args, cwd, stdin: "null", [stream]: "piped" }).spawn();
-  const lines = child[stream].pipeThrough(new TextDecoderStream()).pipeThrough(
-    new TextLineStream(),
-  );
-  for await (const line of lines.values({ preventCancel: true })) {
-    const found = pattern.exec(line)?.[1];
-    if (found === undefined) continue;
-    return { found, pid: child.pid, [Symbol.asyncDispose]: () => child[Symbol.asyncDispose]() };
-  }
-  throw new Error(`${program} ended before it printed ${pattern}`);
-}
-
-/** Takes the measurements in turns, and prints each median with its ratio to the first. */
-async function compare(
-  unit: string,
-  rounds: number,
-  contenders: Record<string, () => Promise<number>>,
-): Promise<void> {
-  const rows = Object.entries(contenders).map(([name, measure]) => ({
-    name,
-    measure,
-    samples: [] as number[],
-  }));
-  for (let round = 0; round < rounds; round++) {
-    for (const { measure, samples } of rows) samples.push(await measure());
-  }
-  const base = median(rows[0]?.samples ?? []);
-  for (const { name, samples } of rows) {
-    const value = median(samples);
-    console.log(
-      `${name.padEnd(44)}${value.toFixed(0).padStart(8)} ${unit}  ${(value / base).toFixed(2)}x`,
-    );
-  }
-  console.log();
-}
 
 async function compareStarts(project: string, rounds: number): Promise<void> {
   const startOf = (command: readonly string[], cwd: string | URL) => async () => {
@@ -86,12 +37,7 @@ async function compareStarts(project: string, rounds: number): Promise<void> {
 
 async function compareCalls(project: string, rounds: number, load: string[]): Promise<void> {
   await using member = await start(FROM_SOURCE, TOP, READY);
-  await using server = await start(
-    ["nats-server", "--addr", "127.0.0.1", "--port", "-1"],
-    project,
-    /client connections on (\S+)/,
-    "stderr",
-  );
+  await using server = await startNats();
   const echo = ["muster", member.found, "echo"];
   const offered = ["muster", member.found, "same"];
   const nats = ["nats", server.found, "same"];
