@@ -191,7 +191,7 @@ declare
   _now bigint := floor(date_part('epoch', clock_timestamp()) * 1000);
   _period bigint := _q.options#>>'{rate,perMs}';
   _allowed bigint;
-  _ids bigint[] := '{}';
+  _rows tid[] := '{}';
   _bytes int := 0;
   _count int;
   _next record;
@@ -210,8 +210,8 @@ begin
     return;
   end if;
   if _c.suspect is not null then
-    _ids := array(select id from jobs where consumer = _c.id and delivery = 0 and _c.held = 1);
-    if _ids = '{}' then return; end if;
+    _rows := array(select ctid from jobs where consumer = _c.id and delivery = 0 and _c.held = 1);
+    if _rows = '{}' then return; end if;
     _c.held := 0;
   else
     if _q.options->>'concurrency' is not null then
@@ -219,32 +219,32 @@ begin
     end if;
     _max := least(_max, 1000 - _c.held);
     for _next in
-      select id, bytes, suspect from jobs
+      select ctid, id, bytes, suspect from jobs
       where queue = _q.id and state = 'ready' and line_rank(blocked, priority, place) < 10::bigint << 48
         and (expires_at <= _now) is not true
       order by line_rank(blocked, priority, place) limit greatest(0, least(_max, _allowed)) for update skip locked
     loop
       _bytes := _bytes + _next.bytes;
-      exit when _bytes > 524288 and _ids <> '{}';
+      exit when _bytes > 524288 and _rows <> '{}';
       if _next.suspect then
         _c.suspect := _next.id;
         exit;
       end if;
-      _ids := array_append(_ids, _next.id);
+      _rows := array_append(_rows, _next.ctid);
     end loop;
-    _is_drained := cardinality(_ids) < _max and _bytes <= 524288 and _c.suspect is null;
+    _is_drained := cardinality(_rows) < _max and _bytes <= 524288 and _c.suspect is null;
     if _c.suspect is null then
-      if _ids = '{}' then return; end if;
-    elsif _c.held = 0 and _ids = '{}' then
-      _ids := array[_c.suspect];
+      if _rows = '{}' then return; end if;
+    elsif _c.held = 0 and _rows = '{}' then
+      _rows := array[_next.ctid];
     else
       update jobs set state = 'running', at = _now, consumer = _c.id, delivery = 0 where id = _c.suspect;
       _c.held := _c.held + 1;
     end if;
   end if;
-  _count := cardinality(_ids);
-  update jobs set state = 'running', at = _now, consumer = _c.id, delivery = _c.last_delivery + array_position(_ids, id)
-  where id = any(_ids);
+  _count := cardinality(_rows);
+  update jobs set state = 'running', at = _now, consumer = _c.id, delivery = _c.last_delivery + n
+  from unnest(_rows) with ordinality as taken(location, n) where ctid = location;
   update consumers set last_delivery = last_delivery + _count, held = _c.held + _count, suspect = _c.suspect,
     alone = case when _count = 0 then alone when _c.held + _count = 1 then last_delivery + 1 end
   where id = _c.id;
