@@ -15,3 +15,6 @@
  */
 export { EmbeddedQueues } from "./embedded_queues.ts";
 export type { EngineContext, MasterTerm } from "./master_term.ts";
+export type * from "./consumer_leases.ts";
+export type * from "./long_polls.ts";
+export type * from "./voter_clocks.ts";

@@ -191,7 +191,10 @@ declare
   _new_ids int := 0;
 begin
   perform find_queue(_q.name, 'exclusive');
-  update queues set paused = true, importing = true where id = _q.id;
+  -- If a program has created the queue again, an inherited "to" keeps its original definer.
+  update queues set paused = true, importing = true,
+    definer = case when options->'to' = _r#>'{defaults,to}' then _r->>'principal' else definer end
+  where id = _q.id;
   for _given in select jsonb_array_elements(_r->'jobs') as job, unnest(_payloads) as payload loop
     _j := jsonb_populate_record(null::jobs, _given.job);
     _j.id := nextval('serials');

@@ -25,6 +25,8 @@ const MAX_WAITING = 10_000;
 const CHECK_MS = 1_000;
 /** The silence after which the primary is given up. */
 const SILENCE_MS = 5_000;
+/** The time to check or upgrade the schema, which includes waiting for other nodes to do so. */
+const SETUP_MS = 30_000;
 /** How long a failure to connect is reported before the servers are tried again. */
 const RECONNECT_MS = 250;
 
@@ -121,8 +123,11 @@ export class Database {
           connection.release(false);
         }
       });
-    } catch (error) {
-      throw this.#translate(error, isSent);
+    } catch (thrown) {
+      const error = this.#translate(thrown, isSent);
+      if (isSent || error.retryable) throw error;
+      // Even a refused login can be fixed on the server, and consumers must outlast that.
+      throw new ClusterError("UNAVAILABLE", error.message, { details: { ...error.details } });
     }
   }
 
@@ -175,6 +180,7 @@ export class Database {
     const { signal } = this.#closed;
     const pool = await this.#open(url, (payload) => this.onNotification.emit(payload));
     const stopListening = onAbort(signal, () => void pool.close());
+    const setup = this.#clock.setTimer(SETUP_MS, () => void pool.close());
     try {
       if (signal.aborted) throw new ClusterError("SHUTTING_DOWN", "this node has stopped");
       const monitor = await pool.connect();
@@ -186,12 +192,14 @@ export class Database {
       }
       // Some poolers refuse it. Polling then finds the jobs.
       await monitor.query("listen muster").catch(() => {});
+      setup.cancel();
       if (!offer(pool)) return;
       while (true) {
         await sleep(this.#clock, CHECK_MS, signal);
         await this.#checkPrimary(monitor);
       }
     } finally {
+      setup.cancel();
       stopListening();
       await pool.close();
     }
@@ -203,7 +211,7 @@ export class Database {
       "show transaction_read_only",
     ).finally(() => timer.cancel());
     if (rows[0]?.transaction_read_only === "off") return;
-    throw new ClusterError("UNAVAILABLE", "the server is a standby, or read-only");
+    throw new ClusterError("UNAVAILABLE", "no server accepts writes");
   }
 
   #translate(error: unknown, isSent: boolean): ClusterError {

@@ -89,7 +89,8 @@ end $$;
 
 -- Executes one or more put requests, each a range of the jobs. Only a request that comes alone is
 -- looked up: in a group, or beside its first attempt, a repeat violates the primary key.
-create function put(_r jsonb, _payloads text[]) returns json language plpgsql as $$
+-- Other puts queue behind this one, so it soon gives up waiting for an id, and is retried.
+create function put(_r jsonb, _payloads text[]) returns json language plpgsql set lock_timeout = '100ms' as $$
 declare
   _q queues := find_queue(_r->>'queue', 'put');
   _ids text[];

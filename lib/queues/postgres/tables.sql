@@ -39,7 +39,7 @@ create table jobs (
   suspect boolean not null default false,
   cancelled boolean not null default false,
   expires_at bigint,
-  -- Set only while it runs. Delivery 0 is a suspect that waits for the consumer's other jobs.
+  -- Null unless it runs. Delivery 0 is a suspect that waits for the consumer's other jobs.
   consumer bigint,
   delivery bigint,
   saved bigint,

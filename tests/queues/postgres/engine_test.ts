@@ -168,6 +168,21 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     },
   );
 
+  await t.step("a consumer outlasts a refused login", async () => {
+    const queue = member.queue("login");
+    await queue.create();
+    await using _worker = queue.work(({ body }) => body);
+    await server.query("alter user app nologin", server.adminUrl);
+    await server.query(
+      "select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'muster'",
+      server.adminUrl,
+    );
+    const error = await failureOf(queue.put(1, { timeoutMs: 1_500 }));
+    await server.query("alter user app login", server.adminUrl);
+    assert(error.retryable);
+    assertEquals(await queue.result((await queue.put(2)).id), 2);
+  });
+
   const other = await createDatabase("other");
 
   await t.step("nodes that start at once create one schema, and upgrades run once", async () => {
