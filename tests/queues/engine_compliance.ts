@@ -285,6 +285,47 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
     assertEquals(await q.ask("purge", { state: "ready" }), { count: 1_000, remaining: 7 });
   },
 
+  async "a repeated bulk request changes nothing more"(create) {
+    const q = await create();
+    await q.put(...numbered(5));
+    const purge = () => q.ask("purge", { state: "ready", limit: 2, requestId: "r" });
+    assertEquals(await purge(), await purge());
+    assertEquals(await q.counts(), { ready: 3 });
+  },
+
+  async "a suspect waits for its consumer's other jobs, and can be cancelled meanwhile"(create) {
+    const q = await create();
+    await q.put(...numbered(4));
+    const { take } = await q.open();
+    const [busy, ...suspects] = await take(3);
+    for (const job of suspects) await q.settle(job, "crash");
+    assertEquals(bodies(await take()), []);
+    assertEquals(await q.ask("cancel", { id: suspects[0].id }), { state: "cancelled" });
+    assertEquals(bodies(await take()), []);
+    assertEquals(bodies((await q.ask("peek", { state: "running" })).jobs), [0, 2]);
+    await q.settle(busy, "done");
+    assertEquals(bodies(await take()), [2]);
+  },
+
+  async "an overlap or a full queue makes a schedule miss"(create) {
+    for (const [overlap, reason] of [["skip", "not finished"], ["allow", "limit"]] as const) {
+      const q = await create({ maxJobs: 1 });
+      const { name } = q;
+      let info = await q.ask("schedule-set", {
+        name,
+        options: { queue: name, everyMs: 100, overlap },
+      });
+      const { next, take } = await q.open();
+      await next();
+      for (let polls = 0; polls < 300 && info.misses === 0; polls++) {
+        await take(1, 100);
+        info = await q.ask("schedule-show", { name });
+      }
+      await q.ask("schedule-remove", { name });
+      assertEquals([info.runs, info.lastMiss?.reason.includes(reason)], [1, true]);
+    }
+  },
+
   async "an interval enqueues each occurrence once"(create) {
     const q = await create();
     const { name } = q;

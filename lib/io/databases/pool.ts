@@ -23,6 +23,7 @@ const REFUSALS: readonly (readonly [RegExp, string])[] = [
     /CERT|SSL|SECURE_TRANSPORT|^UNABLE_TO_VERIFY|^ENOENT$/,
     "TLS failed: check the TLS options in its URL",
   ],
+  [/^42704$/, "its URL has an unknown option"],
   [/^NotCapable$/, "Deno needs --allow-net for its host, and --allow-read for its TLS files"],
 ];
 

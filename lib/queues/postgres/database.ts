@@ -30,6 +30,8 @@ const SETUP_MS = 30_000;
 /** How long a failure to connect is reported before the servers are tried again. */
 const RECONNECT_MS = 250;
 
+/** The operations that use the connections for puts. */
+const ENQUEUES = /^(put|publish|complete)$/;
 /** SQLSTATEs of a rolled-back transaction that may succeed when repeated. */
 const TRANSIENT = /^(40|53|55P03|57014|23505)/;
 /** SQLSTATEs that leave the connection usable, and that waiting does not cure. */
@@ -109,7 +111,7 @@ export class Database {
     const { lines = [], giveUpAt = Infinity } = options;
     let isSent = false;
     try {
-      return await (op === "put" || op === "complete" ? this.#puts : this.#others).run(async () => {
+      return await (ENQUEUES.test(op) ? this.#puts : this.#others).run(async () => {
         const connection = await (await this.connect()).connect();
         try {
           if (this.#clock.now() >= giveUpAt) throw this.error("UNAVAILABLE", "no answer in time");

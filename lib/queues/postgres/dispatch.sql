@@ -14,6 +14,9 @@ begin
   when 'put' then return put(_r, _payloads);
   when 'settle' then return settle(find_queue(_r->>'queue', 'shared'), _r);
   when 'notify' then return (select count(pg_notify('muster', item)) from unnest(_payloads) item);
+  when 'bindings' then return (select coalesce(json_object_agg(name, options->'topics'), '{}') from queues
+    where not deleted and options->>'topics' is not null);
+  when 'publish' then return publish(_r, _payloads);
   when 'heartbeat' then return heartbeat(_r);
   when 'complete' then return complete(_r, _payloads);
   when 'save' then return save(_r);

@@ -21,6 +21,7 @@ import { checkOptions } from "./views.ts";
 export class Migration {
   readonly #database: Database;
   readonly #embedded: EmbeddedQueues | undefined;
+  #mayHaveTopics = true;
   #lastStep: Promise<unknown> = Promise.resolve();
 
   /** Takes the embedded engine out of service. */
@@ -44,6 +45,14 @@ export class Migration {
       if (error instanceof ClusterError && error.code === "QUEUE_NOT_FOUND") return undefined;
       throw error;
     });
+  }
+
+  /** The patterns that embedded queues are still bound to. */
+  async pendingTopics(caller: QueueCaller): Promise<string[]> {
+    if (!this.#mayHaveTopics || this.#embedded === undefined) return [];
+    const { topics = [] } = await this.#embedded.execute({ op: "publish", events: [] }, caller);
+    this.#mayHaveTopics = topics.length > 0;
+    return topics;
   }
 
   /** Has the master do one step. */

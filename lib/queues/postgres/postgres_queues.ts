@@ -32,6 +32,7 @@ import {
 } from "./deliveries.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { Migration } from "./migration.ts";
+import { type Bindings, coveringPatterns, routeTopics } from "./publications.ts";
 import { encodeJobs, enqueuedJob, Puts, requestKey } from "./puts.ts";
 import {
   checkOptions,
@@ -145,6 +146,8 @@ export class PostgresQueues implements ExternalEngine {
     switch (request.op) {
       case "put":
         return { jobs: await this.#puts.add(request, caller, attempt.giveUpAt) };
+      case "publish":
+        return await this.#publish(request, attempt);
       case "take":
         return await this.#take(request, attempt);
       case "settle": {
@@ -216,6 +219,27 @@ export class PostgresQueues implements ExternalEngine {
       default:
         return await call();
     }
+  }
+
+  async #publish(
+    { events }: QueueRequest<"publish">,
+    { call, caller }: Attempt,
+  ): Promise<QueueReply<"publish">> {
+    // In this order, a queue that is being migrated is in at least one of them.
+    const bindings: Bindings = {
+      unmigrated: await this.#migration.pendingTopics(caller),
+      bound: await this.#database.call("bindings"),
+    };
+    if (events.length === 0) return { jobs: 0, topics: coveringPatterns(bindings) };
+    const routes = routeTopics(events.map(({ topic }) => topic), bindings);
+    if (routes.size === 0) return { jobs: 0 };
+    const { lines } = encodeJobs(events.map((body) => ({ body })), caller);
+    const jobs = await call<number>(
+      { events: undefined, routes: Object.fromEntries(routes) },
+      lines,
+    );
+    for (const queue of routes.keys()) this.#wakeups.changed(queue);
+    return { jobs };
   }
 
   async #take(request: QueueRequest<"take">, attempt: Attempt): Promise<QueueReply<"take">> {

@@ -105,6 +105,24 @@ begin
   return to_json(_ids);
 end $$;
 
+-- Enqueues events, and returns the number of jobs. "routes" lists the payloads for each queue.
+create function publish(_r jsonb, _payloads text[]) returns int language plpgsql as $$
+declare
+  _request text := 'publish ' || (_r->>'requestId');
+  -- Locked for the reason given in find_queue.
+  _jobs int := (select reply[1] from requests where id = _request for key share);
+  _q queues;
+begin
+  if _jobs is not null then return _jobs; end if;
+  _jobs := 0;
+  for _q in select * from queues where _r->'routes' ? name and not deleted for key share loop
+    select _jobs + cardinality(add_jobs(_q, array_agg(_payloads[n::int]), jsonb_agg('{}'::jsonb))) into _jobs
+    from jsonb_array_elements(_r->'routes'->_q.name) n;
+  end loop;
+  insert into requests select _request, now_ms(), array[_jobs::text] where _request is not null;
+  return _jobs;
+end $$;
+
 -- Enqueues a job in the caller's transaction, and returns its id.
 create function enqueue(
   queue text, body jsonb, id text = null, key text = null, priority int = 0, delay interval = null,

@@ -82,9 +82,7 @@ export function jobInfo({ payload = "{}", ...info }: JobRow): JobInfo {
 
 /** Refuses the options that need jobs to be in the cluster's own log. */
 export function checkOptions(queue: string, options: Partial<QueueOptions> = {}): void {
-  const { transactional, topics } = options as { transactional?: boolean; topics?: string[] };
-  if (transactional) throw notAtomic(`the option "transactional" of queue "${queue}"`);
-  if (topics?.length) throw notAtomic(`the option "topics" of queue "${queue}"`);
+  if (options.transactional) throw notAtomic(`the option "transactional" of queue "${queue}"`);
 }
 
 /** The error for a feature that would have to commit in both the database and the cluster. */

@@ -140,6 +140,21 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     }
   });
 
+  await t.step("an event reaches all the queues bound to its topic, or none", async () => {
+    const [all, paid] = [member.queue("orders"), member.queue("paid")];
+    await all.create({ topics: ["orders.>", "orders.*"] });
+    await paid.create({ topics: ["*.paid"], maxJobs: 1 });
+    await master.publishAndWait("unbound", 0);
+    await master.publishAndWait("orders.paid", AWKWARD);
+    assertEquals((await failureOf(master.publishAndWait("orders.paid", 2))).code, "QUEUE_FULL");
+    member.publish("orders.new", 3);
+    await until(async () => (await all.show()).counts.ready >= 2);
+    assertEquals((await all.peek()).jobs.map(({ body }) => body), [
+      { topic: "orders.paid", body: AWKWARD },
+      { topic: "orders.new", body: 3 },
+    ]);
+  });
+
   await t.step("what needs the cluster's log is refused by name", async () => {
     const queue = member.queue("atomic");
     const refused = await failureOf(queue.create({ to: "upper", transactional: true }));
@@ -256,7 +271,7 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     const separate = stack.use(new LocalCluster());
     let node = await separate.found({ data });
     const queue = () => node.queue("old");
-    await queue().create({ attempts: 7 });
+    await queue().create({ attempts: 7, topics: ["old.*"] });
     const dead = await queue().put(AWKWARD);
     const worker = queue().work((job) => job.save("half").then(() => job.dead("no")));
     await failureOf(queue().result(dead.id));
@@ -278,6 +293,7 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     const copy = stack.adopt(`${data}-copy`, (path) => Deno.remove(path, { recursive: true }));
     await new Deno.Command("cp", { args: ["-a", data, copy] }).output();
     node = await separate.found({ data: copy, queues: other });
+    assertStringIncludes((await failureOf(node.publishAndWait("old.a"))).message, "migrate");
     assertEquals((await queue().create()).paused, true);
     const first = remoteQueues(stack.use(await clientOf(node)));
     assertEquals((await first.execute({ op: "migrate" }, { timeoutMs: 30_000 })).done, false);
@@ -301,6 +317,9 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     await queue().retry({ state: "delayed" });
     await until(() => ran.length >= 1_003);
     assertEquals(ran, [...Array(1_000).keys(), "first", "second", "third"]);
+    await node.publishAndWait("old.a");
     await checkCounters(server, other);
+    const refused = await failureOf(node.transact((tx) => void tx.queue("old").put(1)));
+    assertStringIncludes(refused.message, "--queues");
   });
 });
