@@ -26,7 +26,9 @@ run() {
 
 install_tools() {
   local package missing=() apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq)
-  for package in cppcheck g++ git libcjson-dev make mypy pkg-config python3-{pip,setuptools,wheel}; do
+  for package in cppcheck g++ git libcjson-dev make mypy pkg-config python3-{pip,setuptools,wheel} \
+    lib{mariadb,pq}-dev golang-github-{go-sql-driver-mysql,lib-pq}-dev \
+    python3-{mysqldb,psycopg,psycopg-pool,psycopg2,pymysql}; do
     dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
   done
   command -v go >/dev/null || missing+=(golang-go)
@@ -51,6 +53,7 @@ check_go() {
   run test -z "$(gofmt -l . "$tests")"
   run sh -c "cd go && go vet ./..."
   run sh -c "cd $tests/go && go vet ./..."
+  run sh -c "cd $tests/go-sql && go vet ./..."
 }
 
 check_c() {

@@ -10,12 +10,15 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"database/sql"
+	"database/sql/driver"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log"
 	"os"
+	"regexp"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -58,6 +61,7 @@ type message struct {
 	TimeoutMs   int64
 	Traceparent string
 	Tracestate  string
+	Tx, Branch  string
 	Stream      bool
 	Bytes       int64
 	Error
@@ -375,16 +379,26 @@ type servedCall struct {
 	traceparent string
 	tracestate  string
 	stream      *streamEnd // nil for a plain call
+	tx          string
+	branch      *branch // nil outside a transaction
 }
 
-// Call calls another service from a handler, with the deadline, cancellation and trace of the call
-// that ctx belongs to.
+// Call calls another service from a handler, with the deadline, cancellation, trace and transaction
+// of the call that ctx belongs to.
 func Call(ctx context.Context, service string, body any) (json.RawMessage, error) {
 	call, ok := ctx.Value(callKey{}).(servedCall)
 	if !ok {
 		return nil, errors.New("muster: Call needs the context of a handler")
 	}
-	m, err := call.peer.ask(ctx, call.nested(service, body))
+	calls := new(callTracker)
+	if call.branch != nil {
+		calls = &call.branch.calls
+	}
+	var m message
+	err := calls.track(service, func() (err error) {
+		m, err = call.peer.ask(ctx, call.nested(service, body))
+		return err
+	})
 	return m.Body, err
 }
 
@@ -395,6 +409,11 @@ func (call servedCall) nested(service string, body any) Fields {
 	}
 	if call.tracestate != "" {
 		request["tracestate"] = call.tracestate
+	}
+	if call.branch != nil {
+		request["tx"] = call.tx
+	} else if call.tx != "" {
+		request["tx"] = nil
 	}
 	return request
 }
@@ -416,7 +435,8 @@ func (p *peer) serve(m message) {
 	if m.Stream {
 		stream = newStreamEnd(p, m.ID, false)
 	}
-	ctx := context.WithValue(context.Background(), callKey{}, servedCall{p, m.ID, m.Traceparent, m.Tracestate, stream})
+	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, stream, m.Tx, p.participant.enter(m)}
+	ctx := context.WithValue(context.Background(), callKey{}, call)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	p.update(func() { p.serving[m.ID], p.served[m.ID] = cancel, stream })
 	go func() {
@@ -425,7 +445,7 @@ func (p *peer) serve(m message) {
 			delete(p.served, m.ID)
 		})
 		defer cancel()
-		if failure := p.reply(ctx, m); failure != nil {
+		if failure := p.reply(ctx, m, call.branch); failure != nil {
 			if err := p.fail(m.ID, failure); err != nil {
 				_ = p.fail(m.ID, handlerError(err)) // The error itself could not be encoded.
 			}
@@ -434,14 +454,14 @@ func (p *peer) serve(m message) {
 }
 
 // reply runs the handler and sends its reply. A panic fails only this call.
-func (p *peer) reply(ctx context.Context, m message) (failure *Error) {
+func (p *peer) reply(ctx context.Context, m message, b *branch) (failure *Error) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			fmt.Fprintf(os.Stderr, "panic: %v\n%s", reason, debug.Stack())
 			failure = handlerError(fmt.Errorf("panic: %v", reason))
 		}
 	}()
-	body, err := p.handlers[m.Service](ctx, m.Body)
+	body, err := p.participant.serve(ctx, b, m, p.handlers[m.Service])
 	reply := Fields{"type": "reply", "id": m.ID, "body": body}
 	if to, ok := body.(forward); ok && err == nil {
 		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")
@@ -483,15 +503,19 @@ const (
 // capabilities are the protocol extensions that this library supports.
 var capabilities = []string{"streams", "forward"}
 
+// transactionalCapabilities are those of clients and of Transactional workers.
+var transactionalCapabilities = append([]string{"transactions"}, capabilities...)
+
 // A peer is the node at the other end of a message stream. Either side may call the other.
 type peer struct {
 	// write sends a whole message, or returns an error if the node cannot have received it.
-	write    func(ctx context.Context, data []byte) error
-	handlers map[string]Handler
-	greeting greeting
-	retired  chan struct{} // closed once new requests must go elsewhere
-	drained  chan struct{} // closed once it is retired and nothing is in flight
-	closed   chan struct{} // closed once no answer can arrive
+	write       func(ctx context.Context, data []byte) error
+	handlers    map[string]Handler
+	greeting    greeting
+	participant *participant  // nil unless the handlers take part in transactions
+	retired     chan struct{} // closed once new requests must go elsewhere
+	drained     chan struct{} // closed once it is retired and nothing is in flight
+	closed      chan struct{} // closed once no answer can arrive
 
 	mutex          sync.Mutex // guards the fields below, and closing the channels above
 	lastID         uint64
@@ -566,6 +590,11 @@ func (p *peer) unregister(id uint64) {
 func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longest time.Duration) error {
 	if ctx.Err() != nil {
 		return contextError(ctx)
+	}
+	if request["tx"] != nil { // An older member would run the call outside the transaction.
+		if err := p.require("transactions"); err != nil {
+			return err
+		}
 	}
 	p.update(func() {
 		if p.silentSince.IsZero() {
@@ -866,7 +895,7 @@ const exitGrace = 500 * time.Millisecond
 
 // Serve serves calls from "muster serve" until the node closes standard input. Up to --concurrency
 // handlers run at once. What they print goes to the node's log.
-func Serve(handlers map[string]Handler) error {
+func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	if info, err := os.Stdin.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {
 		fmt.Fprintln(os.Stderr, byHand)
 	}
@@ -878,8 +907,17 @@ func Serve(handlers map[string]Handler) error {
 		_, err := output.Write(line) // A File serializes whole writes.
 		return err
 	})
+	recovered, err := node.configure(options)
+	if err != nil {
+		return err
+	}
+	ready := Fields{"type": "ready", "ping": true, "capabilities": capabilities}.with(recovered)
+	if node.participant != nil {
+		ready["capabilities"] = transactionalCapabilities
+	}
 	defer func() {
 		node.abort()
+		node.participant.disconnect()
 		select {
 		case <-node.drained:
 		case <-time.After(exitGrace):
@@ -896,8 +934,7 @@ func Serve(handlers map[string]Handler) error {
 		}
 		if m.Type == "hello" {
 			_ = json.Unmarshal(m.raw, &node.greeting)
-			node.notify(Fields{"type": "ready", "services": offered(handlers, m.Services), "ping": true,
-				"capabilities": capabilities})
+			node.notify(ready.with(Fields{"services": offered(handlers, m.Services)}))
 		} else {
 			node.receive(m)
 		}
@@ -916,3 +953,365 @@ func offered(handlers map[string]Handler, wanted []string) []string {
 	}
 	return names
 }
+
+// A callTracker lets a transaction commit only if all calls that started have succeeded.
+type callTracker struct {
+	mutex   sync.Mutex
+	running int
+	failure string
+	closed  bool
+}
+
+var errTransactionEnded = &Error{Code: "TX_ABORTED", Message: "The transaction takes no more work"}
+
+func (t *callTracker) track(what string, call func() error) error {
+	t.mutex.Lock()
+	closed := t.closed
+	t.running++
+	t.mutex.Unlock()
+	var err error = errTransactionEnded
+	if !closed {
+		err = call()
+	}
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	t.running--
+	if err != nil && !neverStarted(err) && t.failure == "" {
+		t.failure = fmt.Sprintf("%q failed: %v", what, err)
+	}
+	return err
+}
+
+// close refuses further calls, and returns why the transaction must not commit, or "".
+func (t *callTracker) close() string {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	t.closed = true
+	if t.running > 0 {
+		return "a call is still running: wait for it"
+	}
+	return t.failure
+}
+
+func neverStarted(err error) bool {
+	switch Code(err) {
+	case "UNKNOWN_SERVICE", "UNKNOWN_MEMBER", "NOT_SUPPORTED", "OVERLOADED", "UNAVAILABLE", "CIRCUIT_OPEN":
+		return !InDoubt(err)
+	}
+	return false
+}
+
+const (
+	branchService   = "muster.branch"
+	branchDatabases = 8 // their number is one digit of a gid
+)
+
+var (
+	gidPattern      = regexp.MustCompile(`^[0-9a-z_-]{1,64}$`)
+	resourcePattern = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,63}$`)
+)
+
+// ParticipantHooks run two-phase commit for state that handlers stage under Branch(ctx). Commit and
+// Abort are repeated until they succeed, and must accept an unknown branch.
+type ParticipantHooks interface {
+	// Prepare makes the staged work survive a crash. An error aborts the transaction.
+	Prepare(branch string) error
+	Commit(branch string) error
+	Abort(branch string) error
+	// Recover lists the prepared branches.
+	Recover() ([]string, error)
+}
+
+// A ServeOption changes how Serve and Client.Serve offer services.
+type ServeOption func(*peer)
+
+// Transactional lets the handlers take part in distributed transactions. hooks is nil if they only
+// use Enlist.
+func Transactional(hooks ParticipantHooks) ServeOption {
+	return func(p *peer) { p.participant = &participant{hooks: hooks, branches: map[string]*branch{}} }
+}
+
+// Enlist returns the connection to a PostgreSQL, MySQL or MariaDB resource that belongs to the
+// handler's transaction. The handler must not begin, commit, roll back or close it.
+func Enlist(ctx context.Context, resource string, db *sql.DB) (conn *sql.Conn, err error) {
+	call, _ := ctx.Value(callKey{}).(servedCall)
+	if call.branch == nil {
+		return nil, &Error{Code: "BAD_REQUEST", Message: "Enlist needs a call in a transaction"}
+	}
+	call.branch.mutex.Lock()
+	defer call.branch.mutex.Unlock()
+	err = call.branch.calls.track(resource, func() error {
+		conn, err = call.peer.participant.enlist(ctx, call.branch, resource, db)
+		return err
+	})
+	return conn, err
+}
+
+// Branch identifies the handler's part in its transaction. It is "" outside of one.
+func Branch(ctx context.Context) string {
+	if call, _ := ctx.Value(callKey{}).(servedCall); call.branch != nil {
+		return call.branch.id
+	}
+	return ""
+}
+
+// WithoutTransaction returns a handler's context whose nested calls stay outside its transaction.
+func WithoutTransaction(ctx context.Context) context.Context {
+	call, ok := ctx.Value(callKey{}).(servedCall)
+	if !ok {
+		return ctx
+	}
+	call.branch = nil
+	return context.WithValue(ctx, callKey{}, call)
+}
+
+// A participant holds the branches of one connection to a node.
+type participant struct {
+	hooks    ParticipantHooks
+	dialects sync.Map   // by resource
+	mutex    sync.Mutex // guards branches, and their users, ending and voted
+	branches map[string]*branch
+}
+
+type branch struct {
+	id        string
+	calls     callTracker
+	users     int // handlers and requests of the node; the last to leave ends the branch
+	ending    string
+	voted     bool
+	mutex     sync.Mutex // guards databases
+	databases []*sqlBranch
+}
+
+type branchRequest struct{ Op, Branch string }
+
+// configure applies the options, and returns what they add to a ready or an offer.
+func (p *peer) configure(options []ServeOption) (Fields, error) {
+	for _, option := range options {
+		option(p)
+	}
+	if p.participant == nil || p.participant.hooks == nil {
+		return nil, nil
+	}
+	prepared, err := p.participant.hooks.Recover()
+	return Fields{"prepared": append([]string{}, prepared...)}, err
+}
+
+// enter must see calls in order of arrival, or an abort could overtake the call before it.
+func (p *participant) enter(m message) *branch {
+	request := branchRequest{Branch: m.Branch}
+	if m.Service == branchService {
+		request, _ = As[branchRequest](m.Body, nil)
+	}
+	if p == nil || request.Branch == "" {
+		return nil
+	}
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	b := p.branches[request.Branch]
+	if b == nil {
+		b = &branch{id: request.Branch}
+		if request.Op != "" {
+			b.calls.failure = "it has lost its work"
+		}
+		p.branches[b.id] = b
+	}
+	b.users++
+	if request.Op == "prepare" {
+		b.voted = true
+	} else if request.Op != "" {
+		b.ending = request.Op
+	}
+	return b
+}
+
+// serve runs a call or a request of the node that has entered b, which is nil outside a transaction.
+func (p *participant) serve(ctx context.Context, b *branch, m message, handler Handler) (reply any, err error) {
+	if b == nil {
+		return handler(ctx, m.Body)
+	}
+	defer func() {
+		if failure := p.leave(b); err == nil {
+			err = failure
+		}
+	}()
+	if m.Service != branchService {
+		// Cancelling closes the rows that the handler left open, which would block the connection.
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		return handler(ctx, m.Body)
+	}
+	if request, _ := As[branchRequest](m.Body, nil); request.Op == "prepare" {
+		return p.prepare(ctx, b)
+	}
+	return nil, nil
+}
+
+func (p *participant) enlist(ctx context.Context, b *branch, resource string, db *sql.DB) (*sql.Conn, error) {
+	for _, database := range b.databases {
+		if database.resource == resource {
+			return database.conn, nil
+		}
+	}
+	gid := fmt.Sprintf("%s_%d", b.id, len(b.databases))
+	switch {
+	case !gidPattern.MatchString(gid):
+		return nil, errors.New("muster: invalid branch id")
+	case !resourcePattern.MatchString(resource):
+		return nil, errors.New("muster: Enlist needs the name of a resource")
+	case len(b.databases) == branchDatabases:
+		return nil, fmt.Errorf("muster: a handler can enlist at most %d resources", branchDatabases)
+	}
+	statements, ok := p.dialects.Load(resource)
+	if !ok {
+		found, err := dialectOf(ctx, db)
+		if err != nil {
+			return nil, err
+		}
+		statements, _ = p.dialects.LoadOrStore(resource, found)
+	}
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn}
+	b.databases = append(b.databases, database)
+	return conn, database.run(ctx, "begin")
+}
+
+func (p *participant) prepare(ctx context.Context, b *branch) ([]Fields, error) {
+	if objection := b.calls.close(); objection != "" {
+		return nil, &Error{Code: "TX_ABORTED", Message: objection}
+	}
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	vote := []Fields{}
+	for _, database := range b.databases {
+		if err := database.run(ctx, "prepare"); err != nil {
+			return nil, err
+		}
+		vote = append(vote, Fields{"gid": database.gid, "resource": database.resource})
+	}
+	if p.hooks == nil {
+		return vote, nil
+	}
+	return append(vote, Fields{"gid": b.id, "resource": nil}), p.hooks.Prepare(b.id)
+}
+
+func (p *participant) leave(b *branch) error {
+	p.mutex.Lock()
+	if b.users--; b.users > 0 || b.ending == "" {
+		p.mutex.Unlock()
+		return nil
+	}
+	delete(p.branches, b.id)
+	p.mutex.Unlock()
+	b.calls.close()
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	for _, database := range b.databases {
+		database.end(b.ending)
+	}
+	switch {
+	case p.hooks != nil && b.ending == "commit":
+		return p.hooks.Commit(b.id)
+	case p.hooks != nil && b.ending == "abort":
+		return p.hooks.Abort(b.id)
+	}
+	return nil
+}
+
+// disconnect follows the last message: it aborts work that has not voted, and leaves the rest prepared.
+func (p *participant) disconnect() {
+	if p == nil {
+		return
+	}
+	p.mutex.Lock()
+	var open []*branch
+	for _, b := range p.branches {
+		if b.ending == "" {
+			b.users++
+			if b.ending = "abort"; b.voted {
+				b.ending = "release"
+			}
+			open = append(open, b)
+		}
+	}
+	p.mutex.Unlock()
+	for _, b := range open {
+		_ = p.leave(b)
+	}
+}
+
+// branchTimeout bounds the statements that end a branch. A node waits no longer for them.
+const branchTimeout = 10 * time.Second
+
+const markBranch = "insert into muster_branches (gid) values (GID)"
+
+// A dialect has the statements of each step: "rollback" comes before the vote, "abort" after it.
+type dialect map[string][]string
+
+var postgresDialect = dialect{
+	// COMMIT evaluates the cursor and fails, so a handler cannot commit its part alone.
+	"begin": {"begin; declare muster_branch cursor with hold for " +
+		"select current_setting('a handler must not commit'); " + markBranch},
+	"prepare":  {"close muster_branch; prepare transaction GID"},
+	"rollback": {"rollback"},
+	"commit":   {"commit prepared GID"},
+	"abort":    {"rollback prepared GID"},
+}
+
+var mysqlDialect = dialect{
+	"begin":    {"do get_lock(GID, 0)", "xa start GID", markBranch},
+	"prepare":  {"xa end GID", "xa prepare GID"},
+	"rollback": {"xa end GID", "xa rollback GID", "do release_lock(GID)"},
+	"commit":   {"xa commit GID", "do release_lock(GID)"},
+	"abort":    {"xa rollback GID", "do release_lock(GID)"},
+}
+
+// dialectOf asks the server, because tracing wrappers hide the driver's type.
+func dialectOf(ctx context.Context, db *sql.DB) (dialect, error) {
+	var version string
+	err := db.QueryRowContext(ctx, "select version()").Scan(&version)
+	if strings.HasPrefix(version, "PostgreSQL") {
+		return postgresDialect, err
+	}
+	return mysqlDialect, err
+}
+
+// A sqlBranch is one connection in a transaction. Any failure closes it.
+type sqlBranch struct {
+	gid, resource string
+	dialect       dialect
+	conn          *sql.Conn
+	prepared      bool
+}
+
+func (s *sqlBranch) run(ctx context.Context, step string) error {
+	for _, statement := range s.dialect[step] {
+		if _, err := s.conn.ExecContext(ctx, strings.ReplaceAll(statement, "GID", "'"+s.gid+"'")); err != nil {
+			s.discard()
+			return err
+		}
+	}
+	s.prepared = step == "prepare"
+	return nil
+}
+
+// end never fails: a node checks the database, and finishes what a closed connection left.
+func (s *sqlBranch) end(op string) {
+	if op == "release" {
+		s.discard()
+		return
+	}
+	if !s.prepared {
+		op = "rollback"
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), branchTimeout)
+	defer cancel()
+	_ = s.run(ctx, op)
+	_ = s.conn.Close()
+}
+
+// discard closes the connection instead of returning it to the pool.
+func (s *sqlBranch) discard() { _ = s.conn.Raw(func(any) error { return driver.ErrBadConn }) }

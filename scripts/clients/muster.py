@@ -10,8 +10,10 @@ Example:
 from __future__ import annotations
 from collections import deque
 from concurrent.futures import Future
+from contextlib import ExitStack, suppress
 from contextlib import asynccontextmanager
 from contextlib import closing
+from contextlib import closing, suppress
 from contextlib import contextmanager, suppress
 from contextlib import suppress
 from contextvars import ContextVar
@@ -22,9 +24,12 @@ from typing import Any, AsyncGenerator, Generator
 from typing import Any, AsyncIterator, Callable, Iterator
 from typing import Any, Awaitable, Callable
 from typing import Any, Callable
+from typing import Any, Callable, Coroutine, NamedTuple
 from typing import Any, Callable, Dict, TypeVar, overload
+from typing import Any, Callable, Iterable, Iterator, Protocol
 from typing import Any, Callable, Iterable, Literal, NamedTuple
 from typing import Any, Callable, Iterable, NamedTuple
+from typing import Any, Callable, Iterator
 from typing import Any, Callable, Mapping
 from typing import Any, Callable, Protocol
 from typing import Any, Dict
@@ -431,6 +436,263 @@ def _read_login(name: str) -> tuple[str, str]:
         raise ValueError(f'There is no login "{name}" in {path}: run `muster login`') from error
 
 
+_MARK = "insert into muster_branches (gid) values (GID)"
+# COMMIT evaluates this cursor and fails, so a handler cannot commit its part alone.
+_GUARD = (
+    "declare muster_branch cursor with hold for select current_setting('a handler must not commit')"
+)
+
+
+class SqlBranch:
+    """One connection in a transaction."""
+
+    def __init__(self, gid: str, connection: Any, release: Callable[[Any], object] | None) -> None:
+        if not re.fullmatch("[0-9a-z_-]{1,64}", gid):
+            raise ValueError("Invalid branch id")
+        self.gid, self.connection = gid, connection
+        self._release = release
+        self._is_prepared = False
+
+    def begin(self) -> None:
+        raise NotImplementedError
+
+    def prepare(self) -> None:
+        raise NotImplementedError
+
+    def _finish(self, verb: str) -> None:
+        raise NotImplementedError
+
+    def end(self, op: str) -> None:
+        """Never fails: a node checks the database, and finishes what a closed connection left."""
+        is_clean = False
+        if op != "release":
+            with suppress(Exception):
+                self._finish("commit" if op == "commit" and self._is_prepared else "rollback")
+                is_clean = True
+        if not is_clean or not self._release:
+            with suppress(Exception):
+                self.connection.close()
+        if self._release:
+            with suppress(Exception):
+                self._release(self.connection)
+
+    def _run(self, *statements: str) -> None:
+        with closing(self.connection.cursor()) as cursor:
+            for statement in statements:
+                cursor.execute(statement.replace("GID", f"'{self.gid}'"))
+
+
+class _PostgresBranch(SqlBranch):
+    def begin(self) -> None:
+        # The driver sends BEGIN, and would again after a handler's rollback.
+        self._autocommit = self.connection.autocommit
+        self.connection.autocommit = False
+        self._run(f"{_GUARD}; {_MARK}")
+
+    def prepare(self) -> None:
+        self._run("close muster_branch; prepare transaction GID")
+        self._is_prepared = True
+
+    def _finish(self, verb: str) -> None:
+        self.connection.rollback()  # After PREPARE, this only resets the driver's own state.
+        if self._is_prepared:
+            self.connection.autocommit = True
+            self._run(f"{verb} prepared GID")
+        self.connection.autocommit = self._autocommit
+
+
+class _MysqlBranch(SqlBranch):
+    def begin(self) -> None:
+        self._run("do get_lock(GID, 0)", "xa start GID", _MARK)
+
+    def prepare(self) -> None:
+        self._run("xa end GID", "xa prepare GID")
+        self._is_prepared = True
+
+    def _finish(self, verb: str) -> None:
+        if not self._is_prepared:
+            self._run("xa end GID")
+        self._run(f"xa {verb} GID", "do release_lock(GID)")
+
+
+def branch_class(connection: Any) -> type[SqlBranch]:
+    """Rejects pools and their proxies, whose `close` leaves the connection open."""
+    drivers = {base.__module__.partition(".")[0] for base in type(connection).__mro__}
+    if hasattr(connection, "commit") and not inspect.iscoroutinefunction(connection.commit):
+        if drivers & {"psycopg", "psycopg2"}:
+            return _PostgresBranch
+        if drivers & {"pymysql", "MySQLdb"}:
+            return _MysqlBranch
+    raise TypeError(
+        "enlist needs a blocking connection of psycopg, psycopg2, PyMySQL or mysqlclient, "
+        f"not {type(connection).__name__}"
+    )
+
+
+BRANCH_SERVICE = "muster.branch"
+BRANCH_DATABASES = 8  # Their number is one digit of a gid.
+
+# The codes of calls that never started.
+_REFUSALS = (
+    "UNKNOWN_SERVICE",
+    "UNKNOWN_MEMBER",
+    "NOT_SUPPORTED",
+    "OVERLOADED",
+    "UNAVAILABLE",
+    "CIRCUIT_OPEN",
+)
+
+
+class ParticipantHooks(Protocol):
+    """Two-phase commit for state that handlers stage under `call.branch`."""
+
+    def prepare(self, branch: str) -> object:
+        """Makes the staged work survive a crash. An exception aborts the transaction."""
+
+    def commit(self, branch: str) -> object:
+        """Applies it. Repeated until it succeeds, so it must accept an unknown branch."""
+
+    def abort(self, branch: str) -> object:
+        """Discards it. It must accept an unknown branch too."""
+
+    def recover(self) -> Iterable[str]:
+        """Lists the prepared branches."""
+
+
+class CallTracker:
+    """A transaction may commit only if all calls that started have succeeded."""
+
+    def __init__(self) -> None:
+        self.failure: str | None = None
+        self._running: list[str] = []
+
+    @property
+    def objection(self) -> str | None:
+        return "a call is still running: wait for it" if self._running else self.failure
+
+    @contextmanager
+    def track(self, what: str, harmless: Iterable[str] = _REFUSALS) -> Iterator[None]:
+        self._running.append(what)
+        try:
+            yield
+        except BaseException as error:
+            if not isinstance(error, ClusterError) or error.code not in harmless or error.in_doubt:
+                self.failure = self.failure or f'"{what}" failed: {error}'
+            raise
+        finally:
+            self._running.remove(what)
+
+
+class Branch:
+    """What a participant holds of one transaction."""
+
+    def __init__(self, id: str) -> None:
+        self.id = id
+        self.calls = CallTracker()
+        self.users = 0  # Handlers and requests of the node. The last to leave ends the branch.
+        self.ending: str | None = None
+        self.has_voted = False
+        self.must_close = False  # Its connections are not safe to reuse.
+        self._databases: dict[str, SqlBranch] = {}
+        self._mutex = threading.Lock()
+
+    def enlist(
+        self, resource: str, connect: Callable[[], Any], release: Callable[[Any], object] | None
+    ) -> Any:
+        with self._mutex, self.calls.track(resource, ()):
+            self._check_open(self.calls.failure)
+            if resource not in self._databases:
+                if not re.fullmatch(r"[A-Za-z0-9][\w.-]{0,63}", resource, re.ASCII):
+                    raise ValueError("enlist needs the name of a resource")
+                if len(self._databases) == BRANCH_DATABASES:
+                    raise ValueError(f"A handler can enlist at most {BRANCH_DATABASES} resources")
+                gid, connection = f"{self.id}_{len(self._databases)}", connect()
+                self._databases[resource] = branch_class(connection)(gid, connection, release)
+                try:
+                    self._databases[resource].begin()
+                except BaseException:
+                    self._databases.pop(resource).end("release")
+                    raise
+            return self._databases[resource].connection
+
+    def prepare(self) -> list[Message]:
+        with self._mutex:
+            self._check_open(self.calls.objection)
+            self.has_voted = True
+            for database in self._databases.values():
+                database.prepare()
+            return [{"gid": each.gid, "resource": name} for name, each in self._databases.items()]
+
+    def end(self, op: str) -> None:
+        with self._mutex:
+            for database in self._databases.values():
+                database.end("release" if self.must_close else op)
+
+    def _check_open(self, objection: str | None) -> None:
+        if self.ending or self.has_voted or objection:
+            raise ClusterError("TX_ABORTED", objection or "The transaction has ended here")
+
+
+class Participant:
+    """The branches of one connection to a node."""
+
+    def __init__(self, transactional: bool | ParticipantHooks) -> None:
+        self._hooks = None if isinstance(transactional, bool) else transactional
+        self._branches: dict[str, Branch] = {}
+        self._mutex = threading.Lock()
+        for name in ("prepare", "commit", "abort", "recover") if self._hooks else ():
+            hook = getattr(self._hooks, name, None)
+            if not callable(hook) or inspect.iscoroutinefunction(hook):
+                raise TypeError(f"transactional must be True, or have a blocking method {name}")
+
+    def recover(self) -> list[str]:
+        return [*self._hooks.recover()] if self._hooks else []
+
+    def enter(self, call: Message) -> Branch | None:
+        """Must see calls in order of arrival, or an abort could overtake the call before it."""
+        request = call["body"] if call["service"] == BRANCH_SERVICE else call
+        if not (id := request.get("branch")):
+            return None
+        with self._mutex:
+            if id not in self._branches:
+                self._branches[id] = Branch(id)
+                self._branches[id].has_voted = request is not call
+            self._branches[id].users += 1
+            return self._branches[id]
+
+    def control(self, branch: Branch, op: str) -> list[Message] | None:
+        """Serves a request of the node. `leave` carries out a decision."""
+        if op != "prepare":
+            branch.ending = op
+            return None
+        vote = branch.prepare()
+        if self._hooks:
+            self._hooks.prepare(branch.id)
+            vote.append({"gid": branch.id, "resource": None})
+        return vote
+
+    def leave(self, branch: Branch) -> None:
+        with self._mutex:
+            branch.users -= 1
+            if branch.users or not branch.ending:
+                return
+            del self._branches[branch.id]
+        branch.end(branch.ending)
+        if self._hooks and branch.ending != "release":
+            getattr(self._hooks, branch.ending)(branch.id)
+
+    def disconnect(self) -> None:
+        """The node is gone: aborts work that has not voted, and leaves the rest prepared."""
+        with self._mutex:
+            branches = [*self._branches.values()]
+            for branch in branches:
+                branch.users += 1
+                branch.ending = branch.ending or ("release" if branch.has_voted else "abort")
+        for branch in branches:
+            with suppress(Exception):
+                self.leave(branch)
+
+
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
 
@@ -733,7 +995,9 @@ class Call:
         self.deadline: float = time.monotonic() + message.get("timeoutMs", 5_000) / 1_000
         self.cancelled = Cancellation()  # Set when the caller stops waiting.
         self.is_stream: bool = message.get("stream", False)
+        self.branch: str | None = message.get("branch")  # Its part in a transaction.
         self._node = node
+        self._branch: Branch | None = node.participant.enter(message) if node.participant else None
         self._end = self._new_end() if self.is_stream else None
 
     @property
@@ -747,6 +1011,19 @@ class Call:
     def _new_end(self) -> StreamEnd:
         deadline = Deadline(None, self.cancelled)
         return StreamEnd(self._node._write, self.message["id"], deadline, is_caller=False)
+
+    def enlist(
+        self, resource: str, connect: Callable[[], T], release: Callable[[T], object] | None = None
+    ) -> T:
+        """Returns the database connection of this call's transaction. Do not commit or close it.
+
+        `connect` runs once for each transaction. Afterwards the connection is closed, or passed to
+        `release`, such as a pool's `putconn`. After a failure both happen.
+        """
+        if self._branch is None:
+            raise ClusterError("BAD_REQUEST", "enlist needs a call in a transaction")
+        connection: T = self._branch.enlist(resource, connect, release)
+        return connection
 
     def forward(self, service: str, body: Any = None) -> Forward:
         """Hands the call over to another service: `return call.forward(service, body)`."""
@@ -769,13 +1046,19 @@ class Call:
     def call(
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
     ) -> Any:
-        """Calls another service, with this call's deadline, cancellation and trace."""
+        """Calls another service, with this call's deadline, cancellation, trace and transaction."""
         options = self._nested(service, body, options)
         timeout = min(timeout, self.deadline - time.monotonic())
-        return self._node.ask(options, Deadline(timeout, self.cancelled, task_cancellation.get()))
+        deadline = Deadline(timeout, self.cancelled, task_cancellation.get())
+        if self._branch is None or not options["tx"]:
+            return self._node.ask(options, deadline)
+        with self._branch.calls.track(service):
+            return self._node.ask(options, deadline)
 
     def _nested(self, service: str, body: Any, options: Message) -> Message:
         options.update(type="call", service=service, body=body, parent=self.message["id"])
+        if self._branch:
+            options.setdefault("tx", self.message["tx"])
         if "traceparent" not in options:
             options.update({name: self.message[name] for name in _TRACE if name in self.message})
         return options
@@ -798,6 +1081,8 @@ class Peer:
         self.cluster: str | None = None
         self.greeting: Message = {}  # The node's welcome, or its hello to a worker.
         self.retired = Cancellation()  # Set once new requests must go elsewhere.
+        self.ended = threading.Event()  # Set once it is closed and its branches are given up.
+        self.participant: Participant | None = None
         self.serving: dict[int, Call] = {}
         self.on_members: Callable[[Message], None] | None = None  # For an answer without an id.
         self._handlers: Handlers = {}
@@ -827,6 +1112,8 @@ class Peer:
     def ask(self, message: Message, deadline: Deadline) -> Any:
         """Sends a request once and returns its answer."""
         deadline.check()
+        if message.get("tx"):  # An older member would run the call outside the transaction.
+            self.require("transactions")
         number, answer = next(self._ids), None
         timeout_ms = max(1, int(min(deadline.remaining, MAX_CALL_S) * 1_000))
         data = encode({**message, "id": number, "timeoutMs": timeout_ms})
@@ -914,7 +1201,9 @@ class Peer:
                 except (OSError, ValueError) as error:
                     self._abort(error)
                     return
-            if call:
+            if call and call._branch and call._branch.users > 1:
+                spawn(partial(self._serve, call))  # It shares a slot, so no thread is reserved.
+            elif call:
                 self._serve(call)
 
     def _dispatch(self, message: Message) -> Call | None:
@@ -949,11 +1238,14 @@ class Peer:
         lost = {"type": "error", "code": "UNREACHABLE", "message": f"Connection lost: {cause}"}
         for inbox in self._pending.copy().values():
             inbox.put({**lost, "retryable": True, "details": dict(UNKNOWN)})
+        if self.participant:
+            self.participant.disconnect()
+        self.ended.set()
 
     def _serve(self, call: Call) -> None:
         number = call.message["id"]
         try:
-            body = self._handlers[call.message["service"]](call.message.get("body"), call)
+            body = self._handle(call)
             if call.is_stream:  # A handler that was stopped must not look as if it had finished.
                 Deadline(None, call.cancelled).check()
             reply = {"type": "reply", "id": number, "body": body}
@@ -964,6 +1256,19 @@ class Peer:
             self._fail(number, error)
         del self.serving[number]
         self._close_if_drained()
+
+    def _handle(self, call: Call) -> Any:
+        service, body, branch = call.message["service"], call.message.get("body"), call._branch
+        if branch is None or self.participant is None:
+            return self._handlers[service](body, call)
+        try:
+            if service == BRANCH_SERVICE:
+                return self.participant.control(branch, call.message["body"]["op"])
+            return self._handlers[service](body, call)
+        finally:
+            # A cancelled async handler may still be using its connection.
+            branch.must_close |= call.cancelled.is_set()
+            self.participant.leave(branch)
 
     def _fail(self, number: int, error: BaseException) -> None:
         if not isinstance(error, ClusterError):
@@ -1176,7 +1481,8 @@ class Connector:
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             return connection
 
-        hello = {"type": "hello", "protocol": 1, "role": "client", "capabilities": CAPABILITIES}
+        hello: Message = {"type": "hello", "protocol": 1, "role": "client"}
+        hello["capabilities"] = [*CAPABILITIES, "transactions"]
         if address not in self._addresses:
             hello["cluster"] = self._cluster  # Another cluster may have the address by now.
         if self._credentials:
@@ -1229,6 +1535,7 @@ class Session:
         self.connector = connector
         self.closed = Cancellation()
         self.on_close: set[Callable[[Deadline], object]] = set()
+        self.ended_transactions: list[str] = []  # Each later begin acknowledges one.
         self._process = os.getpid()
         self._sequences: _Sequences | None = None
         self._numbering = threading.Lock()
@@ -2449,6 +2756,162 @@ class Schedule:
         return queue_request(self._session(), f"schedule-{op}", name=self.name, **fields)
 
 
+TX_TIMEOUT_S = 30.0  # The default, and the longest wait for a decision.
+TX_REASON_CHARACTERS = 500  # What the cluster keeps of the reason for an abort.
+
+
+class Committed(NamedTuple):
+    """A committed distributed transaction."""
+
+    id: str
+    value: Any  # What its function returned.
+    finished: bool  # Whether every database shows the commit already.
+    duplicate: bool  # It committed earlier, so its function did not run.
+
+
+class Transaction:
+    """An open transaction. Key and job operations are buffered, and applied with the decision."""
+
+    def __init__(self, session: Session, id: str, token: str, traceparent: str | None) -> None:
+        self.id = id
+        self.token = token  # The `tx` option of its calls. Whoever has it can add work.
+        self._session = session
+        self._defaults = without_none(type="call", tx=token, traceparent=traceparent)
+        self._calls = CallTracker()
+        self._effects: dict[str, list[Message]] = {}
+        self._is_open = True
+
+    def call(self, service: str, body: Any = None, timeout: float = 5, **options: Any) -> Any:
+        """Like `Client.call`. If a call starts and fails, the transaction cannot commit."""
+        deadline = self._session.deadline(timeout, options.pop("cancelled", None))
+        message = {**self._defaults, "service": service, "body": body, **options}
+        with (self._calls if message["tx"] else CallTracker()).track(service):
+            self._check_open()
+            return self._session.connector.ask(message, deadline)
+
+    def compare(self, condition: Compare) -> None:
+        """Commits only if this condition on a key holds at the decision."""
+        self._add("if", condition._asdict())
+
+    def put(self, key: str, value: Any) -> None:
+        """Writes a key."""
+        self._add("keys", Op.put(key, value))
+
+    def delete(self, key: str) -> None:
+        """Deletes a key."""
+        self._add("keys", Op.delete(key))
+
+    def enqueue(self, queue: str, body: Any, **options: Any) -> None:
+        """Enqueues a job. The options are the fields of `NewJob`."""
+        self._add("jobs", job_fields(NewJob(body, queue=queue, **options)))
+
+    def done(self, job: Job | AsyncJob, result: Any = None) -> None:
+        """Marks a job done, and commits only if this delivery still holds it."""
+        self._add("done", {"queue": job.queue, "token": job.token, "result": result})
+
+    def _add(self, kind: str, operation: Message) -> None:
+        self._check_open()
+        self._effects.setdefault(kind, []).append(json.loads(encode(operation)))
+
+    def _check_open(self) -> None:
+        if not self._is_open:
+            raise ClusterError("BAD_REQUEST", f"Transaction {self.id} has ended")
+
+    def _run(self, work: Callable[[Transaction], Any]) -> Any:
+        try:
+            value = work(self)
+        finally:
+            self._is_open = False
+        if inspect.isawaitable(value) or inspect.isgenerator(value):
+            raise TypeError("The function has not run: async ones need AsyncClient.transact")
+        if objection := self._calls.objection:
+            raise _tx_aborted(self.id, {"code": "CALL_FAILED", "message": objection})
+        return value
+
+
+class AsyncTransaction:
+    """A `Transaction` whose `call` is a coroutine."""
+
+    def __init__(self, tx: Transaction) -> None:
+        self._tx = tx
+        self.id, self.token = tx.id, tx.token
+        self.compare, self.put, self.delete = tx.compare, tx.put, tx.delete
+        self.enqueue, self.done = tx.enqueue, tx.done
+
+    def call(
+        self, service: str, body: Any = None, timeout: float = 5, **options: Any
+    ) -> Coroutine[Any, Any, Any]:
+        """See `Transaction.call`. A call that is never awaited aborts the transaction."""
+        tracked = ExitStack()
+        if options.get("tx", self.token):
+            tracked.enter_context(self._tx._calls.track(service))
+
+        async def run() -> Any:
+            with tracked:
+                return await in_thread(lambda: self._tx.call(service, body, timeout, **options))
+
+        return run()
+
+
+def run_transaction(
+    session: Session,
+    work: Callable[[Transaction], Any],
+    timeout: float,
+    idempotency_id: str | None,
+    traceparent: str | None,
+) -> Committed:
+    def ask(op: str, deadline: Deadline, **fields: Any) -> Message:
+        request = without_none(op=op, **fields)
+        return session.request(request, deadline, "muster.tx", traceparent=traceparent)
+
+    def abort(error: BaseException) -> Message:
+        """Changes no decision, so its reply also tells what became of a failed commit request."""
+        reason = (str(error) or type(error).__name__)[:TX_REASON_CHARACTERS]
+        try:
+            return ask("abort", Deadline(STATE_TIMEOUT_S), id=id, reason=reason)
+        except ClusterError:
+            return {"outcome": "unknown"}
+
+    acknowledged = []
+    with suppress(IndexError):
+        acknowledged.append(session.ended_transactions.pop())
+    begun = ask(
+        "begin",
+        session.deadline(STATE_TIMEOUT_S),
+        timeoutMs=milliseconds(timeout),
+        idempotencyId=idempotency_id,
+        acknowledged=acknowledged,
+    )
+    id = begun["id"]
+    if begun["tx"] is None:
+        return Committed(id, None, begun["finished"], True)
+    tx = Transaction(session, id, begun["tx"], traceparent)
+    try:
+        value = tx._run(work)
+    except BaseException as error:
+        abort(error)  # Should this fail too, the timeout aborts it.
+        session.ended_transactions.append(id)
+        raise
+    try:
+        reply = ask("commit", session.deadline(TX_TIMEOUT_S), id=id, effects=tx._effects)
+    except Exception as error:
+        reply = abort(error)
+    if reply["outcome"] == "unknown":
+        message = f"Transaction {id} may or may not have committed: see muster tx show {id}"
+        raise ClusterError("TX_UNKNOWN", message, details={**UNKNOWN, "transaction": id})
+    session.ended_transactions.append(id)
+    if reply["outcome"] == "aborted":
+        raise _tx_aborted(id, reply["reason"])
+    return Committed(id, value, reply["finished"], False)
+
+
+def _tx_aborted(id: str, reason: Message) -> ClusterError:
+    message = f"Transaction {id} was aborted: {reason['message']}"
+    return ClusterError(
+        "TX_ABORTED", message, details={"transaction": id, "reason": reason["code"]}
+    )
+
+
 class Collector:
     """Gathers the chunks for a caller that made a plain call."""
 
@@ -2547,10 +3010,11 @@ def blocking_handlers(handlers: Handlers, runner: CoroutineRunner) -> Handlers:
     return dict.fromkeys(handlers, handle)
 
 
-def serve(handlers: Handlers) -> None:
+def serve(handlers: Handlers, *, transactional: bool | ParticipantHooks = False) -> None:
     """Serves calls from `muster serve` until the node closes standard input.
 
     Up to `--concurrency` handlers run at once. What they print goes to the node's log.
+    `transactional` lets them take part in distributed transactions.
     """
     if os.isatty(0):
         print(BY_HAND, file=sys.stderr)
@@ -2561,10 +3025,16 @@ def serve(handlers: Handlers) -> None:
         return
     # If no name matches, the node rejects ours and reports both lists.
     services = [name for name in hello["services"] if name in handlers] or list(handlers)
-    node.send({"type": "ready", "services": services, "ping": True, "capabilities": CAPABILITIES})
+    ready = {"type": "ready", "services": services, "ping": True, "capabilities": CAPABILITIES}
+    if transactional:
+        node.participant = Participant(transactional)
+        ready["capabilities"] = [*CAPABILITIES, "transactions"]
+        ready["prepared"] = node.participant.recover()
+    node.send(ready)
     node.start(blocking_handlers(handlers, CoroutineRunner()), hello["concurrency"])
     node.retired.wait()
     exit_at = time.monotonic() + EXIT_GRACE_S
+    node.ended.wait(EXIT_GRACE_S)
     while node.serving and time.monotonic() < exit_at:
         time.sleep(0.01)
 
@@ -2672,6 +3142,20 @@ class Client:
         """Describes all schedules, without their bodies."""
         return list(queue_request(self._session(), "schedule-list")["schedules"])
 
+    def transact(
+        self,
+        work: Callable[[Transaction], Any],
+        *,
+        timeout: float = TX_TIMEOUT_S,
+        idempotency_id: str | None = None,
+        traceparent: str | None = None,
+    ) -> Committed:
+        """Runs `work` in a distributed transaction, which commits if it returns.
+
+        Raises the error of `work`, TX_ABORTED, or TX_UNKNOWN if it may have committed.
+        """
+        return run_transaction(self._session(), work, timeout, idempotency_id, traceparent)
+
     def members(self, **after: str) -> list[Message]:
         """Returns the members of the cluster."""
         page = self.ask({"type": "members", **after})
@@ -2693,7 +3177,12 @@ class Client:
             peer.channel.close()
 
     def serve(
-        self, handlers: Handlers, concurrency: int = 1, cancelled: Cancellation | None = None
+        self,
+        handlers: Handlers,
+        concurrency: int = 1,
+        cancelled: Cancellation | None = None,
+        *,
+        transactional: bool | ParticipantHooks = False,
     ) -> None:
         """Offers services from this process, through another member if the first is lost.
 
@@ -2706,6 +3195,9 @@ class Client:
         peer = None
         try:
             while not deadline.cancelled:
+                participant = Participant(transactional) if transactional else None
+                if participant:
+                    offer.update(transactional=True, prepared=participant.recover())
                 try:
                     peer = session.connector.dial(deadline, offer)
                 except ClusterError:
@@ -2713,6 +3205,7 @@ class Client:
                         raise
                     deadline.sleep(REOFFER_S)
                 else:
+                    peer.participant = participant
                     session.connector.start(peer, handlers, concurrency)
                     deadline.narrow(math.inf, peer.retired).sleep(math.inf)
         finally:
@@ -2945,12 +3438,31 @@ class AsyncClient:
         """See `Client.schedule`."""
         return AsyncSchedule(self._client.schedule(name), self._adapt)
 
-    async def serve(self, handlers: Handlers, concurrency: int = 1) -> None:
+    async def transact(
+        self, work: Callable[[AsyncTransaction], Coroutine[Any, Any, Any]], **options: Any
+    ) -> Committed:
+        """See `Client.transact`. If the task is cancelled after `work`, it may have committed."""
+        import asyncio
+
+        runner = CoroutineRunner(asyncio.get_running_loop())
+
+        def run(tx: Transaction) -> Any:
+            return runner.run(work(AsyncTransaction(tx)), task_cancellation.get() or Cancellation())
+
+        return await in_thread(lambda: self._client.transact(run, **options))
+
+    async def serve(
+        self,
+        handlers: Handlers,
+        concurrency: int = 1,
+        *,
+        transactional: bool | ParticipantHooks = False,
+    ) -> None:
         """Offers services until the task is cancelled. Async handlers run on this event loop."""
         import asyncio
 
         bound = blocking_handlers(handlers, CoroutineRunner(asyncio.get_running_loop()))
-        await in_thread(lambda: self._client.serve(bound, concurrency))
+        await in_thread(lambda: self._client.serve(bound, concurrency, transactional=transactional))
 
 
 __version__ = "0.2.0"
@@ -2963,6 +3475,7 @@ __all__ = [
     "AsyncLease",
     "AsyncLock",
     "AsyncStream",
+    "AsyncTransaction",
     "AsyncWatch",
     "AsyncJob",
     "AsyncQueue",
@@ -2977,13 +3490,16 @@ __all__ = [
     "Change",
     "Client",
     "ClusterError",
+    "Committed",
     "Compare",
     "Entry",
     "Lease",
     "Lock",
     "Op",
+    "ParticipantHooks",
     "Services",
     "Stream",
+    "Transaction",
     "TransactionResult",
     "Watch",
     "serve",

@@ -309,7 +309,7 @@ func openConnection(
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	c := &connection{frames: make(chan outgoingFrame)}
-	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "capabilities": capabilities}
+	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "capabilities": transactionalCapabilities}
 	if to.cluster != "" {
 		hello["cluster"] = to.cluster
 	}
@@ -416,6 +416,7 @@ func (c *connection) start(onMembers func(message)) {
 }
 
 func (c *connection) readLoop(onMembers func(message)) {
+	defer c.participant.disconnect()
 	defer c.close()
 	for {
 		m, err := c.read()
@@ -1409,9 +1410,11 @@ const reofferPause = time.Second
 
 // Serve offers services from this process, through another member if the first is lost. When ctx
 // ends it withdraws them, finishes the calls in flight and returns nil.
-func (c *Client) Serve(ctx context.Context, handlers map[string]Handler, concurrency int) error {
+func (c *Client) Serve(
+	ctx context.Context, handlers map[string]Handler, concurrency int, options ...ServeOption,
+) error {
 	for hasOffered := false; ctx.Err() == nil; {
-		member, err := c.offer(ctx, handlers, concurrency)
+		member, err := c.offer(ctx, handlers, concurrency, options)
 		if err != nil {
 			if !hasOffered && ctx.Err() == nil {
 				return err
@@ -1431,17 +1434,25 @@ func (c *Client) Serve(ctx context.Context, handlers map[string]Handler, concurr
 }
 
 func (c *Client) offer(
-	ctx context.Context, handlers map[string]Handler, concurrency int,
+	ctx context.Context, handlers map[string]Handler, concurrency int, options []ServeOption,
 ) (*connection, error) {
 	s := c.session()
 	member, err := s.dial(ctx, handlers)
 	if err != nil {
 		return nil, err
 	}
+	recovered, err := member.configure(options)
+	if err != nil {
+		member.close()
+		return nil, err
+	}
 	member.start(s.book.discover)
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	offer := Fields{"type": "offer", "services": serviceNames(handlers), "concurrency": concurrency}
+	if member.participant != nil {
+		offer = offer.with(recovered, Fields{"transactional": true})
+	}
 	if _, err := member.ask(ctx, offer); err != nil {
 		member.close()
 		return nil, err
@@ -1879,11 +1890,12 @@ const (
 // the replicated state, and numbers writes so that each applies exactly once.
 type session struct {
 	connector
-	closing   chan struct{}
-	leases    sync.Map // the keys are the *Lease values that are held
-	consumers sync.Map // the keys are the *consumer values that are open
-	numbering gate     // guards sequences
-	sequences *sequences
+	closing           chan struct{}
+	leases            sync.Map // the keys are the *Lease values that are held
+	consumers         sync.Map // the keys are the *consumer values that are open
+	endedTransactions sync.Map // the keys are ids, of which each later begin acknowledges one
+	numbering         gate     // guards sequences
+	sequences         *sequences
 }
 
 // A stateRequest is safe to repeat.
@@ -2046,6 +2058,156 @@ func refusalIn(reply json.RawMessage) error {
 func isForgotten(err error) bool {
 	code := Code(err)
 	return (code == "SESSION_EXPIRED" || code == "STALE_SEQUENCE") && !InDoubt(err)
+}
+
+const (
+	decisionTimeout    = 30 * time.Second // for the reply to a commit
+	txReasonCharacters = 500              // what the cluster keeps of the reason for an abort
+)
+
+// TxOptions say how a distributed transaction runs. All fields are optional.
+type TxOptions struct {
+	Timeout       time.Duration // it aborts unless it is decided by then; 30 s by default
+	IdempotencyID string        // of one owner's transactions with this id, one commits in 10 minutes
+}
+
+// Committed describes a committed distributed transaction.
+type Committed struct {
+	ID        string
+	Finished  bool // every database shows the commit already
+	Duplicate bool // it committed earlier, so its function did not run
+}
+
+// A Tx is an open distributed transaction. Key and job operations are buffered, and applied with
+// the decision; one that cannot be encoded aborts the transaction. Goroutines may share it.
+type Tx struct {
+	ID    string
+	Token string // the "tx" option of its calls: whoever has it can add work
+
+	client      *Client
+	traceparent string
+	calls       callTracker
+	mutex       sync.Mutex // guards effects
+	effects     map[string][]json.RawMessage
+}
+
+type txReply struct {
+	ID, Tx, Outcome string
+	Finished        bool
+	Reason          Error
+}
+
+// Transact runs work in a distributed transaction, which commits if work returns nil. The error is
+// that of work, TX_ABORTED or TX_UNKNOWN. After any error but TX_UNKNOWN, nothing was committed.
+func (c *Client) Transact(ctx context.Context, options TxOptions, work func(*Tx) error) (Committed, error) {
+	call, _ := ctx.Value(callKey{}).(servedCall)
+	tx := &Tx{client: c, traceparent: call.traceparent, effects: map[string][]json.RawMessage{}}
+	s := c.session()
+	begin := withoutZero(Fields{"op": "begin", "timeoutMs": options.Timeout, "idempotencyId": options.IdempotencyID})
+	s.endedTransactions.Range(func(id, _ any) bool {
+		_, isOurs := s.endedTransactions.LoadAndDelete(id)
+		begin["acknowledged"] = []any{id}
+		return !isOurs
+	})
+	reply, err := tx.ask(ctx, s, stateTimeout, inMilliseconds(begin))
+	if err != nil || reply.Tx == "" {
+		return Committed{reply.ID, reply.Finished, err == nil}, err
+	}
+	tx.ID, tx.Token = reply.ID, reply.Tx
+	if err := tx.run(s, work); err != nil {
+		return Committed{}, err
+	}
+	reply, err = tx.ask(ctx, s, decisionTimeout, Fields{"op": "commit", "id": tx.ID, "effects": tx.effects})
+	if err != nil {
+		reply, err = tx.abort(s, err)
+	}
+	if err != nil || reply.Outcome == "unknown" {
+		return Committed{}, &Error{Code: "TX_UNKNOWN", cause: err,
+			Message: "Transaction " + tx.ID + " may or may not have committed: see muster tx show " + tx.ID,
+			Details: map[string]any{"outcome": "unknown", "transaction": tx.ID}}
+	}
+	s.endedTransactions.Store(tx.ID, nil)
+	if reply.Outcome != "committed" {
+		return Committed{}, tx.aborted(reply.Reason.Code, reply.Reason.Message)
+	}
+	return Committed{ID: tx.ID, Finished: reply.Finished}, nil
+}
+
+// Call is like Client.Call. If a call starts and fails, the transaction cannot commit.
+func (tx *Tx) Call(
+	ctx context.Context, service string, body any, options ...Fields,
+) (reply json.RawMessage, err error) {
+	defaults := Fields(withoutZero(Fields{"tx": tx.Token, "traceparent": tx.traceparent}))
+	err = tx.calls.track(service, func() error {
+		reply, err = tx.client.Call(ctx, service, body, defaults.with(options...))
+		return err
+	})
+	return reply, err
+}
+
+// If commits only if the condition on a key holds at the decision.
+func (tx *Tx) If(condition Condition) { tx.add("if", Fields(condition)) }
+
+// Put writes a key.
+func (tx *Tx) Put(key string, value any) { tx.add("keys", Fields(OpPut(key, value))) }
+
+// Delete deletes a key.
+func (tx *Tx) Delete(key string) { tx.add("keys", Fields(OpDelete(key))) }
+
+// Enqueue enqueues a job.
+func (tx *Tx) Enqueue(queue string, job NewJob) {
+	job.Queue = queue
+	tx.add("jobs", jobFields([]NewJob{job}, nil)[0])
+}
+
+// Done marks a job done, and commits only if this delivery still holds it.
+func (tx *Tx) Done(job *Job, result any) {
+	tx.add("done", Fields{"queue": job.Queue, "token": job.Token, "result": result})
+}
+
+func (tx *Tx) add(kind string, operation Fields) {
+	err := tx.calls.track(kind, func() error {
+		data, err := encode(operation)
+		tx.mutex.Lock()
+		defer tx.mutex.Unlock()
+		tx.effects[kind] = append(tx.effects[kind], data)
+		return err
+	})
+	if errors.Is(err, errTransactionEnded) {
+		panic("muster: a Tx was used after its function returned")
+	}
+}
+
+// run aborts the transaction unless work leaves it fit to commit.
+func (tx *Tx) run(s *session, work func(*Tx) error) (err error) {
+	err = errors.New("its function panicked")
+	defer func() {
+		if objection := tx.calls.close(); err == nil && objection != "" {
+			err = tx.aborted("CALL_FAILED", objection)
+		}
+		if err != nil {
+			_, _ = tx.abort(s, err) // Should this fail too, the timeout aborts it.
+			s.endedTransactions.Store(tx.ID, nil)
+		}
+	}()
+	return work(tx)
+}
+
+// abort changes no decision, so its reply also tells what became of a failed commit request.
+func (tx *Tx) abort(s *session, cause error) (txReply, error) {
+	reason := fmt.Sprintf("%.*s", txReasonCharacters, cause)
+	return tx.ask(context.Background(), s, stateTimeout, Fields{"op": "abort", "id": tx.ID, "reason": reason})
+}
+
+func (tx *Tx) ask(ctx context.Context, s *session, timeout time.Duration, body Fields) (txReply, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return As[txReply](s.request(ctx, stateRequest{service: "muster.tx", body: body, traceparent: tx.traceparent}))
+}
+
+func (tx *Tx) aborted(code, message string) error {
+	return &Error{Code: "TX_ABORTED", Message: "Transaction " + tx.ID + " was aborted: " + message,
+		Details: map[string]any{"transaction": tx.ID, "reason": code}}
 }
 
 // pollWait bounds how long a hung member can delay a watch.

@@ -95,6 +95,9 @@ export function testWith(
 const PROBES: Readonly<Record<string, string>> = {
   cJSON: "pkg-config --exists libcjson",
   "python3-wheel": "/usr/bin/python3 -c 'import pip, wheel'",
+  postgresql: "command -v initdb || ls /usr/lib/postgresql/*/bin/initdb",
+  "SQL drivers": "dpkg -s libmariadb-dev libpq-dev golang-github-go-sql-driver-mysql-dev " +
+    "golang-github-lib-pq-dev python3-mysqldb python3-psycopg-pool python3-psycopg2 python3-pymysql",
 };
 
 function isInstalled(name: string): boolean {

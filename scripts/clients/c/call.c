@@ -55,7 +55,7 @@ static muster_error *send_answer(muster_call *call, cJSON *body) {
 }
 
 void muster_answer(muster_call *call) {
-    cJSON *body = run_handler(call);
+    cJSON *body = call->branch ? muster_run_in_branch(call, run_handler) : run_handler(call);
     fflush(stdout);
     if (!body && !call->error) {
         muster_fail(call, "HANDLER_FAILED", "The handler returned NULL without muster_fail");

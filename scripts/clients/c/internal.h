@@ -21,16 +21,22 @@ typedef struct muster_request {
     bool is_lossy; /* see muster_decode */
 } muster_request;
 
+/* What the worker holds of one transaction. */
+typedef struct muster_branch muster_branch;
+
 typedef struct muster_worker {
     const muster_service *services;
     size_t service_count;
     FILE *input, *output;
     const cJSON *hello;
+    bool is_transactional;
+    const muster_hooks *hooks;
 
-    pthread_mutex_t mutex; /* guards the fields below and the items of both lists */
+    pthread_mutex_t mutex; /* guards the fields below and the items of the lists */
     pthread_cond_t call_arrived, call_finished;
     muster_call *calls; /* waiting and running, oldest first */
     muster_request *requests;
+    muster_branch *branches;
     double last_request_id;
     bool is_stopping;
 } muster_worker;
@@ -40,6 +46,7 @@ struct muster_call {
     muster_worker *worker;
     double id;
     cJSON *message;
+    muster_branch *branch; /* or NULL */
     muster_error *error;
     pthread_cond_t changed; /* it was cancelled, got credit, or had a request answered */
     double sent, consumed;  /* bytes of chunks */
@@ -72,6 +79,16 @@ double muster_number_at(const cJSON *object, const char *name);
 
 /* Runs the handler and sends its answer. */
 void muster_answer(muster_call *call);
+
+/* participant.c */
+
+/* Sets the call's branch, with the mutex held. It must see calls in order of arrival, or an abort
+ * could overtake the call before it. */
+void muster_enter_branch(muster_call *call);
+/* Runs a handler, or a request of the node, and leaves the branch. */
+cJSON *muster_run_in_branch(muster_call *call, cJSON *(*run_handler)(muster_call *));
+/* After the last call: aborts work that has not voted, and leaves the rest prepared. */
+void muster_end_branches(muster_worker *worker);
 
 /* stream.c */
 

@@ -61,8 +61,8 @@ static muster_error *failure_of(const muster_request *request) {
     return request->is_lossy ? muster_lossy_error("BAD_MESSAGE") : NULL;
 }
 
-cJSON *muster_invoke(muster_call *call, const char *service, const cJSON *body, int timeout_ms,
-                     muster_error **error) {
+static cJSON *invoke(muster_call *call, const char *service, const cJSON *body, int timeout_ms,
+                     bool is_outside, muster_error **error) {
     muster_request request = {.parent = call};
     muster_error *failure;
     if (!service) {
@@ -70,7 +70,9 @@ cJSON *muster_invoke(muster_call *call, const char *service, const cJSON *body, 
     } else if (muster_cancelled(call)) {
         failure = muster_error_new("CANCELLED", "The call was cancelled");
     } else {
-        failure = exchange(&request, call_message(call, service, body, timeout_ms));
+        cJSON *message = call_message(call, service, body, timeout_ms);
+        if (is_outside) muster_put(message, "tx", cJSON_CreateNull());
+        failure = exchange(&request, message);
         if (!failure) failure = failure_of(&request);
     }
     cJSON *reply = failure ? NULL : cJSON_DetachItemFromObject(request.answer, "body");
@@ -81,4 +83,14 @@ cJSON *muster_invoke(muster_call *call, const char *service, const cJSON *body, 
         muster_error_free(failure);
     }
     return reply;
+}
+
+cJSON *muster_invoke(muster_call *call, const char *service, const cJSON *body, int timeout_ms,
+                     muster_error **error) {
+    return invoke(call, service, body, timeout_ms, false, error);
+}
+
+cJSON *muster_invoke_outside(muster_call *call, const char *service, const cJSON *body,
+                             int timeout_ms, muster_error **error) {
+    return invoke(call, service, body, timeout_ms, true, error);
 }

@@ -43,8 +43,8 @@ typedef struct muster_service {
  * then returns an exit code. If a handler still runs 500 ms later, it ends the process instead. */
 int muster_serve(const muster_service *services, size_t count);
 
-/* Calls another service with the deadline, cancellation and trace of `call`. A positive
- * `timeout_ms` shortens the deadline. Borrows `body`; NULL is sent as null.
+/* Calls another service with the deadline, cancellation, trace and transaction of `call`.
+ * A positive `timeout_ms` shortens the deadline. Borrows `body`; NULL is sent as null.
  * Returns the reply, or NULL with `*error` set unless `error` is NULL. The caller frees either. */
 cJSON *muster_invoke(muster_call *call, const char *service, const cJSON *body, int timeout_ms,
                      muster_error **error);
@@ -84,6 +84,51 @@ const cJSON *muster_message(const muster_call *call);
 
 /* Makes a number that fails to send, instead of being rounded, if a double cannot carry it. */
 cJSON *muster_integer(int64_t value);
+
+/* Distributed transactions */
+
+typedef enum muster_dialect { MUSTER_POSTGRES, MUSTER_MYSQL /* and MariaDB */ } muster_dialect;
+
+/* A database, through the program's own driver. A connection moves between threads, but only one
+ * uses it at a time. */
+typedef struct muster_resource {
+    const char *name; /* as in --resources */
+    muster_dialect dialect;
+    /* Returns a connection that nothing else uses, or NULL. */
+    void *(*connect)(void *data);
+    /* Returns NULL, or an error message that is valid until the connection's next use. */
+    const char *(*execute)(void *connection, const char *sql);
+    /* Closes the connection. Unless `must_close`, it may keep it for reuse instead. */
+    void (*release)(void *connection, bool must_close, void *data);
+    void *data;
+} muster_resource;
+
+/* Two-phase commit for state that handlers stage under muster_branch_id. Each function returns NULL
+ * or a new error. `commit` and `abort` are repeated until they succeed, and must accept an unknown
+ * branch. */
+typedef struct muster_hooks {
+    muster_error *(*prepare)(const char *branch, void *data); /* must survive a crash */
+    muster_error *(*commit)(const char *branch, void *data);
+    muster_error *(*abort)(const char *branch, void *data);
+    const cJSON *prepared; /* an array of the branches that an earlier process left, or NULL */
+    void *data;
+} muster_hooks;
+
+/* Like muster_serve, for handlers that take part in transactions. `hooks` may be NULL. */
+int muster_serve_transactional(const muster_service *services, size_t count,
+                               const muster_hooks *hooks);
+
+/* Returns the connection of the call's transaction: do not commit, roll back or release it. If it
+ * returns NULL, the call has failed: return NULL. Call it from the handler's thread. `resource`
+ * must outlive the transaction. */
+void *muster_enlist(muster_call *call, const muster_resource *resource);
+
+/* Identifies the worker's part in the call's transaction. NULL outside of one. */
+const char *muster_branch_id(const muster_call *call);
+
+/* Like muster_invoke, but outside the transaction of `call`. */
+cJSON *muster_invoke_outside(muster_call *call, const char *service, const cJSON *body,
+                             int timeout_ms, muster_error **error);
 
 #ifdef __cplusplus
 }

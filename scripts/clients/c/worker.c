@@ -73,6 +73,13 @@ static void send_ready(muster_worker *worker, const cJSON *hello) {
     muster_put(ready, "services", names);
     muster_put(ready, "ping", cJSON_CreateTrue());
     muster_put(ready, "capabilities", cJSON_Parse("[\"streams\",\"forward\"]"));
+    if (worker->is_transactional) {
+        cJSON_AddItemToArray(cJSON_GetObjectItem(ready, "capabilities"),
+                             muster_allocated(cJSON_CreateString("transactions")));
+    }
+    if (worker->hooks && worker->hooks->prepared) {
+        muster_put(ready, "prepared", cJSON_Duplicate(worker->hooks->prepared, true));
+    }
     muster_error_free(muster_send(worker, ready));
 }
 
@@ -81,6 +88,7 @@ static void add_call(muster_worker *worker, cJSON *message, bool is_lossy) {
     *call = (muster_call){.worker = worker, .message = message, .is_lossy = is_lossy};
     call->id = muster_number_at(message, "id");
     muster_condition_init(&call->changed);
+    if (worker->is_transactional) muster_enter_branch(call);
     muster_call **link = &worker->calls;
     while (*link) link = &(*link)->next;
     *link = call;
@@ -200,19 +208,19 @@ static void run_pool(muster_worker *worker, const cJSON *hello) {
     }
     stop_calls(worker);
     for (size_t i = 0; i < started; i++) pthread_join(threads[i], NULL);
+    muster_end_branches(worker);
     pthread_cond_destroy(&worker->call_finished);
     pthread_cond_destroy(&worker->call_arrived);
     pthread_mutex_destroy(&worker->mutex);
     free(threads);
 }
 
-int muster_serve(const muster_service *services, size_t count) {
+static int serve(muster_worker worker) {
     if (isatty(STDIN_FILENO)) {
         fputs("This program waits for calls, as lines of JSON: "
               "run it with muster serve NAME -- CMD\n",
               stderr);
     }
-    muster_worker worker = {.services = services, .service_count = count};
     int status = EXIT_FAILURE;
     if (take_stdio(&worker)) {
         bool is_lossy;
@@ -227,4 +235,14 @@ int muster_serve(const muster_service *services, size_t count) {
     if (worker.input) fclose(worker.input);
     if (worker.output) fclose(worker.output);
     return status;
+}
+
+int muster_serve(const muster_service *services, size_t count) {
+    return serve((muster_worker){.services = services, .service_count = count});
+}
+
+int muster_serve_transactional(const muster_service *services, size_t count,
+                               const muster_hooks *hooks) {
+    return serve((muster_worker){
+        .services = services, .service_count = count, .is_transactional = true, .hooks = hooks});
 }

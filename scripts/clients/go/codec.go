@@ -41,6 +41,7 @@ type message struct {
 	TimeoutMs   int64
 	Traceparent string
 	Tracestate  string
+	Tx, Branch  string
 	Stream      bool
 	Bytes       int64
 	Error

@@ -37,7 +37,7 @@ func openConnection(
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	c := &connection{frames: make(chan outgoingFrame)}
-	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "capabilities": capabilities}
+	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "capabilities": transactionalCapabilities}
 	if to.cluster != "" {
 		hello["cluster"] = to.cluster
 	}
@@ -144,6 +144,7 @@ func (c *connection) start(onMembers func(message)) {
 }
 
 func (c *connection) readLoop(onMembers func(message)) {
+	defer c.participant.disconnect()
 	defer c.close()
 	for {
 		m, err := c.read()

@@ -43,16 +43,26 @@ type servedCall struct {
 	traceparent string
 	tracestate  string
 	stream      *streamEnd // nil for a plain call
+	tx          string
+	branch      *branch // nil outside a transaction
 }
 
-// Call calls another service from a handler, with the deadline, cancellation and trace of the call
-// that ctx belongs to.
+// Call calls another service from a handler, with the deadline, cancellation, trace and transaction
+// of the call that ctx belongs to.
 func Call(ctx context.Context, service string, body any) (json.RawMessage, error) {
 	call, ok := ctx.Value(callKey{}).(servedCall)
 	if !ok {
 		return nil, errors.New("muster: Call needs the context of a handler")
 	}
-	m, err := call.peer.ask(ctx, call.nested(service, body))
+	calls := new(callTracker)
+	if call.branch != nil {
+		calls = &call.branch.calls
+	}
+	var m message
+	err := calls.track(service, func() (err error) {
+		m, err = call.peer.ask(ctx, call.nested(service, body))
+		return err
+	})
 	return m.Body, err
 }
 
@@ -63,6 +73,11 @@ func (call servedCall) nested(service string, body any) Fields {
 	}
 	if call.tracestate != "" {
 		request["tracestate"] = call.tracestate
+	}
+	if call.branch != nil {
+		request["tx"] = call.tx
+	} else if call.tx != "" {
+		request["tx"] = nil
 	}
 	return request
 }
@@ -84,7 +99,8 @@ func (p *peer) serve(m message) {
 	if m.Stream {
 		stream = newStreamEnd(p, m.ID, false)
 	}
-	ctx := context.WithValue(context.Background(), callKey{}, servedCall{p, m.ID, m.Traceparent, m.Tracestate, stream})
+	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, stream, m.Tx, p.participant.enter(m)}
+	ctx := context.WithValue(context.Background(), callKey{}, call)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	p.update(func() { p.serving[m.ID], p.served[m.ID] = cancel, stream })
 	go func() {
@@ -93,7 +109,7 @@ func (p *peer) serve(m message) {
 			delete(p.served, m.ID)
 		})
 		defer cancel()
-		if failure := p.reply(ctx, m); failure != nil {
+		if failure := p.reply(ctx, m, call.branch); failure != nil {
 			if err := p.fail(m.ID, failure); err != nil {
 				_ = p.fail(m.ID, handlerError(err)) // The error itself could not be encoded.
 			}
@@ -102,14 +118,14 @@ func (p *peer) serve(m message) {
 }
 
 // reply runs the handler and sends its reply. A panic fails only this call.
-func (p *peer) reply(ctx context.Context, m message) (failure *Error) {
+func (p *peer) reply(ctx context.Context, m message, b *branch) (failure *Error) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			fmt.Fprintf(os.Stderr, "panic: %v\n%s", reason, debug.Stack())
 			failure = handlerError(fmt.Errorf("panic: %v", reason))
 		}
 	}()
-	body, err := p.handlers[m.Service](ctx, m.Body)
+	body, err := p.participant.serve(ctx, b, m, p.handlers[m.Service])
 	reply := Fields{"type": "reply", "id": m.ID, "body": body}
 	if to, ok := body.(forward); ok && err == nil {
 		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")

@@ -10,9 +10,11 @@ const reofferPause = time.Second
 
 // Serve offers services from this process, through another member if the first is lost. When ctx
 // ends it withdraws them, finishes the calls in flight and returns nil.
-func (c *Client) Serve(ctx context.Context, handlers map[string]Handler, concurrency int) error {
+func (c *Client) Serve(
+	ctx context.Context, handlers map[string]Handler, concurrency int, options ...ServeOption,
+) error {
 	for hasOffered := false; ctx.Err() == nil; {
-		member, err := c.offer(ctx, handlers, concurrency)
+		member, err := c.offer(ctx, handlers, concurrency, options)
 		if err != nil {
 			if !hasOffered && ctx.Err() == nil {
 				return err
@@ -32,17 +34,25 @@ func (c *Client) Serve(ctx context.Context, handlers map[string]Handler, concurr
 }
 
 func (c *Client) offer(
-	ctx context.Context, handlers map[string]Handler, concurrency int,
+	ctx context.Context, handlers map[string]Handler, concurrency int, options []ServeOption,
 ) (*connection, error) {
 	s := c.session()
 	member, err := s.dial(ctx, handlers)
 	if err != nil {
 		return nil, err
 	}
+	recovered, err := member.configure(options)
+	if err != nil {
+		member.close()
+		return nil, err
+	}
 	member.start(s.book.discover)
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	offer := Fields{"type": "offer", "services": serviceNames(handlers), "concurrency": concurrency}
+	if member.participant != nil {
+		offer = offer.with(recovered, Fields{"transactional": true})
+	}
 	if _, err := member.ask(ctx, offer); err != nil {
 		member.close()
 		return nil, err

@@ -16,15 +16,19 @@ const (
 // capabilities are the protocol extensions that this library supports.
 var capabilities = []string{"streams", "forward"}
 
+// transactionalCapabilities are those of clients and of Transactional workers.
+var transactionalCapabilities = append([]string{"transactions"}, capabilities...)
+
 // A peer is the node at the other end of a message stream. Either side may call the other.
 type peer struct {
 	// write sends a whole message, or returns an error if the node cannot have received it.
-	write    func(ctx context.Context, data []byte) error
-	handlers map[string]Handler
-	greeting greeting
-	retired  chan struct{} // closed once new requests must go elsewhere
-	drained  chan struct{} // closed once it is retired and nothing is in flight
-	closed   chan struct{} // closed once no answer can arrive
+	write       func(ctx context.Context, data []byte) error
+	handlers    map[string]Handler
+	greeting    greeting
+	participant *participant  // nil unless the handlers take part in transactions
+	retired     chan struct{} // closed once new requests must go elsewhere
+	drained     chan struct{} // closed once it is retired and nothing is in flight
+	closed      chan struct{} // closed once no answer can arrive
 
 	mutex          sync.Mutex // guards the fields below, and closing the channels above
 	lastID         uint64
@@ -99,6 +103,11 @@ func (p *peer) unregister(id uint64) {
 func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longest time.Duration) error {
 	if ctx.Err() != nil {
 		return contextError(ctx)
+	}
+	if request["tx"] != nil { // An older member would run the call outside the transaction.
+		if err := p.require("transactions"); err != nil {
+			return err
+		}
 	}
 	p.update(func() {
 		if p.silentSince.IsZero() {

@@ -22,11 +22,12 @@ const (
 // the replicated state, and numbers writes so that each applies exactly once.
 type session struct {
 	connector
-	closing   chan struct{}
-	leases    sync.Map // the keys are the *Lease values that are held
-	consumers sync.Map // the keys are the *consumer values that are open
-	numbering gate     // guards sequences
-	sequences *sequences
+	closing           chan struct{}
+	leases            sync.Map // the keys are the *Lease values that are held
+	consumers         sync.Map // the keys are the *consumer values that are open
+	endedTransactions sync.Map // the keys are ids, of which each later begin acknowledges one
+	numbering         gate     // guards sequences
+	sequences         *sequences
 }
 
 // A stateRequest is safe to repeat.

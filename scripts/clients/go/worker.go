@@ -16,7 +16,7 @@ const exitGrace = 500 * time.Millisecond
 
 // Serve serves calls from "muster serve" until the node closes standard input. Up to --concurrency
 // handlers run at once. What they print goes to the node's log.
-func Serve(handlers map[string]Handler) error {
+func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	if info, err := os.Stdin.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {
 		fmt.Fprintln(os.Stderr, byHand)
 	}
@@ -28,8 +28,17 @@ func Serve(handlers map[string]Handler) error {
 		_, err := output.Write(line) // A File serializes whole writes.
 		return err
 	})
+	recovered, err := node.configure(options)
+	if err != nil {
+		return err
+	}
+	ready := Fields{"type": "ready", "ping": true, "capabilities": capabilities}.with(recovered)
+	if node.participant != nil {
+		ready["capabilities"] = transactionalCapabilities
+	}
 	defer func() {
 		node.abort()
+		node.participant.disconnect()
 		select {
 		case <-node.drained:
 		case <-time.After(exitGrace):
@@ -46,8 +55,7 @@ func Serve(handlers map[string]Handler) error {
 		}
 		if m.Type == "hello" {
 			_ = json.Unmarshal(m.raw, &node.greeting)
-			node.notify(Fields{"type": "ready", "services": offered(handlers, m.Services), "ping": true,
-				"capabilities": capabilities})
+			node.notify(ready.with(Fields{"services": offered(handlers, m.Services)}))
 		} else {
 			node.receive(m)
 		}

@@ -24,9 +24,11 @@ from ._job import Job, NewJob
 from ._kv import KV, Compare, Entry, Op, TransactionResult
 from ._lease import Lease
 from ._lock import Lock
+from ._participant import ParticipantHooks
 from ._peer import Call
 from ._queue import EnqueuedJob, Queue, Schedule
 from ._stream import AsyncStream, Stream
+from ._transaction import AsyncTransaction, Committed, Transaction
 from ._watch import Change, Watch
 from ._worker import Services, serve
 
@@ -40,6 +42,7 @@ __all__ = [
     "AsyncLease",
     "AsyncLock",
     "AsyncStream",
+    "AsyncTransaction",
     "AsyncWatch",
     "AsyncJob",
     "AsyncQueue",
@@ -54,13 +57,16 @@ __all__ = [
     "Change",
     "Client",
     "ClusterError",
+    "Committed",
     "Compare",
     "Entry",
     "Lease",
     "Lock",
     "Op",
+    "ParticipantHooks",
     "Services",
     "Stream",
+    "Transaction",
     "TransactionResult",
     "Watch",
     "serve",

@@ -8,14 +8,16 @@ from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Corou
 
 from ._async_job import AsyncJob, blocking_job_handler
 from ._client import Client
-from ._deadline import Deadline, task_cancellation
+from ._deadline import Cancellation, Deadline, task_cancellation
 from ._kv import KV
 from ._lease import LEASE_TTL_S, Lease
 from ._lock import Lock
+from ._participant import ParticipantHooks
 from ._peer import Handlers
 from ._queue import Queue, Schedule
 from ._stream import AsyncStream, Stream
 from ._threads import CoroutineRunner, T, in_thread
+from ._transaction import AsyncTransaction, Committed, Transaction
 from ._watch import Change, Watch
 from ._worker import blocking_handlers
 
@@ -236,9 +238,28 @@ class AsyncClient:
         """See `Client.schedule`."""
         return AsyncSchedule(self._client.schedule(name), self._adapt)
 
-    async def serve(self, handlers: Handlers, concurrency: int = 1) -> None:
+    async def transact(
+        self, work: Callable[[AsyncTransaction], Coroutine[Any, Any, Any]], **options: Any
+    ) -> Committed:
+        """See `Client.transact`. If the task is cancelled after `work`, it may have committed."""
+        import asyncio
+
+        runner = CoroutineRunner(asyncio.get_running_loop())
+
+        def run(tx: Transaction) -> Any:
+            return runner.run(work(AsyncTransaction(tx)), task_cancellation.get() or Cancellation())
+
+        return await in_thread(lambda: self._client.transact(run, **options))
+
+    async def serve(
+        self,
+        handlers: Handlers,
+        concurrency: int = 1,
+        *,
+        transactional: bool | ParticipantHooks = False,
+    ) -> None:
         """Offers services until the task is cancelled. Async handlers run on this event loop."""
         import asyncio
 
         bound = blocking_handlers(handlers, CoroutineRunner(asyncio.get_running_loop()))
-        await in_thread(lambda: self._client.serve(bound, concurrency))
+        await in_thread(lambda: self._client.serve(bound, concurrency, transactional=transactional))

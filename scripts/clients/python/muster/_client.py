@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import os
 from contextlib import suppress
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 
 from ._codec import Message
 from ._config import resolve_config
@@ -15,12 +15,14 @@ from ._errors import ClusterError
 from ._kv import KV
 from ._lease import LEASE_TTL_S, Lease
 from ._lock import Lock, acquire_lock
+from ._participant import Participant, ParticipantHooks
 from ._peer import MAX_CALL_S, Handlers
 from ._queue import Queue, Schedule, queue_request
 from ._session import STATE_TIMEOUT_S, Session
 from ._stream import Stream
 from ._threads import CoroutineRunner
 from ._tls import Credentials
+from ._transaction import TX_TIMEOUT_S, Committed, Transaction, run_transaction
 from ._worker import blocking_handlers
 
 REOFFER_S = 1  # Between attempts to offer services while no member answers.
@@ -126,6 +128,20 @@ class Client:
         """Describes all schedules, without their bodies."""
         return list(queue_request(self._session(), "schedule-list")["schedules"])
 
+    def transact(
+        self,
+        work: Callable[[Transaction], Any],
+        *,
+        timeout: float = TX_TIMEOUT_S,
+        idempotency_id: str | None = None,
+        traceparent: str | None = None,
+    ) -> Committed:
+        """Runs `work` in a distributed transaction, which commits if it returns.
+
+        Raises the error of `work`, TX_ABORTED, or TX_UNKNOWN if it may have committed.
+        """
+        return run_transaction(self._session(), work, timeout, idempotency_id, traceparent)
+
     def members(self, **after: str) -> list[Message]:
         """Returns the members of the cluster."""
         page = self.ask({"type": "members", **after})
@@ -147,7 +163,12 @@ class Client:
             peer.channel.close()
 
     def serve(
-        self, handlers: Handlers, concurrency: int = 1, cancelled: Cancellation | None = None
+        self,
+        handlers: Handlers,
+        concurrency: int = 1,
+        cancelled: Cancellation | None = None,
+        *,
+        transactional: bool | ParticipantHooks = False,
     ) -> None:
         """Offers services from this process, through another member if the first is lost.
 
@@ -160,6 +181,9 @@ class Client:
         peer = None
         try:
             while not deadline.cancelled:
+                participant = Participant(transactional) if transactional else None
+                if participant:
+                    offer.update(transactional=True, prepared=participant.recover())
                 try:
                     peer = session.connector.dial(deadline, offer)
                 except ClusterError:
@@ -167,6 +191,7 @@ class Client:
                         raise
                     deadline.sleep(REOFFER_S)
                 else:
+                    peer.participant = participant
                     session.connector.start(peer, handlers, concurrency)
                     deadline.narrow(math.inf, peer.retired).sleep(math.inf)
         finally:

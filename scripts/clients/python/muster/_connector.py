@@ -127,7 +127,8 @@ class Connector:
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             return connection
 
-        hello = {"type": "hello", "protocol": 1, "role": "client", "capabilities": CAPABILITIES}
+        hello: Message = {"type": "hello", "protocol": 1, "role": "client"}
+        hello["capabilities"] = [*CAPABILITIES, "transactions"]
         if address not in self._addresses:
             hello["cluster"] = self._cluster  # Another cluster may have the address by now.
         if self._credentials:

@@ -8,14 +8,16 @@ import sys
 import threading
 import time
 import traceback
+from functools import partial
 from typing import Any, Callable, Mapping
 
 from ._channel import Channel
 from ._codec import Message, decode, encode
 from ._deadline import Cancellation, Deadline, task_cancellation
 from ._errors import UNKNOWN, ClusterError, NotSentError, unwrap
+from ._participant import BRANCH_SERVICE, Branch, Participant
 from ._stream import AsyncStream, Stream, StreamEnd
-from ._threads import in_thread, spawn
+from ._threads import T, in_thread, spawn
 
 MAX_CALL_S = 3_600  # The protocol's longest timeout.
 MAX_STREAM_S = 315_360_000  # The same for a stream, where it stands for no timeout.
@@ -40,7 +42,9 @@ class Call:
         self.deadline: float = time.monotonic() + message.get("timeoutMs", 5_000) / 1_000
         self.cancelled = Cancellation()  # Set when the caller stops waiting.
         self.is_stream: bool = message.get("stream", False)
+        self.branch: str | None = message.get("branch")  # Its part in a transaction.
         self._node = node
+        self._branch: Branch | None = node.participant.enter(message) if node.participant else None
         self._end = self._new_end() if self.is_stream else None
 
     @property
@@ -54,6 +58,19 @@ class Call:
     def _new_end(self) -> StreamEnd:
         deadline = Deadline(None, self.cancelled)
         return StreamEnd(self._node._write, self.message["id"], deadline, is_caller=False)
+
+    def enlist(
+        self, resource: str, connect: Callable[[], T], release: Callable[[T], object] | None = None
+    ) -> T:
+        """Returns the database connection of this call's transaction. Do not commit or close it.
+
+        `connect` runs once for each transaction. Afterwards the connection is closed, or passed to
+        `release`, such as a pool's `putconn`. After a failure both happen.
+        """
+        if self._branch is None:
+            raise ClusterError("BAD_REQUEST", "enlist needs a call in a transaction")
+        connection: T = self._branch.enlist(resource, connect, release)
+        return connection
 
     def forward(self, service: str, body: Any = None) -> Forward:
         """Hands the call over to another service: `return call.forward(service, body)`."""
@@ -76,13 +93,19 @@ class Call:
     def call(
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
     ) -> Any:
-        """Calls another service, with this call's deadline, cancellation and trace."""
+        """Calls another service, with this call's deadline, cancellation, trace and transaction."""
         options = self._nested(service, body, options)
         timeout = min(timeout, self.deadline - time.monotonic())
-        return self._node.ask(options, Deadline(timeout, self.cancelled, task_cancellation.get()))
+        deadline = Deadline(timeout, self.cancelled, task_cancellation.get())
+        if self._branch is None or not options["tx"]:
+            return self._node.ask(options, deadline)
+        with self._branch.calls.track(service):
+            return self._node.ask(options, deadline)
 
     def _nested(self, service: str, body: Any, options: Message) -> Message:
         options.update(type="call", service=service, body=body, parent=self.message["id"])
+        if self._branch:
+            options.setdefault("tx", self.message["tx"])
         if "traceparent" not in options:
             options.update({name: self.message[name] for name in _TRACE if name in self.message})
         return options
@@ -105,6 +128,8 @@ class Peer:
         self.cluster: str | None = None
         self.greeting: Message = {}  # The node's welcome, or its hello to a worker.
         self.retired = Cancellation()  # Set once new requests must go elsewhere.
+        self.ended = threading.Event()  # Set once it is closed and its branches are given up.
+        self.participant: Participant | None = None
         self.serving: dict[int, Call] = {}
         self.on_members: Callable[[Message], None] | None = None  # For an answer without an id.
         self._handlers: Handlers = {}
@@ -134,6 +159,8 @@ class Peer:
     def ask(self, message: Message, deadline: Deadline) -> Any:
         """Sends a request once and returns its answer."""
         deadline.check()
+        if message.get("tx"):  # An older member would run the call outside the transaction.
+            self.require("transactions")
         number, answer = next(self._ids), None
         timeout_ms = max(1, int(min(deadline.remaining, MAX_CALL_S) * 1_000))
         data = encode({**message, "id": number, "timeoutMs": timeout_ms})
@@ -221,7 +248,9 @@ class Peer:
                 except (OSError, ValueError) as error:
                     self._abort(error)
                     return
-            if call:
+            if call and call._branch and call._branch.users > 1:
+                spawn(partial(self._serve, call))  # It shares a slot, so no thread is reserved.
+            elif call:
                 self._serve(call)
 
     def _dispatch(self, message: Message) -> Call | None:
@@ -256,11 +285,14 @@ class Peer:
         lost = {"type": "error", "code": "UNREACHABLE", "message": f"Connection lost: {cause}"}
         for inbox in self._pending.copy().values():
             inbox.put({**lost, "retryable": True, "details": dict(UNKNOWN)})
+        if self.participant:
+            self.participant.disconnect()
+        self.ended.set()
 
     def _serve(self, call: Call) -> None:
         number = call.message["id"]
         try:
-            body = self._handlers[call.message["service"]](call.message.get("body"), call)
+            body = self._handle(call)
             if call.is_stream:  # A handler that was stopped must not look as if it had finished.
                 Deadline(None, call.cancelled).check()
             reply = {"type": "reply", "id": number, "body": body}
@@ -271,6 +303,19 @@ class Peer:
             self._fail(number, error)
         del self.serving[number]
         self._close_if_drained()
+
+    def _handle(self, call: Call) -> Any:
+        service, body, branch = call.message["service"], call.message.get("body"), call._branch
+        if branch is None or self.participant is None:
+            return self._handlers[service](body, call)
+        try:
+            if service == BRANCH_SERVICE:
+                return self.participant.control(branch, call.message["body"]["op"])
+            return self._handlers[service](body, call)
+        finally:
+            # A cancelled async handler may still be using its connection.
+            branch.must_close |= call.cancelled.is_set()
+            self.participant.leave(branch)
 
     def _fail(self, number: int, error: BaseException) -> None:
         if not isinstance(error, ClusterError):

@@ -44,6 +44,7 @@ class Session:
         self.connector = connector
         self.closed = Cancellation()
         self.on_close: set[Callable[[Deadline], object]] = set()
+        self.ended_transactions: list[str] = []  # Each later begin acknowledges one.
         self._process = os.getpid()
         self._sequences: _Sequences | None = None
         self._numbering = threading.Lock()

@@ -10,6 +10,7 @@ from typing import Any, Callable, Dict, TypeVar, overload
 
 from ._channel import StdioChannel
 from ._generators import run_async_generator, run_generator
+from ._participant import Participant, ParticipantHooks
 from ._peer import CAPABILITIES, Call, Handlers, Peer
 from ._threads import CoroutineRunner
 
@@ -62,10 +63,11 @@ def blocking_handlers(handlers: Handlers, runner: CoroutineRunner) -> Handlers:
     return dict.fromkeys(handlers, handle)
 
 
-def serve(handlers: Handlers) -> None:
+def serve(handlers: Handlers, *, transactional: bool | ParticipantHooks = False) -> None:
     """Serves calls from `muster serve` until the node closes standard input.
 
     Up to `--concurrency` handlers run at once. What they print goes to the node's log.
+    `transactional` lets them take part in distributed transactions.
     """
     if os.isatty(0):
         print(BY_HAND, file=sys.stderr)
@@ -76,9 +78,15 @@ def serve(handlers: Handlers) -> None:
         return
     # If no name matches, the node rejects ours and reports both lists.
     services = [name for name in hello["services"] if name in handlers] or list(handlers)
-    node.send({"type": "ready", "services": services, "ping": True, "capabilities": CAPABILITIES})
+    ready = {"type": "ready", "services": services, "ping": True, "capabilities": CAPABILITIES}
+    if transactional:
+        node.participant = Participant(transactional)
+        ready["capabilities"] = [*CAPABILITIES, "transactions"]
+        ready["prepared"] = node.participant.recover()
+    node.send(ready)
     node.start(blocking_handlers(handlers, CoroutineRunner()), hello["concurrency"])
     node.retired.wait()
     exit_at = time.monotonic() + EXIT_GRACE_S
+    node.ended.wait(EXIT_GRACE_S)
     while node.serving and time.monotonic() < exit_at:
         time.sleep(0.01)

@@ -1,0 +1,199 @@
+/* A worker's part in distributed transactions. */
+#include "internal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { DATABASES = 8, GID_BYTES = 64, STATEMENTS_IN_STEP = 3, STATEMENT_BYTES = 320 };
+
+/* ROLLBACK comes before the vote, and ABORT after it. RELEASE closes without finishing. */
+typedef enum step { NONE, BEGIN, PREPARE, ROLLBACK, COMMIT, ABORT, RELEASE } step;
+
+#define MARK "insert into muster_branches (gid) values ('%s')"
+#define UNLOCK "do release_lock('%s')"
+/* COMMIT evaluates this cursor and fails, so a handler cannot commit its part alone. */
+#define GUARD                                                                                      \
+    "declare muster_branch cursor with hold for "                                                  \
+    "select current_setting('a handler must not commit')"
+
+static const char *const statements[][RELEASE][STATEMENTS_IN_STEP] = {
+    [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " GUARD "; " MARK},
+                         [PREPARE] = {"close muster_branch; prepare transaction '%s'"},
+                         [ROLLBACK] = {"rollback"},
+                         [COMMIT] = {"commit prepared '%s'"},
+                         [ABORT] = {"rollback prepared '%s'"}},
+    [MUSTER_MYSQL] = {[BEGIN] = {"do get_lock('%s', 0)", "xa start '%s'", MARK},
+                      [PREPARE] = {"xa end '%s'", "xa prepare '%s'"},
+                      [ROLLBACK] = {"xa end '%s'", "xa rollback '%s'", UNLOCK},
+                      [COMMIT] = {"xa commit '%s'", UNLOCK},
+                      [ABORT] = {"xa rollback '%s'", UNLOCK}},
+};
+
+typedef struct database {
+    const muster_resource *resource;
+    void *connection; /* NULL once it is released */
+    char gid[GID_BYTES + 1];
+    bool is_prepared;
+} database;
+
+struct muster_branch {
+    char *id;
+    /* The worker's mutex guards these. */
+    muster_branch *next;
+    int users; /* handlers and requests of the node; the last to leave ends the branch */
+    step ending;
+    /* The node lets the users take turns with these. */
+    bool has_voted;
+    size_t count;
+    database databases[DATABASES];
+};
+
+static void release(database *db, bool must_close) {
+    if (db->connection) db->resource->release(db->connection, must_close, db->resource->data);
+    db->connection = NULL;
+}
+
+/* Any failure closes the connection. */
+static muster_error *run(database *db, step which) {
+    const char *const *formats = statements[db->resource->dialect][which];
+    for (size_t i = 0; i < STATEMENTS_IN_STEP && formats[i]; i++) {
+        char sql[STATEMENT_BYTES];
+        snprintf(sql, sizeof sql, formats[i], db->gid);
+        const char *reason =
+            db->connection ? db->resource->execute(db->connection, sql) : "there is no connection";
+        if (reason) {
+            muster_error *error =
+                muster_error_new("HANDLER_FAILED", "Resource \"%s\": %s", db->resource->name, reason);
+            release(db, true);
+            return error;
+        }
+    }
+    db->is_prepared = which == PREPARE;
+    return NULL;
+}
+
+static muster_error *add_database(muster_branch *branch, const muster_resource *resource) {
+    if (branch->count == DATABASES) {
+        return muster_error_new("HANDLER_FAILED", "A handler can enlist at most %d resources",
+                                DATABASES);
+    }
+    database *db = &branch->databases[branch->count];
+    int length = snprintf(db->gid, sizeof db->gid, "%s_%zu", branch->id, branch->count);
+    if (strspn(db->gid, "0123456789abcdefghijklmnopqrstuvwxyz_-") != (size_t)length) {
+        return muster_error_new("BAD_MESSAGE", "Invalid branch id");
+    }
+    branch->count++;
+    db->resource = resource;
+    db->connection = resource->connect(resource->data);
+    return run(db, BEGIN);
+}
+
+void *muster_enlist(muster_call *call, const muster_resource *resource) {
+    muster_branch *branch = call->branch;
+    if (!branch) return muster_fail(call, "BAD_REQUEST", "enlist needs a call in a transaction");
+    for (size_t i = 0; i < branch->count; i++) {
+        const database *db = &branch->databases[i];
+        if (strcmp(db->resource->name, resource->name) == 0) return db->connection;
+    }
+    muster_error *error = add_database(branch, resource);
+    return error ? muster_fail_with(call, error) : branch->databases[branch->count - 1].connection;
+}
+
+const char *muster_branch_id(const muster_call *call) {
+    return call->branch ? call->branch->id : NULL;
+}
+
+static void add_to_vote(cJSON *vote, const char *gid, cJSON *resource) {
+    cJSON *item = muster_allocated(cJSON_CreateObject());
+    muster_put(item, "gid", cJSON_CreateString(gid));
+    muster_put(item, "resource", resource);
+    cJSON_AddItemToArray(vote, item);
+}
+
+static cJSON *prepare(muster_call *call) {
+    muster_branch *branch = call->branch;
+    const muster_hooks *hooks = call->worker->hooks;
+    if (branch->has_voted) return muster_fail(call, "TX_ABORTED", "The transaction has ended here");
+    branch->has_voted = true;
+    cJSON *vote = muster_allocated(cJSON_CreateArray());
+    for (size_t i = 0; i < branch->count && !call->error; i++) {
+        database *db = &branch->databases[i];
+        call->error = run(db, PREPARE);
+        add_to_vote(vote, db->gid, cJSON_CreateString(db->resource->name));
+    }
+    if (hooks && !call->error) {
+        call->error = hooks->prepare(branch->id, hooks->data);
+        add_to_vote(vote, branch->id, cJSON_CreateNull());
+    }
+    return vote;
+}
+
+static step requested_step(const muster_call *call) {
+    if (strcmp(muster_string_at(call->message, "service"), "muster.branch") != 0) return NONE;
+    const char *op = muster_string_at(cJSON_GetObjectItem(call->message, "body"), "op");
+    if (strcmp(op, "prepare") == 0) return PREPARE;
+    if (strcmp(op, "commit") == 0) return COMMIT;
+    return strcmp(op, "abort") == 0 ? ABORT : RELEASE;
+}
+
+/* Frees the branch. Only a hook can fail: a node finishes what a closed connection left. */
+static muster_error *end(muster_branch *branch, const muster_hooks *hooks) {
+    step ending = branch->ending;
+    for (size_t i = 0; i < branch->count; i++) {
+        database *db = &branch->databases[i];
+        if (ending != RELEASE) muster_error_free(run(db, db->is_prepared ? ending : ROLLBACK));
+        release(db, ending == RELEASE);
+    }
+    muster_error *error = NULL;
+    if (hooks && ending != RELEASE) {
+        error = (ending == COMMIT ? hooks->commit : hooks->abort)(branch->id, hooks->data);
+    }
+    free(branch->id);
+    free(branch);
+    return error;
+}
+
+static muster_branch **link_to(muster_worker *worker, const char *id) {
+    muster_branch **link = &worker->branches;
+    while (*link && strcmp((*link)->id, id) != 0) link = &(*link)->next;
+    return link;
+}
+
+void muster_enter_branch(muster_call *call) {
+    step requested = requested_step(call);
+    const cJSON *body = cJSON_GetObjectItem(call->message, "body");
+    const char *id = muster_string_at(requested == NONE ? call->message : body, "branch");
+    if (!*id) return;
+    muster_branch **link = link_to(call->worker, id);
+    if (!*link) {
+        *link = muster_allocated(calloc(1, sizeof **link));
+        (*link)->id = muster_allocated(strdup(id));
+        (*link)->has_voted = requested != NONE;
+    }
+    call->branch = *link;
+    call->branch->users++;
+    if (requested >= COMMIT) call->branch->ending = requested;
+}
+
+cJSON *muster_run_in_branch(muster_call *call, cJSON *(*run_handler)(muster_call *)) {
+    step requested = requested_step(call);
+    cJSON *reply = requested == NONE      ? run_handler(call)
+                   : requested == PREPARE ? prepare(call)
+                                          : cJSON_CreateNull();
+    muster_branch *branch = call->branch;
+    pthread_mutex_lock(&call->worker->mutex);
+    bool has_ended = --branch->users == 0 && branch->ending != NONE;
+    if (has_ended) *link_to(call->worker, branch->id) = branch->next;
+    pthread_mutex_unlock(&call->worker->mutex);
+    muster_error *error = has_ended ? end(branch, call->worker->hooks) : NULL;
+    if (error) muster_fail_with(call, error);
+    return reply;
+}
+
+void muster_end_branches(muster_worker *worker) {
+    for (muster_branch *branch; (branch = worker->branches);) {
+        worker->branches = branch->next;
+        branch->ending = branch->has_voted ? RELEASE : ABORT;
+        muster_error_free(end(branch, worker->hooks));
+    }
+}

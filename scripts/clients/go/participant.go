@@ -1,0 +1,252 @@
+package muster
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"regexp"
+	"sync"
+)
+
+const (
+	branchService   = "muster.branch"
+	branchDatabases = 8 // their number is one digit of a gid
+)
+
+var (
+	gidPattern      = regexp.MustCompile(`^[0-9a-z_-]{1,64}$`)
+	resourcePattern = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,63}$`)
+)
+
+// ParticipantHooks run two-phase commit for state that handlers stage under Branch(ctx). Commit and
+// Abort are repeated until they succeed, and must accept an unknown branch.
+type ParticipantHooks interface {
+	// Prepare makes the staged work survive a crash. An error aborts the transaction.
+	Prepare(branch string) error
+	Commit(branch string) error
+	Abort(branch string) error
+	// Recover lists the prepared branches.
+	Recover() ([]string, error)
+}
+
+// A ServeOption changes how Serve and Client.Serve offer services.
+type ServeOption func(*peer)
+
+// Transactional lets the handlers take part in distributed transactions. hooks is nil if they only
+// use Enlist.
+func Transactional(hooks ParticipantHooks) ServeOption {
+	return func(p *peer) { p.participant = &participant{hooks: hooks, branches: map[string]*branch{}} }
+}
+
+// Enlist returns the connection to a PostgreSQL, MySQL or MariaDB resource that belongs to the
+// handler's transaction. The handler must not begin, commit, roll back or close it.
+func Enlist(ctx context.Context, resource string, db *sql.DB) (conn *sql.Conn, err error) {
+	call, _ := ctx.Value(callKey{}).(servedCall)
+	if call.branch == nil {
+		return nil, &Error{Code: "BAD_REQUEST", Message: "Enlist needs a call in a transaction"}
+	}
+	call.branch.mutex.Lock()
+	defer call.branch.mutex.Unlock()
+	err = call.branch.calls.track(resource, func() error {
+		conn, err = call.peer.participant.enlist(ctx, call.branch, resource, db)
+		return err
+	})
+	return conn, err
+}
+
+// Branch identifies the handler's part in its transaction. It is "" outside of one.
+func Branch(ctx context.Context) string {
+	if call, _ := ctx.Value(callKey{}).(servedCall); call.branch != nil {
+		return call.branch.id
+	}
+	return ""
+}
+
+// WithoutTransaction returns a handler's context whose nested calls stay outside its transaction.
+func WithoutTransaction(ctx context.Context) context.Context {
+	call, ok := ctx.Value(callKey{}).(servedCall)
+	if !ok {
+		return ctx
+	}
+	call.branch = nil
+	return context.WithValue(ctx, callKey{}, call)
+}
+
+// A participant holds the branches of one connection to a node.
+type participant struct {
+	hooks    ParticipantHooks
+	dialects sync.Map   // by resource
+	mutex    sync.Mutex // guards branches, and their users, ending and voted
+	branches map[string]*branch
+}
+
+type branch struct {
+	id        string
+	calls     callTracker
+	users     int // handlers and requests of the node; the last to leave ends the branch
+	ending    string
+	voted     bool
+	mutex     sync.Mutex // guards databases
+	databases []*sqlBranch
+}
+
+type branchRequest struct{ Op, Branch string }
+
+// configure applies the options, and returns what they add to a ready or an offer.
+func (p *peer) configure(options []ServeOption) (Fields, error) {
+	for _, option := range options {
+		option(p)
+	}
+	if p.participant == nil || p.participant.hooks == nil {
+		return nil, nil
+	}
+	prepared, err := p.participant.hooks.Recover()
+	return Fields{"prepared": append([]string{}, prepared...)}, err
+}
+
+// enter must see calls in order of arrival, or an abort could overtake the call before it.
+func (p *participant) enter(m message) *branch {
+	request := branchRequest{Branch: m.Branch}
+	if m.Service == branchService {
+		request, _ = As[branchRequest](m.Body, nil)
+	}
+	if p == nil || request.Branch == "" {
+		return nil
+	}
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	b := p.branches[request.Branch]
+	if b == nil {
+		b = &branch{id: request.Branch}
+		if request.Op != "" {
+			b.calls.failure = "it has lost its work"
+		}
+		p.branches[b.id] = b
+	}
+	b.users++
+	if request.Op == "prepare" {
+		b.voted = true
+	} else if request.Op != "" {
+		b.ending = request.Op
+	}
+	return b
+}
+
+// serve runs a call or a request of the node that has entered b, which is nil outside a transaction.
+func (p *participant) serve(ctx context.Context, b *branch, m message, handler Handler) (reply any, err error) {
+	if b == nil {
+		return handler(ctx, m.Body)
+	}
+	defer func() {
+		if failure := p.leave(b); err == nil {
+			err = failure
+		}
+	}()
+	if m.Service != branchService {
+		// Cancelling closes the rows that the handler left open, which would block the connection.
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		return handler(ctx, m.Body)
+	}
+	if request, _ := As[branchRequest](m.Body, nil); request.Op == "prepare" {
+		return p.prepare(ctx, b)
+	}
+	return nil, nil
+}
+
+func (p *participant) enlist(ctx context.Context, b *branch, resource string, db *sql.DB) (*sql.Conn, error) {
+	for _, database := range b.databases {
+		if database.resource == resource {
+			return database.conn, nil
+		}
+	}
+	gid := fmt.Sprintf("%s_%d", b.id, len(b.databases))
+	switch {
+	case !gidPattern.MatchString(gid):
+		return nil, errors.New("muster: invalid branch id")
+	case !resourcePattern.MatchString(resource):
+		return nil, errors.New("muster: Enlist needs the name of a resource")
+	case len(b.databases) == branchDatabases:
+		return nil, fmt.Errorf("muster: a handler can enlist at most %d resources", branchDatabases)
+	}
+	statements, ok := p.dialects.Load(resource)
+	if !ok {
+		found, err := dialectOf(ctx, db)
+		if err != nil {
+			return nil, err
+		}
+		statements, _ = p.dialects.LoadOrStore(resource, found)
+	}
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn}
+	b.databases = append(b.databases, database)
+	return conn, database.run(ctx, "begin")
+}
+
+func (p *participant) prepare(ctx context.Context, b *branch) ([]Fields, error) {
+	if objection := b.calls.close(); objection != "" {
+		return nil, &Error{Code: "TX_ABORTED", Message: objection}
+	}
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	vote := []Fields{}
+	for _, database := range b.databases {
+		if err := database.run(ctx, "prepare"); err != nil {
+			return nil, err
+		}
+		vote = append(vote, Fields{"gid": database.gid, "resource": database.resource})
+	}
+	if p.hooks == nil {
+		return vote, nil
+	}
+	return append(vote, Fields{"gid": b.id, "resource": nil}), p.hooks.Prepare(b.id)
+}
+
+func (p *participant) leave(b *branch) error {
+	p.mutex.Lock()
+	if b.users--; b.users > 0 || b.ending == "" {
+		p.mutex.Unlock()
+		return nil
+	}
+	delete(p.branches, b.id)
+	p.mutex.Unlock()
+	b.calls.close()
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	for _, database := range b.databases {
+		database.end(b.ending)
+	}
+	switch {
+	case p.hooks != nil && b.ending == "commit":
+		return p.hooks.Commit(b.id)
+	case p.hooks != nil && b.ending == "abort":
+		return p.hooks.Abort(b.id)
+	}
+	return nil
+}
+
+// disconnect follows the last message: it aborts work that has not voted, and leaves the rest prepared.
+func (p *participant) disconnect() {
+	if p == nil {
+		return
+	}
+	p.mutex.Lock()
+	var open []*branch
+	for _, b := range p.branches {
+		if b.ending == "" {
+			b.users++
+			if b.ending = "abort"; b.voted {
+				b.ending = "release"
+			}
+			open = append(open, b)
+		}
+	}
+	p.mutex.Unlock()
+	for _, b := range open {
+		_ = p.leave(b)
+	}
+}

@@ -1,0 +1,176 @@
+"""A worker's or an offering client's part in distributed transactions."""
+
+from __future__ import annotations
+
+import inspect
+import re
+import threading
+from contextlib import contextmanager, suppress
+from typing import Any, Callable, Iterable, Iterator, Protocol
+
+from ._codec import Message
+from ._errors import ClusterError
+from ._sql_branch import SqlBranch, branch_class
+
+BRANCH_SERVICE = "muster.branch"
+BRANCH_DATABASES = 8  # Their number is one digit of a gid.
+
+# The codes of calls that never started.
+_REFUSALS = (
+    "UNKNOWN_SERVICE",
+    "UNKNOWN_MEMBER",
+    "NOT_SUPPORTED",
+    "OVERLOADED",
+    "UNAVAILABLE",
+    "CIRCUIT_OPEN",
+)
+
+
+class ParticipantHooks(Protocol):
+    """Two-phase commit for state that handlers stage under `call.branch`."""
+
+    def prepare(self, branch: str) -> object:
+        """Makes the staged work survive a crash. An exception aborts the transaction."""
+
+    def commit(self, branch: str) -> object:
+        """Applies it. Repeated until it succeeds, so it must accept an unknown branch."""
+
+    def abort(self, branch: str) -> object:
+        """Discards it. It must accept an unknown branch too."""
+
+    def recover(self) -> Iterable[str]:
+        """Lists the prepared branches."""
+
+
+class CallTracker:
+    """A transaction may commit only if all calls that started have succeeded."""
+
+    def __init__(self) -> None:
+        self.failure: str | None = None
+        self._running: list[str] = []
+
+    @property
+    def objection(self) -> str | None:
+        return "a call is still running: wait for it" if self._running else self.failure
+
+    @contextmanager
+    def track(self, what: str, harmless: Iterable[str] = _REFUSALS) -> Iterator[None]:
+        self._running.append(what)
+        try:
+            yield
+        except BaseException as error:
+            if not isinstance(error, ClusterError) or error.code not in harmless or error.in_doubt:
+                self.failure = self.failure or f'"{what}" failed: {error}'
+            raise
+        finally:
+            self._running.remove(what)
+
+
+class Branch:
+    """What a participant holds of one transaction."""
+
+    def __init__(self, id: str) -> None:
+        self.id = id
+        self.calls = CallTracker()
+        self.users = 0  # Handlers and requests of the node. The last to leave ends the branch.
+        self.ending: str | None = None
+        self.has_voted = False
+        self.must_close = False  # Its connections are not safe to reuse.
+        self._databases: dict[str, SqlBranch] = {}
+        self._mutex = threading.Lock()
+
+    def enlist(
+        self, resource: str, connect: Callable[[], Any], release: Callable[[Any], object] | None
+    ) -> Any:
+        with self._mutex, self.calls.track(resource, ()):
+            self._check_open(self.calls.failure)
+            if resource not in self._databases:
+                if not re.fullmatch(r"[A-Za-z0-9][\w.-]{0,63}", resource, re.ASCII):
+                    raise ValueError("enlist needs the name of a resource")
+                if len(self._databases) == BRANCH_DATABASES:
+                    raise ValueError(f"A handler can enlist at most {BRANCH_DATABASES} resources")
+                gid, connection = f"{self.id}_{len(self._databases)}", connect()
+                self._databases[resource] = branch_class(connection)(gid, connection, release)
+                try:
+                    self._databases[resource].begin()
+                except BaseException:
+                    self._databases.pop(resource).end("release")
+                    raise
+            return self._databases[resource].connection
+
+    def prepare(self) -> list[Message]:
+        with self._mutex:
+            self._check_open(self.calls.objection)
+            self.has_voted = True
+            for database in self._databases.values():
+                database.prepare()
+            return [{"gid": each.gid, "resource": name} for name, each in self._databases.items()]
+
+    def end(self, op: str) -> None:
+        with self._mutex:
+            for database in self._databases.values():
+                database.end("release" if self.must_close else op)
+
+    def _check_open(self, objection: str | None) -> None:
+        if self.ending or self.has_voted or objection:
+            raise ClusterError("TX_ABORTED", objection or "The transaction has ended here")
+
+
+class Participant:
+    """The branches of one connection to a node."""
+
+    def __init__(self, transactional: bool | ParticipantHooks) -> None:
+        self._hooks = None if isinstance(transactional, bool) else transactional
+        self._branches: dict[str, Branch] = {}
+        self._mutex = threading.Lock()
+        for name in ("prepare", "commit", "abort", "recover") if self._hooks else ():
+            hook = getattr(self._hooks, name, None)
+            if not callable(hook) or inspect.iscoroutinefunction(hook):
+                raise TypeError(f"transactional must be True, or have a blocking method {name}")
+
+    def recover(self) -> list[str]:
+        return [*self._hooks.recover()] if self._hooks else []
+
+    def enter(self, call: Message) -> Branch | None:
+        """Must see calls in order of arrival, or an abort could overtake the call before it."""
+        request = call["body"] if call["service"] == BRANCH_SERVICE else call
+        if not (id := request.get("branch")):
+            return None
+        with self._mutex:
+            if id not in self._branches:
+                self._branches[id] = Branch(id)
+                self._branches[id].has_voted = request is not call
+            self._branches[id].users += 1
+            return self._branches[id]
+
+    def control(self, branch: Branch, op: str) -> list[Message] | None:
+        """Serves a request of the node. `leave` carries out a decision."""
+        if op != "prepare":
+            branch.ending = op
+            return None
+        vote = branch.prepare()
+        if self._hooks:
+            self._hooks.prepare(branch.id)
+            vote.append({"gid": branch.id, "resource": None})
+        return vote
+
+    def leave(self, branch: Branch) -> None:
+        with self._mutex:
+            branch.users -= 1
+            if branch.users or not branch.ending:
+                return
+            del self._branches[branch.id]
+        branch.end(branch.ending)
+        if self._hooks and branch.ending != "release":
+            getattr(self._hooks, branch.ending)(branch.id)
+
+    def disconnect(self) -> None:
+        """The node is gone: aborts work that has not voted, and leaves the rest prepared."""
+        with self._mutex:
+            branches = [*self._branches.values()]
+            for branch in branches:
+                branch.users += 1
+                branch.ending = branch.ending or ("release" if branch.has_voted else "abort")
+        for branch in branches:
+            with suppress(Exception):
+                self.leave(branch)

@@ -1,0 +1,208 @@
+import { existsSync, readdirSync } from "node:fs";
+import { assertEquals, assertMatch } from "@std/assert";
+import type { DistributedTransaction } from "../../lib/mod.ts";
+import type { TxDetails } from "../../lib/transactions/protocol/mod.ts";
+import { testWith } from "../clients/conformance.ts";
+import { lossyProxy } from "../clients/lossy_proxy.ts";
+import { DatabaseServer } from "../support/database_server.ts";
+import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { buildCProgram, buildGoProgram, PYTHON_PROGRAM, SQL_NEEDS } from "./programs.ts";
+import { hooks, until } from "./support.ts";
+
+const PATIENT = { timeoutMs: 30_000 };
+
+testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", async (folder, t) => {
+  await using orders = await DatabaseServer.start("postgres");
+  await using stock = await DatabaseServer.start("mariadb");
+  const both = [orders, stock];
+  for (const db of both) await db.query("create table item (id int)");
+  await using cluster = new LocalCluster();
+  const resources = { orders: orders.url, stock: stock.url };
+  const node = await cluster.found({ resources, volatileTransactions: true });
+  await using proxy = await lossyProxy(node.address);
+  const commands = {
+    python: PYTHON_PROGRAM,
+    go: await buildGoProgram(folder),
+    c: await buildCProgram(folder),
+  };
+
+  let onGate = (): unknown => null;
+  node.handle("gate", () => {}, { transactional: hooks({ prepare: () => onGate() }) });
+  node.handle("plain", () => onGate());
+  node.handle("unsendable", () => NaN, { transactional: true });
+  node.handle(
+    "relay",
+    ([service, body]: [string, unknown], context) => context.call(service, body),
+    { transactional: true },
+  );
+
+  let row = 0;
+  const insert = () => ["orders", "stock"].map((db) => [db, `insert into item values (${row})`]);
+  const call = (tx: DistributedTransaction, service: string, steps: unknown[]) =>
+    tx.call<{ pid: number; branch: string }>(service, steps, PATIENT);
+  const refuse = (tx: DistributedTransaction) =>
+    tx.compare({ key: "absent", target: "version", operator: ">", operand: 0 });
+  const reasonOf = async (result: Promise<unknown>) =>
+    (await failureOf(result)).details?.["reason"];
+  /** The locks wait for every open or prepared branch, so a leaked one fails the test. */
+  async function expectRows(count: number) {
+    await orders.query("set lock_timeout = '25s'; lock table item");
+    for (const db of both) {
+      assertEquals(
+        (await db.query(`select * from item where id = ${row} for update`)).length,
+        count,
+      );
+    }
+    row++;
+  }
+  function serve(name: string, command: string[], env = {}, options = {}) {
+    const cwd = `${folder}/${name}`;
+    Deno.mkdirSync(cwd);
+    const common = { SERVICE: name, MEMBERS: proxy.address, ORDERS: orders.url, STOCK: stock.url };
+    return node.serve(name, {
+      command,
+      cwd,
+      env: { ...common, ...env },
+      concurrency: 2,
+      ...options,
+    });
+  }
+
+  async function checkParticipant(name: string) {
+    const run = (...steps: unknown[]) => node.transact((tx) => call(tx, name, steps));
+    await t.step(`${name} commits, also in a call that comes back to it`, async () => {
+      await run(...insert(), ["call", "relay", [name, insert()]], ["call", "plain"]);
+      await expectRows(2);
+    });
+    await t.step(`${name} rolls back before and after its vote`, async () => {
+      assertEquals(await reasonOf(run(...insert(), ["call", "unsendable"])), "VOTED_NO");
+      const refused = node.transact((tx) => call(tx, name, insert()).then(() => refuse(tx)));
+      assertEquals(await reasonOf(refused), "COMPARE_FAILED");
+      await expectRows(0);
+    });
+    await t.step(`${name} cannot end its branch alone, or enlist without one`, async () => {
+      assertMatch(
+        (await failureOf(run(...insert(), ["orders", "commit"]))).message,
+        /must not commit/,
+      );
+      assertEquals(await reasonOf(run(...insert(), ["orders", "rollback; begin"])), "VOTED_NO");
+      assertEquals((await failureOf(node.call(name, insert()))).code, "BAD_REQUEST");
+      await expectRows(0);
+    });
+    await t.step(`${name} writes nothing after an abort in the middle of its handler`, async () => {
+      const error = await failureOf(node.transact((tx) => {
+        onGate = () => node.call("muster.tx", { op: "abort", id: tx.id });
+        return call(tx, name, [...insert(), ["outside", "plain"], ...insert()]);
+      }));
+      assertEquals(error.code, "TX_ABORTED");
+      await expectRows(0);
+    });
+  }
+
+  async function checkRecovery(name: string) {
+    for (const commits of [true, false]) {
+      let branch = "";
+      const committed = await node.transact(async (tx) => {
+        const reply = await call(tx, name, insert());
+        branch = reply.branch;
+        await tx.call("gate");
+        if (!commits) refuse(tx);
+        onGate = async () => {
+          const show = () => node.call<TxDetails>("muster.tx", { op: "show", id: tx.id });
+          await until(async () => (await show()).waitingFor === "the vote of gate");
+          Deno.kill(reply.pid, "SIGKILL");
+        };
+      }).then(() => true, () => false);
+      await expectRows(Number(commits));
+      await until(() => !existsSync(`${folder}/${name}/${branch}`));
+      assertEquals([committed, existsSync(`${folder}/${name}/committed-${branch}`)], [
+        commits,
+        commits,
+      ]);
+    }
+  }
+
+  async function checkInitiator(name: string) {
+    const run = (steps: unknown[], options = {}) =>
+      node.call(name, { steps: [["call", "go", insert()], ...steps], ...options }, PATIENT);
+    await node.queue(name).create();
+    await node.kv.put("old", 1);
+    const effects = [["compare", "old", 1], ["delete", "old", null], ["put", name, 2], [
+      "enqueue",
+      name,
+      3,
+    ]];
+    const dropped = proxy.dropNext('"outcome"');
+    assertEquals([await run(effects, { id: name }), await run(effects, { id: name })], [
+      false,
+      true,
+    ]);
+    await dropped;
+    assertEquals(await reasonOf(run(effects)), "COMPARE_FAILED");
+    assertEquals(
+      await reasonOf(run([["call", "unsendable", null]], { careless: true })),
+      "CALL_FAILED",
+    );
+    assertEquals((await failureOf(run([["fail", "MINE", null]]))).code as string, "MINE");
+    assertEquals((await failureOf(run([["crash", "", null]]))).code, "HANDLER_FAILED");
+    assertEquals(await reasonOf(run([["put", "", null]])), "BAD_REQUEST");
+    await run([["call", "plain", null]], { careless: true });
+    await expectRows(2);
+    assertEquals([(await node.kv.get(name))?.value, (await node.queue(name).show()).counts.ready], [
+      2,
+      1,
+    ]);
+  }
+
+  for (const [name, command] of Object.entries(commands)) {
+    const program = await serve(name, command);
+    await checkParticipant(name);
+    if (name === "c") await program.stop();
+    await serve(`${name}-hooks`, command, { HOOKS: "1" });
+    await t.step(`${name} is killed after its vote`, () => checkRecovery(`${name}-hooks`));
+  }
+  assertEquals(readdirSync(folder).filter((name) => name.startsWith("report")), []);
+
+  for (const language of ["python", "go"] as const) {
+    const name = `${language}-client`;
+    const env = { OFFER: "1", DRIVERS: "psycopg2 MySQLdb" };
+    const program = await serve(name, commands[language], env, {
+      protocol: "none",
+      concurrency: undefined,
+    });
+    await until(() => node.call(name, []).then(() => true, () => false));
+    await checkParticipant(name);
+    await t.step(`${name} rolls back when it loses its connection`, async () => {
+      void proxy.dropNext('"prepare"');
+      assertEquals(await reasonOf(node.transact((tx) => call(tx, name, insert()))), "VOTED_NO");
+      await expectRows(0);
+    });
+    await program.stop();
+
+    const starter = `${language}-starter`;
+    const initiators = language === "python" ? ["transact", "async"] : ["transact"];
+    const services = [...initiators, "consume"].map((each) => `${starter}-${each}`);
+    await serve(starter, commands[language], {}, { services });
+    for (const each of initiators) {
+      await t.step(`${starter}-${each}`, () => checkInitiator(`${starter}-${each}`));
+    }
+    await t.step(`${language} marks jobs done in the decision`, async () => {
+      const queue = node.queue(language);
+      await queue.create();
+      await node.call(`${starter}-consume`, language);
+      for (let job = 0; job < 2; job++) {
+        const { id } = await queue.put({ steps: [["call", language, insert()]] });
+        assertEquals(await queue.result(id, PATIENT), "in the decision");
+      }
+      await expectRows(2);
+    });
+  }
+
+  await t.step("an asyncio call that is not awaited aborts", async () => {
+    const steps = [["unawaited", "go", insert()]];
+    assertEquals(
+      await reasonOf(node.call("python-starter-async", { steps }, PATIENT)),
+      "CALL_FAILED",
+    );
+  });
+});
