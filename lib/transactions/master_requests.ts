@@ -83,7 +83,8 @@ export async function executeOnMaster(
       await master.confirm();
       return request.gids.filter((gid) => {
         const id = parseGid(gid)?.id ?? "";
-        return !ledger.open.has(id) && verdictOf(master, id) !== "foreign";
+        // After a restore, a marker may be the only evidence for a branch that is yet to be found.
+        return !ledger.open.has(id) && ["commit", "abort"].includes(verdictOf(master, id));
       });
   }
 }
@@ -144,17 +145,22 @@ async function enlist(master: Master, request: Request<"enlist">): Promise<Enlis
 async function resolve(master: Master, { id, decision }: Request<"resolve">): Promise<TxOutcome> {
   let record = await read(master, id);
   if (record.state === "in-doubt") {
-    const [committed] = decision === "abort" ? (await evidenceOf(master, id)).committed : [];
-    if (committed !== undefined) {
-      throw wrongState(
-        record,
-        `its branch in "${committed.resource}" has committed, so it must commit`,
-      );
-    }
+    if (decision === "abort") await checkUncommitted(master, record);
     record = await master.apply({ op: "resolve", id, decision });
   }
   if (decisionOf(record) !== decision) throw wrongState(record, "it is not in doubt");
   return await master.outcome(id);
+}
+
+async function checkUncommitted(master: Master, record: TxRecord): Promise<void> {
+  const { committed: [branch], unread: [resource] } = await evidenceOf(master, record.id);
+  if (branch !== undefined) {
+    throw wrongState(record, `its branch in "${branch.resource}" has committed, so it must commit`);
+  }
+  if (resource !== undefined) {
+    const fix = "bring it back, or restart the nodes without that resource";
+    throw wrongState(record, `it may have committed in "${resource}", which is down: ${fix}`);
+  }
 }
 
 async function judge(

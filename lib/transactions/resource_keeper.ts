@@ -77,7 +77,6 @@ export class ResourceKeeper {
   /** Sweeps the database until `signal` is aborted. */
   async recover(askMaster: AskMaster, signal: AbortSignal): Promise<void> {
     const { clock } = this.#node.ports;
-    // Not at the start: after a restore, markers are evidence for transactions yet to be found.
     let pruneAt = clock.now() + OUTCOME_MS;
     while (!signal.aborted) {
       await this.#sweep(askMaster, signal).catch(() => {});

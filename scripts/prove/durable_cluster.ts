@@ -31,12 +31,13 @@ export interface Launcher {
 /** Starts each node and command in a process of its own. */
 export function processLauncher(
   main = new URL("../../main.ts", import.meta.url).pathname,
+  nodeFlags: readonly string[] = [],
 ): Launcher & AsyncDisposable {
   const processes = new ProcessCluster(main);
   processes.readyMs = STEP_MS;
   return {
     async start({ name, directory, port, address }, join) {
-      const flags = ["--myport", String(port), "--data", directory];
+      const flags = ["--myport", String(port), "--data", directory, ...nodeFlags];
       if (join === address) flags.push("--makeMasterOnError");
       const node = await processes.start(name, { address: join }, ...flags);
       return { pid: node.pid, kill: () => processes.kill(node) };

@@ -14,7 +14,10 @@ const GUARD = 'exec 3<&0; "$@" 2>&1 & pid=$!; (read _ <&3; kill -"$0" $pid) & wa
 /** PostgreSQL refuses to run as root. */
 const NOBODY = 65_534;
 
-const PROGRAMS = { postgres: findProgram("postgres"), mariadb: findProgram("mariadbd") };
+/** The path of a MySQL server that takes the place of MariaDB. */
+export const MYSQLD = Deno.env.get("MUSTER_TEST_MYSQLD");
+
+const PROGRAMS = { postgres: findProgram("postgres"), mariadb: MYSQLD ?? findProgram("mariadbd") };
 
 /** The name and `ignore` flag of a test that needs those servers. Under CI it is never skipped. */
 export function needing(
@@ -55,6 +58,7 @@ export class DatabaseServer implements AsyncDisposable {
           "create database app",
           `create user app identified by '${DATABASE_PASSWORD}'`,
           "grant all on app.* to app",
+          ...MYSQLD ? ["grant xa_recover_admin on *.* to app"] : [],
         ];
       for (const statement of statements) await server.query(statement, server.adminUrl);
       return server;
@@ -166,14 +170,14 @@ export class DatabaseServer implements AsyncDisposable {
         fsync: "off",
       }));
     }
-    return ["--no-defaults", "--skip-name-resolve"].concat(flags({
+    return ["--no-defaults"].concat(flags({
       ...Deno.uid() === 0 && { user: "root" },
       datadir: this.directory,
       tmpdir: this.directory,
       socket: "socket",
       bind_address: "127.0.0.1",
       innodb_buffer_pool_size: "32M",
-      innodb_log_file_size: "16M",
+      ...MYSQLD ? { mysqlx: "off" } : { innodb_log_file_size: "16M", skip_name_resolve: "on" },
       innodb_flush_log_at_trx_commit: 2,
     }));
   }
@@ -181,10 +185,24 @@ export class DatabaseServer implements AsyncDisposable {
   async #initialize(): Promise<void> {
     const { directory, kind } = this;
     if (this.#user.uid !== undefined) await Deno.chown(directory, NOBODY, NOBODY);
-    const program = findProgram(kind === "postgres" ? "initdb" : "mariadb-install-db") as string;
-    const args = kind === "postgres"
-      ? ["-D", directory, "-U", "postgres", "-E", "UTF8", "--no-locale", "--no-sync"]
-      : [...this.#flags({}), "--auth-root-authentication-method=normal", "--skip-test-db"];
+    const [program = "", ...args] = kind === "postgres"
+      ? [
+        findProgram("initdb"),
+        "-D",
+        directory,
+        "-Upostgres",
+        "-EUTF8",
+        "--no-locale",
+        "--no-sync",
+      ] as const
+      : MYSQLD
+      ? [MYSQLD, ...this.#flags({}), "--initialize-insecure"] as const
+      : [
+        findProgram("mariadb-install-db"),
+        ...this.#flags({}),
+        "--auth-root-authentication-method=normal",
+        "--skip-test-db",
+      ] as const;
     const { success, stderr } = await new Deno.Command(program, {
       args,
       cwd: directory,

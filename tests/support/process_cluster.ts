@@ -260,7 +260,7 @@ function command(main: string, ...flags: string[]): Deno.Command {
 
 /** A node with a data folder needs that folder; one with programs their file, and to run them. */
 function permissionsFor(flags: readonly string[]): string[] {
-  const [folder, services] = ["--data", "--services"].map((flag) =>
+  const [folder, services, resources] = ["--data", "--services", "--resources"].map((flag) =>
     flags.includes(flag) ? flags[flags.indexOf(flag) + 1] : undefined
   );
   return [
@@ -268,5 +268,6 @@ function permissionsFor(flags: readonly string[]): string[] {
       ? []
       : [`--allow-read=${folder}`, `--allow-write=${folder}`, "--allow-sys=statfs"]),
     ...(services === undefined ? [] : [`--allow-read=${services}`, "--allow-run"]),
+    ...(resources === undefined ? [] : [`--allow-read=${resources}`, "--allow-env=PG*"]),
   ];
 }

@@ -1,12 +1,13 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import mysql from "mysql2/promise";
+import pg from "pg";
 import { SystemClock } from "../../lib/io/mod.ts";
 import { openSqlPool } from "../../lib/io/databases/mod.ts";
 import { connect, type DistributedTransaction, type NodeEvent } from "../../lib/mod.ts";
 import type { TxDetails } from "../../lib/transactions/protocol/mod.ts";
 import { MysqlResource } from "../../lib/transactions/resources/mysql.ts";
 import { PostgresResource } from "../../lib/transactions/resources/postgres.ts";
-import { DATABASE_PASSWORD, DatabaseServer, needing } from "../support/database_server.ts";
+import { DATABASE_PASSWORD, DatabaseServer, MYSQLD, needing } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { installedPackage } from "../support/npm_package.ts";
 import { hooks, until } from "./support.ts";
@@ -93,6 +94,33 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
       await tx.call("careless");
     }));
     assertEquals([error.details?.["reason"], await counts(3)], ["NOT_PREPARED", [0, 0]]);
+  });
+
+  await t.step("a handler's own COMMIT or ROLLBACK aborts everything", async () => {
+    for (const name of ["orders", "stock"]) {
+      for (const text of ["commit", "rollback; begin"]) {
+        await failureOf(
+          client.transact((tx) => insertBoth(11)(tx).then(() => tx.call(name, text))),
+        );
+        assertEquals(await counts(11), [0, 0]);
+      }
+    }
+  });
+
+  await t.step("a connection that two transactions share commits neither", async () => {
+    const shared = await new pg.Client(orders.url).connect();
+    node.handle("shared", async (text: string, { enlist }) => {
+      await (await enlist("orders", () => shared)).query(text);
+    }, { transactional: true });
+    await failureOf(client.transact(async (first) => {
+      await first.call("shared", "select 1");
+      const { tx } = await node.call<{ tx: string }>("muster.tx", {
+        op: "begin",
+        timeoutMs: 2_000,
+      });
+      await node.call("shared", insert(12), { tx }).catch(() => {});
+    }));
+    assertEquals(await counts(12), [0, 0]);
   });
 
   await t.step("an offering client commits, unless it connects to another database", async () => {
@@ -222,6 +250,16 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     }).finally(() => resource.close());
   });
 
+  await t.step("a visible marker is no commit while MariaDB lists its branch", async () => {
+    await stock.query("set global transaction isolation level read uncommitted", stock.adminUrl);
+    const pool = await openSqlPool(stock.url);
+    const resource = new MysqlResource("stock", new SystemClock(), pool, pool);
+    const gids = [`muster_zzzzzzzz${orphan(1).slice(15)}`];
+    const committed = await resource.committed(gids).finally(() => resource.close());
+    await stock.query("set global transaction isolation level repeatable read", stock.adminUrl);
+    assertEquals(committed, []);
+  });
+
   await t.step("old markers are deleted without waiting for prepared ones", async () => {
     for (const [db, Kind] of [[orders, PostgresResource], [stock, MysqlResource]] as const) {
       const pool = await openSqlPool(db.url);
@@ -249,8 +287,13 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     }
     await expectRefusal("env:MUSTER_TEST_UNSET", /MUSTER_TEST_UNSET is not set/);
     await expectRefusal(orders.url.replace(/app$/, "postgres"), /create table/);
-    await stock.restart({ version: "10.4.30-MariaDB" });
-    await expectRefusal(stock.url, /upgrade to MariaDB 10.5/);
+    if (MYSQLD) {
+      await stock.query("revoke xa_recover_admin on *.* from app", stock.adminUrl);
+      await expectRefusal(stock.url, /XA_RECOVER_ADMIN/);
+    } else {
+      await stock.restart({ version: "10.4.30-MariaDB" });
+      await expectRefusal(stock.url, /upgrade to MariaDB 10.5/);
+    }
     await orders.query(`rollback prepared '${orphan(2)}'`, orders.adminUrl);
     for (const gid of await orders.prepared()) await orders.query(`rollback prepared '${gid}'`);
     await orders.query("checkpoint", orders.adminUrl);

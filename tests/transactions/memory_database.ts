@@ -50,7 +50,8 @@ export class MemoryDatabase {
     let generation = this.#generation;
     const rows: string[] = [];
     const execute = (text: string) => {
-      const [, verb, gid = ""] = /^(begin|prepare|commit|rollback)[^']*'?([^']*)/.exec(text) ?? [];
+      const [, verb, gid = ""] =
+        /^(?:close \w+; )?(begin|prepare|commit|rollback)[^']*'?([^']*)/.exec(text) ?? [];
       if (verb === undefined) rows.push(text);
       else if (verb === "prepare") this.prepared.set(gid, rows);
       else if (verb !== "begin" && gid !== "") this.finish(gid, verb === "commit");

@@ -69,6 +69,31 @@ Deno.test("a forced cluster finishes known decisions, and guesses at no others",
   ]);
 });
 
+Deno.test("evidence of a commit outlasts a long outage, and is read before a rollback", async () => {
+  const bank = await SimulatedBank.of();
+  const { a, b, world } = bank;
+  await bank.run(bank.node(1).transact(() => {}));
+  bank.kill(3);
+  serveDatabase(bank.node(2), "b");
+  await world.run(10_000);
+  b.isLying = true;
+  const { id } = await bank.run(bank.node(1).transact((tx) => transfer(tx, "row")));
+  bank.kill(1, 2);
+  b.crash();
+  AgreementWatch.endAll();
+  await bank.start(3, { isForced: true });
+  await world.run(OUTCOME_MS + 10_000);
+  b.isDown = b.isLying = false;
+  await world.run(5_000);
+  assertMatch((await bank.ask({ op: "show", id })).advice, /A branch has committed/);
+
+  a.crash();
+  const refusal = await failureOf(bank.ask({ op: "resolve", id, decision: "abort" }));
+  assertMatch(refusal.message, /may have committed/);
+  await bank.ask({ op: "resolve", id, decision: "commit" });
+  assertEquals(bank.counts("row"), [1, 1]);
+});
+
 Deno.test("calls and votes", async (t) => {
   const bank = await SimulatedBank.of();
   const { world } = bank;

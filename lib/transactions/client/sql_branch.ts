@@ -4,6 +4,12 @@ import { type Decision, gidLiteral } from "../protocol/mod.ts";
 type Step = "begin" | "prepare" | "rollback" | Decision;
 
 const MARK = "insert into muster_branches (gid) values (GID)";
+/**
+ * PostgreSQL lets a handler end its transaction, or two branches share one. With this cursor,
+ * COMMIT and a second enlistment fail, and so does the vote after a ROLLBACK.
+ */
+const GUARD =
+  "declare muster_branch cursor with hold for select current_setting('a handler must not commit')";
 
 /**
  * The statements of each step: `rollback` comes before the vote, `abort` after it. In MySQL a named
@@ -11,8 +17,8 @@ const MARK = "insert into muster_branches (gid) values (GID)";
  */
 const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> = {
   postgres: {
-    begin: [`begin; ${MARK}`],
-    prepare: ["prepare transaction GID"],
+    begin: [`begin; ${GUARD}; ${MARK}`],
+    prepare: ["close muster_branch; prepare transaction GID"],
     rollback: ["rollback"],
     commit: ["commit prepared GID"],
     abort: ["rollback prepared GID"],

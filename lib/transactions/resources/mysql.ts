@@ -34,8 +34,7 @@ export class MysqlResource extends SqlResource {
 
   /** `XA RECOVER` lists the whole server. A branch's uncommitted marker shows its database. */
   async prepared(): Promise<string[]> {
-    const listed = await this.query<{ data: unknown }>("xa recover");
-    const gids = listed.map(({ data }) => String(data)).filter(parseGid);
+    const gids = await this.#listed();
     if (gids.length === 0) return [];
     const rows = await this.query<{ gid: string; replica: unknown }>(
       "set transaction isolation level read uncommitted",
@@ -43,6 +42,16 @@ export class MysqlResource extends SqlResource {
     );
     if (rows.some(({ replica }) => !/^(0|OFF)$/.test(String(replica)))) throw this.notPrimary();
     return rows.map(({ gid }) => gid);
+  }
+
+  /**
+   * InnoDB shows a marker before its commit is on disk, and under READ UNCOMMITTED before it has
+   * begun. In both cases the branch is still listed.
+   */
+  override async committed(gids: readonly string[]): Promise<string[]> {
+    const visible = await super.committed(gids);
+    const listed = new Set(visible.length > 0 ? await this.#listed() : []);
+    return visible.filter((gid) => !listed.has(gid));
   }
 
   /** MariaDB can acknowledge `XA COMMIT` without committing while the preparer is disconnecting. */
@@ -67,5 +76,10 @@ export class MysqlResource extends SqlResource {
       ...gids.map((gid) => `delete from muster_branches where gid = ${gidLiteral(gid)}`),
       "commit",
     );
+  }
+
+  async #listed(): Promise<string[]> {
+    const rows = await this.query<{ data: unknown }>("xa recover");
+    return rows.map(({ data }) => String(data)).filter(parseGid);
   }
 }
