@@ -1,12 +1,12 @@
 /**
  * The same transactional program in Python, Go and C. It reads `SERVICE`, `MEMBERS` and the URLs
- * `ORDERS` and `STOCK` from its environment. With `OFFER` it is an offering client, and with `HOOKS`
+ * `ORDERS` and `STOCK` from its environment. With `OFFER` it is an offering client. With `HOOKS`
  * it keeps a directory for each prepared branch.
  *
  * - `SERVICE` runs steps, and replies `{ pid, branch }`. A step is `["orders" | "stock", sql]`, or
  *   `["call" | "outside", service, body]`, whose error is ignored.
  * - `SERVICE-transact` takes `{ steps, id, timeoutMs, careless }`, and replies whether it was a
- *   duplicate. A step is `["call" | "compare" | "put" | "delete" | "enqueue" | "fail", name, value]`.
+ *   duplicate. Steps: `["call" | "compare" | "put" | "delete" | "enqueue" | "fail", name, value]`.
  * - `SERVICE-consume` starts to run the jobs of a queue in the same way.
  *
  * @module

@@ -1,0 +1,129 @@
+import { randomInt } from "node:crypto";
+import { type ClusterClient, ClusterError, type Node } from "../../lib/mod.ts";
+import { DatabaseServer } from "../../tests/support/database_server.ts";
+import { LocalCluster } from "../../tests/support/local_cluster.ts";
+import { buildGoProgram, PYTHON_PROGRAM } from "../../tests/transactions/programs.ts";
+import { until } from "../../tests/transactions/support.ts";
+import { DurableCluster, type Place, processLauncher } from "./durable_cluster.ts";
+
+/** What is killed, in turn. */
+export const FAULTS = ["clients", "master", "workers", "PostgreSQL", "MariaDB"] as const;
+
+/** A resource, and a statement to run in it. */
+export type Step = readonly [resource: string, sql: string];
+
+const LANGUAGES = ["python", "go"] as const;
+/** Short, because a killed client's transaction holds its locks until then. */
+const TRANSACTION_MS = 5_000;
+const PATIENT_MS = 120_000;
+
+/** Two databases, three voters with Python and Go workers, and clients in three languages. */
+export class BankCluster implements AsyncDisposable {
+  readonly databases: DatabaseServer[] = [];
+  client!: ClusterClient;
+  readonly #stack = new AsyncDisposableStack();
+  #voters!: DurableCluster;
+  /** A cluster of its own, which restarts the Python and Go clients and relays their results. */
+  #supervisor!: Node;
+  #clientKills = 0;
+
+  /** Starts everything, with `schema` in both databases. */
+  async start(schema: string): Promise<void> {
+    const stack = this.#stack;
+    const folder = await Deno.makeTempDir({ prefix: "muster-bank-" });
+    stack.defer(() => Deno.remove(folder, { recursive: true }));
+    for (const kind of ["postgres", "mariadb"] as const) {
+      const database = stack.use(await DatabaseServer.start(kind));
+      this.databases.push(database);
+      await database.query(schema);
+    }
+    const [orders = "", stock = ""] = this.databases.map(({ url }) => url);
+    const flags = ["--resources", `${folder}/resources`, "--services", `${folder}/services`];
+    this.#voters = stack.use(new DurableCluster(stack.use(processLauncher(undefined, flags))));
+    const places = ["n1", "n2", "n3"].map((name) => this.#voters.place(name));
+    const members = places.map(({ address }) => address).join(" ");
+    const commands = { python: PYTHON_PROGRAM, go: await buildGoProgram(folder) };
+    const programs = LANGUAGES.map((name) =>
+      [name, {
+        command: commands[name],
+        env: { SERVICE: name, MEMBERS: members, ORDERS: orders, STOCK: stock },
+        concurrency: 16,
+        startTimeoutMs: PATIENT_MS,
+      }] as const
+    );
+    const files = {
+      resources: { orders, stock },
+      services: { programs: Object.fromEntries(programs) },
+    };
+    for (const [name, content] of Object.entries(files)) {
+      await Deno.writeTextFile(`${folder}/${name}`, JSON.stringify(content));
+    }
+    for (const place of places) await this.#voters.start(place);
+    await this.#voters.allVote();
+    this.client = stack.use(await this.#voters.connect());
+    this.#supervisor = await stack.use(new LocalCluster()).found();
+    for (const [name, program] of programs) {
+      await this.#supervisor.serve(name, { ...program, services: [name, `${name}-transact`] });
+    }
+  }
+
+  /** Calls services in one transaction. A client that dies before it reports is `TX_UNKNOWN`. */
+  async transact(client: number, calls: Record<string, readonly Step[]>): Promise<void> {
+    const language = LANGUAGES[client % (LANGUAGES.length + 1)];
+    if (language === undefined) {
+      await this.client.transact(async (tx) => {
+        for (const [service, steps] of Object.entries(calls)) await tx.call(service, steps);
+      }, { timeoutMs: TRANSACTION_MS });
+      return;
+    }
+    const steps = Object.entries(calls).map((call) => ["call", ...call]);
+    const plan = { steps, timeoutMs: TRANSACTION_MS };
+    const kills = this.#clientKills;
+    try {
+      await this.#supervisor.call(`${language}-transact`, plan, { timeoutMs: PATIENT_MS });
+    } catch (error) {
+      const isLost = kills !== this.#clientKills && ClusterError.from(error).code === "WORKER_LOST";
+      throw isLost ? new ClusterError("TX_UNKNOWN", "The client was killed") : error;
+    }
+  }
+
+  /** The prepared branches in both databases. */
+  async prepared(): Promise<string[]> {
+    return (await Promise.all(this.databases.map((database) => database.prepared()))).flat();
+  }
+
+  /** Kills something, and returns the function that starts it again. */
+  async inflict(fault: typeof FAULTS[number]): Promise<() => Promise<unknown>> {
+    if (fault === "master") {
+      const master = await this.#voters.allVote();
+      await this.#voters.kill(master);
+      return () => this.#voters.start(master).then(() => this.#voters.allVote());
+    }
+    if (fault === "PostgreSQL" || fault === "MariaDB") {
+      const database = this.databases[fault === "PostgreSQL" ? 0 : 1] as DatabaseServer;
+      await database.kill();
+      return () => database.restart();
+    }
+    const { name } = this.#voters.places[randomInt(3)] as Place;
+    const [caller, node] = fault === "clients"
+      ? [this.#supervisor, this.#supervisor.name]
+      : [this.client, name];
+    for (const language of LANGUAGES) {
+      let pid = 0;
+      // It may still be starting after an earlier fault.
+      await until(() =>
+        caller.call<{ pid: number }>(language, [], { node }).then(
+          (reply) => (pid = reply.pid) > 0,
+          () => false,
+        )
+      );
+      Deno.kill(pid, "SIGKILL");
+      if (fault === "clients") this.#clientKills++;
+    }
+    return () => Promise.resolve();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#stack.disposeAsync();
+  }
+}
