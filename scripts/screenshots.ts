@@ -50,6 +50,7 @@ async function populate(ada: Node, grace: Node): Promise<string[]> {
     void Promise.allSettled([
       ...Array.from({ length: calls }, () => ada.call("checkout")),
       ada.call("thumbnail", 1),
+      ada.publish("orders.paid", { items: Math.floor(calls), currency: "EUR" }),
       calls > 9 && mail.put({ to: "ada@example.com", template: "receipt" }),
     ]);
   }, 250);

@@ -110,6 +110,15 @@ export const SCENARIOS: Record<string, (page: Page, node: Node) => Promise<void>
     assertEquals((await queue.show()).counts.ready, 0);
   },
 
+  async "tail a topic"(page, node) {
+    await follow(page, "Topics");
+    await page.getByLabel("Topic or pattern").fill("orders.>");
+    await page.keyboard.press("Enter");
+    await page.locator('[data-state="live"]').waitFor();
+    await node.publish("orders.eu.paid", { note: MARKUP });
+    await shows(page, "Live tail", MARKUP);
+  },
+
   async "see who holds a lock"(page, node) {
     await using client = await connect({ clusterip: [node.address] });
     await using _own = await node.lock("payroll");

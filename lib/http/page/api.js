@@ -57,19 +57,28 @@ export async function post(path, body = {}) {
 }
 
 /**
- * Yields the records of a streaming response, in batches as they arrive.
+ * Yields server-sent events in batches. EventSource is no option: it cannot send a token.
  *
  * @param {Response} response
- * @param {string} separator
  */
-export async function* recordsOf({ body }, separator) {
+export async function* eventsOf({ body }) {
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let read = await reader?.read(); read && !read.done; read = await reader?.read()) {
-    const records = (rest + read.value).split(separator);
+    const records = (rest + read.value).split("\n\n");
     rest = records.pop() ?? "";
-    yield records;
+    yield records.map(parseEvent);
   }
+}
+
+/** @typedef {ReturnType<typeof parseEvent>} ServerEvent */
+
+/** @param {string} record */
+function parseEvent(record) {
+  // A regular expression would also end a line at U+2028, which JSON does not escape.
+  const field = (/** @type {string} */ name) =>
+    record.split("\n").find((line) => line.startsWith(`${name}: `))?.slice(name.length + 2);
+  return { id: field("id"), type: field("event"), data: JSON.parse(field("data") ?? "{}") };
 }
 
 /**

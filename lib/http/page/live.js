@@ -1,5 +1,5 @@
-// Feeds the store from the node's event stream. EventSource is no option: it cannot send a token.
-import { ApiError, recordsOf, request, TOKEN_KEY } from "./api.js";
+// Feeds the store from the node's event stream.
+import { ApiError, eventsOf, request, TOKEN_KEY } from "./api.js";
 import { timestamp } from "./format.js";
 import { store, update } from "./store.js";
 
@@ -56,21 +56,17 @@ export class LiveConnection {
     // An upgraded node serves a different console.
     if (version !== (this.#version ||= version)) location.reload();
     const session = await (await request("session", { signal })).json();
-    for await (const records of recordsOf(response, "\n\n")) {
+    for await (const events of eventsOf(response)) {
       this.#heardAt = Date.now();
-      for (const record of records) this.#apply(record);
+      for (const event of events) this.#apply(event);
       update({ session, login: null, outage: "" });
     }
   }
 
-  /** @param {string} record */
-  #apply(record) {
-    // A regular expression would also end a line at U+2028, which JSON does not escape.
-    const field = (/** @type {string} */ name) =>
-      record.split("\n").find((line) => line.startsWith(`${name}: `))?.slice(name.length + 2);
-    const id = this.#lastId = field("id") ?? this.#lastId;
-    const data = JSON.parse(field("data") ?? "{}");
-    switch (field("event")) {
+  /** @param {import("./api.js").ServerEvent} event */
+  #apply({ id = this.#lastId, type, data }) {
+    this.#lastId = id;
+    switch (type) {
       case "members":
         store.cluster = data;
         store.health = data.health;

@@ -1,4 +1,4 @@
-import { ApiError, recordsOf, request, url } from "../api.js";
+import { ApiError, eventsOf, request, url } from "../api.js";
 import { badge, box, card, expandable, form, hint, link, table, view } from "../components.js";
 import { cli, plural, timestamp } from "../format.js";
 import { h, useEffect, useState } from "../libraries.js";
@@ -83,10 +83,10 @@ function useSubscription(pattern, isActive) {
     const stop = new AbortController();
     let tail = { ...shown, state: "connecting" };
     const read = async () => {
-      const response = await request(url`subscribe/${pattern}`, { signal: stop.signal });
-      for await (const lines of recordsOf(response, "\n")) {
-        for (const line of lines.filter(Boolean)) {
-          const { topic, body, lost = 0, error } = JSON.parse(line);
+      const headers = { Accept: "text/event-stream" };
+      const response = await request(url`subscribe/${pattern}`, { headers, signal: stop.signal });
+      for await (const events of eventsOf(response)) {
+        for (const { data: { topic, body, lost = 0, error } } of events) {
           if (error) throw new ApiError(error);
           const message = { id: (tail.messages[0]?.id ?? 0) + 1, at: Date.now(), topic, body };
           const messages = topic ? [message, ...tail.messages].slice(0, MESSAGES) : tail.messages;
