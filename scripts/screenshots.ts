@@ -97,7 +97,7 @@ for (const route of routes) {
   await page.locator(".frame .view:not(:has(.loading))").waitFor();
   for (const [name, colorScheme, width] of VARIANTS) {
     await page.emulateMedia({ colorScheme });
-    await page.setViewportSize({ width, height: 720 });
+    await page.setViewportSize({ width, height: 770 });
     const path = `dist/console/${route.replace(/\W+/g, "-")}-${name}.png`;
     await page.screenshot({ path, fullPage: true });
   }

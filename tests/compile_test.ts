@@ -4,6 +4,7 @@ import { bundleProgram, commitOfTree } from "../scripts/package/bundle.ts";
 import { VERSION } from "../lib/core/mod.ts";
 import { Child } from "./cli/child.ts";
 import { onTerminal, WHY_NOT } from "./cli/terminal.ts";
+import { assertServesConsole } from "./support/console_assets.ts";
 import { killProcess } from "./support/kill_process.ts";
 
 const TOP = new URL("../", import.meta.url);
@@ -157,6 +158,7 @@ Deno.test({
       assertEquals(response.status, 200, file);
       assert((await response.text()).length > 1_000, file);
     }
+    await assertServesConsole(first.page as string);
     await using second = await BinaryNode.start("--myport", "0", "--clusterip", first.address);
     await using third = await BinaryNode.start("--myport", "0", "--clusterip", second.address);
     const nodes = [first, second, third];

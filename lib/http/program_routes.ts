@@ -43,8 +43,17 @@ export function addProgramRoutes(app: Hono<WithCaller>, clock: Clock): void {
       const body = { ...fields, op, program: req.param("program") };
       const found = await membersRunning(caller, body.program, req.query("node"));
       // One member at a time: a reload that fails leaves the others on the old code.
-      for (const { id: node } of found.members) {
-        await caller.client.call({ service: SERVING, node, body, timeoutMs: CALL_TIMEOUT_MAX_MS });
+      for (const [index, { id: node, name }] of found.members.entries()) {
+        await caller.client.call({ service: SERVING, node, body, timeoutMs: CALL_TIMEOUT_MAX_MS })
+          .catch((cause: ClusterError) => {
+            if (index === 0) throw cause;
+            const done = found.members.slice(0, index).map((member) => member.name).join(", ");
+            const message =
+              `The ${op} succeeded on ${done}, then failed on ${name}: ${cause.message}`;
+            throw new ClusterError(op === "reload" ? "RELOAD_FAILED" : "HANDLER_FAILED", message, {
+              cause,
+            });
+          });
       }
       return jsonAnswer(found);
     });

@@ -65,6 +65,7 @@ export const SCENARIOS: Record<string, (page: Page, node: Node) => Promise<void>
     await follow(page, "Services");
     await follow(page, MARKUP);
     await shows(page, "Recent errors", "out of stock");
+    await shows(page, "Routes", "No routes");
     await page.goBack();
     await follow(page, "copy");
     await page.getByLabel("Request body").fill(`{"it's":1}`);
@@ -122,10 +123,13 @@ export const SCENARIOS: Record<string, (page: Page, node: Node) => Promise<void>
   async "see who holds a lock"(page, node) {
     await using client = await connect({ clusterip: [node.address] });
     await using _own = await node.lock("payroll");
-    await using _other = await client.lock("deploy");
+    const other = await client.lock("deploy");
+    const waiting = node.lock("deploy");
     await follow(page, "Locks");
     await page.getByRole("row", { name: "payroll ada" }).waitFor();
-    await page.getByRole("row", { name: "deploy client at 127.0.0.1:" }).waitFor();
+    await page.getByRole("row", { name: /deploy client at 127.0.0.1:\d+ ada/ }).waitFor();
+    await other.release();
+    await (await waiting).release();
   },
 
   async "see the branch that a transaction waits for"(page, node) {

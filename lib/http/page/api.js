@@ -45,7 +45,7 @@ export async function request(path, options = {}) {
   if (token) headers.set("Authorization", `Bearer ${token}`);
   const response = await fetch(`api/v1/${path}`, { ...options, headers });
   if (response.ok) return response;
-  throw new ApiError(await response.json().catch(() => ({})), response.status);
+  throw new ApiError(await response.json().catch(() => null) ?? {}, response.status);
 }
 
 /**

@@ -174,6 +174,14 @@ function focusMain() {
   document.querySelector("main")?.focus({ preventScroll: true });
 }
 
+/** On a phone the navigation scrolls sideways. */
+function revealSection() {
+  const current = document.querySelector("nav [aria-current=page]");
+  if (current instanceof HTMLElement) {
+    current.parentElement?.scrollTo(current.offsetLeft - innerWidth / 3, 0);
+  }
+}
+
 function draw() {
   const { login, outage, health } = store;
   const route = routeOf(location.href);
@@ -191,12 +199,14 @@ addEventListener("hashchange", ({ oldURL, newURL }) => {
   update({ pending: null });
   if (viewOf(routeOf(oldURL)) === viewOf(routeOf(newURL))) return;
   focusMain();
-  document.querySelector("nav [aria-current=page]")?.scrollIntoView({ inline: "center" });
+  revealSection();
   scrollTo(0, 0);
 });
+addEventListener("resize", revealSection);
 addEventListener("storechange", draw);
 document.addEventListener("visibilitychange", draw);
 prefersDark.addEventListener("change", draw);
 document.body.replaceChildren();
 draw();
+revealSection();
 void new LiveConnection().run();

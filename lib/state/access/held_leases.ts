@@ -14,6 +14,8 @@ import { acquireLock, type Lock, type LockOptions } from "./lock.ts";
 export class HeldLeases {
   readonly #engine: StateEngine;
   readonly #held = new Set<HeldLease>();
+  /** The ids of leases that wait for a lock. */
+  readonly #waiting = new Set<number>();
   readonly #whyEnded: string;
   readonly #turns: SharedTurns;
   #ending = new AbortController();
@@ -30,9 +32,9 @@ export class HeldLeases {
     this.#turns = new SharedTurns(engine.clock);
   }
 
-  /** The ids of the leases that are held. */
+  /** The ids of the leases that are held, or wait for a lock. */
   get ids(): number[] {
-    return Array.from(this.#held, ({ id }) => id);
+    return [...this.#waiting, ...Array.from(this.#held, ({ id }) => id)];
   }
 
   /** See `Node.lease`. */
@@ -43,8 +45,12 @@ export class HeldLeases {
 
   /** See `Node.lock`. */
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    let waiting = 0;
+    const onGranted = ({ id }: HeldLease) => void this.#waiting.add(waiting = id);
     const acquire = (signal: AbortSignal) =>
-      acquireLock(this.#engine, name, { ...options, signal }, this.#forget);
+      acquireLock(this.#engine, name, { ...options, signal }, this.#forget, onGranted).finally(() =>
+        this.#waiting.delete(waiting)
+      );
     const lock = await this.#ask(options.signal, acquire);
     this.#hold(lock.lease);
     return lock;

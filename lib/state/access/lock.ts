@@ -111,6 +111,7 @@ export class HeldLock implements Lock {
  * Acquires a lock. Those that wait for it get it in the order in which they asked.
  *
  * @param onOver called once, when the lease of the lock is revoked or lost.
+ * @param onGranted called with that lease, before the wait begins.
  * @throws {ClusterError} `LOCKED` when another holds the lock and `wait` is off, `CANCELLED` by the
  * signal, `TIMEOUT` after `timeoutMs`, `LEASE_NOT_FOUND` when the lease was lost meanwhile,
  * `OTHER_CLUSTER` when another cluster answers than at first, `NO_QUORUM`, `TOO_MANY`.
@@ -120,6 +121,7 @@ export async function acquireLock(
   name: string,
   options: LockOptions = {},
   onOver?: (lease: HeldLease) => void,
+  onGranted?: (lease: HeldLease) => void,
 ): Promise<HeldLock> {
   const { ttlMs = LEASE_TTL_MS, wait = true, timeoutMs = Infinity, signal, marginMs } = options;
   const giveUpAt = engine.clock.now() + timeoutMs;
@@ -132,6 +134,7 @@ export async function acquireLock(
     .catch((error) => {
       throw signal?.aborted === true ? givenUp() : error;
     });
+  onGranted?.(lease);
   try {
     const giveUp = signal === undefined ? lease.signal : AbortSignal.any([signal, lease.signal]);
     return await claim({ engine, name, giveUp, giveUpAt }, lease, wait);

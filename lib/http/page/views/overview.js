@@ -8,8 +8,12 @@ import { Topology } from "../topology.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { QueueInfo } from "../../../queues/protocol/mod.ts" */
+/** @import { TxSummary } from "../../../transactions/protocol/mod.ts" */
 /** @import { History } from "../chart.js" */
 /** @import { Content } from "../libraries.js" */
+
+/** The age in milliseconds at which a decided but unfinished transaction is reported. */
+const STUCK_MS = 30_000;
 
 /** The cluster at a glance, and what needs attention. */
 export function Overview() {
@@ -62,8 +66,11 @@ export function Overview() {
 function Problems({ queues }) {
   /** @type {Query<{ notes: string[] }>} */
   const status = useQuery("status");
-  /** @type {Query<{ total: number }>} */
-  const stuck = useQuery("call/muster.tx", { op: "list", inDoubt: true });
+  /** @type {Query<{ transactions: TxSummary[] }>} */
+  const open = useQuery("call/muster.tx", { op: "list" });
+  const stuck = (open.data?.transactions ?? []).filter(({ state, ageMs }) =>
+    toneOf(state) === "bad" || (state !== "active" && ageMs > STUCK_MS)
+  );
   /** @type {Content[]} */
   const items = [];
   /** @type {(tone: string, route: string, text: string) => void} */
@@ -76,11 +83,11 @@ function Problems({ queues }) {
       add("bad", url`services/${program}`, `${program} is crash-looping on ${name}`);
     }
   }
-  if (stuck.data?.total) {
+  if (stuck.length > 0) {
     add(
       "bad",
       "transactions",
-      `${plural(stuck.data.total, "transaction")} waiting for an operator`,
+      plural(stuck.length, "stuck transaction"),
     );
   }
   for (const { name, counts: { dead, ready }, paused, problem, consumers } of queues) {

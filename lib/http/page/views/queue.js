@@ -135,7 +135,7 @@ function Jobs({ name, state }) {
               "Body",
               (
                 { body, error },
-              ) => [preview(body), error && h("span", { class: "preview bad" }, error)],
+              ) => [preview(body), error && h("span", { class: "preview bad" }, summaryOf(error))],
               "fill",
             ],
           ["Failed attempts", (job) =>
@@ -149,6 +149,11 @@ function Jobs({ name, state }) {
       )),
     pager(cursors, page.data?.next, setCursors),
   ];
+}
+
+/** @param {string} error A stack trace has its message first, except in Python. */
+function summaryOf(error) {
+  return error.trim().split("\n").at(error.startsWith("Traceback") ? -1 : 0);
 }
 
 /** @param {QueueInfo} queue */

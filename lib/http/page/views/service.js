@@ -23,6 +23,7 @@ import { may } from "../store.js";
 /**
  * @typedef {{ at: number, member: AskedMember }} Origin
  * @typedef {Origin & { seq: number, worker: number, level?: string, text: string }} LogLine
+ * @typedef {{ to: string, equals?: unknown, range?: unknown[], percent?: number }} RouteRule
  */
 
 /** @param {{ name: string }} props A service, or a program: one that crashes offers no service. */
@@ -192,15 +193,41 @@ function RecentErrors({ name }) {
 /** @param {{ name: string }} props */
 function Routes({ name }) {
   const [base = name] = name.split("@");
-  /** @type {Query<{ value: unknown }>} */
+  /** @type {Query<{ value: { by?: string, rules?: RouteRule[], else?: string } }>} */
   const route = useQuery(url`kv/${`$route/${base}`}?stale`);
+  if (route.error?.status === 404) {
+    return card("Routes", null, box("empty", "No routes: calls go straight to this service"));
+  }
+  const target = (/** @type {RouteRule} */ { to }) => {
+    const service = to === "" ? base : `${base}@${to}`;
+    return link(url`services/${service}`, service);
+  };
   return card(
     "Routes",
     null,
-    route.error?.status === 404
-      ? box("empty", "No routes: calls go straight to this service")
-      : loaded(route, ({ value }) => json(value)),
+    loaded(
+      route,
+      ({ value: { by, rules = [], else: to } }) =>
+        table(to === undefined ? rules : [...rules, { to }], [
+          ["First match", (rule) => conditionOf(rule, by || "body"), "fill"],
+          ["Goes to", target],
+        ], "No rules"),
+    ),
   );
+}
+
+/**
+ * @param {RouteRule} rule
+ * @param {string} field
+ */
+function conditionOf({ equals, range, percent }, field) {
+  if (percent !== undefined) return `${percent}% of calls`;
+  const values = [range ?? equals].flat().map((value) => JSON.stringify(value));
+  if (range === undefined) {
+    return equals === undefined ? "Otherwise" : `${field} is ${values.join(" or ")}`;
+  }
+  const [from, below] = values;
+  return (from === "null" ? "" : `${from} ≤ `) + field + (below === "null" ? "" : ` < ${below}`);
 }
 
 /** @param {{ name: string }} props */
