@@ -5,6 +5,7 @@ import ts from "typescript";
 import { VERSION } from "../../lib/core/mod.ts";
 import * as library from "../../lib/mod.ts";
 import MANIFEST from "../../package.json" with { type: "json" };
+import { assertServesConsole } from "../support/console_assets.ts";
 import { eventually } from "../support/eventually.ts";
 import { deadAddress, LocalCluster } from "../support/local_cluster.ts";
 import { installedPackage, outputOf } from "../support/npm_package.ts";
@@ -76,8 +77,15 @@ Deno.test("the installed npm package", async (test) => {
   for (const secure of [false, true]) {
     await test.step(`runs the manual's examples, ${secure ? "secured" : "plain"}`, async () => {
       const found = ["--myport", "0", "--clusterip", deadAddress(), "--makeMasterOnError"];
-      await using node = start(cwd, ...found, ...secure ? ["--secure", "--data", "data"] : []);
+      await using node = start(
+        cwd,
+        ...found,
+        "--http",
+        "0",
+        ...secure ? ["--secure", "--data", "data"] : [],
+      );
       const address = await node.printed(/^ready .*?(127\.0\.0\.1:\d+)/m);
+      await assertServesConsole(await node.printed(/status page: (\S+)\n/));
       const join = ["--myport", "0", "--clusterip", address];
       const env = { NO_COLOR: "1", MUSTER_CLUSTERIP: address, MUSTER_TOKEN: "" };
       if (secure) {
