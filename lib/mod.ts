@@ -304,7 +304,7 @@ export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {
   httpName?: readonly string[];
   /**
    * The databases in which this node finishes transactions, and which its handlers can `enlist`:
-   * `postgres://…`, `mysql://…` or `env:VARIABLE`, by name. PostgreSQL needs `--allow-env=PG*`.
+   * `postgres://…`, `mysql://…` or `env:VARIABLE`, by name. They need `--allow-env=PG*,TZ`.
    */
   resources?: Readonly<Record<string, string>>;
   /** For development: allows transactions although voters have no `data`. Default: false. */

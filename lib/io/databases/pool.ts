@@ -42,10 +42,12 @@ export async function openSqlPool(
         "characters percent-encoded",
     );
   }
-  if (dialect === "mysql") return new Pool(dialect, url, (await import("./mysql.ts")).connect);
-  if (Deno.permissions.querySync({ name: "env", variable: "PGAPPNAME" }).state !== "granted") {
-    throw new TypeError("the PostgreSQL driver needs --allow-env='PG*'");
+  // The drivers read these. On a terminal, Deno's permission prompt would stop the node.
+  const variable = dialect === "mysql" ? "TZ" : "PGPASSFILE";
+  if (Deno.permissions.querySync({ name: "env", variable }).state !== "granted") {
+    throw new TypeError(`its driver needs --allow-env=${dialect === "mysql" ? "TZ" : "'PG*'"}`);
   }
+  if (dialect === "mysql") return new Pool(dialect, url, (await import("./mysql.ts")).connect);
   const { connect } = await import("./postgres.ts");
   return new Pool(dialect, url, (url, onClosed) => connect(url, onClosed, onNotification));
 }
