@@ -123,6 +123,27 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     assertEquals(await counts(12), [0, 0]);
   });
 
+  await t.step("a connection that breaks in a transaction is not silently replaced", async () => {
+    node.handle("broken", async ([name = "", text = "", kill = ""]: string[], { enlist }) => {
+      const db = await enlist(name);
+      assertEquals((await db.query(text, [11])).rowCount, 1);
+      await db.query(kill).catch(() => {});
+      for (const _ of [1, 2]) await db.query(text, [11]).catch(() => {});
+    }, { transactional: true });
+    for (
+      const body of [
+        ["orders", "insert into item values ($1)", "select pg_terminate_backend(pg_backend_pid())"],
+        ["stock", "insert into item values (?)", "kill connection_id()"],
+      ]
+    ) {
+      assertEquals(
+        (await failureOf(node.transact((tx) => tx.call("broken", body)))).code,
+        "TX_ABORTED",
+      );
+    }
+    assertEquals(await counts(11), [0, 0]);
+  });
+
   await t.step("an offering client commits, unless it connects to another database", async () => {
     await stock.query(
       "create database other; create table other.item (id int); grant all on other.* to app; " +

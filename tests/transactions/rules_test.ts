@@ -324,18 +324,14 @@ Deno.test("a branch that someone else commits at any moment is not taken for los
   }
 });
 
-Deno.test("a deposed master does not presume that its successor's transactions aborted", async () => {
+Deno.test("a master that is cut off from its quorum presumes no abort", async () => {
   const bank = await SimulatedBank.of();
-  await bank.run(bank.node(1).transact(() => {}));
-  const { process } = bank.cluster.member(1);
-  process.pause();
+  const node = bank.node(1);
+  const { id } = await bank.run(node.transact(() => {}));
+  const branches = [{ gid: `muster_${id.slice(0, 18)}zzzzzzzzzzzz_0_0`, resource: "a" }];
+  const request = { op: "judge", branches, isPrepared: true };
+  const judge = () => bank.run(node.call("muster.tx-master", { request }, { node: node.id }));
+  assertEquals(await judge(), ["abort"]);
   bank.world.cuts.partition([[1], [2, 3]]);
-  await bank.world.run(20_000);
-  bank.b.isLying = true;
-  await bank.run(bank.node(2).transact((tx) => transfer(tx, "row")));
-  process.resume();
-  await bank.world.run(5_000);
-  bank.b.isLying = false;
-  await bank.until(() => bank.b.prepared.size === 0);
-  assertEquals(bank.counts("row"), [1, 1]);
+  await failureOf(judge());
 });
