@@ -93,7 +93,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
       await tx.call("stock", insert(3));
       await tx.call("careless");
     }));
-    assertEquals([error.details?.["reason"], await counts(3)], ["NOT_PREPARED", [0, 0]]);
+    assertEquals([error.details?.["reason"], await counts(3)], ["VOTED_NO", [0, 0]]);
   });
 
   await t.step("a handler's own COMMIT or ROLLBACK aborts everything", async () => {
