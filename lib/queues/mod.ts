@@ -24,3 +24,4 @@ export { QUEUE_TABLE } from "./table/mod.ts";
 export type { ServiceDispatch } from "./service_dispatch.ts";
 export type { TransactJob } from "./service_runner.ts";
 export type * from "./external_engine.ts";
+export type { TopicBindings } from "./topic_bindings.ts";
