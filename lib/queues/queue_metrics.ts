@@ -20,13 +20,15 @@ function depthOf({ counts: { ready, delayed, running, dead } }: QueueInfo): numb
 }
 
 function* metricsOf(info: QueueInfo): Iterable<Metric> {
-  const { name: queue, counts: { done, ...counts }, totals, bytes } = info;
+  const { name: queue, counts: { done, ...counts }, totals, options, bytes } = info;
   for (const [state, count] of Object.entries(counts)) {
     yield ["muster_queue_jobs", count, { queue, state }];
   }
   for (const [event, count] of Object.entries({ ...totals, done })) {
     yield ["muster_queue_events_total", count, { queue, event }];
   }
+  const usage = Math.max(depthOf(info) / options.maxJobs, bytes / options.maxBytes);
+  yield ["muster_queue_usage_ratio", usage, { queue }];
   yield ["muster_queue_oldest_age_seconds", info.oldestAgeMs / 1_000, { queue }];
   yield ["muster_queue_bytes", bytes, { queue }];
   yield ["muster_queue_consumers", info.consumers, { queue }];

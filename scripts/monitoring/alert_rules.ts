@@ -16,6 +16,11 @@ export interface AlertRule {
 
 const WEEK_SECONDS = 604_800;
 
+/** Only the master reports queues. The window keeps a failover from resetting their alerts. */
+function ofQueue(series: string): string {
+  return `max by (job, queue) (max_over_time(${series}[1m]))`;
+}
+
 /** The rules, for clusters that Prometheus scrapes as one job each. */
 export const ALERT_RULES: readonly AlertRule[] = [
   {
@@ -66,6 +71,30 @@ export const ALERT_RULES: readonly AlertRule[] = [
     severity: "critical",
     summary: "A transaction is stuck in state {{ $labels.state }}, and may hold row locks",
     advice: "`muster tx list` names it, and `muster tx show ID` says what to do",
+  },
+  {
+    name: "MusterQueueFilling",
+    expr: `${ofQueue(metric("muster_queue_usage_ratio"))} > 0.8`,
+    lasts: "2m",
+    severity: "warning",
+    summary: "Queue {{ $labels.queue }} is {{ $value | humanizePercentage }} full",
+    advice: "At 100% puts are refused. Add workers, purge dead jobs, or raise the queue's limits",
+  },
+  {
+    name: "MusterQueueStalled",
+    expr: `${ofQueue(metric("muster_queue_oldest_age_seconds"))} > 600`,
+    lasts: "5m",
+    severity: "warning",
+    summary: "A job in queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }}",
+    advice: "`muster queue show {{ $labels.queue }}` tells whether it is paused or lacks consumers",
+  },
+  {
+    name: "MusterDeadJobs",
+    expr: `${ofQueue(metric("muster_queue_jobs", '{state="dead"}'))} > 0`,
+    lasts: "5m",
+    severity: "warning",
+    summary: "Queue {{ $labels.queue }} has {{ $value }} dead jobs",
+    advice: "See `muster queue peek {{ $labels.queue }} --dead`, then retry or purge them",
   },
   {
     name: "MusterLoopLag",

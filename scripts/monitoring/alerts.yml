@@ -50,6 +50,30 @@ groups:
         annotations:
           summary: "A transaction is stuck in state {{ $labels.state }}, and may hold row locks"
           description: "`muster tx list` names it, and `muster tx show ID` says what to do"
+      - alert: MusterQueueFilling
+        expr: "max by (job, queue) (max_over_time(muster_queue_usage_ratio[1m])) > 0.8"
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.queue }} is {{ $value | humanizePercentage }} full"
+          description: "At 100% puts are refused. Add workers, purge dead jobs, or raise the queue's limits"
+      - alert: MusterQueueStalled
+        expr: "max by (job, queue) (max_over_time(muster_queue_oldest_age_seconds[1m])) > 600"
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A job in queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }}"
+          description: "`muster queue show {{ $labels.queue }}` tells whether it is paused or lacks consumers"
+      - alert: MusterDeadJobs
+        expr: "max by (job, queue) (max_over_time(muster_queue_jobs{state=\"dead\"}[1m])) > 0"
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.queue }} has {{ $value }} dead jobs"
+          description: "See `muster queue peek {{ $labels.queue }} --dead`, then retry or purge them"
       - alert: MusterLoopLag
         expr: "muster_loop_lag_seconds > 0.5"
         for: 1m

@@ -111,6 +111,45 @@ export const PANELS: readonly Panel[] = [
     queries: [[quantile(0.99, "muster_call_seconds", ", service"), "{{service}}"]],
   },
   {
+    title: "Queue depth",
+    of: "muster_queue_jobs",
+    type: "timeseries",
+    width: 12,
+    queries: [[
+      `max by (queue, state) (${now("muster_queue_jobs", '{job="$job", state!="dead"}')})`,
+      "{{queue}} {{state}}",
+    ]],
+  },
+  {
+    title: "Age of the oldest ready job",
+    of: "muster_queue_oldest_age_seconds",
+    type: "timeseries",
+    width: 12,
+    unit: "s",
+    queries: [[`max by (queue) (${now("muster_queue_oldest_age_seconds")})`, "{{queue}}"]],
+  },
+  {
+    title: "Job throughput and failures",
+    of: "muster_queue_events_total",
+    type: "timeseries",
+    width: 12,
+    unit: "ops",
+    queries: [[
+      `max by (queue, event) (${rate("muster_queue_events_total")})`,
+      "{{queue}} {{event}}",
+    ]],
+  },
+  {
+    title: "Dead jobs",
+    of: "muster_queue_jobs",
+    type: "timeseries",
+    width: 12,
+    queries: [[
+      `max by (queue) (${now("muster_queue_jobs", '{job="$job", state="dead"}')})`,
+      "{{queue}}",
+    ]],
+  },
+  {
     title: "Write latency",
     of: "muster_commit_seconds",
     type: "timeseries",

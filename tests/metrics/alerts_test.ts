@@ -129,6 +129,35 @@ Deno.test({
   },
 });
 
+Deno.test({
+  name: "queue alerts fire for a full, stalled queue with a dead job, and outlast a failover",
+  ignore: !hasPromtool,
+  fn: async () => {
+    const values = [["muster_queue_usage_ratio{", 0.9], ["muster_queue_oldest_age_seconds{", 999], [
+      'muster_queue_jobs{state="dead",',
+      1,
+    ]];
+    const alerts = ["MusterQueueFilling", "MusterQueueStalled", "MusterDeadJobs"];
+    await check(["test", "rules"], {
+      rule_files: [alertsPath()],
+      evaluation_interval: "10s",
+      tests: [{
+        interval: "10s",
+        input_series: values.flatMap(([start, value]) => [
+          { series: `${start}job="m",queue="idle",instance="a"}`, values: "0+0x50" },
+          { series: `${start}job="m",queue="q",instance="a"}`, values: `${value}+0x40 stale` },
+          { series: `${start}job="m",queue="q",instance="b"}`, values: `_x43 ${value}+0x9` },
+        ]),
+        promql_expr_test: [{
+          expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+          eval_time: "450s",
+          exp_samples: alerts.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
+        }],
+      }],
+    });
+  },
+});
+
 function alertsPath(): string {
   return new URL("scripts/monitoring/alerts.yml", TOP).pathname;
 }

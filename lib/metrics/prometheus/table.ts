@@ -132,6 +132,12 @@ export const METRICS: readonly MetricKind[] = [
     help: "Size of the waiting, running and dead jobs",
     labels: ["queue"],
   },
+  {
+    name: "muster_queue_usage_ratio",
+    type: "gauge",
+    help: "Share in use of the queue's job or byte limit, whichever is higher",
+    labels: ["queue"],
+  },
   { name: "muster_queue_consumers", type: "gauge", help: "Open consumers", labels: ["queue"] },
   {
     name: "muster_queue_paused",
