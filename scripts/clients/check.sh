@@ -11,7 +11,8 @@ cd "$(dirname "$0")" || exit
 toolchain=$(cd ../.. && pwd)/.toolchain
 PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" ../prove/stream_source.py)
+workers=../prove/queue_workers
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" ../prove/stream_source.py)
 failed=0
 
 run() {
@@ -50,8 +51,9 @@ check_python() {
 check_go() {
   run go version >/dev/null
   command -v go >/dev/null || return
-  run test -z "$(gofmt -l . "$tests")"
+  run test -z "$(gofmt -l . "$tests" "$workers")"
   run sh -c "cd go && go vet ./..."
+  run sh -c "cd $workers && go vet ./..."
   run sh -c "cd $tests/go && go vet ./..."
   run sh -c "cd $tests/go-sql && go vet ./..."
 }
@@ -71,7 +73,7 @@ for task; do
     format)
       run ruff check --fix-only "${ruff_arguments[@]}"
       run ruff format "${ruff_arguments[@]}"
-      run gofmt -w go "$tests"
+      run gofmt -w go "$tests" "$workers"
       run deno run -RW single_files.ts
       ;;
     *)
