@@ -181,7 +181,12 @@ export async function proveBacklog(
 
   const size = (): number => Deno.statSync(`${master.directory}/muster.db`).size;
   const before = size();
-  await step("Purge", async (queue) => assertEquals(await queue.purge({ state: "ready" }), jobs));
+  await step("Purge", async (queue) => {
+    await checkDepth(queue);
+    const purged = await queue.purge({ state: "ready" });
+    assertEquals((await queue.show()).counts.ready, 0);
+    assertEquals(purged, jobs, "The purge emptied the queue, but miscounted");
+  });
   await step("Fill again", (queue) => new Ledger().fill(queue, jobs));
   print(`Database: ${megabytes(before)} before the purge, ${megabytes(size())} when full again`);
   assert(size() <= before + slackBytes, "Disk space was not reused");
