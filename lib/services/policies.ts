@@ -8,6 +8,8 @@ import {
   type Json,
   type JsonObject,
   LEADER_WAIT_MS,
+  type Need,
+  NO_NEEDS,
   type NodeId,
   OPERATE_NEEDS,
   type Ports,
@@ -63,6 +65,8 @@ export interface SettingKind<Setting> {
   readonly table: TableKind;
   /** What every member must support before one is set. */
   readonly requires?: Capability;
+  /** What a change takes of a member in a secured cluster. Default: nothing. */
+  readonly memberNeeds?: readonly Need[];
   /** Throws `BAD_REQUEST` for one that cannot be set. Default: `read`. */
   check?(value: Json): void;
   /** Reads a stored one, or throws. */
@@ -82,6 +86,7 @@ export const ROUTE_KIND: SettingKind<Route> = {
   noun: "route",
   table: ROUTE_TABLE,
   requires: "routes",
+  memberNeeds: OPERATE_NEEDS,
   read: (value, service) => new Route(service, value),
 };
 
@@ -127,7 +132,7 @@ export class Policies<Setting = ServicePolicy> implements Part {
       },
       [`muster.${table.name}`]: {
         from: "member",
-        needs: () => OPERATE_NEEDS,
+        needs: () => kind.memberNeeds ?? NO_NEEDS,
         serve: (body) => this.#propose(commandOf(kind, body)),
       },
     };
