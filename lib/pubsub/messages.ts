@@ -9,11 +9,12 @@ import {
 import {
   checkName,
   CLIENT_PREFIX,
+  countOf,
+  type EventRun,
   type Interest,
   REQUEST_EVENTS,
   SUBSCRIPTIONS,
   TOPIC_CHARACTERS,
-  type TopicEvent,
 } from "./fanout/mod.ts";
 
 /** The system service by which members exchange their subscriptions. */
@@ -51,7 +52,7 @@ export interface EventDelivery {
   /** The length of `events` as JSON. */
   readonly characters: number;
   /** None if it only reports losses. */
-  readonly events: readonly TopicEvent[];
+  readonly events: readonly EventRun[];
 }
 
 /** What became of a delivery. */
@@ -83,18 +84,23 @@ function isName(value: unknown): boolean {
   return isNonEmptyString(value, TOPIC_CHARACTERS);
 }
 
-const EVENT_FIELDS = ["topic", "body"];
+const EVENT_FIELDS = ["topic", "body", "bodies"];
 
 /** Reads a publish request. Its topics and bodies are validated when they are encoded. */
-export function parsePublish(body: Json): { events: JsonObject[]; wait: boolean } {
+export function parsePublish(body: Json): { runs: EventRun[]; wait: boolean } {
   const { events, wait = false } = fieldsOf("publish request", body, ["events", "wait"]);
   if (typeof wait !== "boolean") throw new ClusterError("BAD_REQUEST", '"wait" must be a boolean');
-  if (!Array.isArray(events) || events.length > REQUEST_EVENTS) {
-    const reason = `"events" must be an array of at most ${REQUEST_EVENTS} events`;
-    throw new ClusterError("BAD_REQUEST", reason);
-  }
-  for (const event of events) fieldsOf("event", event, EVENT_FIELDS);
-  return { events, wait };
+  const runs = Array.isArray(events) && events.length <= REQUEST_EVENTS && events.map(runOf);
+  if (runs && countOf(runs) <= REQUEST_EVENTS) return { runs, wait };
+  const reason = `"events" must be an array of at most ${REQUEST_EVENTS} events`;
+  throw new ClusterError("BAD_REQUEST", reason);
+}
+
+function runOf(event: unknown): EventRun {
+  const { topic, body, bodies } = fieldsOf("event", event, EVENT_FIELDS);
+  if (bodies === undefined) return { topic, bodies: [body] } as EventRun;
+  if (Array.isArray(bodies) && body === undefined) return { topic, bodies } as EventRun;
+  throw new ClusterError("BAD_REQUEST", 'An event has either a "body" or an array of "bodies"');
 }
 
 /** Reads a subscribe request. An inbox's topic names its principal, so no other can read it. */
@@ -132,14 +138,15 @@ export function parseInterest(body: unknown): InterestUpdate {
 /** Reads events from a member. */
 export function parseDelivery(body: unknown): EventDelivery {
   const { sessions, to, wait, characters, events } = Object(body) as JsonObject;
-  const count = Array.isArray(events) ? events.length : 0;
+  const isRun = (item: unknown): boolean =>
+    isJsonObject(item) && isName(item["topic"]) && Array.isArray(item["bodies"]);
+  const count = isArrayOf(events, REQUEST_EVENTS, isRun) ? countOf(events as EventRun[]) : NaN;
   const isRecipient = (item: unknown): boolean =>
     Array.isArray(item) && isInteger(item[0]) && isInteger(item[1]) &&
     (item.length === 2 || isArrayOf(item[2], count, (at) => isInteger(at, 0, count - 1)));
-  const isEvent = (item: unknown): boolean => isJsonObject(item) && isName(item["topic"]);
   if (
     isArrayOf(sessions, 2, isName) && typeof wait === "boolean" && isInteger(characters) &&
-    isArrayOf(events, REQUEST_EVENTS, isEvent) && isArrayOf(to, SUBSCRIPTIONS, isRecipient)
+    count <= REQUEST_EVENTS && isArrayOf(to, SUBSCRIPTIONS, isRecipient)
   ) return body as EventDelivery;
   throw new ClusterError("BAD_REQUEST", "Malformed delivery of events");
 }

@@ -24,8 +24,10 @@ import {
   checkName,
   CLIENT_PREFIX,
   EventEncoder,
+  expand,
   needToPublish,
   needToSubscribe,
+  traced,
 } from "./fanout/mod.ts";
 import { localFeed, streamFeed } from "./feeds.ts";
 import { Mesh } from "./mesh.ts";
@@ -170,9 +172,9 @@ export class PubSub implements Part {
   }
 
   #servePublish(request: Json, { deadline, traceparent, principal }: ServedCall): Promise<Json> {
-    const { events: given, wait: isAwaited } = parsePublish(request);
+    const { runs, wait: isAwaited } = parsePublish(request);
     const encoder = new EventEncoder();
-    const events = given.map(({ topic, body }) => encoder.encode(topic, body));
+    const events = expand(runs).map(({ topic, body }) => encoder.encode(topic, body));
     const timeoutMs = Math.max(1, (deadline - this.#node.ports.clock.now()) * PASSED_TIME);
     return this.#publish({ events, isAwaited, timeoutMs, traceparent, principal });
   }
@@ -191,12 +193,9 @@ export class PubSub implements Part {
   async #distribute(publication: Publication): Promise<Json> {
     const { isAwaited, timeoutMs, traceparent } = publication;
     const { clock } = this.#node.ports;
-    const events = traceparent === undefined ? publication.events : publication.events.map(
-      ({ topic, text }) => ({
-        topic,
-        text: `${text.slice(0, -1)},"traceparent":"${traceparent}"}`,
-      }),
-    );
+    const events = traceparent === undefined
+      ? publication.events
+      : traced(publication.events, traceparent);
     this.#published += events.length;
     if (!isAwaited) {
       this.store?.storeLater(publication);
@@ -265,7 +264,7 @@ export class PubSub implements Part {
 }
 
 function needsToPublish(request: Json): Need[] {
-  return Array.from(new Set(parsePublish(request).events.map(({ topic }) => topic)), (topic) => {
+  return Array.from(new Set(parsePublish(request).runs.map(({ topic }) => topic)), (topic) => {
     checkName("topic", topic);
     return needToPublish(topic);
   });

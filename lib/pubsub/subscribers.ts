@@ -5,13 +5,15 @@ import {
   type BacklogBudget,
   Batch,
   CLIENT_PREFIX,
+  countOf,
+  type EventRun,
+  expand,
   type Interest,
   INTEREST_BYTES,
   type Loss,
   LOSS_WARNING_MS,
   type Sequences,
   SUBSCRIPTIONS,
-  type TopicEvent,
 } from "./fanout/mod.ts";
 import type { EventDelivery, Receipt } from "./messages.ts";
 
@@ -116,22 +118,27 @@ export class Subscribers {
   /** Takes events from another member. */
   receive({ to, events, wait, characters }: EventDelivery, sequences: Sequences): Receipt {
     const receipt: Receipt = {};
+    const count = countOf(events);
+    let singles: EventRun[] | undefined;
     // Several subscribers get text, so that none sees what another does to a body.
-    let whole = to.length === 1 ? new Batch(events, events.length, characters) : undefined;
+    let whole = to.length === 1 ? new Batch(events, count, characters) : undefined;
     for (const [id, sequence, positions] of to) {
       const subscriber = this.all.get(id);
       if (subscriber === undefined) continue;
-      const gap = sequences.advance(id, sequence, (positions ?? events).length);
+      const gap = sequences.advance(id, sequence, positions?.length ?? count);
       if (gap > 0) {
         this.counts.transit += gap;
         subscriber.backlog.lose(gap);
         subscriber.wake?.();
       }
       if (gap < 0) receipt.dropped = this.describe(subscriber);
-      else if (events.length > 0) {
+      else if (count > 0) {
+        if (positions !== undefined) {
+          singles ??= expand(events).map(({ body, ...run }) => ({ ...run, bodies: [body] }));
+        }
         const batch = positions === undefined
           ? whole ??= encoded(events)
-          : encoded(positions.map((at) => events[at] as TopicEvent));
+          : encoded(positions.map((at) => singles?.[at] as EventRun));
         this.give(id, batch, wait, receipt);
       }
     }
@@ -158,7 +165,7 @@ export class Subscribers {
   }
 }
 
-function encoded(events: readonly TopicEvent[]): Batch {
-  const text = JSON.stringify(events);
-  return new Batch(text, events.length, text.length);
+function encoded(runs: readonly EventRun[]): Batch {
+  const text = JSON.stringify(runs);
+  return new Batch(text, countOf(runs), text.length);
 }

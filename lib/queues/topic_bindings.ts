@@ -12,10 +12,10 @@ import type { Publication } from "../pubsub/client/mod.ts";
 import {
   BACKLOG_CHARACTERS,
   type EncodedEvent,
+  EVENT_BATCH_BYTES,
   Fifo,
   LOSS_WARNING_MS,
   PatternIndex,
-  PUBLISH_CHARACTERS,
   SYNC_MS,
 } from "../pubsub/fanout/mod.ts";
 import type { EventStore } from "../pubsub/mod.ts";
@@ -40,10 +40,10 @@ export class TopicBindings implements EventStore {
   readonly #node: NodeContext;
   readonly #engine: QueueEngine;
   readonly #warnings = new RateLimit(1, LOSS_WARNING_MS);
-  readonly #waiting = new Fifo<Publication & { characters: number }>();
+  readonly #waiting = new Fifo<Publication & { bytes: number }>();
   /** The last of those, which more events may join. */
-  #open: Publication & { characters: number } | undefined;
-  #characters = 0;
+  #open: Publication & { bytes: number } | undefined;
+  #bytes = 0;
   #storing: Promise<void> | undefined;
   #bound = indexOf([">"]);
   #freshUntil: Millis = -Infinity;
@@ -70,7 +70,7 @@ export class TopicBindings implements EventStore {
     const isKnown = this.#storing === undefined && this.#isFresh;
     const events = isKnown ? this.#wanted(publication.events) : publication.events;
     if (events.length === 0) return;
-    if (this.#characters >= BACKLOG_CHARACTERS) {
+    if (this.#bytes >= BACKLOG_CHARACTERS) {
       const error = new ClusterError("OVERLOADED", "they are published too fast");
       return this.#lose(this.#wanted(events), error);
     }
@@ -79,19 +79,19 @@ export class TopicBindings implements EventStore {
       let open = this.#open;
       if (
         open === undefined || open.principal !== principal || open.traceparent !== traceparent ||
-        open.events.length >= BATCH_JOBS || open.characters >= PUBLISH_CHARACTERS
+        open.events.length >= BATCH_JOBS || open.bytes >= EVENT_BATCH_BYTES
       ) {
         open = this.#open = {
           ...publication,
           timeoutMs: CALL_TIMEOUT_MS,
           events: [],
-          characters: 0,
+          bytes: 0,
         };
         this.#waiting.push(open);
       }
       open.events.push(event);
-      open.characters += event.text.length;
-      this.#characters += event.text.length;
+      open.bytes += event.bytes;
+      this.#bytes += event.bytes;
     }
     this.#storing ??= this.#storeAll();
   }
@@ -114,7 +114,7 @@ export class TopicBindings implements EventStore {
       if (next === this.#open) this.#open = undefined;
       if (!this.#isFresh) await this.#refresh();
       await this.#storeOrCount({ ...next, events: this.#wanted(next.events) });
-      this.#characters -= next.characters;
+      this.#bytes -= next.bytes;
     }
     this.#storing = undefined;
   }
@@ -149,7 +149,7 @@ export class TopicBindings implements EventStore {
   }
 
   async #request({ events: encoded, ...caller }: Publication): Promise<QueueReply<"publish">> {
-    const events = encoded.map(({ text }) => JSON.parse(text));
+    const events = encoded.map(({ topic, text }) => ({ topic, body: JSON.parse(text) }));
     const requestId = this.#node.ports.ids.next();
     return await this.#engine.execute({ op: "publish", events, requestId }, caller);
   }

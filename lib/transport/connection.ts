@@ -94,7 +94,7 @@ export class Connection implements LinkHandler {
     this.link = link;
     this.peer = peer;
     this.#handler = handler;
-    if (peer.role === "member") link.trustNumbers?.();
+    if (peer.role === "member" || peer.isDialled === true) link.trustNumbers?.();
     link.attach(this);
   }
 

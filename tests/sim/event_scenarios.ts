@@ -39,7 +39,7 @@ function checkAccounts(listeners: Listener[], published: number): void {
 
 /** Publishes from every node while the network fails and nodes restart. */
 async function eventsUnderFaults(seed: number): Promise<SimCluster> {
-  const cluster = await SimCluster.of(4, seed, { isDurable: true, isDecoding: true });
+  const cluster = await SimCluster.of(4, seed, { isDurable: true });
   const { world } = cluster;
   const random = new SeededRandom(seed);
   const below = (count: number) => randomBelow(random, count);

@@ -1,7 +1,7 @@
 import { FailoverClient } from "../../client/mod.ts";
 import { ClusterError, FRAME_BYTES, messageOf } from "../../core/mod.ts";
 import { EventClient, lossText, remoteEvents } from "../../pubsub/client/mod.ts";
-import { checkName, PUBLISH_CHARACTERS } from "../../pubsub/fanout/mod.ts";
+import { checkName, EVENT_BATCH_BYTES } from "../../pubsub/fanout/mod.ts";
 import { membersOf, withClient } from "../access/with_client.ts";
 import {
   CLUSTER_FLAG,
@@ -88,7 +88,7 @@ async function publishLines(
       const message = `Stopped at input line ${number}: ${messageOf(error).split("\n")[0]}`;
       throw ClusterError.from({ ...data, message });
     }
-    if ((unflushed += text.length) < PUBLISH_CHARACTERS) continue;
+    if ((unflushed += text.length) < EVENT_BATCH_BYTES) continue;
     unflushed = 0;
     await events.flush();
   }

@@ -3,9 +3,9 @@ import { checkCall } from "../../rpc/mod.ts";
 import {
   BACKLOG_CHARACTERS,
   type EncodedEvent,
+  EVENT_BATCH_BYTES,
   EventEncoder,
   Fifo,
-  PUBLISH_CHARACTERS,
   REQUEST_EVENTS,
 } from "../fanout/mod.ts";
 import type { PublishOptions } from "./api.ts";
@@ -28,7 +28,7 @@ export interface Publication {
 export type SendEvents = (publication: Publication) => Promise<unknown>;
 
 interface Pending extends Publication {
-  characters: number;
+  bytes: number;
   readonly done: PromiseWithResolvers<void>;
 }
 
@@ -43,7 +43,7 @@ export class Publisher {
   /** The end of the last request that nobody awaits. */
   #flushed: Promise<void> | undefined;
   #isSending = false;
-  #characters = 0;
+  #bytes = 0;
   #failure: { error: ClusterError; lost: number } | undefined;
 
   /** `warn` gets the first failure after each flush. */
@@ -54,14 +54,14 @@ export class Publisher {
 
   /** Whether everything has been sent and answered. */
   get isIdle(): boolean {
-    return this.#characters === 0;
+    return this.#bytes === 0;
   }
 
   /** Queues an event, or throws. The promise can only reject if `isAwaited`. */
   add(topic: string, body: unknown, isAwaited: boolean, options?: PublishOptions): Promise<void> {
     const event = this.#encoder.encode(topic, body);
-    const { length } = event.text;
-    if (this.#characters >= BACKLOG_CHARACTERS) {
+    const { bytes } = event;
+    if (this.#bytes >= BACKLOG_CHARACTERS) {
       const reason = `Cannot publish on "${topic}": ${BACKLOG_CHARACTERS} bytes are unsent`;
       throw new ClusterError("OVERLOADED", `${reason}; await flush() or publishAndWait()`);
     }
@@ -69,7 +69,7 @@ export class Publisher {
     const traceparent = options?.traceparent;
     let open = this.#open;
     if (
-      open === undefined || open.characters + length > PUBLISH_CHARACTERS ||
+      open === undefined || open.bytes + bytes > EVENT_BATCH_BYTES ||
       open.events.length >= REQUEST_EVENTS || open.isAwaited !== isAwaited ||
       open.timeoutMs !== timeoutMs || open.traceparent !== traceparent ||
       // A slow subscriber or a full queue must not fail events on other topics.
@@ -77,14 +77,14 @@ export class Publisher {
     ) {
       checkCall(topic, { timeoutMs });
       const done = Promise.withResolvers<void>();
-      open = this.#open = { events: [], isAwaited, timeoutMs, traceparent, characters: 0, done };
+      open = this.#open = { events: [], isAwaited, timeoutMs, traceparent, bytes: 0, done };
       this.#queue.push(open);
       if (!isAwaited) this.#flushed = done.promise;
       if (!this.#isSending) void this.#sendAll();
     }
     open.events.push(event);
-    open.characters += length;
-    this.#characters += length;
+    open.bytes += bytes;
+    this.#bytes += bytes;
     return open.done.promise;
   }
 
@@ -103,9 +103,9 @@ export class Publisher {
     await undefined;
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
       if (next === this.#open) this.#open = undefined;
-      const { isAwaited, characters, done } = next;
+      const { isAwaited, bytes, done } = next;
       const sent = (isAwaited ? this.#send(next) : this.#sendPlain(next))
-        .finally(() => this.#characters -= characters)
+        .finally(() => this.#bytes -= bytes)
         .then(() => done.resolve(), done.reject);
       // One at a time, so that a retry cannot reorder them. Waiting for room must block nobody.
       if (!isAwaited) await sent;

@@ -1,7 +1,7 @@
 import { ClusterError, EncodedJson, type Json, type Ports, retry } from "../../core/mod.ts";
 import { type OutgoingRequest, PUBLISH_SERVICE, SUBSCRIBE_SERVICE } from "../../rpc/mod.ts";
 import { openStream, type Stream } from "../../streams/mod.ts";
-import { Batch, RESYNC_MS, SYNC_MS, type TopicEvent } from "../fanout/mod.ts";
+import { Batch, type EventRun, expand, type Loss, RESYNC_MS, SYNC_MS } from "../fanout/mod.ts";
 import type { EventTransport, FeedRequest } from "./event_client.ts";
 import type { Feed } from "./subscription.ts";
 
@@ -59,5 +59,5 @@ export async function openFeed(
     return value as Chunk;
   };
   const { subscribed } = await next<{ subscribed: string }>();
-  return { pattern: subscribed, next: next<TopicEvent[]> };
+  return { pattern: subscribed, next: () => next<(EventRun | Loss)[]>().then(expand<Loss>) };
 }

@@ -29,30 +29,68 @@ export interface Loss {
 export interface EncodedEvent {
   /** Its topic. */
   readonly topic: string;
-  /** The JSON of its {@linkcode TopicEvent}. */
+  /** Its body as JSON. */
   readonly text: string;
+  /** The most bytes that it adds to a batch. */
+  readonly bytes: number;
+  /** Its trace context. */
+  readonly traceparent?: string | undefined;
+}
+
+/** Consecutive events on one topic, as they travel: an object for each would double the parsing. */
+export interface EventRun extends Omit<TopicEvent, "body"> {
+  /** One for each event. */
+  readonly bodies: readonly Json[];
+}
+
+/** The events of some runs, with any losses in their places. */
+export function expand<Other extends Loss = never>(
+  items: readonly (EventRun | NoInfer<Other>)[],
+): (TopicEvent | Other)[] {
+  const events: (TopicEvent | Other)[] = [];
+  for (const item of items) {
+    if (!("bodies" in item)) events.push(item);
+    else {
+      const { topic, traceparent, bodies } = item;
+      for (const body of bodies) {
+        events.push(traceparent === undefined ? { topic, body } : { topic, body, traceparent });
+      }
+    }
+  }
+  return events;
+}
+
+/** The number of events in some runs. */
+export function countOf(runs: readonly EventRun[]): number {
+  return runs.reduce((sum, { bodies }) => sum + bodies.length, 0);
+}
+
+/** Adds a trace context to events. */
+export function traced(events: readonly EncodedEvent[], traceparent: string): EncodedEvent[] {
+  const { length } = JSON.stringify({ traceparent });
+  return events.map((event) => ({ ...event, traceparent, bytes: event.bytes + length }));
 }
 
 /** Validates and encodes events. Consecutive events usually share a topic, so it keeps the last. */
 export class EventEncoder {
   #topic: string | undefined;
-  #head = "";
+  #runBytes = 0;
 
   /** Throws `BAD_REQUEST` or `TOO_LARGE`. */
   encode(topic: unknown, body: unknown): EncodedEvent {
     if (topic !== this.#topic || this.#topic === undefined) {
       checkName("topic", topic);
       this.#topic = topic;
-      this.#head = `{"topic":${JSON.stringify(topic)},"body":`;
+      this.#runBytes = utf8Bytes(JSON.stringify([{ topic, bodies: [] }]));
     }
     const json = encodeBody(this.#topic, body);
-    if (json.length * 3 > EVENT_BYTES && utf8Bytes(json) > EVENT_BYTES) {
-      const details = { bytes: utf8Bytes(json), limit: EVENT_BYTES };
-      const reason =
-        `An event on "${topic}" has ${details.bytes} bytes; the limit is ${EVENT_BYTES}`;
+    const bytes = utf8Bytes(json);
+    if (bytes > EVENT_BYTES) {
+      const details = { bytes, limit: EVENT_BYTES };
+      const reason = `An event on "${topic}" has ${bytes} bytes; the limit is ${EVENT_BYTES}`;
       throw new ClusterError("TOO_LARGE", reason, { details });
     }
-    return { topic: this.#topic, text: `${this.#head}${json}}` };
+    return { topic: this.#topic, text: json, bytes: bytes + this.#runBytes };
   }
 }
 
@@ -76,23 +114,34 @@ export class Batch {
   readonly count: number;
   /** What it adds to a backlog, in characters. */
   readonly weight: number;
-  #content: string | readonly TopicEvent[];
+  #content: string | readonly EventRun[];
   #bytes: number | undefined;
 
-  /** `content` is a JSON array, or parsed events that only one receiver gets. */
-  constructor(content: string | readonly TopicEvent[], count: number, characters: number) {
+  /** `content` is an array of runs: as JSON, or parsed if only one receiver gets it. */
+  constructor(content: string | readonly EventRun[], count: number, characters: number) {
     this.#content = content;
     this.count = count;
     this.weight = characters + BATCH_OVERHEAD_CHARACTERS;
   }
 
-  /** Joins encoded events. */
+  /** Joins encoded events into runs. */
   static of(events: readonly EncodedEvent[]): Batch {
-    const text = `[${events.map((event) => event.text).join(",")}]`;
+    const runs: string[] = [];
+    let bodies: string[] = [];
+    events.forEach(({ topic, text, traceparent }, at) => {
+      bodies.push(text);
+      const next = events[at + 1];
+      if (next?.topic === topic && next.traceparent === traceparent) return;
+      runs.push(
+        `${JSON.stringify({ topic, traceparent }).slice(0, -1)},"bodies":[${bodies.join(",")}]}`,
+      );
+      bodies = [];
+    });
+    const text = `[${runs.join(",")}]`;
     return new Batch(text, events.length, text.length);
   }
 
-  /** The events as a JSON array. */
+  /** Its runs as a JSON array. */
   get text(): string {
     if (typeof this.#content !== "string") this.#content = JSON.stringify(this.#content);
     return this.#content;
@@ -105,6 +154,8 @@ export class Batch {
 
   /** The events, which the receiver may change. */
   decode(): readonly TopicEvent[] {
-    return typeof this.#content === "string" ? JSON.parse(this.#content) : this.#content;
+    return expand<never>(
+      typeof this.#content === "string" ? JSON.parse(this.#content) : this.#content,
+    );
   }
 }

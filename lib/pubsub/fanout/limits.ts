@@ -8,14 +8,12 @@ export const TOPIC_TOKENS = 16;
 export const EVENT_BYTES = 61_440;
 /** Levels of an event's body: messages and jobs wrap it in several more. */
 export const EVENT_DEPTH = 30;
-/** Characters in a batch of several events: at three bytes each it still fits a stream chunk. */
-export const BATCH_CHARACTERS = 20_000;
+/** Bytes of a batch of several events: it fits a stream chunk, and is parsed in one piece. */
+export const EVENT_BATCH_BYTES = 60_000;
 /** Deliveries at which a batch ends: the list of who gets which event must fit a frame. */
 export const BATCH_DELIVERIES = 32_768;
 /** Events in one publish request: as many as the jobs in one put. */
 export const REQUEST_EVENTS = 1_000;
-/** Characters of the events in a library's request: below the size that is parsed in pieces. */
-export const PUBLISH_CHARACTERS = 60_000;
 /** Characters that may wait for one receiver: a burst of 100,000 small events fits. */
 export const BACKLOG_CHARACTERS = 16_777_216;
 /** Characters of backlog at which `publishAndWait` waits: far below where events are lost. */

@@ -1,5 +1,5 @@
 import type { EncodedEvent } from "./batch.ts";
-import { BATCH_CHARACTERS, BATCH_DELIVERIES } from "./limits.ts";
+import { BATCH_DELIVERIES, EVENT_BATCH_BYTES } from "./limits.ts";
 import { PatternIndex } from "./topics.ts";
 
 /** A subscription as members announce it. The id is unique within its node's process. */
@@ -54,7 +54,7 @@ export class Routes<Where extends Destination> {
   route(all: readonly EncodedEvent[], send: (round: Round<Where>) => void): void {
     let events: EncodedEvent[] = [];
     let touched: Target<Where>[] = [];
-    let characters = 0;
+    let bytes = 0;
     let deliveries = 0;
     const flush = (): void => {
       if (events.length === 0) return;
@@ -63,22 +63,21 @@ export class Routes<Where extends Destination> {
       } finally {
         for (const target of touched) target.picked = [];
       }
-      [events, touched, characters, deliveries] = [[], [], 0, 0];
+      [events, touched, bytes, deliveries] = [[], [], 0, 0];
     };
     let topic: string | undefined;
     let groups: Target<Where>[][] = [];
     for (const event of all) {
       if (event.topic !== topic) groups = this.groupsFor(topic = event.topic);
       if (groups.length === 0) continue;
-      const { length } = event.text;
-      if (characters + length > BATCH_CHARACTERS || deliveries >= BATCH_DELIVERIES) flush();
+      if (bytes + event.bytes > EVENT_BATCH_BYTES || deliveries >= BATCH_DELIVERIES) flush();
       for (const group of groups) {
         const target = group.length === 1 ? group[0] as Target<Where> : this.#choose(group);
         target.sequence++;
         if (target.picked.push(events.length) === 1) touched.push(target);
       }
       events.push(event);
-      characters += length + 1;
+      bytes += event.bytes;
       deliveries += groups.length;
     }
     flush();
