@@ -60,6 +60,7 @@ type message struct {
 	Body        json.RawMessage
 	TimeoutMs   int64
 	Traceparent string
+	Inbox       string
 	Tracestate  string
 	Tx, Branch  string
 	Stream      bool
@@ -378,6 +379,7 @@ type servedCall struct {
 	id          uint64
 	traceparent string
 	tracestate  string
+	inbox       string
 	stream      *streamEnd // nil for a plain call
 	tx          string
 	branch      *branch // nil outside a transaction
@@ -435,7 +437,7 @@ func (p *peer) serve(m message) {
 	if m.Stream {
 		stream = newStreamEnd(p, m.ID, false)
 	}
-	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, stream, m.Tx, p.participant.enter(m)}
+	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m)}
 	ctx := context.WithValue(context.Background(), callKey{}, call)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	p.update(func() { p.serving[m.ID], p.served[m.ID] = cancel, stream })
@@ -683,6 +685,38 @@ func (p *peer) isSilentFor(duration time.Duration) bool {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	return !p.silentSince.IsZero() && time.Since(p.silentSince) > duration
+}
+
+const publishService = "muster.publish"
+
+// Publish publishes an event from a handler. See Client.Publish.
+func Publish(ctx context.Context, topic string, body any) error {
+	return publishFrom(ctx, publication(topic, body, false))
+}
+
+// PublishAndWait publishes an event from a handler. See Client.PublishAndWait.
+func PublishAndWait(ctx context.Context, topic string, body any) error {
+	return publishFrom(ctx, publication(topic, body, true))
+}
+
+// CallerTopic returns the private topic of a handler's caller, or "" if that has not asked for
+// notifications.
+func CallerTopic(ctx context.Context) string {
+	call, _ := ctx.Value(callKey{}).(servedCall)
+	return call.inbox
+}
+
+func publishFrom(ctx context.Context, request Fields) error {
+	call, ok := ctx.Value(callKey{}).(servedCall)
+	if !ok {
+		return errors.New("muster: Publish needs the context of a handler")
+	}
+	_, err := call.peer.ask(ctx, call.nested(publishService, request).with(Fields{"tx": nil}))
+	return err
+}
+
+func publication(topic string, body any, wait bool) Fields {
+	return Fields{"events": []Fields{{"topic": topic, "body": body}}, "wait": wait}
 }
 
 // A Stream is a call in progress. Goroutines may send and receive at once. Close it when done.

@@ -34,6 +34,7 @@ from typing import Any, Callable, Mapping
 from typing import Any, Callable, Protocol
 from typing import Any, Dict
 from typing import Any, Iterator
+from typing import Any, Iterator, NamedTuple
 from typing import Any, Literal, NamedTuple
 from typing import Callable
 from typing import NamedTuple, Sequence
@@ -980,6 +981,10 @@ STALL_S = 2  # A member that is silent this long after a request gets no further
 _TRACE = ("traceparent", "tracestate")
 
 
+def publication(topic: str, body: Any, wait: bool) -> Message:
+    return {"events": [{"topic": topic, "body": body}], "wait": wait}
+
+
 class Forward:
     """What `Call.forward` returns."""
 
@@ -996,6 +1001,7 @@ class Call:
         self.cancelled = Cancellation()  # Set when the caller stops waiting.
         self.is_stream: bool = message.get("stream", False)
         self.branch: str | None = message.get("branch")  # Its part in a transaction.
+        self.client: str | None = message.get("inbox")  # Publish here to notify the caller.
         self._node = node
         self._branch: Branch | None = node.participant.enter(message) if node.participant else None
         self._end = self._new_end() if self.is_stream else None
@@ -1054,6 +1060,14 @@ class Call:
             return self._node.ask(options, deadline)
         with self._branch.calls.track(service):
             return self._node.ask(options, deadline)
+
+    def publish(self, topic: str, body: Any = None, *, wait: bool = False) -> None:
+        """Publishes an event within this call's trace; see `Client.publish`."""
+        self.call("muster.publish", publication(topic, body, wait), tx=None)
+
+    async def apublish(self, topic: str, body: Any = None, *, wait: bool = False) -> None:
+        """`publish` for async handlers."""
+        await self.acall("muster.publish", publication(topic, body, wait), tx=None)
 
     def _nested(self, service: str, body: Any, options: Message) -> Message:
         options.update(type="call", service=service, body=body, parent=self.message["id"])
@@ -1536,6 +1550,7 @@ class Session:
         self.closed = Cancellation()
         self.on_close: set[Callable[[Deadline], object]] = set()
         self.ended_transactions: list[str] = []  # Each later begin acknowledges one.
+        self.call_fields: Message = {}  # Sent with every call of the user.
         self._process = os.getpid()
         self._sequences: _Sequences | None = None
         self._numbering = threading.Lock()
@@ -2163,6 +2178,110 @@ def blocking_job_handler(
         return await task
 
     return lambda job: runner.run(run(job), Cancellation())
+
+
+class Event(NamedTuple):
+    """What was published on a topic."""
+
+    topic: str
+    body: Any
+    traceparent: str | None = None
+
+
+class Lost(NamedTuple):
+    """Stands in for missed events. After a reconnect, their number is unknown: None."""
+
+    events: int | None
+
+
+class Subscription:
+    """An iterator of `Event` and `Lost`. It moves to another member when its own is gone."""
+
+    def __init__(self, session: Session, request: Message) -> None:
+        self.pattern = ""  # As the member confirmed it.
+        self._session, self._request = session, request
+        self._closed = Cancellation()
+        self._lifetime = Deadline(None, self._closed, session.closed)
+        self._items: deque[Event | Lost] = deque()
+        self._reading = threading.Lock()
+        self._stream: Stream | None = self._open()
+
+    def __enter__(self) -> Subscription:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __iter__(self) -> Iterator[Event | Lost]:
+        with self:
+            while self.wait():
+                yield self._items.popleft()
+
+    def __next__(self) -> Event | Lost:
+        if not self.wait():
+            raise StopIteration
+        return self._items.popleft()
+
+    def close(self) -> None:
+        """Ends the iteration, from any thread."""
+        self._closed.set()
+        if stream := self._stream:
+            stream.close()
+
+    def wait(self) -> bool:
+        """Waits until `next` would not block. Returns False once closed."""
+        with self._reading:
+            while not self._items and not self._lifetime.cancelled:
+                try:
+                    self._read()
+                except ClusterError as error:
+                    if not error.retryable and not self._lifetime.cancelled:
+                        raise
+                    if self._stream is None:
+                        self._lifetime.sleep(MAX_BACKOFF_S)
+                    self._stream = None
+        return not self._lifetime.cancelled
+
+    def _read(self) -> None:
+        if self._stream is None:
+            self._stream = self._open()
+            self._items.append(Lost(None))
+            return
+        for item in next(self._stream):
+            if "topic" in item:
+                topic, traceparent = item["topic"], item.get("traceparent")
+                self._items.extend(Event(topic, body, traceparent) for body in item["bodies"])
+            else:
+                self._items.append(Lost(item["lost"]))
+
+    def _open(self) -> Stream:
+        self._session.deadline(None).check()
+        call = {"type": "call", "service": "muster.subscribe", "body": self._request, "idle": 0}
+        stream = self._session.connector.stream(call, self._lifetime)
+        try:
+            self.pattern = next(stream)["subscribed"]
+        except BaseException:
+            stream.close()
+            raise
+        return stream
+
+
+class AsyncSubscription:
+    """A `Subscription` for `async for`. Cancelling a wait loses no event."""
+
+    def __init__(self, subscription: Subscription) -> None:
+        self._subscription = subscription
+        self.close = subscription.close
+
+    def __aiter__(self) -> AsyncSubscription:
+        return self
+
+    async def __anext__(self) -> Event | Lost:
+        is_ready = bool(self._subscription._items) or await in_thread(self._subscription.wait)
+        item = next(self._subscription, None) if is_ready else None
+        if item is None:
+            raise StopAsyncIteration
+        return item
 
 
 LEASE_TTL_S = 10.0
@@ -3086,7 +3205,7 @@ class Client:
         """
         cancelled = options.pop("cancelled", None)
         message = {"type": "call", "service": service, "body": body, **options}
-        return self.ask(message, timeout, cancelled)
+        return self.ask({**self._session().call_fields, **message}, timeout, cancelled)
 
     def stream(
         self, service: str, body: Any = None, timeout: float | None = None, **options: Any
@@ -3099,7 +3218,27 @@ class Client:
         session = self._session()
         deadline = session.deadline(timeout, options.pop("cancelled", None))
         message = {"type": "call", "service": service, "body": body, **options}
-        return session.connector.stream(message, deadline)
+        return session.connector.stream({**session.call_fields, **message}, deadline)
+
+    def publish(
+        self, topic: str, body: Any = None, *, wait: bool = False, timeout: float = 5
+    ) -> None:
+        """Publishes an event. A subscriber that is too far behind loses it.
+
+        With `wait`, returns only when bound queues have stored it and subscribers have room.
+        """
+        self.call("muster.publish", publication(topic, body, wait), timeout)
+
+    def subscribe(self, pattern: str, *, group: str | None = None) -> Subscription:
+        """Subscribes to a pattern. Subscribers with the same `group` share the events."""
+        return Subscription(self._session(), {"pattern": pattern, "group": group})
+
+    def notifications(self) -> Subscription:
+        """Subscribes to what the handlers of this client's later calls send to `call.client`."""
+        session = self._session()
+        subscription = Subscription(session, {"inbox": os.urandom(16).hex()})
+        session.call_fields["inbox"] = subscription.pattern
+        return subscription
 
     def ask(
         self, message: Message, timeout: float = 5, cancelled: Cancellation | None = None
@@ -3376,6 +3515,7 @@ class AsyncClient:
         self._client = Client(*addresses, token=token, authority=authority)
         adapt = self._adapt = AsyncAdapter()
         self.call = adapt(self._client.call)
+        self.publish = adapt(self._client.publish)
         self.members = adapt(self._client.members)
         self.queues = adapt(self._client.queues)
         self.schedules = adapt(self._client.schedules)
@@ -3400,6 +3540,22 @@ class AsyncClient:
             lambda: self._client.stream(service, body, timeout, **options), Stream.close
         ) as stream:
             yield AsyncStream(stream)
+
+    @asynccontextmanager
+    async def subscribe(
+        self, pattern: str, *, group: str | None = None
+    ) -> AsyncIterator[AsyncSubscription]:
+        """Subscribes for the block; see `Client.subscribe`."""
+        with await in_thread(
+            lambda: self._client.subscribe(pattern, group=group), Subscription.close
+        ) as subscription:
+            yield AsyncSubscription(subscription)
+
+    @asynccontextmanager
+    async def notifications(self) -> AsyncIterator[AsyncSubscription]:
+        """Receives notifications for the block; see `Client.notifications`."""
+        with await in_thread(self._client.notifications, Subscription.close) as subscription:
+            yield AsyncSubscription(subscription)
 
     @asynccontextmanager
     async def lease(self, ttl: float = LEASE_TTL_S) -> AsyncIterator[AsyncLease]:
@@ -3476,6 +3632,7 @@ __all__ = [
     "AsyncLock",
     "AsyncStream",
     "AsyncTransaction",
+    "AsyncSubscription",
     "AsyncWatch",
     "AsyncJob",
     "AsyncQueue",
@@ -3493,12 +3650,15 @@ __all__ = [
     "Committed",
     "Compare",
     "Entry",
+    "Event",
     "Lease",
     "Lock",
+    "Lost",
     "Op",
     "ParticipantHooks",
     "Services",
     "Stream",
+    "Subscription",
     "Transaction",
     "TransactionResult",
     "Watch",

@@ -28,6 +28,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -100,6 +101,8 @@ func (b *addressBook) discover(m message) {
 
 // A Client uses a cluster through one member at a time. Goroutines may share it.
 type Client struct {
+	inbox atomic.Value // the topic of its notifications
+
 	mutex   sync.Mutex // guards the fields below
 	config  Config
 	current *session
@@ -149,7 +152,7 @@ func (c *Client) Close() {
 func (c *Client) Call(
 	ctx context.Context, service string, body any, options ...Fields,
 ) (json.RawMessage, error) {
-	m, err := c.ask(ctx, Fields{"type": "call", "service": service, "body": body}.with(options...))
+	m, err := c.ask(ctx, c.callRequest(service, body).with(options...))
 	return m.Body, err
 }
 
@@ -158,9 +161,20 @@ func (c *Client) Call(
 func (c *Client) Stream(
 	ctx context.Context, service string, body any, options ...Fields,
 ) (*Stream, error) {
-	request := Fields{"type": "call", "service": service, "body": body}.with(options...)
-	for session := c.session(); ; {
-		member, err := session.shared(ctx)
+	return c.session().stream(ctx, c.callRequest(service, body).with(options...))
+}
+
+func (c *Client) callRequest(service string, body any) Fields {
+	request := Fields{"type": "call", "service": service, "body": body}
+	if inbox := c.inbox.Load(); inbox != nil {
+		request["inbox"] = inbox
+	}
+	return request
+}
+
+func (s *session) stream(ctx context.Context, request Fields) (*Stream, error) {
+	for {
+		member, err := s.shared(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -2058,6 +2072,135 @@ func refusalIn(reply json.RawMessage) error {
 func isForgotten(err error) bool {
 	code := Code(err)
 	return (code == "SESSION_EXPIRED" || code == "STALE_SEQUENCE") && !InDoubt(err)
+}
+
+const resubscribePause = 500 * time.Millisecond
+
+// A TopicEvent is an event, or stands in for missed ones if Lost is not 0.
+type TopicEvent struct {
+	Topic       string
+	Body        json.RawMessage
+	Traceparent string
+	Lost        int64 // -1 after a reconnect, when the number is unknown
+}
+
+// A Subscription is read by one goroutine. It moves to another member when its own is gone.
+type Subscription struct {
+	session *session
+	ctx     context.Context
+	cancel  context.CancelFunc
+	request Fields
+	pattern string // as the member confirmed it
+	stream  *Stream
+	events  []TopicEvent
+}
+
+// Publish returns once a member has the event. A subscriber that is too far behind loses it.
+func (c *Client) Publish(ctx context.Context, topic string, body any) error {
+	_, err := c.Call(ctx, publishService, publication(topic, body, false))
+	return err
+}
+
+// PublishAndWait also waits until bound queues have stored the event and subscribers have room.
+func (c *Client) PublishAndWait(ctx context.Context, topic string, body any) error {
+	_, err := c.Call(ctx, publishService, publication(topic, body, true))
+	return err
+}
+
+// Subscribe subscribes until ctx ends. Subscribers with the same option "group" share the events.
+func (c *Client) Subscribe(ctx context.Context, pattern string, options ...Fields) (*Subscription, error) {
+	return c.session().subscribe(ctx, Fields{"pattern": pattern}.with(options...))
+}
+
+// Notifications subscribes to what the handlers of this client's later calls send to it.
+func (c *Client) Notifications(ctx context.Context) (*Subscription, error) {
+	id := make([]byte, 16)
+	if _, err := rand.Read(id); err != nil {
+		return nil, err
+	}
+	s, err := c.session().subscribe(ctx, Fields{"inbox": hex.EncodeToString(id)})
+	if err == nil {
+		c.inbox.Store(s.pattern)
+	}
+	return s, err
+}
+
+func (s *session) subscribe(ctx context.Context, request Fields) (*Subscription, error) {
+	ctx, cancel := until(ctx, s.closing)
+	subscription := &Subscription{session: s, ctx: ctx, cancel: cancel, request: request}
+	if err := subscription.open(); err != nil {
+		cancel()
+		return nil, err
+	}
+	return subscription, nil
+}
+
+// Next waits for the next event. An error ends the subscription.
+func (s *Subscription) Next() (TopicEvent, error) {
+	for len(s.events) == 0 {
+		err := s.read()
+		if err == nil {
+			continue
+		}
+		for pause := time.Duration(0); findError(err).Retryable; pause = resubscribePause {
+			if s.ctx.Err() != nil || !sleep(s.ctx, pause) {
+				return TopicEvent{}, contextError(s.ctx)
+			}
+			if err = s.open(); err == nil {
+				return TopicEvent{Lost: -1}, nil
+			}
+		}
+		s.Close()
+		return TopicEvent{}, err
+	}
+	event := s.events[0]
+	s.events = s.events[1:]
+	return event, nil
+}
+
+// Close ends the subscription, from any goroutine.
+func (s *Subscription) Close() { s.cancel() }
+
+func (s *Subscription) read() error {
+	runs, err := As[[]struct {
+		TopicEvent
+		Bodies []json.RawMessage
+	}](s.stream.Recv())
+	for _, run := range runs {
+		if run.Lost != 0 {
+			s.events = append(s.events, run.TopicEvent)
+		}
+		for _, run.Body = range run.Bodies {
+			s.events = append(s.events, run.TopicEvent)
+		}
+	}
+	return err
+}
+
+func (s *Subscription) open() error {
+	call := Fields{"type": "call", "service": "muster.subscribe", "body": s.request, "idleMs": 0}
+	stream, err := s.session.stream(s.ctx, call)
+	if err != nil {
+		return err
+	}
+	first, err := As[struct{ Subscribed string }](stream.Recv())
+	s.stream, s.pattern = stream, first.Subscribed
+	return err
+}
+
+// All iterates over the events, and lastly over the error that ends them. Leaving the loop closes
+// the subscription. From Go 1.23 on:
+//
+//	for event, err := range subscription.All() { ... }
+func (s *Subscription) All() func(yield func(TopicEvent, error) bool) {
+	return func(yield func(TopicEvent, error) bool) {
+		defer s.Close()
+		for {
+			if event, err := s.Next(); !yield(event, err) || err != nil {
+				return
+			}
+		}
+	}
 }
 
 const (

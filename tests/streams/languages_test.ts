@@ -4,13 +4,15 @@ import { CLIENTS, LIBRARY } from "../clients/language.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 import { installedPackage, outputOf } from "../support/npm_package.ts";
 import { INPUT_CASES, outcomeOf, OUTPUT_CASES, streamServices } from "./stream_cases.ts";
+import { checkEventClient, checkEventWorker } from "../pubsub/language_cases.ts";
 
 async function check(test: Deno.TestContext, command: string[], env = {}, hasInput = true) {
   await using cluster = new LocalCluster();
   const node = await cluster.found();
   const program = await node.serve("streams", {
     command: [...command, node.address],
-    services: [...Object.keys(streamServices()), "converse"],
+    services: [...Object.keys(streamServices()), "converse", "announce", "overhear"],
+    perService: { announce: { subscribe: ["in.>"] } },
     concurrency: 4,
     drainTimeoutMs: 10,
     env,
@@ -18,7 +20,10 @@ async function check(test: Deno.TestContext, command: string[], env = {}, hasInp
   for (const [name, run] of Object.entries({ ...OUTPUT_CASES, ...hasInput && INPUT_CASES })) {
     await test.step(name, () => run(node));
   }
+  await test.step("it gets and publishes events", () => checkEventWorker(node));
   if (hasInput) {
+    await test.step("its client subscribes across a failover", () =>
+      checkEventClient(cluster, node));
     await test.step("its client holds a conversation", async () => {
       assertEquals(await node.call("converse", 20, { timeoutMs: 30_000 }), 600_000);
     });

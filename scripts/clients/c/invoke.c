@@ -94,3 +94,19 @@ cJSON *muster_invoke_outside(muster_call *call, const char *service, const cJSON
                              int timeout_ms, muster_error **error) {
     return invoke(call, service, body, timeout_ms, true, error);
 }
+
+muster_error *muster_publish(muster_call *call, const char *topic, const cJSON *body, bool wait) {
+    if (!topic) return muster_error_new("BAD_REQUEST", "The topic is NULL");
+    cJSON *event = muster_allocated(cJSON_CreateObject());
+    muster_put(event, "topic", cJSON_CreateString(topic));
+    muster_put(event, "body", body ? cJSON_Duplicate(body, true) : cJSON_CreateNull());
+    cJSON *events = muster_allocated(cJSON_CreateArray());
+    cJSON_AddItemToArray(events, event);
+    cJSON *request = muster_allocated(cJSON_CreateObject());
+    muster_put(request, "events", events);
+    muster_put(request, "wait", cJSON_CreateBool(wait));
+    muster_error *error;
+    cJSON_Delete(muster_invoke(call, "muster.publish", request, 0, &error));
+    cJSON_Delete(request);
+    return error;
+}

@@ -49,6 +49,10 @@ int muster_serve(const muster_service *services, size_t count);
 cJSON *muster_invoke(muster_call *call, const char *service, const cJSON *body, int timeout_ms,
                      muster_error **error);
 
+/* Publishes an event. With `wait`, it returns only when bound queues have stored the event and its
+ * subscribers have room. Borrows `body`. Returns NULL, or an error that the caller frees. */
+muster_error *muster_publish(muster_call *call, const char *topic, const cJSON *body, bool wait);
+
 /* Sends and frees one chunk of a streamed reply, and waits while the caller is behind. If it returns
  * false, the call has failed or was cancelled: return NULL. Call it from the handler's thread. */
 bool muster_yield(muster_call *call, cJSON *chunk);

@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"sync"
+	"sync/atomic"
 )
 
 // A Client uses a cluster through one member at a time. Goroutines may share it.
 type Client struct {
+	inbox atomic.Value // the topic of its notifications
+
 	mutex   sync.Mutex // guards the fields below
 	config  Config
 	current *session
@@ -58,7 +61,7 @@ func (c *Client) Close() {
 func (c *Client) Call(
 	ctx context.Context, service string, body any, options ...Fields,
 ) (json.RawMessage, error) {
-	m, err := c.ask(ctx, Fields{"type": "call", "service": service, "body": body}.with(options...))
+	m, err := c.ask(ctx, c.callRequest(service, body).with(options...))
 	return m.Body, err
 }
 
@@ -67,9 +70,20 @@ func (c *Client) Call(
 func (c *Client) Stream(
 	ctx context.Context, service string, body any, options ...Fields,
 ) (*Stream, error) {
-	request := Fields{"type": "call", "service": service, "body": body}.with(options...)
-	for session := c.session(); ; {
-		member, err := session.shared(ctx)
+	return c.session().stream(ctx, c.callRequest(service, body).with(options...))
+}
+
+func (c *Client) callRequest(service string, body any) Fields {
+	request := Fields{"type": "call", "service": service, "body": body}
+	if inbox := c.inbox.Load(); inbox != nil {
+		request["inbox"] = inbox
+	}
+	return request
+}
+
+func (s *session) stream(ctx context.Context, request Fields) (*Stream, error) {
+	for {
+		member, err := s.shared(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -40,6 +40,7 @@ type message struct {
 	Body        json.RawMessage
 	TimeoutMs   int64
 	Traceparent string
+	Inbox       string
 	Tracestate  string
 	Tx, Branch  string
 	Stream      bool

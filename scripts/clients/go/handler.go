@@ -42,6 +42,7 @@ type servedCall struct {
 	id          uint64
 	traceparent string
 	tracestate  string
+	inbox       string
 	stream      *streamEnd // nil for a plain call
 	tx          string
 	branch      *branch // nil outside a transaction
@@ -99,7 +100,7 @@ func (p *peer) serve(m message) {
 	if m.Stream {
 		stream = newStreamEnd(p, m.ID, false)
 	}
-	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, stream, m.Tx, p.participant.enter(m)}
+	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m)}
 	ctx := context.WithValue(context.Background(), callKey{}, call)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	p.update(func() { p.serving[m.ID], p.served[m.ID] = cancel, stream })

@@ -47,10 +47,16 @@ static cJSON *handover(muster_call *call, const cJSON *body, void *data) {
     return muster_forward(call, service, cJSON_GetObjectItem(body, "body"));
 }
 
+static cJSON *announce(muster_call *call, const cJSON *body, void *data) {
+    (void)data;
+    muster_error *error = muster_publish(call, "out", body, true);
+    return error ? muster_fail_with(call, error) : cJSON_CreateNull();
+}
+
 int main(void) {
     const muster_service services[] = {
         {"count", count, NULL},   {"endless", endless, NULL},   {"progress", progress, NULL},
-        {"broken", broken, NULL}, {"handover", handover, NULL},
+        {"broken", broken, NULL}, {"handover", handover, NULL}, {"announce", announce, NULL},
     };
     return muster_serve(services, sizeof services / sizeof *services);
 }

@@ -30,6 +30,26 @@ await serve({
     yield* stream;
     return await stream.result;
   },
+  announce: (event, context) => context.publish(context.client ?? "out", event, { wait: true }),
+  async overhear(address) {
+    const client = await connect({ clusterip: [address] });
+    const heard = [];
+    const onLost = () => client.publish("news.back", "reconnected");
+    const events = await client.subscribe("news.*", { group: "g", onLost });
+    client.publish("listening");
+    for await (const { topic, body } of events) {
+      heard.push(body);
+      if (topic === "news.back") break;
+    }
+    await client.offer({ checked: () => 0 }, { schemas: { checked: { type: "string" } } });
+    heard.push(
+      await new Promise((resolve, reject) =>
+        client.onNotify(resolve).then(() => client.call("announce", "private")).catch(reject)
+      ),
+    );
+    await client.close();
+    return heard;
+  },
   async converse(n) {
     const client = await connect({ clusterip: [process.argv[2]] });
     const stream = client.stream("mirror");

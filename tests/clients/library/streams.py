@@ -69,4 +69,27 @@ async def converse(n):
         return total
 
 
+@app.service
+def announce(event, call):
+    call.publish(call.client or "out", event, wait=True)
+
+
+@app.service
+async def overhear(address):
+    async with muster.AsyncClient(address, sys.argv[1]) as client:
+        heard = []
+        async with client.subscribe("news.*", group="g") as events:
+            await client.publish("listening")
+            async for event in events:
+                if isinstance(event, muster.Lost):
+                    await client.publish("news.back", "reconnected", wait=True)
+                    continue
+                heard.append(event.body)
+                if event.topic == "news.back":
+                    break
+        async with client.notifications() as inbox:
+            await client.call("announce", "private")
+            return [*heard, (await inbox.__anext__()).body]
+
+
 muster.serve(app)

@@ -20,6 +20,7 @@ from ._client import Client
 from ._codec import MESSAGE_BYTES
 from ._deadline import Cancellation
 from ._errors import UNKNOWN, ClusterError
+from ._events import AsyncSubscription, Event, Lost, Subscription
 from ._job import Job, NewJob
 from ._kv import KV, Compare, Entry, Op, TransactionResult
 from ._lease import Lease
@@ -43,6 +44,7 @@ __all__ = [
     "AsyncLock",
     "AsyncStream",
     "AsyncTransaction",
+    "AsyncSubscription",
     "AsyncWatch",
     "AsyncJob",
     "AsyncQueue",
@@ -60,12 +62,15 @@ __all__ = [
     "Committed",
     "Compare",
     "Entry",
+    "Event",
     "Lease",
     "Lock",
+    "Lost",
     "Op",
     "ParticipantHooks",
     "Services",
     "Stream",
+    "Subscription",
     "Transaction",
     "TransactionResult",
     "Watch",

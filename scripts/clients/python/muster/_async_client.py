@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Corou
 from ._async_job import AsyncJob, blocking_job_handler
 from ._client import Client
 from ._deadline import Cancellation, Deadline, task_cancellation
+from ._events import AsyncSubscription, Subscription
 from ._kv import KV
 from ._lease import LEASE_TTL_S, Lease
 from ._lock import Lock
@@ -176,6 +177,7 @@ class AsyncClient:
         self._client = Client(*addresses, token=token, authority=authority)
         adapt = self._adapt = AsyncAdapter()
         self.call = adapt(self._client.call)
+        self.publish = adapt(self._client.publish)
         self.members = adapt(self._client.members)
         self.queues = adapt(self._client.queues)
         self.schedules = adapt(self._client.schedules)
@@ -200,6 +202,22 @@ class AsyncClient:
             lambda: self._client.stream(service, body, timeout, **options), Stream.close
         ) as stream:
             yield AsyncStream(stream)
+
+    @asynccontextmanager
+    async def subscribe(
+        self, pattern: str, *, group: str | None = None
+    ) -> AsyncIterator[AsyncSubscription]:
+        """Subscribes for the block; see `Client.subscribe`."""
+        with await in_thread(
+            lambda: self._client.subscribe(pattern, group=group), Subscription.close
+        ) as subscription:
+            yield AsyncSubscription(subscription)
+
+    @asynccontextmanager
+    async def notifications(self) -> AsyncIterator[AsyncSubscription]:
+        """Receives notifications for the block; see `Client.notifications`."""
+        with await in_thread(self._client.notifications, Subscription.close) as subscription:
+            yield AsyncSubscription(subscription)
 
     @asynccontextmanager
     async def lease(self, ttl: float = LEASE_TTL_S) -> AsyncIterator[AsyncLease]:

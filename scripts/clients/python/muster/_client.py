@@ -12,11 +12,12 @@ from ._config import resolve_config
 from ._connector import Connector
 from ._deadline import Cancellation, Deadline, task_cancellation
 from ._errors import ClusterError
+from ._events import Subscription
 from ._kv import KV
 from ._lease import LEASE_TTL_S, Lease
 from ._lock import Lock, acquire_lock
 from ._participant import Participant, ParticipantHooks
-from ._peer import MAX_CALL_S, Handlers
+from ._peer import MAX_CALL_S, Handlers, publication
 from ._queue import Queue, Schedule, queue_request
 from ._session import STATE_TIMEOUT_S, Session
 from ._stream import Stream
@@ -72,7 +73,7 @@ class Client:
         """
         cancelled = options.pop("cancelled", None)
         message = {"type": "call", "service": service, "body": body, **options}
-        return self.ask(message, timeout, cancelled)
+        return self.ask({**self._session().call_fields, **message}, timeout, cancelled)
 
     def stream(
         self, service: str, body: Any = None, timeout: float | None = None, **options: Any
@@ -85,7 +86,27 @@ class Client:
         session = self._session()
         deadline = session.deadline(timeout, options.pop("cancelled", None))
         message = {"type": "call", "service": service, "body": body, **options}
-        return session.connector.stream(message, deadline)
+        return session.connector.stream({**session.call_fields, **message}, deadline)
+
+    def publish(
+        self, topic: str, body: Any = None, *, wait: bool = False, timeout: float = 5
+    ) -> None:
+        """Publishes an event. A subscriber that is too far behind loses it.
+
+        With `wait`, returns only when bound queues have stored it and subscribers have room.
+        """
+        self.call("muster.publish", publication(topic, body, wait), timeout)
+
+    def subscribe(self, pattern: str, *, group: str | None = None) -> Subscription:
+        """Subscribes to a pattern. Subscribers with the same `group` share the events."""
+        return Subscription(self._session(), {"pattern": pattern, "group": group})
+
+    def notifications(self) -> Subscription:
+        """Subscribes to what the handlers of this client's later calls send to `call.client`."""
+        session = self._session()
+        subscription = Subscription(session, {"inbox": os.urandom(16).hex()})
+        session.call_fields["inbox"] = subscription.pattern
+        return subscription
 
     def ask(
         self, message: Message, timeout: float = 5, cancelled: Cancellation | None = None

@@ -27,6 +27,10 @@ STALL_S = 2  # A member that is silent this long after a request gets no further
 _TRACE = ("traceparent", "tracestate")
 
 
+def publication(topic: str, body: Any, wait: bool) -> Message:
+    return {"events": [{"topic": topic, "body": body}], "wait": wait}
+
+
 class Forward:
     """What `Call.forward` returns."""
 
@@ -43,6 +47,7 @@ class Call:
         self.cancelled = Cancellation()  # Set when the caller stops waiting.
         self.is_stream: bool = message.get("stream", False)
         self.branch: str | None = message.get("branch")  # Its part in a transaction.
+        self.client: str | None = message.get("inbox")  # Publish here to notify the caller.
         self._node = node
         self._branch: Branch | None = node.participant.enter(message) if node.participant else None
         self._end = self._new_end() if self.is_stream else None
@@ -101,6 +106,14 @@ class Call:
             return self._node.ask(options, deadline)
         with self._branch.calls.track(service):
             return self._node.ask(options, deadline)
+
+    def publish(self, topic: str, body: Any = None, *, wait: bool = False) -> None:
+        """Publishes an event within this call's trace; see `Client.publish`."""
+        self.call("muster.publish", publication(topic, body, wait), tx=None)
+
+    async def apublish(self, topic: str, body: Any = None, *, wait: bool = False) -> None:
+        """`publish` for async handlers."""
+        await self.acall("muster.publish", publication(topic, body, wait), tx=None)
 
     def _nested(self, service: str, body: Any, options: Message) -> Message:
         options.update(type="call", service=service, body=body, parent=self.message["id"])

@@ -45,6 +45,7 @@ class Session:
         self.closed = Cancellation()
         self.on_close: set[Callable[[Deadline], object]] = set()
         self.ended_transactions: list[str] = []  # Each later begin acknowledges one.
+        self.call_fields: Message = {}  # Sent with every call of the user.
         self._process = os.getpid()
         self._sequences: _Sequences | None = None
         self._numbering = threading.Lock()

@@ -98,12 +98,43 @@ func converse(ctx context.Context, n int) (total int, err error) {
 	return total, err
 }
 
+func announce(ctx context.Context, event json.RawMessage) (any, error) {
+	if topic := muster.CallerTopic(ctx); topic != "" {
+		return nil, muster.Publish(ctx, topic, event)
+	}
+	return nil, muster.PublishAndWait(ctx, "out", event)
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func overhear(ctx context.Context, address string) (heard []json.RawMessage, _ error) {
+	client := muster.NewClient(address, os.Args[1])
+	defer client.Close()
+	events := must(client.Subscribe(ctx, "news.*", muster.Fields{"group": "g"}))
+	must(0, client.Publish(ctx, "listening", nil))
+	events.All()(func(event muster.TopicEvent, err error) bool {
+		if must(event, err).Lost != 0 {
+			return must(true, client.PublishAndWait(ctx, "news.back", "reconnected"))
+		}
+		heard = append(heard, event.Body)
+		return event.Topic != "news.back"
+	})
+	inbox := must(client.Notifications(ctx))
+	must(client.Call(ctx, "announce", "private"))
+	return append(heard, must(inbox.Next()).Body), nil
+}
+
 func main() {
 	if err := muster.Serve(map[string]muster.Handler{
 		"count": muster.Streaming(count), "endless": muster.Streaming(endless), "progress": progress,
 		"broken": muster.Streaming(broken), "handover": muster.Typed(handover),
 		"mirror": muster.Streaming(mirror), "nested": muster.Streaming(nested),
-		"converse": muster.Typed(converse),
+		"converse": muster.Typed(converse), "announce": announce, "overhear": muster.Typed(overhear),
 	}); err != nil {
 		log.Fatal(err)
 	}
