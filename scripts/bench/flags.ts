@@ -13,6 +13,7 @@ export const SECTIONS = [
     "writes",
     "engines",
     "queues",
+    "transactions",
   ] as const,
 ] as const;
 
@@ -57,6 +58,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   writes   durable writes of 1, 64 and 1,000 clients to three members, beside etcd where it is installed
   engines  writes, watches and rest of a node whose state is on an etcd, beside that etcd alone
   queues   jobs put and worked on one and three durable members, beside BullMQ where Redis is installed
+  transactions  commits across PostgreSQL and MariaDB, beside the same SQL without a log; failover
 
   --only SECTION  only these; several with commas, or several times (default: all)
   --seconds N     how long each measurement counts (default: 1)

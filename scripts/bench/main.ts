@@ -69,6 +69,11 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("writes")) report("writes", await measureWrites(flags), writeTable);
   if (sections.has("engines")) report("engines", await measureEngines(flags), engineTable);
   if (sections.has("queues")) report("queues", await measureQueues(flags), queueTable);
+  if (sections.has("transactions")) {
+    // Only this section needs the database drivers.
+    const { measureTransactions, transactionTable } = await import("./transactions.ts");
+    report("transactions", await measureTransactions(flags), transactionTable);
+  }
 }
 
 if (import.meta.main) {

@@ -55,9 +55,9 @@ export function processLauncher(
 export class DurableCluster implements AsyncDisposable {
   readonly directory: string = Deno.makeTempDirSync({ prefix: "muster-prove-" });
   readonly running: Map<Place, Running> = new Map();
-  readonly #launcher: Launcher;
+  readonly #launcher: Pick<Launcher, "start">;
 
-  constructor(launcher: Launcher) {
+  constructor(launcher: Pick<Launcher, "start">) {
     this.#launcher = launcher;
   }
 
