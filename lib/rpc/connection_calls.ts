@@ -116,7 +116,7 @@ export class ConnectionCalls implements MessageHandler {
 
   #send(calls: OutgoingCalls, request: OutgoingRequest): Promise<Json> {
     const { sent } = calls;
-    const { service, body, signal, fate, pipe, timeoutMs = CALL_TIMEOUT_MS } = request;
+    const { service, body, signal, parent, fate, pipe, timeoutMs = CALL_TIMEOUT_MS } = request;
     const objection = this.#objectionTo(calls, request);
     if (objection !== undefined) return unsent(request, objection, this.#clock.now());
     return new Promise((resolve, reject) => {
@@ -148,7 +148,10 @@ export class ConnectionCalls implements MessageHandler {
       if (fate !== undefined) fate.isUnstarted = false;
       this.made++;
       pipe?.attachHandler(id, calls.connection.slot(Outbox).lane());
-      if (signal !== undefined) this.#onAbort(calls, id, call, signal);
+      if (signal !== undefined) {
+        call.release = onAbort(signal, () => this.#cancel(calls, id, signal));
+      }
+      if (parent !== undefined) parent.onAbandoned = () => this.#cancel(calls, id, parent.signal);
       this.#sweep.watch(calls, deadline);
     });
   }
@@ -156,7 +159,7 @@ export class ConnectionCalls implements MessageHandler {
   /** Why a call is not sent over that connection, if it is not. */
   #objectionTo(
     { connection, sent }: OutgoingCalls,
-    { service, signal, requires, pipe, tx }: OutgoingRequest,
+    { service, signal, parent, requires, pipe, tx }: OutgoingRequest,
   ): ClusterError | undefined {
     if (connection.isOver || connection.isClosing) {
       return new ClusterError(
@@ -177,17 +180,16 @@ export class ConnectionCalls implements MessageHandler {
         `${CALLS_PER_LINK} calls are outstanding on one connection`,
       );
     }
+    if (parent?.isAbandoned === true) return cancelled(service, parent.signal, false);
     return signal?.aborted === true ? cancelled(service, signal, false) : undefined;
   }
 
-  #onAbort(calls: OutgoingCalls, id: number, call: OutgoingCall, signal: AbortSignal): void {
-    const give = () => {
-      if (calls.sent.take(id) === undefined) return;
-      calls.connection.send({ type: "cancel", id });
-      failCall(call, cancelled(call.service, signal, true));
-      this.#ended(calls, call);
-    };
-    call.release = onAbort(signal, give);
+  #cancel(calls: OutgoingCalls, id: number, signal: AbortSignal): void {
+    const call = calls.sent.take(id);
+    if (call === undefined) return;
+    calls.connection.send({ type: "cancel", id });
+    failCall(call, cancelled(call.service, signal, true));
+    this.#ended(calls, call);
   }
 
   /** Takes the answer to one of our calls; one that nobody waits for (any more) is dropped. */

@@ -55,6 +55,16 @@ export interface OutgoingCall extends PendingCall {
   release?: () => void;
 }
 
+/** A served call that is passed on, one attempt at a time. */
+export interface ParentCall {
+  /** Created on first use. */
+  readonly signal: AbortSignal;
+  /** Whether its caller has stopped waiting. */
+  readonly isAbandoned: boolean;
+  /** Called when that happens. */
+  onAbandoned: ((reason: ClusterError) => void) | undefined;
+}
+
 /** What a caller asks of a link. */
 export interface OutgoingRequest {
   /** What is called. */
@@ -75,6 +85,8 @@ export interface OutgoingRequest {
   tracestate?: string | undefined;
   /** A protocol extension without which the next hop would misread the call. */
   requires?: Capability | undefined;
+  /** The call that this one serves. It cancels this one as `signal` does, but costs less. */
+  parent?: ParentCall | undefined;
   /** Makes the call a stream. */
   pipe?: Pipe | undefined;
   /** Becomes the handler's `context.client`. */

@@ -18,7 +18,7 @@ export class QueuedCall {
    * @param over told when the wait is over, whatever came of it.
    */
   constructor(clock: Clock, request: OutgoingRequest, over: () => void = () => {}) {
-    const { service, signal, timeoutMs = CALL_TIMEOUT_MS } = request;
+    const { service, signal = request.parent?.signal, timeoutMs = CALL_TIMEOUT_MS } = request;
     this.reply = this.#outcome.promise;
     this.#clock = clock;
     this.#request = request;

@@ -20,5 +20,5 @@ export const STREAMS_PER_CLIENT = 1_024;
 export const STREAMS_PER_MEMBER = 4_096;
 /** Default milliseconds without progress after which a stream fails. */
 export const STREAM_IDLE_MS = 30_000;
-/** The timeout of a stream that has none, ten years: finite, so deadline arithmetic still works. */
+/** Milliseconds for a stream without a timeout, ten years: finite, so deadlines still add up. */
 export const STREAM_TIMEOUT_MS = 315_360_000_000;

@@ -176,7 +176,7 @@ export class OfferPool implements Swept {
     fate: CallFate,
     slots = 1,
   ): Promise<Json> {
-    const { service, deadline, signal, principal, trace, traceparent, tracestate, pipe } = context;
+    const { service, deadline, principal, trace, traceparent, tracestate, pipe } = context;
     const { connection } = offerer;
     if (pipe !== undefined && !connection.supports("streams")) {
       throw unsupported("streams", `The client that offers "${service}"`);
@@ -193,7 +193,7 @@ export class OfferPool implements Swept {
         service,
         body,
         timeoutMs,
-        signal,
+        parent: context,
         principal,
         trace,
         traceparent,
