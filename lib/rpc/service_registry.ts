@@ -380,14 +380,20 @@ export class ServiceRegistry {
     fate: CallFate,
   ): Promise<Json> {
     fate.counts = offered.counts;
+    let isPassedOn = false;
     return this.middleware.handle(given, context, (body) => {
       const run = async (): Promise<Json> => {
         // Its caller may have been told that it never started.
         if (context.isAbandoned) throw context.signal.reason;
+        isPassedOn = true;
         // The service may have been withdrawn or replaced meanwhile.
         return await this.#run(this.#offered.get(context.service), body, context, fate) ?? null;
       };
       return offered.interceptor?.serve(body, context, run) ?? run();
+    }).catch((error) => {
+      // A rejection is the service's answer. A queue would offer an unstarted job forever.
+      if (!isPassedOn && !context.isAbandoned) fate.isUnstarted = false;
+      throw error;
     });
   }
 

@@ -112,6 +112,29 @@ Deno.test("validation and middleware", async (test) => {
     ]);
   });
 
+  await test.step("an invalid job fails instead of being offered forever", async () => {
+    const queue = node.queue("orders");
+    await queue.create({ to: "order", attempts: 1 });
+    const { id } = await queue.put({});
+    assertMatch(
+      (await failureOf(queue.result(id, { timeoutMs: 15_000 }))).message,
+      /required property/,
+    );
+  });
+
+  await test.step("a worker runs unchanged as a variant, and a reload empties its cache", async () => {
+    const script = `read hello; echo '{"type":"ready","services":["pid"]}'
+      while read call; do case $call in *'"service":"pid"'*)
+        id=\${call#*'"id":'}; echo '{"type":"reply","id":'\${id%%,*}',"body":'$$'}';; esac; done`;
+    const program = await node.serve("pid@v2", {
+      command: ["sh", "-c", script],
+      cache: { ttlMs: 600_000 },
+    });
+    const before = await node.call("pid@v2");
+    await program.reload();
+    assertNotEquals(await node.call("pid@v2"), before);
+  });
+
   await test.step("bad options are refused at registration, by their path", () => {
     const invalid: [object, string][] = [
       [{ schema: { properties: { id: { type: "int" } } } }, "schema/properties/id/type must"],
