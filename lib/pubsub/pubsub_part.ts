@@ -43,7 +43,7 @@ import {
 } from "./messages.ts";
 import type { Subscriber } from "./subscribers.ts";
 
-/** Subscribers that the status lists: those that are furthest behind. */
+/** Subscribers that the status and the metrics name. */
 const LISTED_SUBSCRIBERS = 20;
 /** The share of its time that each layer passes down, so that the lowest explains a timeout. */
 const PASSED_TIME = 0.95;
@@ -169,6 +169,12 @@ export class PubSub implements Part {
     yield ["muster_events_lost_total", counts.transit, { reason: "transit" }];
     yield ["muster_events_lost_total", this.store?.lost ?? 0, { reason: "queue" }];
     yield ["muster_events_backlog_bytes", budget.characters];
+    const lossy = all.values().filter(({ backlog }) => backlog.lost > 0).take(LISTED_SUBSCRIBERS);
+    const byName = Map.groupBy(lossy, ({ shownPattern, owner }) => `${shownPattern} (${owner})`);
+    for (const [subscriber, same] of byName) {
+      const lost = same.reduce((sum, { backlog }) => sum + backlog.lost, 0);
+      yield ["muster_subscriber_lost_events", lost, { subscriber }];
+    }
   }
 
   #servePublish(request: Json, { deadline, traceparent, principal }: ServedCall): Promise<Json> {

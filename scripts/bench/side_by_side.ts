@@ -7,7 +7,6 @@ export const NATS_CLIENT = "@nats-io/transport-node@3.5.0";
 /** The command of a node that founds a cluster. */
 export const FROM_SOURCE = [Deno.execPath(), "run", "--allow-net", ...MUSTER];
 /** The line in which a member tells its address. */
-/** Finds its address in its output. */
 export const READY = /^ready .*?(127\.0\.0\.1:\d+)/;
 
 /** Starts a program and waits for a line; `found` is the pattern's first group. */

@@ -6,6 +6,11 @@ import { startNode } from "../../lib/node/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { httpOfNode } from "../support/http_node.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { OtelCollector } from "../tracing/otel_collector.ts";
+import { ClusterNumbers } from "../../lib/client/surveys/mod.ts";
+import { callerOf } from "../../lib/http/client_pool.ts";
+import { paletteFor } from "../../lib/cli/terminal/mod.ts";
+import { plainTopLines } from "../../lib/cli/top/top_lines.ts";
 
 const PATIENT = { timeoutMs: 30_000 };
 
@@ -55,6 +60,13 @@ Deno.test("events between nodes and clients", async (test) => {
       if (number % 100 === 99) await eventually("they arrive", () => received === number + 1);
     }
     assertMatch(warnings.join(), /"big" \(client at 127\S+\) on b is too slow/);
+    const numbers = await new ClusterNumbers(systemPorts().clock).look(
+      callerOf(await cluster.client(a)),
+    );
+    assertMatch(
+      plainTopLines(numbers, paletteFor(false, 200)).join(),
+      /\d+ events lost by big \(client at \S+\) on b/,
+    );
     await a.publishAndWait("other", null, PATIENT);
     const late = await failureOf(a.publishAndWait("big", [400], { timeoutMs: 100 }));
     assertEquals([late.code, late.details?.["outcome"]], ["TIMEOUT", "unknown"]);
@@ -82,6 +94,16 @@ Deno.test("events between nodes and clients", async (test) => {
     atB.publish("ok", 2);
     assertEquals(await bodiesOf(subscription, 2), [1, 2]);
     await eventually("a warning", () => warnings.join().includes('"ok" failed: no 2'));
+  });
+
+  await test.step("the limit on subscriptions leaves the existing ones intact", async () => {
+    const all = await Promise.all(
+      Array.from({ length: 4_096 }, (_, at) => a.subscribe(`many.${at % 2}`)),
+    );
+    assertMatch((await failureOf(atA.subscribe("more"))).message, /"more".* 4096 subscriptions/);
+    for (let number = 0; number < 20; number++) b.publish(`many.${number % 2}`, number);
+    assertEquals((await bodiesOf(all.at(-1)!, 10)).at(-1), 19);
+    for (const subscription of all) subscription.close();
   });
 
   await test.step("a handler notifies only the client that called", async () => {
@@ -126,4 +148,19 @@ Deno.test("events between nodes and clients", async (test) => {
     await b.leave();
     assertEquals(await bodiesOf(subscription, 1), [[null]]);
   });
+});
+
+Deno.test("one trace leads from a call to the subscriber of its event", async () => {
+  await using collector = new OtelCollector();
+  await using cluster = new LocalCluster();
+  const node = await cluster.found({ trace: `${collector.url},1` });
+  const { promise, resolve } = Promise.withResolvers();
+  await node.subscribe("sold", resolve);
+  node.handle("sell", (_, context) => context.publish("sold"));
+  await Promise.all([node.call("sell"), promise]);
+  await node.leave();
+  const [serve, publish, receive] = ["serve sell", "publish sold", "receive sold"].map((name) =>
+    collector.named(name)[0]!
+  );
+  assertEquals([publish!.traceId, receive!.parentSpanId], [serve!.traceId, publish!.spanId]);
 });

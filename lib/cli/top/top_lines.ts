@@ -101,7 +101,7 @@ export function plainTopLines(view: NumbersView, paint: Paint): string[] {
 
 /** How the cluster is, and what it does. */
 function headLines(
-  { health, totals, term, members }: NumbersView,
+  { health, totals, term, members, losses = [] }: NumbersView,
   paint: Paint,
   sentenceLines = Infinity,
 ): string[] {
@@ -120,7 +120,10 @@ function headLines(
     `commit ${formatLatency(commitMs)}`,
     ...policyAgeMs === null ? [] : [policyText(policyAgeMs, paint)],
   ];
-  return [...healthLines(health, paint).slice(0, sentenceLines), parts.join(", ")];
+  const lossLines = losses.slice(0, sentenceLines).map(({ member, subscriber, lost }) =>
+    paint("doubtful", sanitize(`${lost} events lost by ${subscriber} on ${member}`))
+  );
+  return [...healthLines(health, paint).slice(0, sentenceLines), parts.join(", "), ...lossLines];
 }
 
 /**

@@ -92,6 +92,8 @@ export interface NumbersView {
   readonly members: readonly NumberedMember[];
   /** The fullest first; absent if the master reports none. */
   readonly queues?: readonly QueueNumbers[];
+  /** Subscribers that have lost events, the worst first; absent if there are none. */
+  readonly losses?: readonly { member: string; subscriber: string; lost: number }[];
 }
 
 /** Looks at the numbers of a whole cluster again and again, and makes rates of what is counted. */
@@ -140,6 +142,13 @@ export class ClusterNumbers {
     const queues = view.master === null
       ? []
       : queueNumbers(readings.get(view.master)?.metrics, before.get(view.master)?.metrics);
+    const losses = answers.flatMap(({ member, answer }) =>
+      answer.of("muster_subscriber_lost_events").map(({ labels, value }) => ({
+        member: member.name,
+        subscriber: String(labels["subscriber"]),
+        lost: Number(value),
+      }))
+    ).sort((a, b) => b.lost - a.lost);
     const wallTime = this.#clock.wallTime();
     return {
       time: new Date(wallTime).toISOString(),
@@ -149,6 +158,7 @@ export class ClusterNumbers {
       totals: totalsOf(members, readings, before),
       members,
       ...queues.length > 0 && { queues },
+      ...losses.length > 0 && { losses },
     };
   }
 }

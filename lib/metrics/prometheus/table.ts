@@ -196,6 +196,12 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["reason"],
   },
   {
+    name: "muster_subscriber_lost_events",
+    type: "gauge",
+    help: "Events lost by current subscribers, for up to 20 that have lost any",
+    labels: ["subscriber"],
+  },
+  {
     name: "muster_events_backlog_bytes",
     type: "gauge",
     help: "Approximate size of the events that subscribers on this node have not read",

@@ -6,21 +6,22 @@ export const CLIENT_PREFIX = "$client.";
 
 const TOKEN = /^[^\s\p{Cc}\p{Cs}*>]+$/u;
 
-type Kind = "topic" | "pattern" | "group";
+/** What a name is used as. */
+export type NameKind = "topic" | "pattern" | "group";
 
 /**
  * Validates a topic, a pattern or a group name.
  *
  * @throws {ClusterError} `BAD_REQUEST`, quoting it.
  */
-export function checkName(kind: Kind, name: unknown): asserts name is string {
+export function checkName(kind: NameKind, name: unknown): asserts name is string {
   const fault = typeof name === "string" ? faultOf(kind, name) : "expected a string";
   if (fault === undefined) return;
   const shown = typeof name === "string" ? ` ${JSON.stringify(name.slice(0, 140))}` : "";
   throw new ClusterError("BAD_REQUEST", `Invalid ${kind}${shown}: ${fault}`);
 }
 
-function faultOf(kind: Kind, name: string): string | undefined {
+function faultOf(kind: NameKind, name: string): string | undefined {
   if (name.length > TOPIC_CHARACTERS) return `the limit is ${TOPIC_CHARACTERS} characters`;
   if (name.startsWith("$") && !(kind === "topic" && name.startsWith(CLIENT_PREFIX))) {
     return 'names that start with "$" are reserved';
