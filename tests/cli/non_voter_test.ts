@@ -106,3 +106,14 @@ Deno.test("without a quorum, a restarted secured node names the machines to star
     }
   }
 });
+
+Deno.test("after a login, leave and reload --config never mean another machine's node", async () => {
+  const cluster = await SimulatedCluster.of("secured");
+  await cluster.run(["login", "-e", "10.0.0.1", ...cluster.access], HOME);
+  for (const command of [["leave"], ["reload", "--config"]]) {
+    const { code, out, err } = await cluster.run(command, HOME);
+    assertEquals([code, out], [2, ""]);
+    assertStringIncludes(err, "--clusterip");
+  }
+  await cluster.ok(1, "health", "--may-fail", "1");
+});

@@ -1,5 +1,12 @@
 import { portsWithoutToken } from "../../client/mod.ts";
-import { type Address, DIAL_MS, formatAddress, type Millis } from "../../core/mod.ts";
+import {
+  type Address,
+  DIAL_MS,
+  formatAddress,
+  isLoopback,
+  type Millis,
+  parseTypedAddress,
+} from "../../core/mod.ts";
 import { addressesOf, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
@@ -52,7 +59,7 @@ async function loginAt(
 ): Promise<Login | undefined> {
   for (const login of logins) {
     const found = await identify(addresses, login, context, timeoutMs);
-    if (found === "member") return login;
+    if (found === "local" || found === "remote") return login;
     if (found === "other") continue;
     const texts = addresses.map(formatAddress);
     return logins.find(({ saved }) => saved.addresses.some((each) => texts.includes(each)));
@@ -60,23 +67,49 @@ async function loginAt(
   return undefined;
 }
 
+/**
+ * The address of the login's member on this machine: the default one, or else the only voter.
+ *
+ * @throws {UsageError} when there is none, or several.
+ */
+export async function localMember(
+  usual: Address,
+  login: Login,
+  context: CommandContext,
+): Promise<string> {
+  const isLocal = async (address: Address) => await identify([address], login, context) === "local";
+  if (await isLocal(usual)) return formatAddress(usual);
+  const { addresses } = login.saved;
+  const found = await Promise.all(addresses.map((text) => isLocal(parseTypedAddress(text))));
+  const [only, ...more] = addresses.filter((_, index) => found[index]);
+  if (only !== undefined && more.length === 0) return only;
+  throw new UsageError(
+    `Found ${only === undefined ? "no node" : "several nodes"} of "${login.name}" on this ` +
+      "machine: name one with --clusterip HOST:PORT (see muster members)",
+  );
+}
+
+/** A member of the login's cluster on this or another machine, another cluster's, or no node. */
+type Responder = "local" | "remote" | "other" | "nobody";
+
 /** Tells by a TLS handshake, without sending the token, whose node answers first. */
-export async function identify(
+async function identify(
   addresses: readonly Address[],
   { saved }: Login,
   context: CommandContext,
   timeoutMs: Millis = DIAL_MS,
-): Promise<"member" | "other" | "nobody"> {
+): Promise<Responder> {
   const token = await readToken(saved.token, context);
   const { network } = await portsWithoutToken(await context.securedPorts(), context.ports(), token);
-  const { promise, resolve } = Promise.withResolvers<"member" | "other" | "nobody">();
+  const { promise, resolve } = Promise.withResolvers<Responder>();
   let pending = addresses.length;
   const dials = addresses.map((address) =>
     network.dial(address, timeoutMs, {
       connected(link): void {
         link.attach({ message: () => {}, closed: () => {} });
         link.close();
-        resolve("member");
+        const { host } = link.remote;
+        resolve(isLoopback(host) || host === link.local.host ? "local" : "remote");
       },
       failed({ kind }): void {
         if (kind === "rejected") resolve("other");

@@ -1,7 +1,7 @@
 import { Client, portsWithoutToken, portsWithToken, type Referral } from "../../client/mod.ts";
 import { type Address, isAddress, type Millis, parseAddress } from "../../core/mod.ts";
 import type { CommandContext } from "../context.ts";
-import { findLogin, identify } from "./find_login.ts";
+import { findLogin, localMember } from "./find_login.ts";
 import { membersOf } from "./with_client.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { readToken } from "../startup/security_flags.ts";
@@ -37,9 +37,10 @@ export async function accessOf(
   const { name, saved } = login;
   const own = await withToken(context, saved.token);
   const done = () => lookUpVoters(name, saved, own);
-  const isLocal = meansLocalNode && args.texts("clusterip").length === 0 &&
-    await identify(membersOf(args), login, context) === "member";
-  return { context: own, addresses: isLocal ? [] : saved.addresses, done };
+  const addresses = meansLocalNode && args.texts("clusterip").length === 0
+    ? [await localMember(membersOf(args)[0] as Address, login, context)]
+    : saved.addresses;
+  return { context: own, addresses, done };
 }
 
 /** The same machine, whose links are secured and show that token. */
