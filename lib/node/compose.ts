@@ -28,6 +28,7 @@ import {
   embeddedEngine,
   type Engine,
   EPOCH_TABLE,
+  INTERRUPTED_ROTATION_GATE,
   ROLE_ACTIONS_GATE,
   type SharedState,
   type TableKind,
@@ -51,6 +52,7 @@ import { FeaturesPart } from "../middleware/mod.ts";
 /** The replicated tables that every node has beyond the first four. */
 export const OWN_TABLES: readonly TableKind[] = [
   POLICY_TABLE,
+  INTERRUPTED_ROTATION_GATE,
   ROLE_ACTIONS_GATE,
   EPOCH_TABLE,
   QUEUE_TABLE,

@@ -7,7 +7,7 @@ import {
   type NodeId,
   sleep,
 } from "../core/mod.ts";
-import type { AgreedTable } from "../state/mod.ts";
+import { type AgreedTable, INTERRUPTED_ROTATION_GATE, type MasterLog } from "../state/mod.ts";
 import type { AdmissionCalls } from "./admission_calls.ts";
 import { newClusterAuthority } from "./certificates.ts";
 import { newAdminToken } from "./token_desk.ts";
@@ -58,6 +58,9 @@ export class AuthorityRotation {
   readonly #calls: AdmissionCalls;
   readonly #policy: PolicyKeeper;
   readonly #members: RotationMembers;
+  readonly #log: Pick<MasterLog, "enable"> | undefined;
+  /** Announcements in flight. A step proposed behind one would advance the wrong rotation. */
+  #announcing = 0;
 
   /** Goes on with what is under way, once this node leads. */
   constructor(
@@ -67,7 +70,9 @@ export class AuthorityRotation {
     calls: AdmissionCalls,
     policy: PolicyKeeper,
     members: RotationMembers,
+    log?: Pick<MasterLog, "enable">,
   ) {
+    this.#log = log;
     this.#clock = clock;
     this.#identity = identity;
     this.#table = table;
@@ -83,14 +88,16 @@ export class AuthorityRotation {
    * @param isStolen whether the present one's key is in wrong hands: nothing leads from it to the
    * new one, and the answer has the only token that still counts in the end.
    * @throws {ClusterError} `NO_QUORUM` when no majority of the voters has taken the key, and
-   * `BAD_REQUEST` while another change is under way.
+   * `BAD_REQUEST` during another rotation, unless `isStolen` interrupts a normal one.
    */
   async begin(cluster: ClusterId, overMs: Millis, isStolen: boolean): Promise<JsonObject> {
     const { cryptography, keys } = this.#identity;
     const table = await this.#table.read();
-    if (table.rotation !== undefined) {
+    const interrupts = table.rotation !== undefined;
+    if (interrupts && (!isStolen || table.rotation?.admin !== undefined)) {
       throw new ClusterError("BAD_REQUEST", "The CA is already being rotated: see muster ca");
     }
+    if (interrupts) await this.#log?.enable(INTERRUPTED_ROTATION_GATE);
     const now = this.#now();
     const number = table.authorities.length + table.revision;
     const next = await newClusterAuthority(cryptography, cluster, number, now);
@@ -120,7 +127,13 @@ export class AuthorityRotation {
       "created by ca --rotate --stolen",
       at,
     );
-    await this.#table.propose({ ...announced, admin: admin.record });
+    this.#announcing++;
+    await this.#table.propose({
+      ...announced,
+      admin: admin.record,
+      ...interrupts && { interrupts },
+    })
+      .finally(() => this.#announcing--);
     return { ...this.view(), admin: tokenText(admin.token) };
   }
 
@@ -128,7 +141,9 @@ export class AuthorityRotation {
   async run(isLeader: () => boolean, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const { rotation } = this.#table.copy;
-      if (isLeader() && rotation !== undefined && this.#isOver(rotation)) {
+      if (
+        isLeader() && this.#announcing === 0 && rotation !== undefined && this.#isOver(rotation)
+      ) {
         const from = rotation.step;
         await this.#table.propose({ type: "security-advance", from, at: this.#now() })
           .catch(() => {});

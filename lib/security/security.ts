@@ -164,7 +164,7 @@ export class Security implements Part {
       voters: () => consensus.view.voters,
     };
     const asked = [calls, this.#policy, this.#members] as const;
-    this.#rotation = new AuthorityRotation(clock, identity, table, ...asked);
+    this.#rotation = new AuthorityRotation(clock, identity, table, ...asked, this.#below.state.log);
     acceptor.authenticate = (token, link) => this.#clients.begin(token, link);
     rpc.registry.allows = (principal, need) => this.#book.allows(principal, need);
     acceptor.checkToken = (text) => this.#clients.check(text);

@@ -76,6 +76,8 @@ export interface SecurityAnnounce {
    * nothing in the end.
    */
   readonly admin?: TokenRecord;
+  /** Whether it may take over from a normal rotation. Needs `INTERRUPTED_ROTATION_GATE`. */
+  readonly interrupts?: true;
   /** Milliseconds since 1970, by the clock of the master. */
   readonly at: Millis;
 }

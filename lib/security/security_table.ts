@@ -53,7 +53,7 @@ export const SECURITY_TABLE: TableKind = {
 
 /** The records of who may come in, alike on every replica. */
 export class SecurityTable implements ReplicatedTable {
-  /** The authorities that are trusted: one, or two while one takes the place of the other. */
+  /** The authorities that are trusted: one, two in a rotation, three if it interrupted another. */
   readonly authorities: AuthorityRecord[] = [];
   /** Tokens that were not revoked, by their ids. */
   readonly tokens: Map<string, TokenRecord> = new Map();
@@ -159,10 +159,12 @@ export class SecurityTable implements ReplicatedTable {
     return { type: "security", changed: true };
   }
 
-  #announce({ authority, overMs, at, admin }: SecurityAnnounce): object | CommandError {
-    if (this.rotation !== undefined) {
+  #announce({ authority, overMs, at, admin, interrupts }: SecurityAnnounce): object | CommandError {
+    if (this.rotation !== undefined && (interrupts !== true || this.rotation.admin !== undefined)) {
       return new CommandError("BAD_REQUEST", "The CA is already being rotated");
     }
+    // The last but one signs. The abandoned CA stays trusted: a restarted voter may already use it.
+    if (this.rotation?.step === "announced") this.authorities.reverse();
     this.authorities.push(authority);
     const { revision } = this;
     this.rotation = { step: "announced", revision, since: at, overMs };

@@ -163,3 +163,17 @@ Deno.test("while a key is in wrong hands nobody waits for members that are away"
   run();
   assertEquals(await step(2_000), undefined);
 });
+
+Deno.test("--stolen interrupts a normal rotation once, and the same CA keeps signing", async () => {
+  const { agreed, begin } = await leading();
+  const { signing } = agreed.copy;
+  await begin();
+  await begin(true);
+  assertEquals([agreed.copy.signing, agreed.copy.authorities.length], [signing, 3]);
+  assertEquals(await codeOf(begin(true)), "BAD_REQUEST");
+  // An entry of version 0.1.0 must have the result that it had there.
+  const other = await leading();
+  await other.begin();
+  other.agreed.copy.apply({ ...agreed.proposed.at(-1)!, interrupts: undefined } as never);
+  assertEquals(other.agreed.copy.authorities.length, 2);
+});

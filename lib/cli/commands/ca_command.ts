@@ -1,6 +1,6 @@
 import { isJsonObject, type JsonObject } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
-import { EXIT } from "../exit_code.ts";
+import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS, durationOf } from "../arguments/flag_values.ts";
 import { askSecurity } from "../access/security_request.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
@@ -36,6 +36,9 @@ export const caCommand: Command = {
   ],
   arguments: [0, 0],
   async run(args, context) {
+    if (args.isOn("stolen") && (!args.isOn("rotate") || args.isOn("export"))) {
+      throw new UsageError("--stolen needs --rotate, and prints a token, so omit --export");
+    }
     const body: JsonObject = args.isOn("rotate")
       ? { op: "ca-rotate", overMs: durationOf(args, "over") ?? 0, isStolen: args.isOn("stolen") }
       : { op: "ca-status" };
