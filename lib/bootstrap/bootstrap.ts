@@ -185,7 +185,8 @@ export class Bootstrap {
   #description(): SelfDescription {
     const { local: { self }, registry } = this.#below;
     const incarnation = (this.#kept?.incarnation ?? 0) + 1;
-    const tags = withFolderTag(withCapabilities(this.#plan.tags), this.#context.store.isDurable);
+    const given = withFolderTag(this.#plan.tags, this.#context.store.isDurable);
+    const tags = withCapabilities(given, registry.names);
     return { ...self, tags, services: registry.names, incarnation };
   }
 

@@ -1,5 +1,5 @@
 import { ClusterError } from "./errors.ts";
-import { RESERVED_TAG_PREFIX } from "./metadata.ts";
+import { isMetadataInBounds, RESERVED_TAG_PREFIX, USER_TAGS } from "./metadata.ts";
 
 /**
  * The protocol extensions of this version. Older versions ignore fields that they do not know, so
@@ -24,14 +24,27 @@ export function parseCapabilities(field: unknown): readonly Capability[] {
   return Array.isArray(field) ? CAPABILITIES.filter((name) => field.includes(name)) : [];
 }
 
-/** The capabilities that a member advertises in its tags. */
-export function capabilitiesIn(tags: Readonly<Record<string, string>>): readonly Capability[] {
-  return parseCapabilities(tags[CAPABILITIES_TAG]?.split(","));
+/**
+ * The capabilities that a member advertises in its tags. One without room for the tag is assumed to
+ * have all: if it is older, a request fails by name, which is better than silently skipping it.
+ */
+export function capabilitiesIn(
+  tags: Readonly<Record<string, string>>,
+  services: readonly string[] = [],
+): readonly Capability[] {
+  const listed = tags[CAPABILITIES_TAG];
+  if (listed !== undefined) return parseCapabilities(listed.split(","));
+  return CAPABILITIES_TAG in withCapabilities(tags, services) ? [] : CAPABILITIES;
 }
 
-/** Adds the tag that advertises this version's capabilities. */
-export function withCapabilities(tags: Readonly<Record<string, string>>): Record<string, string> {
-  return { ...tags, [CAPABILITIES_TAG]: CAPABILITIES.join(",") };
+/** Sets this version's capabilities tag, or omits it if version 0.1.0 would reject the record. */
+export function withCapabilities(
+  tags: Readonly<Record<string, string>>,
+  services: readonly string[],
+): Record<string, string> {
+  const { [CAPABILITIES_TAG]: _listed, ...others } = tags;
+  const all = { ...others, [CAPABILITIES_TAG]: CAPABILITIES.join(",") };
+  return Object.keys(all).length <= USER_TAGS && isMetadataInBounds(all, services) ? all : others;
 }
 
 /** The error for a member, client or worker that lacks a capability. */

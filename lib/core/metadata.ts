@@ -5,6 +5,9 @@ import { isNonEmptyString } from "./json.ts";
 /** What the tags begin with that only the program itself may set. */
 export const RESERVED_TAG_PREFIX = "muster.";
 
+/** Tags that a user may give a node. Version 0.1.0 counts the reserved ones too. */
+export const USER_TAGS = 64;
+
 /** Bytes of a node's tags and services as JSON: what `METADATA_BYTES` bounds. */
 export function metadataBytes(
   tags: Readonly<Record<string, string>>,
@@ -33,6 +36,9 @@ export function checkTags(tags: Readonly<Record<string, string>>): void {
     throw new TypeError(
       `Invalid tag "${reserved}": the prefix ${RESERVED_TAG_PREFIX} is reserved`,
     );
+  }
+  if (Object.keys(tags).length > USER_TAGS) {
+    throw new TypeError(`Invalid tags: a node has at most ${USER_TAGS}`);
   }
   if (utf8Bytes(JSON.stringify(tags)) > METADATA_BYTES / 2) {
     throw new TypeError(`Invalid tags: together they are over ${METADATA_BYTES / 2} bytes`);

@@ -15,6 +15,7 @@ import {
   SEE_NEEDS,
   Signal,
   utf8Bytes,
+  withCapabilities,
 } from "../core/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import type { SystemServices } from "../rpc/mod.ts";
@@ -196,6 +197,14 @@ export class MembershipService {
 
   /** Gives the membership machine an input. */
   step(input: MembershipInput): void {
+    if (input.type === "describe") {
+      const own = this.record(this.#context.id);
+      const { tags = own?.tags ?? {}, services = own?.services ?? [] } = input;
+      const fitted = withCapabilities(tags, services);
+      if (Object.keys(fitted).length !== Object.keys(tags).length) {
+        input = { ...input, tags: fitted };
+      }
+    }
     this.#entered?.runner.input(input);
     if (input.type === "describe" || input.type === "readdress") this.directory.changed();
   }

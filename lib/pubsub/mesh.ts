@@ -135,7 +135,7 @@ export class Mesh implements MeshContext, Receiver {
     if (this.#members.has(id) || id === this.id) return this.#members.get(id);
     const record = this.#membership.record(id);
     if (record === undefined || !isLive(record.state) || this.node.phase === "stopped") return;
-    if (!capabilitiesIn(record.tags).includes("events")) return;
+    if (!capabilitiesIn(record.tags, record.services).includes("events")) return;
     this.#members.set(id, new RemoteMember(this, id, record.name));
     return this.#members.get(id);
   }

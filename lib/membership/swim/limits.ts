@@ -82,8 +82,8 @@ export const CAUSE_CHARACTERS = 200;
 export const NEWCOMER_MS = 10_000;
 /** Earlier members of its name that one record lists: more than ever come back to claim it. */
 export const REPLACED_MAX = 8;
-/** Tags of one member; `METADATA_BYTES` bounds them too. */
-export const TAGS_MAX = 64;
+/** Tags of one member: the user's 64 and Muster's own. `METADATA_BYTES` bounds them too. */
+export const TAGS_MAX = 80;
 /** Services of one member; `METADATA_BYTES` bounds them too. */
 export const SERVICES_MAX = 256;
 /** Steps in the history of one member: enough for a day of trouble, 4 kB. */

@@ -54,7 +54,7 @@ Deno.test("a record that lies about its shape is refused with a reason", () => {
     [{ tags: [] }, "tags"],
     [{ tags: { a: 1 } }, "tags"],
     [{ tags: JSON.parse('{"__proto__": "x"}') }, "tags"],
-    [{ tags: Object.fromEntries(Array.from({ length: 65 }, (_, i) => [`k${i}`, ""])) }, "tags"],
+    [{ tags: Object.fromEntries(Array.from({ length: 81 }, (_, i) => [`k${i}`, ""])) }, "tags"],
     [{ tags: { a: "x".repeat(4_096) } }, "more than 4096 bytes"],
     [{ services: "greet" }, "services"],
     [{ services: [""] }, "services"],
