@@ -143,7 +143,12 @@ export interface ChildPrograms {
    *
    * @returns what a person should know of what signals do not reach.
    */
-  checkMayRun(program: string): string | undefined;
+  checkMayRun(
+    program: string,
+    leadsGroup?: boolean,
+    cwd?: string,
+    env?: Readonly<Record<string, string>>,
+  ): string | undefined;
   /** Starts a program that shares our standard input and output. */
   startProgram(
     command: readonly string[],

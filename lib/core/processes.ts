@@ -130,3 +130,12 @@ export class CannotRun extends ClusterError {
     this.exitCode = exitCode;
   }
 }
+
+/** Separates a command from its leading `NAME=value` words, as a shell does. */
+export function splitAssignments(
+  words: readonly string[],
+): { command: readonly string[]; env: Record<string, string> } {
+  const start = Math.max(0, words.findIndex((word) => !/^[A-Za-z_]\w*=/.test(word)));
+  const env = Object.fromEntries(words.slice(0, start).map((word) => word.split(/=(.*)/s)));
+  return { command: words.slice(start), env };
+}

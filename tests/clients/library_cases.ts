@@ -209,6 +209,15 @@ export const LIBRARY_CASES: Record<string, (fixture: LibraryFixture) => Promise<
     assertEquals(await isShown("a", real, "node"), false);
   },
 
+  async "MUSTER_TIMEOUT is the default timeout, and MUSTER_CONTEXT=none uses no token"(
+    { node, start },
+  ) {
+    node.handle("remaining", (_body, { deadline }) => deadline - performance.now());
+    const env = { MUSTER_TIMEOUT: "9m60s", MUSTER_CONTEXT: "none", MUSTER_TOKEN: "unused" };
+    await using client = start([node.address], env);
+    assertEquals(Math.round(await client.call("remaining") as number / 60_000), 10);
+  },
+
   "a token alone is enough, from the environment, a file or a login": ({ start }) =>
     inFolder(async (directory) => {
       await using cluster = new LocalCluster();

@@ -78,6 +78,22 @@ Deno.test("ordinary programs under supervision", { ignore }, (t) =>
       }
     });
 
+    await t.step("a command may begin with variables, or be a shell line", async () => {
+      script("show", 'echo "$A $1"');
+      script("stay", "./show $1; read -r _");
+      const command = ["A=x=1", "PATH=.", "stay", "B=2"];
+      await node.serve("set", { command, protocol: "none", cwd, env: { A: "0" } });
+      await logged("x=1 B=2");
+      const line = "A=3 ./show four | tr a-z A-Z && exec cat";
+      await node.serve("line", { command: line as never, protocol: "none", cwd });
+      await logged("3 FOUR");
+      const locked = ["A=5", `PATH=${cwd}`, "show", "six"];
+      const { stdout } = await new Deno.Command(Deno.execPath(), {
+        args: ["run", "-A", MAIN, "lock", "one", "-e", node.address, "--", ...locked],
+      }).output();
+      assertEquals(new TextDecoder().decode(stdout), "5 six\n");
+    });
+
     await t.step({
       name: "jq fails a bad call with its own message",
       ignore: lacksJq,

@@ -60,7 +60,7 @@ export const lockCommand: Command = {
   async run(args, context) {
     const [name = "", ...command] = args.positionals;
     const ttlMs = ttlOf(args);
-    const supervising = await checkProgram(context, command[0] as string, args.isOn("json"));
+    const supervising = await checkProgram(context, command, args.isOn("json"));
     const ports = context.ports();
     // Signals are heard from first to last: between two listeners one would end us, and leave CMD
     // behind.

@@ -54,7 +54,7 @@ export const runCommand: Command = {
     if (!args.isOn("on-master")) {
       throw new UsageError("run needs --on-master");
     }
-    const supervising = await checkProgram(context, command[0] as string, args.isOn("json"));
+    const supervising = await checkProgram(context, command, args.isOn("json"));
     const [address] = membersOf(args);
     if (address === undefined) throw new UsageError("run needs the address of a node");
     using end = shutdownSignal(context, undefined, "every");

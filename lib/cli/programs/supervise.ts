@@ -1,4 +1,4 @@
-import { onAbort, PROGRAM_GRACE_MS, type Timer } from "../../core/mod.ts";
+import { onAbort, PROGRAM_GRACE_MS, splitAssignments, type Timer } from "../../core/mod.ts";
 import type { ChildPrograms, CommandContext } from "../context.ts";
 import { sanitize } from "../terminal/mod.ts";
 import type { ShutdownSignal } from "./shutdown_signal.ts";
@@ -27,11 +27,12 @@ export type SupervisingContext = CommandContext & ChildPrograms;
  */
 export async function checkProgram(
   context: CommandContext,
-  program: string,
+  words: readonly string[],
   isQuiet: boolean,
 ): Promise<SupervisingContext> {
   const programs = await context.childPrograms();
-  const limits = programs.checkMayRun(program);
+  const { command: [program = ""], env } = splitAssignments(words);
+  const limits = programs.checkMayRun(program, undefined, undefined, env);
   if (limits !== undefined && !isQuiet) context.output.err(`muster: ${sanitize(limits)}`);
   return { ...context, ...programs };
 }
@@ -46,12 +47,13 @@ export async function checkProgram(
  */
 export async function supervise(
   context: SupervisingContext,
-  command: readonly string[],
+  words: readonly string[],
   environment: Readonly<Record<string, string>>,
   heard: Pick<ShutdownSignal, "passTo">,
   over: AbortSignal,
 ): Promise<number> {
-  const program = context.startProgram(command, environment);
+  const { command, env } = splitAssignments(words);
+  const program = context.startProgram(command, { ...environment, ...env });
   const stopPassing = heard.passTo(program);
   let killing: Timer | undefined;
   const end = () => {

@@ -1,5 +1,5 @@
 import type { ChildProgram } from "../../core/mod.ts";
-import { cannotRun, notPermitted } from "./may_run.ts";
+import { cannotRun, mayStart, notPermitted } from "./may_run.ts";
 import { withoutSecrets } from "./environment.ts";
 import { endGroup } from "./group_exit.ts";
 import { groupSignals, mayRun } from "./process_group.ts";
@@ -23,7 +23,7 @@ export function startChildProgram(
   environment: Readonly<Record<string, string>>,
 ): ChildProgram {
   const [program = "", ...args] = command;
-  if (!mayRun(program)) throw notPermitted(program);
+  if (!mayStart(program, { env: environment })) throw notPermitted(program);
   const isOnTerminal = Deno.stdin.isTerminal();
   // A session of its own would take the terminal away from it.
   const group = isOnTerminal ? undefined : groupSignals();

@@ -65,10 +65,8 @@ export function cannotRun(program: string, error: unknown, cwd?: string): Cannot
   if (fault !== undefined) return new CannotRun(program, fault, 126, error);
   const mayBeScript = file !== undefined &&
     Deno.permissions.querySync({ name: "read", path: file }).state !== "granted";
-  const hint = /^\w+=/.test(program)
-    ? `; to set a variable, write env ${program} CMD`
-    : program.includes(" ")
-    ? "; pass its arguments separately from its name"
+  const hint = program.includes(" ")
+    ? "; pass its arguments separately from its name, or run it with sh -c"
     : mayBeScript
     ? "; if it exists, check its #! line for a missing interpreter or CRLF"
     : "";

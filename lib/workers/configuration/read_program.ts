@@ -4,6 +4,7 @@ import {
   isNonEmptyString,
   SERVICE_NAME_CHARACTERS,
   SERVICES_PER_NODE,
+  splitAssignments,
 } from "../../core/mod.ts";
 import { isSystemService, type ServiceFeatures } from "../../rpc/mod.ts";
 import {
@@ -43,10 +44,12 @@ export function readProgram(
 ): ProgramPlan {
   checkName(name);
   const fields = new FieldReader(placeOf, given, FIELDS);
-  const command = fields.value("command");
-  if (!isCommand(command)) {
+  const line = fields.value("command");
+  const words = typeof line === "string" && line.trim() !== "" ? ["sh", "-c", line] : line;
+  if (!isCommand(words)) {
     throw fields.wrong("command", "expected the program and its arguments, as an array of strings");
   }
+  const { command, env } = splitAssignments(words);
   const supervision = readSupervision(fields);
   const group = fields.text("group", "the name of a group");
   if (group !== undefined && supervision.protocol === "none" && !fields.truth("fenced")) {
@@ -63,7 +66,7 @@ export function readProgram(
     services,
     ...featuresOf(services, fields),
     cwd: fields.text("cwd", "a directory"),
-    env: readEnvironment(fields),
+    env: { ...readEnvironment(fields), ...env },
     after: fields.texts("after", "names of programs") ?? [],
     group,
     supervision,

@@ -61,7 +61,10 @@ Deno.test("why a program cannot be started is told in words, with the exit code 
     ["a", new NotFound("os error 2"), "/b", "there is no such program, or no directory /b", 127],
     [
       ...["a b", new NotFound("os error 2"), undefined] as const,
-      ...["there is no such program; pass its arguments separately from its name", 127] as const,
+      ...[
+        "there is no such program; pass its arguments separately from its name, or run it with sh -c",
+        127,
+      ] as const,
     ],
     [
       "a",

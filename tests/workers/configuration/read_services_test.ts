@@ -66,7 +66,7 @@ const WRONG: readonly [what: string, file: unknown, ...words: string[]][] = [
     '"workers"',
   ],
   ["no command", { programs: { greet: {} } }, "programs.greet.command"],
-  ["a command that is a text", { programs: { a: { command: "ls -l" } } }, '"ls -l"', "an array"],
+  ["a blank command", { programs: { a: { command: " " } } }, '" "', "an array"],
   [
     "no workers",
     { programs: { a: { ...greet, workers: 0 } } },

@@ -8,6 +8,8 @@ import {
   type Processes,
   PROGRAM_GRACE_MS,
   type ProgramEnd,
+  type ProgramStart,
+  splitAssignments,
   type Timer,
   utf8Bytes,
 } from "../../../core/mod.ts";
@@ -54,17 +56,17 @@ export const workCommand: Command = commandOf({
   ],
   async prepare(queue, args, context) {
     const { output } = context;
-    const command = args.positionals.slice(1);
+    const start = splitAssignments(args.positionals.slice(1));
     const concurrency = integerOf(args, "concurrency", 1, BATCH_JOBS) ?? 1;
     const timeoutMs = periodOf(args, "drain-timeout", 0, 86_400_000) ?? DRAIN_MS;
     const processes = await new Promise<Processes>((loaded) =>
       context.ports().loadProcesses?.(loaded)
     );
-    const warning = processes.check(command[0] as string);
+    const warning = processes.check(start.command[0] as string, undefined, start.env);
     if (warning !== undefined) output.err(`muster: ${warning}`);
     const runs = new Set<Promise<Run>>();
     const handler = async (job: HeldJob): Promise<void> => {
-      const run = runProgram(job, command, processes, context);
+      const run = runProgram(job, start, processes, context);
       runs.add(run);
       const outcome = await settle(job, await run.finally(() => runs.delete(run)));
       const { id, attempt } = job;
@@ -99,7 +101,7 @@ export const workCommand: Command = commandOf({
 
 function runProgram(
   job: HeldJob,
-  command: readonly string[],
+  start: ProgramStart,
   processes: Processes,
   context: CommandContext,
 ): Promise<Run> {
@@ -116,7 +118,7 @@ function runProgram(
       stdout += `${text}\n`;
       if (stdout.length > 4 * RESULT_BYTES) stdout = `…${stdout.slice(-RESULT_BYTES)}`;
     };
-    const child = processes.spawn({ command, env }, {
+    const child = processes.spawn({ ...start, env: { ...env, ...start.env } }, {
       line,
       tooLong: (characters) => line(`(a line of ${characters} characters)`),
       errorLine(text) {
