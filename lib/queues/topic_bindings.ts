@@ -58,7 +58,9 @@ export class TopicBindings implements EventStore {
   async announce(membership: MembershipService, calls: MemberCalls): Promise<void> {
     const request = { service: CHANGED_SERVICE, body: null, timeoutMs: SYNC_MS };
     const members = membership.members()
-      .filter(({ state, tags }) => isLive(state) && capabilitiesIn(tags).includes("events"));
+      .filter(({ state, tags, services }) =>
+        isLive(state) && capabilitiesIn(tags, services).includes("events")
+      );
     await Promise.allSettled(members.map(({ id }) => calls.call(id, request)));
   }
 

@@ -169,8 +169,8 @@ export class Policies<Setting = ServicePolicy> implements Part {
     const { read, check = read, requires } = this.#kind;
     if (command.policy !== undefined) check(command.policy, command.service);
     if (command.policy !== undefined && requires !== undefined) {
-      const older = this.#membership.members().find(({ state, tags }) =>
-        isLive(state) && !capabilitiesIn(tags).includes(requires)
+      const older = this.#membership.members().find(({ state, tags, services }) =>
+        isLive(state) && !capabilitiesIn(tags, services).includes(requires)
       );
       if (older !== undefined) throw unsupported(requires, `Member ${older.name}`);
     }
