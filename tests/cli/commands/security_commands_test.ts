@@ -33,8 +33,8 @@ Deno.test("an admin sees, makes and changes the roles of a cluster, and its auth
     rotated.out,
     /^AUTHORITY +SIGNS\n\w{12} +yes\n\w{12} +no\nThe CA is being rotated: yet to trust the new CA: node1$/,
   );
-  const stolen = await machines.run(["ca", "--rotate", "--stolen", ...admin]);
-  assertEquals([stolen.code, stolen.out + stolen.err], [
+  const again = await machines.run(["ca", "--rotate", ...admin]);
+  assertEquals([again.code, again.out + again.err], [
     ...[1, "muster: The CA is already being rotated: see muster ca"],
   ]);
 });
