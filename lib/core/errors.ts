@@ -246,7 +246,7 @@ export function messageOf(thrown: unknown): string {
     return String(thrown instanceof Error ? thrown.message : thrown);
   } catch {
     // An object without a prototype, or whose text throws: a handler may throw anything.
-    return "an error that has no text";
+    return "an error without a message";
   }
 }
 

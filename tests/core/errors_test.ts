@@ -51,7 +51,7 @@ Deno.test("anything that is thrown has a text", () => {
     ["why", "why"],
     [undefined, "undefined"],
     [7, "7"],
-    [Object.create(null), "an error that has no text"],
+    [Object.create(null), "an error without a message"],
   ];
   for (const [thrown, text] of table) assertEquals(messageOf(thrown), text);
 });

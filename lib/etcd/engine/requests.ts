@@ -182,7 +182,7 @@ export class EtcdRequests {
         "DIVERGED",
         `etcd has lost writes: it is at revision ${revision}, and was at ${known} before; ` +
           "if it was restored from a snapshot, do that with --bump-revision 1000000000 " +
-          "--mark-compacted, or lock tokens begin lower again; then restart all nodes",
+          "--mark-compacted, or fencing tokens will go backwards; then restart all nodes",
       );
     }
     if (revision > this.#revision) this.#revision = revision;

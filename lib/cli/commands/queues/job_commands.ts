@@ -160,7 +160,7 @@ export const JOB_COMMANDS: readonly Command[] = [
       const id = args.positionals[1] as string;
       const state = await client.queue(name).cancel(id);
       const fate = state === "running"
-        ? "running, and is told to stop"
+        ? "running, and was asked to stop"
         : state === "done"
         ? "already done"
         : state;
