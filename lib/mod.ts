@@ -496,7 +496,7 @@ function tokenOf(text: string, ...kinds: readonly Token["kind"][]): Token {
  * `SECURED` without a token, and `TOKEN_INVALID`, `TOKEN_EXPIRED` or `WRONG_AUTHORITY`.
  */
 export async function connect(options: string | ConnectOptions = {}): Promise<ClusterClient> {
-  const { addresses, token, timeoutMs } = await connectTarget(options, {
+  const { addresses, token, timeoutMs, requestTimeoutMs } = await connectTarget(options, {
     environment: environmentVariable,
     readFile: async (path) =>
       (await (IS_DENO ? import("./io/disk/mod.ts") : import("./io/nodejs/mod.ts"))).readFile(path),
@@ -507,7 +507,7 @@ export async function connect(options: string | ConnectOptions = {}): Promise<Cl
     const { securedPorts } = await import("./io/tls/mod.ts");
     ports = await portsWithToken(securedPorts(), ports, shown);
   }
-  return await connectTo(ports, addresses, timeoutMs);
+  return await connectTo(ports, addresses, timeoutMs, requestTimeoutMs);
 }
 
 /**

@@ -176,14 +176,17 @@ export interface ClusterClient
  * Connects to the first of the addresses at which a member answers.
  *
  * @param timeoutMs for the whole of it.
+ * @param requestTimeoutMs replaces the default timeouts of calls and key operations.
  * @throws {ClusterError} `NO_CLUSTER`, with what came of each address.
  */
 export async function connectTo(
   ports: Ports,
   addresses: readonly Address[],
   timeoutMs: Millis,
+  requestTimeoutMs?: Millis,
 ): Promise<ClusterClient> {
   const client = await FailoverClient.connect(ports, addresses, { withinMs: timeoutMs });
+  client.defaultTimeoutMs = requestTimeoutMs;
   return new MemberlessClient(ports, client);
 }
 
@@ -213,7 +216,7 @@ class MemberlessClient implements ClusterClient {
     const engine = new ClientEngine(ports.clock, client);
     const isOver = () => this.#closing.signal.aborted;
     this.#engine = new EmbeddedEngine(ports.clock, new ClientRoute(engine, isOver));
-    this.kv = kvClientOf(this.#engine);
+    this.kv = kvClientOf(this.#engine, client.defaultTimeoutMs);
     this.#leases = new HeldLeases(engine, CLOSED);
     this.#queues = new QueueClient(ports, remoteQueues(client));
     this.#initiator = new Initiator({
@@ -345,7 +348,7 @@ class MemberlessClient implements ClusterClient {
   }
 
   async members(options: AskOptions = {}): Promise<MembersView> {
-    const { timeoutMs = CALL_TIMEOUT_MS, signal } = options;
+    const { timeoutMs = this.#client.defaultTimeoutMs ?? CALL_TIMEOUT_MS, signal } = options;
     const patience = { timeoutMs, tryMs: TRY_MS, signal };
     const ask = () => this.#client.request({ type: "members" }, patience);
     return readMembersView(await this.#turns.take(ask));

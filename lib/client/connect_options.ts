@@ -1,9 +1,11 @@
 import {
   type Address,
+  CALL_TIMEOUT_MAX_MS,
   DEFAULT_PORT,
   isJsonObject,
   JOIN_MS,
   type Millis,
+  parseDuration,
   parseTypedAddress,
 } from "../core/mod.ts";
 import { readContexts, type SavedCluster, type UserSettings } from "./saved_clusters.ts";
@@ -18,7 +20,7 @@ export interface ConnectOptions {
    * `MUSTER_CLUSTERIP`, or else `127.0.0.1:8001`.
    */
   clusterip?: string | readonly string[] | undefined;
-  /** How long connecting may take, in milliseconds. Default 10,000. */
+  /** How long connecting may take, in milliseconds. Default: `MUSTER_TIMEOUT`, or else 10,000. */
   timeoutMs?: number | undefined;
   /**
    * For a secured cluster: a token for programs, as `muster token create --role` prints it, or
@@ -40,6 +42,8 @@ export interface ConnectTarget {
   readonly token: string | undefined;
   /** How long connecting may take. */
   readonly timeoutMs: Millis;
+  /** `MUSTER_TIMEOUT`: the default timeout of calls and key operations. */
+  readonly requestTimeoutMs: Millis | undefined;
 }
 
 /**
@@ -56,7 +60,8 @@ export async function connectTarget(
     throw new TypeError('Invalid options: pass "HOST:PORT" or { clusterip: ["HOST:PORT"] }');
   }
   const variable = (name: string) => settings.environment(`MUSTER_${name}`) || undefined;
-  const { timeoutMs = JOIN_MS, context = variable("CONTEXT") } = options;
+  const requestTimeoutMs = timeoutOf(variable("TIMEOUT"));
+  const { timeoutMs = requestTimeoutMs ?? JOIN_MS, context = variable("CONTEXT") } = options;
   if (!Number.isInteger(timeoutMs) || timeoutMs < 1) {
     throw new TypeError(`Invalid timeoutMs ${timeoutMs}: expected an integer from 1`);
   }
@@ -70,7 +75,19 @@ export async function connectTarget(
     token = login.token;
     clusterip ??= login.addresses;
   }
-  return { addresses: addressesOf(clusterip ?? `127.0.0.1:${DEFAULT_PORT}`), token, timeoutMs };
+  const addresses = addressesOf(clusterip ?? `127.0.0.1:${DEFAULT_PORT}`);
+  return { addresses, token, timeoutMs, requestTimeoutMs };
+}
+
+function timeoutOf(text: string | undefined): Millis | undefined {
+  if (text === undefined) return undefined;
+  try {
+    return Math.min(parseDuration(text), CALL_TIMEOUT_MAX_MS);
+  } catch (cause) {
+    throw new TypeError(`Invalid MUSTER_TIMEOUT "${text}": write it like 500ms, 5s or 1m30s`, {
+      cause,
+    });
+  }
 }
 
 async function loginNamed(name: string, settings: UserSettings): Promise<SavedCluster> {

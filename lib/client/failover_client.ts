@@ -58,6 +58,8 @@ const PASSING: ReadonlySet<string> = new Set([
  * A request may so be served twice: only what is harmless when repeated is asked here.
  */
 export class FailoverClient implements AsyncDisposable {
+  /** The timeout of a call that has none, instead of `CALL_TIMEOUT_MS`. */
+  defaultTimeoutMs: Millis | undefined;
   readonly #ports: Ports;
   readonly #cluster: PinnedCluster;
   readonly #leader: LeaderLink;
@@ -229,7 +231,7 @@ export class FailoverClient implements AsyncDisposable {
    * @throws {ClusterError} the handler's, or as `ask`.
    */
   call(request: OutgoingRequest): Promise<Json> {
-    const { timeoutMs = CALL_TIMEOUT_MS, signal } = request;
+    const { timeoutMs = this.defaultTimeoutMs ?? CALL_TIMEOUT_MS, signal } = request;
     const fate: CallFate = { isUnstarted: true };
     // A stream has no deadline, but does not look for a member forever.
     const openBy = request.pipe && this.#ports.clock.now() + CALL_TIMEOUT_MS;

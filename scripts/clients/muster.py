@@ -241,6 +241,99 @@ def _check_integer(value: int) -> None:
         raise ValueError(f"{value} would arrive as {double!r}: send it as a string")
 
 
+DEFAULT_PORT = 8001
+
+_ADDRESS = re.compile(r"(?:\[([^\]]+)\]|(\w[\w.-]*))(?::(\d{1,5}))?", re.ASCII)
+_DURATION = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h)", re.ASCII)
+_UNITS_S = {"ms": 0.001, "s": 1, "m": 60, "h": 3_600}
+_TOKEN = re.compile(r"muster-1-([0-9a-f]{64})-([vjac][0-9a-f]{10}-[0-9a-f]{40})")
+
+
+class Address(NamedTuple):
+    host: str
+    port: int
+
+    def __str__(self) -> str:
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
+
+class Token:
+    """A parsed token. Not a tuple or dataclass, whose repr would put the secret into logs."""
+
+    def __init__(self, text: str) -> None:
+        if text.startswith("@"):
+            with open(text[1:], encoding="utf-8") as file:
+                text = file.read()
+        match = _TOKEN.fullmatch(text.strip())
+        if not match:
+            raise ValueError("Invalid token: pass the output of `muster token create`, or @FILE")
+        self.pin, self.credential = match[1], match[2]
+        if self.credential[0] in "vj":
+            raise ValueError("That token is for joining nodes: use a client token")
+        self.is_admin = self.credential[0] == "a"
+
+
+def resolve_config(
+    addresses: Sequence[str], token: str | None
+) -> tuple[list[Address], Token | None]:
+    """Takes from the environment what the arguments leave out."""
+    listed = ",".join(addresses) if addresses else os.environ.get("MUSTER_CLUSTERIP") or None
+    default = "127.0.0.1"
+    if token is None and os.environ.get("MUSTER_CONTEXT") != "none":
+        token = os.environ.get("MUSTER_TOKEN")
+        if not token and os.environ.get("MUSTER_CONTEXT"):
+            default, token = _read_login(os.environ["MUSTER_CONTEXT"])
+    texts = (default if listed is None else listed).split(",")
+    return [parse_address(text.strip()) for text in texts], Token(token) if token else None
+
+
+class DefaultTimeout(float):
+    """A timeout that the caller did not choose, so MUSTER_TIMEOUT replaces it."""
+
+
+def timeout_from_environment() -> float | None:
+    """Returns MUSTER_TIMEOUT in seconds, capped at the longest timeout that a node accepts."""
+    text = os.environ.get("MUSTER_TIMEOUT")
+    if not text:
+        return None
+    seconds = sum(float(number) * _UNITS_S[unit] for number, unit in _DURATION.findall(text))
+    if _DURATION.sub("", text) or seconds < _UNITS_S["ms"]:
+        raise ValueError(f'Invalid MUSTER_TIMEOUT "{text}": write it like 500ms, 5s or 1m30s')
+    return min(seconds, _UNITS_S["h"])
+
+
+def parse_address(text: str) -> Address:
+    # "::1:8001" is valid IPv6, but whoever writes it means a port.
+    before, _, last = text.rpartition(":")
+    if _is_ipv6(text) and not (len(last) > 3 and last.isdigit() and _is_ipv6(before)):
+        return Address(text, DEFAULT_PORT)
+    match = _ADDRESS.fullmatch(text)
+    if match and not text.isdigit() and (match[2] or _is_ipv6(match[1])):
+        port = int(match[3] or DEFAULT_PORT)
+        if 0 < port < 65_536:
+            return Address(match[1] or match[2], port)
+    raise ValueError(f'Invalid address "{text}": write HOST, HOST:PORT or [IPV6]:PORT')
+
+
+def _is_ipv6(host: str) -> bool:
+    try:
+        ipaddress.IPv6Address(host.partition("%")[0])
+    except ValueError:
+        return False
+    return True
+
+
+def _read_login(name: str) -> tuple[str, str]:
+    directory = os.environ.get("XDG_CONFIG_HOME") or os.environ.get("APPDATA") or "~/.config"
+    path = os.path.join(os.path.expanduser(directory), "muster.contexts.json")
+    try:
+        with open(path, encoding="utf-8") as file:
+            login = json.load(file)["contexts"][name]
+        return ",".join(login["addresses"]), login["token"]
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        raise ValueError(f'There is no login "{name}" in {path}: run `muster login`') from error
+
+
 WRITE_STALL_S = 10  # As long as a node waits for a peer that does not read.
 READ_BYTES = 65_536
 
@@ -359,82 +452,6 @@ def _close_inherited_sockets() -> None:
 
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_close_inherited_sockets)
-
-
-DEFAULT_PORT = 8001
-
-_ADDRESS = re.compile(r"(?:\[([^\]]+)\]|(\w[\w.-]*))(?::(\d{1,5}))?", re.ASCII)
-_TOKEN = re.compile(r"muster-1-([0-9a-f]{64})-([vjac][0-9a-f]{10}-[0-9a-f]{40})")
-
-
-class Address(NamedTuple):
-    host: str
-    port: int
-
-    def __str__(self) -> str:
-        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
-
-
-class Token:
-    """A parsed token. Not a tuple or dataclass, whose repr would put the secret into logs."""
-
-    def __init__(self, text: str) -> None:
-        if text.startswith("@"):
-            with open(text[1:], encoding="utf-8") as file:
-                text = file.read()
-        match = _TOKEN.fullmatch(text.strip())
-        if not match:
-            raise ValueError("Invalid token: pass the output of `muster token create`, or @FILE")
-        self.pin, self.credential = match[1], match[2]
-        if self.credential[0] in "vj":
-            raise ValueError("That token is for joining nodes: use a client token")
-        self.is_admin = self.credential[0] == "a"
-
-
-def resolve_config(
-    addresses: Sequence[str], token: str | None
-) -> tuple[list[Address], Token | None]:
-    """Takes from the environment what the arguments leave out."""
-    listed = ",".join(addresses) if addresses else os.environ.get("MUSTER_CLUSTERIP") or None
-    default = "127.0.0.1"
-    if token is None:
-        token = os.environ.get("MUSTER_TOKEN")
-        if not token and os.environ.get("MUSTER_CONTEXT"):
-            default, token = _read_login(os.environ["MUSTER_CONTEXT"])
-    texts = (default if listed is None else listed).split(",")
-    return [parse_address(text.strip()) for text in texts], Token(token) if token else None
-
-
-def parse_address(text: str) -> Address:
-    # "::1:8001" is valid IPv6, but whoever writes it means a port.
-    before, _, last = text.rpartition(":")
-    if _is_ipv6(text) and not (len(last) > 3 and last.isdigit() and _is_ipv6(before)):
-        return Address(text, DEFAULT_PORT)
-    match = _ADDRESS.fullmatch(text)
-    if match and not text.isdigit() and (match[2] or _is_ipv6(match[1])):
-        port = int(match[3] or DEFAULT_PORT)
-        if 0 < port < 65_536:
-            return Address(match[1] or match[2], port)
-    raise ValueError(f'Invalid address "{text}": write HOST, HOST:PORT or [IPV6]:PORT')
-
-
-def _is_ipv6(host: str) -> bool:
-    try:
-        ipaddress.IPv6Address(host.partition("%")[0])
-    except ValueError:
-        return False
-    return True
-
-
-def _read_login(name: str) -> tuple[str, str]:
-    directory = os.environ.get("XDG_CONFIG_HOME") or os.environ.get("APPDATA") or "~/.config"
-    path = os.path.join(os.path.expanduser(directory), "muster.contexts.json")
-    try:
-        with open(path, encoding="utf-8") as file:
-            login = json.load(file)["contexts"][name]
-        return ",".join(login["addresses"]), login["token"]
-    except (OSError, ValueError, KeyError, TypeError) as error:
-        raise ValueError(f'There is no login "{name}" in {path}: run `muster login`') from error
 
 
 _MARK = "insert into muster_branches (gid) values (GID)"
@@ -1519,7 +1536,8 @@ class Connector:
         return peer
 
 
-STATE_TIMEOUT_S = 10.0  # By default an operation outlasts a hung member and an election.
+CALL_TIMEOUT_S = DefaultTimeout(5)
+STATE_TIMEOUT_S = DefaultTimeout(10)  # Outlasts a hung member and an election.
 ATTEMPT_S = 2.5  # Then the next member is tried.
 MIN_BACKOFF_S, MAX_BACKOFF_S = 0.02, 0.5
 CLEANUP_S = 3.0  # To give back a lease or session, which otherwise expires.
@@ -1545,7 +1563,8 @@ class _Sequences:
 class Session:
     """What a client holds in one process, from its first use until it is closed."""
 
-    def __init__(self, connector: Connector) -> None:
+    def __init__(self, connector: Connector, default_timeout: float | None = None) -> None:
+        self._default_timeout = default_timeout
         self.connector = connector
         self.closed = Cancellation()
         self.on_close: set[Callable[[Deadline], object]] = set()
@@ -1565,6 +1584,8 @@ class Session:
             raise RuntimeError(
                 "This object belongs to the parent process: create it after the fork"
             )
+        if isinstance(timeout, DefaultTimeout):
+            timeout = self._default_timeout or timeout
         return Deadline(timeout, cancelled, self.closed, task_cancellation.get())
 
     def request(
@@ -2675,7 +2696,7 @@ def queue_request(
 ) -> Message:
     if op in ("put", "retry", "move", "purge", "schedule-run"):
         fields["requestId"] = os.urandom(16).hex()
-    deadline = session.deadline(min(timeout, MAX_RETRY_S))
+    deadline = session.deadline(min(float(timeout), MAX_RETRY_S))  # Not MUSTER_TIMEOUT.
     return session.request(
         without_none(op=op, **fields), deadline, QUEUE_SERVICE, traceparent=traceparent
     )
@@ -3180,6 +3201,7 @@ class Client:
         to trust instead of the CA that the token pins.
         """
         self._addresses, parsed = resolve_config(addresses, token)
+        self._default_timeout = timeout_from_environment()
         if authority and not parsed:
             raise ValueError("A secured cluster needs a token as well as an authority")
         self._credentials = Credentials(parsed, authority) if parsed else None
@@ -3197,7 +3219,9 @@ class Client:
         if session:
             session.close()
 
-    def call(self, service: str, body: Any = None, timeout: float = 5, **options: Any) -> Any:
+    def call(
+        self, service: str, body: Any = None, timeout: float = CALL_TIMEOUT_S, **options: Any
+    ) -> Any:
         """Calls a service and returns the reply. The client never sends a call twice.
 
         Options: `node`, the member to serve it; `key`, which routes equal keys to one member;
@@ -3241,7 +3265,10 @@ class Client:
         return subscription
 
     def ask(
-        self, message: Message, timeout: float = 5, cancelled: Cancellation | None = None
+        self,
+        message: Message,
+        timeout: float = CALL_TIMEOUT_S,
+        cancelled: Cancellation | None = None,
     ) -> Any:
         """Sends any request of docs/reference/protocol.md and returns its answer."""
         session = self._session()
@@ -3356,7 +3383,7 @@ class Client:
     def _session(self) -> Session:
         process = os.getpid()
         return self._sessions.get(process) or self._sessions.setdefault(
-            process, Session(Connector(self._addresses, self._credentials))
+            process, Session(Connector(self._addresses, self._credentials), self._default_timeout)
         )
 
 

@@ -185,9 +185,10 @@ func (s *session) stream(ctx context.Context, request Fields) (*Stream, error) {
 }
 
 func (c *Client) ask(ctx context.Context, request Fields) (message, error) {
-	ctx, cancel := orTimeout(ctx, callTimeout)
+	session := c.session()
+	ctx, cancel := session.orDefault(ctx, callTimeout)
 	defer cancel()
-	return c.session().ask(ctx, request, nil)
+	return session.ask(ctx, request, nil)
 }
 
 func (c *Client) session() *session {
@@ -217,18 +218,35 @@ type Config struct {
 // endpoints are a validated Config.
 type endpoints struct {
 	addresses   []string
-	credentials *credentials // nil in a plain cluster
+	credentials *credentials  // nil in a plain cluster
+	timeout     time.Duration // MUSTER_TIMEOUT, or 0
+}
+
+// orDefault gives a ctx without a deadline MUSTER_TIMEOUT, or else the usual timeout.
+func (e endpoints) orDefault(ctx context.Context, usual time.Duration) (context.Context, context.CancelFunc) {
+	if e.timeout > 0 {
+		usual = e.timeout
+	}
+	return orTimeout(ctx, usual)
 }
 
 func (c Config) resolve() (resolved endpoints, err error) {
 	if listed := os.Getenv("MUSTER_CLUSTERIP"); len(c.Addresses) == 0 && listed != "" {
 		c.Addresses = []string{listed}
 	}
-	if c.Token == "" {
+	if text := os.Getenv("MUSTER_TIMEOUT"); text != "" {
+		timeout, err := time.ParseDuration(text)
+		if err != nil || timeout < time.Millisecond {
+			return resolved, fmt.Errorf("muster: invalid MUSTER_TIMEOUT %q: write it like 500ms, 5s or 1m30s", text)
+		}
+		resolved.timeout = clamp(timeout, 0, time.Hour)
+	}
+	name := os.Getenv("MUSTER_CONTEXT")
+	if c.Token == "" && name != "none" {
 		c.Token = os.Getenv("MUSTER_TOKEN")
 	}
 	defaults := Config{Addresses: []string{"127.0.0.1"}}
-	if name := os.Getenv("MUSTER_CONTEXT"); c.Token == "" && name != "" {
+	if c.Token == "" && name != "" && name != "none" {
 		if defaults, err = readLogin(name); err != nil {
 			return resolved, err
 		}
@@ -1214,7 +1232,7 @@ func (c *Client) Lease(ctx context.Context, ttl time.Duration) (*Lease, error) {
 	}
 	sentAt := time.Now()
 	l := &Lease{TTL: ttl, session: c.session(), expiresAt: sentAt.Add(ttl - leaseMargin)}
-	ctx, cancelDefault := orTimeout(ctx, stateTimeout)
+	ctx, cancelDefault := l.session.orDefault(ctx, stateTimeout)
 	defer cancelDefault()
 	ctx, cancel := context.WithDeadline(ctx, l.expiresAt)
 	defer cancel()
@@ -1983,7 +2001,7 @@ func (s *session) attempt(ctx context.Context, r stateRequest) (json.RawMessage,
 
 // query sends a request to the key-value service, with the default timeout.
 func (s *session) query(ctx context.Context, body Fields) (json.RawMessage, error) {
-	ctx, cancel := orTimeout(ctx, stateTimeout)
+	ctx, cancel := s.orDefault(ctx, stateTimeout)
 	defer cancel()
 	return s.request(ctx, stateRequest{service: "muster.kv", body: body})
 }
@@ -1994,7 +2012,7 @@ func (s *session) applyIdempotent(ctx context.Context, command Fields) (json.Raw
 
 // apply numbers a command, so that the cluster applies it once however often it is sent.
 func (s *session) apply(ctx context.Context, command Fields) (json.RawMessage, error) {
-	ctx, cancel := orTimeout(ctx, stateTimeout)
+	ctx, cancel := s.orDefault(ctx, stateTimeout)
 	defer cancel()
 	for {
 		numbers, sequence, err := s.reserve(ctx)
@@ -2387,7 +2405,7 @@ func (s *session) watch(ctx context.Context, query Fields, from int64) (*Watcher
 	if from != 0 {
 		query["fromRevision"] = from
 	}
-	ctx, cancel := orTimeout(ctx, stateTimeout)
+	ctx, cancel := s.orDefault(ctx, stateTimeout)
 	defer cancel()
 	w := &Watcher{session: s, query: query}
 	// This fixes the starting revision before the caller goes on.

@@ -24,3 +24,7 @@ Deno.test("options win over variables, and variables over a named login", async 
   await assertRejects(() => resolved({ context: "test" }), TypeError, 'no login "test"');
   await assertRejects(() => resolved(" , "), TypeError, "clusterip");
 });
+
+Deno.test("an invalid MUSTER_TIMEOUT is refused by name", async () => {
+  await assertRejects(() => resolved({}, { MUSTER_TIMEOUT: "5" }), TypeError, "MUSTER_TIMEOUT");
+});

@@ -115,8 +115,8 @@ export interface KvClient {
 }
 
 /** The state of an engine, as programs use it. */
-export function kvClientOf(engine: StateEngine): KvClient {
-  return new EngineKvClient(engine);
+export function kvClientOf(engine: StateEngine, defaultTimeoutMs?: number): KvClient {
+  return new EngineKvClient(engine, defaultTimeoutMs);
 }
 
 /**
@@ -127,10 +127,17 @@ export function kvClientOf(engine: StateEngine): KvClient {
 class EngineKvClient implements KvClient {
   readonly #engine: StateEngine;
   readonly #turns: SharedTurns;
+  readonly #timeoutMs: number | undefined;
 
-  constructor(engine: StateEngine) {
+  constructor(engine: StateEngine, defaultTimeoutMs: number | undefined) {
+    this.#timeoutMs = defaultTimeoutMs;
     this.#engine = engine;
     this.#turns = new SharedTurns(engine.clock);
+  }
+
+  #timed(options: AskOptions): AskOptions {
+    if (this.#timeoutMs === undefined || options.timeoutMs !== undefined) return options;
+    return { ...options, timeoutMs: this.#timeoutMs };
   }
 
   #ask<T>(ask: (engine: StateEngine) => Promise<T>): Promise<T> {
@@ -142,7 +149,7 @@ class EngineKvClient implements KvClient {
     options: ReadKeyOptions = {},
   ): Promise<KeyValue<Value> | undefined> {
     const { signal, timeoutMs, traceparent, ...where } = options;
-    const about = { signal, timeoutMs, traceparent };
+    const about = this.#timed({ signal, timeoutMs, traceparent });
     const answer = await this.#ask((engine) => engine.get({ op: "get", key, ...where }, about));
     const { entry } = resultOf(answer);
     return entry === null ? undefined : copyOfEntry(entry);
@@ -153,7 +160,7 @@ class EngineKvClient implements KvClient {
     options: ListKeysOptions = {},
   ): Promise<{ entries: KeyValue<Value>[]; more: boolean }> {
     const { signal, timeoutMs, traceparent, ...where } = options;
-    const about = { signal, timeoutMs, traceparent };
+    const about = this.#timed({ signal, timeoutMs, traceparent });
     const answer = await this.#ask((engine) =>
       engine.list({ op: "list", prefix, ...where }, about)
     );
@@ -168,14 +175,14 @@ class EngineKvClient implements KvClient {
   ): Promise<{ revision: number; version: number }> {
     const put = { type: "put", key, value: copyToSend(value as Json) } as const;
     const command = lease === undefined ? put : { ...put, lease };
-    const outcome = await this.#ask((engine) => engine.apply(command, options));
+    const outcome = await this.#ask((engine) => engine.apply(command, this.#timed(options)));
     const { version } = resultOf(outcome);
     return { revision: outcome.revision, version };
   }
 
   async delete(what: string | { prefix: string }, options: AskOptions = {}): Promise<number> {
     const command = { type: "delete", ...selectorOf(what) } as const;
-    const outcome = await this.#ask((engine) => engine.apply(command, options));
+    const outcome = await this.#ask((engine) => engine.apply(command, this.#timed(options)));
     return resultOf(outcome).deleted;
   }
 
@@ -234,7 +241,9 @@ class EngineKvClient implements KvClient {
   }
 
   async apply<C extends Command>(command: C, options: AskOptions = {}): Promise<OutcomeOf<C>> {
-    return copyOf(await this.#ask((engine) => engine.apply(copyToSend(command), options)));
+    return copyOf(
+      await this.#ask((engine) => engine.apply(copyToSend(command), this.#timed(options))),
+    );
   }
 }
 

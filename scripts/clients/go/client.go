@@ -94,9 +94,10 @@ func (s *session) stream(ctx context.Context, request Fields) (*Stream, error) {
 }
 
 func (c *Client) ask(ctx context.Context, request Fields) (message, error) {
-	ctx, cancel := orTimeout(ctx, callTimeout)
+	session := c.session()
+	ctx, cancel := session.orDefault(ctx, callTimeout)
 	defer cancel()
-	return c.session().ask(ctx, request, nil)
+	return session.ask(ctx, request, nil)
 }
 
 func (c *Client) session() *session {

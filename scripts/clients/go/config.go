@@ -1,6 +1,7 @@
 package muster
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/netip"
@@ -9,6 +10,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 )
 
 const defaultPort = "8001"
@@ -27,18 +29,35 @@ type Config struct {
 // endpoints are a validated Config.
 type endpoints struct {
 	addresses   []string
-	credentials *credentials // nil in a plain cluster
+	credentials *credentials  // nil in a plain cluster
+	timeout     time.Duration // MUSTER_TIMEOUT, or 0
+}
+
+// orDefault gives a ctx without a deadline MUSTER_TIMEOUT, or else the usual timeout.
+func (e endpoints) orDefault(ctx context.Context, usual time.Duration) (context.Context, context.CancelFunc) {
+	if e.timeout > 0 {
+		usual = e.timeout
+	}
+	return orTimeout(ctx, usual)
 }
 
 func (c Config) resolve() (resolved endpoints, err error) {
 	if listed := os.Getenv("MUSTER_CLUSTERIP"); len(c.Addresses) == 0 && listed != "" {
 		c.Addresses = []string{listed}
 	}
-	if c.Token == "" {
+	if text := os.Getenv("MUSTER_TIMEOUT"); text != "" {
+		timeout, err := time.ParseDuration(text)
+		if err != nil || timeout < time.Millisecond {
+			return resolved, fmt.Errorf("muster: invalid MUSTER_TIMEOUT %q: write it like 500ms, 5s or 1m30s", text)
+		}
+		resolved.timeout = clamp(timeout, 0, time.Hour)
+	}
+	name := os.Getenv("MUSTER_CONTEXT")
+	if c.Token == "" && name != "none" {
 		c.Token = os.Getenv("MUSTER_TOKEN")
 	}
 	defaults := Config{Addresses: []string{"127.0.0.1"}}
-	if name := os.Getenv("MUSTER_CONTEXT"); c.Token == "" && name != "" {
+	if c.Token == "" && name != "" && name != "none" {
 		if defaults, err = readLogin(name); err != nil {
 			return resolved, err
 		}

@@ -40,7 +40,7 @@ func (c *Client) Lease(ctx context.Context, ttl time.Duration) (*Lease, error) {
 	}
 	sentAt := time.Now()
 	l := &Lease{TTL: ttl, session: c.session(), expiresAt: sentAt.Add(ttl - leaseMargin)}
-	ctx, cancelDefault := orTimeout(ctx, stateTimeout)
+	ctx, cancelDefault := l.session.orDefault(ctx, stateTimeout)
 	defer cancelDefault()
 	ctx, cancel := context.WithDeadline(ctx, l.expiresAt)
 	defer cancel()

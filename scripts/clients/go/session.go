@@ -101,7 +101,7 @@ func (s *session) attempt(ctx context.Context, r stateRequest) (json.RawMessage,
 
 // query sends a request to the key-value service, with the default timeout.
 func (s *session) query(ctx context.Context, body Fields) (json.RawMessage, error) {
-	ctx, cancel := orTimeout(ctx, stateTimeout)
+	ctx, cancel := s.orDefault(ctx, stateTimeout)
 	defer cancel()
 	return s.request(ctx, stateRequest{service: "muster.kv", body: body})
 }
@@ -112,7 +112,7 @@ func (s *session) applyIdempotent(ctx context.Context, command Fields) (json.Raw
 
 // apply numbers a command, so that the cluster applies it once however often it is sent.
 func (s *session) apply(ctx context.Context, command Fields) (json.RawMessage, error) {
-	ctx, cancel := orTimeout(ctx, stateTimeout)
+	ctx, cancel := s.orDefault(ctx, stateTimeout)
 	defer cancel()
 	for {
 		numbers, sequence, err := s.reserve(ctx)

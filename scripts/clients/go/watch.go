@@ -40,7 +40,7 @@ func (s *session) watch(ctx context.Context, query Fields, from int64) (*Watcher
 	if from != 0 {
 		query["fromRevision"] = from
 	}
-	ctx, cancel := orTimeout(ctx, stateTimeout)
+	ctx, cancel := s.orDefault(ctx, stateTimeout)
 	defer cancel()
 	w := &Watcher{session: s, query: query}
 	// This fixes the starting revision before the caller goes on.

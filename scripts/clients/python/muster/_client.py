@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Any, Callable, Iterator
 
 from ._codec import Message
-from ._config import resolve_config
+from ._config import resolve_config, timeout_from_environment
 from ._connector import Connector
 from ._deadline import Cancellation, Deadline, task_cancellation
 from ._errors import ClusterError
@@ -19,7 +19,7 @@ from ._lock import Lock, acquire_lock
 from ._participant import Participant, ParticipantHooks
 from ._peer import MAX_CALL_S, Handlers, publication
 from ._queue import Queue, Schedule, queue_request
-from ._session import STATE_TIMEOUT_S, Session
+from ._session import CALL_TIMEOUT_S, STATE_TIMEOUT_S, Session
 from ._stream import Stream
 from ._threads import CoroutineRunner
 from ._tls import Credentials
@@ -48,6 +48,7 @@ class Client:
         to trust instead of the CA that the token pins.
         """
         self._addresses, parsed = resolve_config(addresses, token)
+        self._default_timeout = timeout_from_environment()
         if authority and not parsed:
             raise ValueError("A secured cluster needs a token as well as an authority")
         self._credentials = Credentials(parsed, authority) if parsed else None
@@ -65,7 +66,9 @@ class Client:
         if session:
             session.close()
 
-    def call(self, service: str, body: Any = None, timeout: float = 5, **options: Any) -> Any:
+    def call(
+        self, service: str, body: Any = None, timeout: float = CALL_TIMEOUT_S, **options: Any
+    ) -> Any:
         """Calls a service and returns the reply. The client never sends a call twice.
 
         Options: `node`, the member to serve it; `key`, which routes equal keys to one member;
@@ -109,7 +112,10 @@ class Client:
         return subscription
 
     def ask(
-        self, message: Message, timeout: float = 5, cancelled: Cancellation | None = None
+        self,
+        message: Message,
+        timeout: float = CALL_TIMEOUT_S,
+        cancelled: Cancellation | None = None,
     ) -> Any:
         """Sends any request of docs/reference/protocol.md and returns its answer."""
         session = self._session()
@@ -224,5 +230,5 @@ class Client:
     def _session(self) -> Session:
         process = os.getpid()
         return self._sessions.get(process) or self._sessions.setdefault(
-            process, Session(Connector(self._addresses, self._credentials))
+            process, Session(Connector(self._addresses, self._credentials), self._default_timeout)
         )

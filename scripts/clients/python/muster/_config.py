@@ -11,6 +11,8 @@ from typing import NamedTuple, Sequence
 DEFAULT_PORT = 8001
 
 _ADDRESS = re.compile(r"(?:\[([^\]]+)\]|(\w[\w.-]*))(?::(\d{1,5}))?", re.ASCII)
+_DURATION = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h)", re.ASCII)
+_UNITS_S = {"ms": 0.001, "s": 1, "m": 60, "h": 3_600}
 _TOKEN = re.compile(r"muster-1-([0-9a-f]{64})-([vjac][0-9a-f]{10}-[0-9a-f]{40})")
 
 
@@ -44,12 +46,27 @@ def resolve_config(
     """Takes from the environment what the arguments leave out."""
     listed = ",".join(addresses) if addresses else os.environ.get("MUSTER_CLUSTERIP") or None
     default = "127.0.0.1"
-    if token is None:
+    if token is None and os.environ.get("MUSTER_CONTEXT") != "none":
         token = os.environ.get("MUSTER_TOKEN")
         if not token and os.environ.get("MUSTER_CONTEXT"):
             default, token = _read_login(os.environ["MUSTER_CONTEXT"])
     texts = (default if listed is None else listed).split(",")
     return [parse_address(text.strip()) for text in texts], Token(token) if token else None
+
+
+class DefaultTimeout(float):
+    """A timeout that the caller did not choose, so MUSTER_TIMEOUT replaces it."""
+
+
+def timeout_from_environment() -> float | None:
+    """Returns MUSTER_TIMEOUT in seconds, capped at the longest timeout that a node accepts."""
+    text = os.environ.get("MUSTER_TIMEOUT")
+    if not text:
+        return None
+    seconds = sum(float(number) * _UNITS_S[unit] for number, unit in _DURATION.findall(text))
+    if _DURATION.sub("", text) or seconds < _UNITS_S["ms"]:
+        raise ValueError(f'Invalid MUSTER_TIMEOUT "{text}": write it like 500ms, 5s or 1m30s')
+    return min(seconds, _UNITS_S["h"])
 
 
 def parse_address(text: str) -> Address:

@@ -50,7 +50,7 @@ def queue_request(
 ) -> Message:
     if op in ("put", "retry", "move", "purge", "schedule-run"):
         fields["requestId"] = os.urandom(16).hex()
-    deadline = session.deadline(min(timeout, MAX_RETRY_S))
+    deadline = session.deadline(min(float(timeout), MAX_RETRY_S))  # Not MUSTER_TIMEOUT.
     return session.request(
         without_none(op=op, **fields), deadline, QUEUE_SERVICE, traceparent=traceparent
     )

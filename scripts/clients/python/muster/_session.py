@@ -9,12 +9,14 @@ from contextlib import suppress
 from typing import Callable
 
 from ._codec import Message, without_none
+from ._config import DefaultTimeout
 from ._connector import Connector
 from ._deadline import Cancellation, Deadline, task_cancellation
 from ._errors import UNKNOWN, ClusterError, error_from
 from ._peer import Peer
 
-STATE_TIMEOUT_S = 10.0  # By default an operation outlasts a hung member and an election.
+CALL_TIMEOUT_S = DefaultTimeout(5)
+STATE_TIMEOUT_S = DefaultTimeout(10)  # Outlasts a hung member and an election.
 ATTEMPT_S = 2.5  # Then the next member is tried.
 MIN_BACKOFF_S, MAX_BACKOFF_S = 0.02, 0.5
 CLEANUP_S = 3.0  # To give back a lease or session, which otherwise expires.
@@ -40,7 +42,8 @@ class _Sequences:
 class Session:
     """What a client holds in one process, from its first use until it is closed."""
 
-    def __init__(self, connector: Connector) -> None:
+    def __init__(self, connector: Connector, default_timeout: float | None = None) -> None:
+        self._default_timeout = default_timeout
         self.connector = connector
         self.closed = Cancellation()
         self.on_close: set[Callable[[Deadline], object]] = set()
@@ -60,6 +63,8 @@ class Session:
             raise RuntimeError(
                 "This object belongs to the parent process: create it after the fork"
             )
+        if isinstance(timeout, DefaultTimeout):
+            timeout = self._default_timeout or timeout
         return Deadline(timeout, cancelled, self.closed, task_cancellation.get())
 
     def request(
