@@ -92,6 +92,7 @@ export class AuthorityRotation {
    */
   async begin(cluster: ClusterId, overMs: Millis, isStolen: boolean): Promise<JsonObject> {
     const { cryptography, keys } = this.#identity;
+    if (isStolen) await this.#stopWaitingForAbsent();
     const table = await this.#table.read();
     const interrupts = table.rotation !== undefined;
     if (interrupts && (!isStolen || table.rotation?.admin !== undefined)) {
@@ -164,6 +165,15 @@ export class AuthorityRotation {
       step: rotation?.step ?? null,
       awaited: this.#awaited().map((node) => this.#members.nameOf(node)),
     };
+  }
+
+  /** Completes a normal rotation that only absent members delay. They would block the gate. */
+  async #stopWaitingForAbsent(): Promise<void> {
+    const { rotation } = await this.#table.read();
+    if (rotation?.step !== "switched" || rotation.admin !== undefined) return;
+    const live = new Set(this.#members.live());
+    if (this.#awaited().some((node) => live.has(node))) return;
+    await this.#table.propose({ type: "security-advance", from: "switched", at: this.#now() });
   }
 
   /** Members that have not done what the present step is about. */

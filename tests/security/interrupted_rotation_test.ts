@@ -21,3 +21,16 @@ Deno.test("--stolen takes over from a slow rotation, and every running member st
   await cluster.boot(1);
   for (const machine of [1, 2, 3, 4]) await cluster.ok(machine, "health", "--wait");
 });
+
+Deno.test("--stolen ends a rotation that waits for a voter which the master never heard", async () => {
+  const cluster = await SimulatedCluster.of("secured");
+  for (const machine of [3, 2, 1]) await cluster.stop(machine);
+  for (const machine of [1, 2]) await cluster.boot(machine);
+  await cluster.ok(1, "health", "--wait");
+  await cluster.ok(1, "ca", "--rotate");
+  await cluster.pass(5_000);
+  assertEquals((await cluster.json(1, "ca")).awaited, ["node3"]);
+  cluster.access = ["--token", await cluster.ok(1, "ca", "--rotate", "--stolen")];
+  await cluster.pass(5_000);
+  assertEquals((await cluster.json(2, "ca")).step, null);
+});
