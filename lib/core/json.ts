@@ -143,8 +143,8 @@ export function numberFault(token: string): string | undefined {
   if (Number.isFinite(kept) && isSpellingOf(kept, token)) return undefined;
   const fate = Number.isFinite(kept) ? `would become ${kept}` : "is out of range";
   const shown = token.length > SHOWN ? `${token.slice(0, SHOWN)}…` : token;
-  return `The number ${shown} ${fate}: numbers are 64-bit floats\n` +
-    `Quote it to keep it exactly, as a string: "${shown}"`;
+  return `The number ${shown} ${fate}: numbers are 64-bit floats; ` +
+    `quote it to keep it exactly, as a string: "${shown}"`;
 }
 
 /** `kept` is the double nearest to `token`, so comparing significant digits is enough. */

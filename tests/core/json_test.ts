@@ -156,3 +156,7 @@ Deno.test("every usual spelling of a double is accepted, and no integer that wou
     assertStringIncludes(inexactNumberIn(text) ?? "", "would become");
   }
 });
+
+Deno.test("a number's fault is one line, since the CLI escapes line breaks in remote errors", () => {
+  assertEquals(inexactNumberIn("1311768467463790321")?.includes("\n"), false);
+});
