@@ -12,12 +12,12 @@ Deno.test("people hear of the first wrong token at once, and of the others once 
   const tokens = new WrongTokens(clock, (message) => told.push(message.split(":")[0] as string));
   tokens.note(GUESSER);
   for (const from of [GUESSER, OTHER]) tokens.note(from);
-  assertEquals(told, ["A wrong token was shown from 10.0.0.9"]);
+  assertEquals(told, ["A wrong token was presented from 10.0.0.9"]);
   clock.advance(WRONG_TOKENS_MS);
-  assertEquals(told.slice(1), ["2 wrong tokens were shown, the last from 10.0.0.8"]);
+  assertEquals(told.slice(1), ["2 wrong tokens were presented, the last from 10.0.0.8"]);
   tokens.note(OTHER);
   clock.advance(2 * WRONG_TOKENS_MS);
-  assertEquals(told.slice(2), ["A wrong token was shown from 10.0.0.8"]);
+  assertEquals(told.slice(2), ["A wrong token was presented from 10.0.0.8"]);
   clock.advance(3 * WRONG_TOKENS_MS);
   assertEquals([told.length, clock.due], [3, []], "nothing is left to tell");
   tokens.note(OTHER);

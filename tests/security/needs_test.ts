@@ -20,11 +20,22 @@ const FOR_ALL = new Set([
   "pong",
   "reply",
   "withdraw",
+  // These belong to a stream that the connection was already allowed to open or serve.
+  ...["chunk", "credit", "end", "input", "input-credit"],
 ]);
 /** Bodies of every operation that a service has, where what it takes depends on that. */
 const OPERATIONS: Readonly<Record<string, Json[]>> = {
   "muster.serving": ["ps", "logs", "start", "scale", "restart"].map((op) => ({ op })),
   "muster.security": ["token-list", "ca-status"].map((op) => ({ op })),
+  "muster.query": [{ service: "greet" }],
+  "muster.publish": [{ topic: "a", body: 1 }],
+  "muster.subscribe": [{ pattern: "a" }],
+  "muster.queue": [
+    { op: "list" },
+    { op: "put", queue: "a", jobs: [{ body: 1 }] },
+    ...["create", "show", "pause", "delete"].map((op) => ({ op, queue: "a" })),
+  ],
+  "muster.tx": [{ op: "begin" }, { op: "list" }],
   "muster.kv": [
     { op: "get", key: "a" },
     { op: "list", prefix: "" },
@@ -82,19 +93,22 @@ Deno.test("a machine that has a token that allows nothing is forbidden everythin
     await asking.then(() => "done", (error) => (error as ClusterError).code);
 
   const { messages, services } = await registeredParts();
+  const allowed: string[] = [];
   const said = messages.filter(({ from, type }) =>
     (from === "anyone" || from === "client") && !FOR_ALL.has(type)
   );
   for (const { type } of said) {
-    assertEquals([type, await codeOf(client.request({ type }, 2_000))], [type, "FORBIDDEN"]);
+    const code = await codeOf(client.request({ type }, 10_000));
+    if (code !== "FORBIDDEN") allowed.push(`${type}: ${code}`);
   }
   const called = services.filter(({ from, service }) => from === "anyone" && service !== "echo")
     .map(({ service }) => service);
   for (const service of [...called, SECURITY_SERVICE, "greet"]) {
     for (const body of OPERATIONS[service] ?? [null]) {
       const code = await codeOf(client.call({ service, body }));
-      assertEquals([service, body, code], [service, body, "FORBIDDEN"]);
+      if (code !== "FORBIDDEN") allowed.push(`${service} ${JSON.stringify(body)}: ${code}`);
     }
   }
+  assertEquals(allowed, []);
   assertEquals(await client.call({ service: "echo", body: 1 }), 1);
 });

@@ -80,7 +80,7 @@ class Node {
       acceptor: {},
       connections: { open: this.open },
       // The others have the authorities' keys.
-      rpc: { client: { call: () => Promise.resolve({ keys: agreed.keys.all }) } },
+      rpc: { registry: {}, client: { call: () => Promise.resolve({ keys: agreed.keys.all }) } },
     };
     this.security = new Security(
       context as unknown as NodeContext,

@@ -44,10 +44,13 @@ Deno.test("a machine that guesses tokens keeps nobody out, and a person hears of
   const { wrongTokens, wrongTokensFrom } = node.statusView()["security"] as JsonObject;
   assertEquals([wrongTokens, wrongTokensFrom], [told.length, process.host]);
   assertEquals(warnings.length, 1);
-  assert(warnings[0]?.startsWith(`A wrong token was shown from ${process.host}: `), warnings[0]);
+  assert(
+    warnings[0]?.startsWith(`A wrong token was presented from ${process.host}: `),
+    warnings[0],
+  );
   await world.run(60_000);
   assertEquals(warnings.length, 2);
-  const guessed = `${told.length - 1} wrong tokens were shown, the last from ${process.host}: `;
+  const guessed = `${told.length - 1} wrong tokens were presented, the last from ${process.host}: `;
   assert(warnings[1]?.startsWith(guessed), warnings[1]);
   await world.run(120_000);
   assertEquals(warnings.length, 2);

@@ -145,6 +145,7 @@ export class StateOfOne<Time extends Clock = ManualClock> {
       readiness: Object.defineProperty({ check }, "isReady", { get: () => this.isReady }),
       status: () => ({ term: 3 }),
       read,
+      pinBlobs: () => () => {},
       propose: (command: Json, table?: string) => this.#propose(command, table),
     };
     Object.defineProperties(raft, {

@@ -8,8 +8,6 @@ export const SECOND = "10.77.0.2";
 /** One of version 6. */
 export const SIXTH = "fd77::1";
 
-let made = 0;
-
 /** A network of its own on this machine, with several addresses that are not loopback. */
 export class Namespace {
   readonly #name: string;
@@ -20,7 +18,8 @@ export class Namespace {
 
   /** Makes one; `undefined` where this process may not, or the system has none. */
   static make(addresses: readonly string[]): Namespace | undefined {
-    const name = `muster-${Deno.pid}-${++made}`;
+    // Test files that run in parallel share one process id.
+    const name = `muster-${crypto.randomUUID()}`;
     try {
       if (!ip("netns", "add", name)) return undefined;
     } catch {
