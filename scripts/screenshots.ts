@@ -43,7 +43,7 @@ async function populate(ada: Node, grace: Node): Promise<string[]> {
   await ada.schedule("rollup").set({ queue: "reports", everyMs: 10_000 });
   await ada.kv.put("config/checkout", { currency: "EUR", retries: 3 });
   await grace.lock("payroll");
-  void ada.lock("payroll");
+  ada.lock("payroll").catch(console.error);
   const transaction = await grace.transact((tx) => tx.call("ledger").then(() => tx.id));
   setInterval(() => {
     const calls = 8 + 3 * Math.sin(Date.now() / 30_000) + 4 * Math.random();

@@ -2,6 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
 import { connect, type Node } from "../../lib/mod.ts";
+import { run } from "../cli/harness.ts";
 
 /** Would create an element wherever it is taken for HTML. */
 const MARKUP = "<img/src=x>";
@@ -67,7 +68,10 @@ export const SCENARIOS: Record<string, (page: Page, node: Node) => Promise<void>
     await shows(page, "Recent errors", "out of stock");
     await shows(page, "Routes", "No routes");
     await page.goBack();
+    const route = '{"by":"/count","rules":[{"range":[100,null],"to":"bulk"}],"else":""}';
+    await run(["route", "set", "copy", route, "--clusterip", node.address]);
     await follow(page, "copy");
+    await page.getByRole("row", { name: "100 ≤ /count copy@bulk" }).waitFor();
     await page.getByLabel("Request body").fill(`{"it's":1}`);
     await click(page, "Send");
     await shows(page, "Try a call", `"it's": 1`);

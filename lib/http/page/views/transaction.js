@@ -27,7 +27,7 @@ export function Transaction({ id }) {
         "Branches",
         null,
         table(transaction.branches, [
-          ["Branch", ({ gid }) => h("code", null, gid)],
+          ["Branch", ({ gid }) => h("code", null, gid), "wide"],
           ["Resource", ({ resource }) => resource],
           ["Status", ({ status }) => status, "fill"],
         ], "No branch has been prepared"),
