@@ -34,6 +34,11 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     await founder.serve("idle", { command: [Deno.execPath(), "--version"] });
     await founder.kv.put("color", "blue");
     await founder.queue("mail").create();
+    await founder.subscribe("unread");
+    for (let count = 0; count < 300; count++) {
+      founder.publish("unread", "x".repeat(60_000));
+      await founder.flush();
+    }
     const { port } = parseAddress(founder.address);
     using refused = await WireClient.connect(port);
     assertEquals((await refused.ask({ type: "hello", protocol: 0 }))?.["type"], "refuse");
