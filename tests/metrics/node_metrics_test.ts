@@ -27,7 +27,7 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     await using collector = new OtelCollector();
     await using cluster = new LocalCluster();
     const founder = await cluster.found({ name: "a", profile: "local", trace: collector.url });
-    const second = await cluster.join(founder, { name: "b", profile: "local" });
+    await cluster.join(founder, { name: "b", profile: "local" });
     await cluster.join(founder, { name: "c", profile: "local" });
     founder.handle("greet", () => "hello");
     await founder.call("greet");
@@ -58,7 +58,7 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     const giveUpAt = performance.now() + PATIENCE_MS;
     const told = new Set<string>();
     while (told.size < wanted.length && performance.now() < giveUpAt) {
-      for (const node of [founder, second, secured]) {
+      for (const node of [...cluster.nodes, secured]) {
         const answer = await node.call(METRICS_SERVICE, null, { node: node.id });
         for (const { name, labels } of readMemberMetrics(answer).samples) {
           told.add(`${name} ${Object.keys(labels).toSorted()}`);
