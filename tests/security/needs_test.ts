@@ -28,7 +28,7 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
   "muster.serving": ["ps", "logs", "start", "scale", "restart"].map((op) => ({ op })),
   "muster.security": ["token-list", "ca-status"].map((op) => ({ op })),
   "muster.query": [{ service: "greet" }],
-  "muster.publish": [{ topic: "a", body: 1 }],
+  "muster.publish": [{ events: [{ topic: "a", body: 1 }] }],
   "muster.subscribe": [{ pattern: "a" }],
   "muster.queue": [
     { op: "list" },
