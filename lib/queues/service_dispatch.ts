@@ -87,7 +87,7 @@ export class ServiceDispatch {
       const runner = [...this.#workers.values()].find(({ runner }) =>
         runner.service === service
       )?.runner ??
-        new ServiceRunner(this.#node, registry, service, this.transact);
+        new ServiceRunner(this.#node, this.#rpc, service, this.transact);
       const worker = this.#client.startWorker({
         queue,
         service,

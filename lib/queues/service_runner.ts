@@ -1,6 +1,13 @@
-import { ClusterError, type Json, type Millis, onAbort } from "../core/mod.ts";
+import { CALL_TIMEOUT_MAX_MS, ClusterError, type Json, type Millis, onAbort } from "../core/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
-import { IncomingCall, ServedCall, type ServiceRegistry } from "../rpc/mod.ts";
+import {
+  type FollowForward,
+  Forward,
+  IncomingCall,
+  type Rpc,
+  ServedCall,
+  type ServiceRegistry,
+} from "../rpc/mod.ts";
 import type { HeldJob } from "./client/mod.ts";
 
 /** Jobs at once for an in-process handler that has no concurrency limit. */
@@ -24,6 +31,7 @@ export class ServiceRunner {
   readonly service: string;
   readonly #node: NodeContext;
   readonly #registry: ServiceRegistry;
+  readonly #follow: FollowForward;
   readonly #transact: TransactJob;
   /** The jobs that run or wait here; each promise resolves when its job has ended. */
   readonly #jobs = new Map<HeldJob, Promise<void>>();
@@ -35,7 +43,7 @@ export class ServiceRunner {
   /** Runs nothing yet. */
   constructor(
     node: NodeContext,
-    registry: ServiceRegistry,
+    { registry, calls }: Rpc,
     service: string,
     transact: TransactJob,
   ) {
@@ -43,6 +51,7 @@ export class ServiceRunner {
     this.service = service;
     this.#node = node;
     this.#registry = registry;
+    this.#follow = calls.followForward as FollowForward;
   }
 
   /**
@@ -116,7 +125,12 @@ export class ServiceRunner {
       call.begin();
       const result = await serving;
       call.end(clock);
-      return result;
+      if (!(result instanceof Forward)) return result;
+      const { service, principal, trace, traceparent } = context;
+      const request = { service, body, signal, principal, trace, traceparent };
+      // A job may have more time than a call can carry.
+      const deadline = Math.min(job.deadline, clock.now() + CALL_TIMEOUT_MAX_MS);
+      return await this.#follow(request, result, deadline);
     } catch (error) {
       call.end(clock, error instanceof ClusterError ? error.code : "HANDLER_FAILED");
       throw error;
