@@ -7,9 +7,12 @@ const CACHE_BYTES = 67_108_864;
 const ENTRY_BYTES = 128;
 
 interface Entry {
+  readonly key: string;
   readonly text: string;
   readonly expiresAt: Millis;
   readonly bytes: number;
+  older: Entry | undefined;
+  newer: Entry | undefined;
 }
 
 /** A node's cached replies. The least recently used are evicted first. */
@@ -17,9 +20,11 @@ export class ReplyCache {
   /** Calls answered from the cache, calls that ran, and the size of the entries. */
   readonly counts = { hits: 0, misses: 0, bytes: 0 };
   readonly #clock: Clock;
-  /** The most recently used is the last. */
   readonly #entries = new Map<string, Entry>();
   readonly #running = new Map<string, Promise<void>>();
+  // A list, because in V8 deleting and adding the same key over and over takes linear time.
+  #oldest: Entry | undefined;
+  #newest: Entry | undefined;
 
   /** Is empty. */
   constructor(clock: Clock) {
@@ -38,7 +43,7 @@ export class ReplyCache {
     const entry = this.#entries.get(key);
     if (entry !== undefined && entry.expiresAt > cameAt) {
       this.counts.hits++;
-      this.#put(key, entry);
+      this.#put(entry);
       return JSON.parse(entry.text);
     }
     this.counts.misses++;
@@ -58,7 +63,8 @@ export class ReplyCache {
       checkBody("The reply of", call.service, reply);
       const text = JSON.stringify(reply) ?? "null";
       const bytes = ENTRY_BYTES + utf8Bytes(key) + utf8Bytes(text);
-      this.#put(key, { text, bytes, expiresAt: cameAt + ttlMs });
+      const expiresAt = cameAt + ttlMs;
+      this.#put({ key, text, bytes, expiresAt, older: undefined, newer: undefined });
       return reply;
     } finally {
       stopListening();
@@ -66,17 +72,27 @@ export class ReplyCache {
     }
   }
 
-  #put(key: string, entry: Entry): void {
-    this.#delete(key);
-    this.#entries.set(key, entry);
+  #put(entry: Entry): void {
+    const previous = this.#entries.get(entry.key);
+    if (previous !== undefined) this.#unlink(previous);
+    this.#entries.set(entry.key, entry);
+    entry.older = this.#newest;
+    entry.newer = undefined;
+    if (this.#newest === undefined) this.#oldest = entry;
+    else this.#newest.newer = entry;
+    this.#newest = entry;
     this.counts.bytes += entry.bytes;
-    while (this.counts.bytes > CACHE_BYTES) {
-      this.#delete(this.#entries.keys().next().value as string);
+    while (this.#oldest !== undefined && this.counts.bytes > CACHE_BYTES) {
+      this.#entries.delete(this.#oldest.key);
+      this.#unlink(this.#oldest);
     }
   }
 
-  #delete(key: string): void {
-    this.counts.bytes -= this.#entries.get(key)?.bytes ?? 0;
-    this.#entries.delete(key);
+  #unlink({ older, newer, bytes }: Entry): void {
+    if (older === undefined) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.#newest = older;
+    else newer.older = older;
+    this.counts.bytes -= bytes;
   }
 }
