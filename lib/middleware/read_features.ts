@@ -25,7 +25,7 @@ export function readFeatures(
   { schema, cache, subscribe = [] }: ServiceFeatures,
   placeOf: (field: string) => string = (field) => field,
 ): Features {
-  return {
+  const features: Features = {
     schema: schema === undefined ? undefined : checkSchema(schema, placeOf("schema")),
     cache: cache === undefined ? undefined : readCache(cache, placeOf("cache")),
     subscribe: listOf(subscribe, placeOf("subscribe"), (item) => {
@@ -36,6 +36,11 @@ export function readFeatures(
       return { pattern, group };
     }),
   };
+  if (cache === undefined || features.subscribe.length === 0) return features;
+  throw new TypeError(
+    `${placeOf("cache")} cannot be combined with "subscribe": it would drop repeated events. ` +
+      'To empty the cache on events, use its field "on"',
+  );
 }
 
 function readCache(given: unknown, place: string): Features["cache"] {

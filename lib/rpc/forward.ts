@@ -20,8 +20,8 @@ export class Forward {
   /** Throws `BAD_REQUEST` unless `service` can name a user's service. */
   constructor(service: unknown, body: unknown = null, principal?: string) {
     // The caller's node makes the call as a member, which system services would trust.
-    if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS) || service.startsWith("muster.")) {
-      const rule = `1 to ${SERVICE_NAME_CHARACTERS} characters that do not start with "muster."`;
+    if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS) || /^muster\.|^info$/.test(service)) {
+      const rule = `1 to ${SERVICE_NAME_CHARACTERS} characters, other than "info" and "muster.*"`;
       throw new ClusterError("BAD_REQUEST", `A forward needs a service name of ${rule}`);
     }
     this.service = service;

@@ -1,5 +1,6 @@
 import { checkCallback, type Json, type Millis } from "../core/mod.ts";
-import type { CallContext, CallOptions } from "./call_context.ts";
+import type { Pipe } from "../streams/mod.ts";
+import type { CallContext, CallOptions, InternalCallOptions } from "./call_context.ts";
 import type { ServedCall } from "./served_call.ts";
 
 /** A call, as middleware sees it. */
@@ -8,7 +9,7 @@ export interface CallRequest {
   readonly service: string;
   /** What it is given. */
   readonly body: Json;
-  /** Pass on the options that you do not change. */
+  /** Options that middleware leaves out keep their values. */
   readonly options: CallOptions;
 }
 
@@ -79,20 +80,32 @@ export class MiddlewareStack {
       (next, each) =>
         each.call === undefined
           ? next
-          : async (given) => await each.call?.(given, (changed = given) => next(changed)) as Json,
-      last,
+          : async (given) =>
+            await each.call?.(given, (changed = given) =>
+              next({ ...changed, options: { ...given.options, ...changed.options } })) as Json,
+      withoutReplay((request.options as InternalCallOptions).pipe, last),
     )(request);
   }
 
   /** Serves a call through the middleware. */
-  handle(body: Json, context: CallContext, last: (body: Json) => Promise<Json>): Promise<Json> {
+  handle(body: Json, context: ServedCall, last: (body: Json) => Promise<Json>): Promise<Json> {
     return this.#all.reduceRight<typeof last>(
       (next, each) =>
         each.handle === undefined
           ? next
           : async (given) =>
             await each.handle?.(given, context, (changed = given) => next(changed)) as Json,
-      last,
+      withoutReplay(context.pipe, last),
     )(body);
   }
+}
+
+/** Once a stream has begun, another attempt would repeat chunks, so it gets the last outcome. */
+function withoutReplay<Input>(
+  pipe: Pipe | undefined,
+  attempt: (input: Input) => Promise<Json>,
+): typeof attempt {
+  if (pipe === undefined) return attempt;
+  let outcome: Promise<Json> | undefined;
+  return (input) => pipe.hasBegun && outcome !== undefined ? outcome : outcome = attempt(input);
 }

@@ -44,7 +44,13 @@ function isPattern(value: unknown): boolean {
 
 const KEYWORDS = new Map([
   ...rule("const", "", isAnything),
-  ...rule("$ref format", "a string", isString),
+  ...rule("$ref", "a string", isString),
+  // The validator's expression for "url" backtracks: 50 characters would block a member for hours.
+  ...rule(
+    "format",
+    'a string other than "url": use "uri"',
+    (value) => isString(value) && value !== "url",
+  ),
   ...rule(
     "type",
     `one or more of ${TYPES.join(", ")}`,

@@ -1,0 +1,57 @@
+import { assertEquals, assertThrows } from "@std/assert";
+import { connect, type Json, type Middleware } from "../../lib/mod.ts";
+import { handleAll, outcomeOf } from "../streams/stream_cases.ts";
+import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+
+Deno.test("call features in combination", async (test) => {
+  await using cluster = new LocalCluster();
+  const node = await cluster.found({ volatileTransactions: true });
+  await using client = await connect({ clusterip: [node.address] });
+  handleAll(node);
+  const use = (caller: typeof node | typeof client, middleware: Middleware) => ({
+    [Symbol.dispose]: caller.use(middleware),
+  });
+
+  await test.step("middleware that retries does not replay a stream", async () => {
+    const twice = (next: () => Promise<Json>) => next().catch(() => next());
+    for (const caller of [node, client]) {
+      using _ = use(caller, { call: (_, next) => twice(next) });
+      assertEquals(await outcomeOf(caller.stream("broken")), [1, "SOLD_OUT"]);
+    }
+    using _ = use(node, { handle: (_body, _context, next) => twice(next) });
+    assertEquals(await outcomeOf(client.stream("broken")), [1, "SOLD_OUT"]);
+  });
+
+  await test.step("middleware that sets an option keeps the transaction and the stream", async () => {
+    node.handle("inside", (_, { branch }) => branch !== undefined, { transactional: true });
+    for (const caller of [node, client]) {
+      using _ = use(caller, { call: (call, next) => next({ ...call, options: { trace: "t" } }) });
+      await caller.transact(async (tx) => assertEquals(await tx.call("inside"), true));
+      assertEquals(await outcomeOf(caller.stream("count", 1)), [0, "done"]);
+    }
+  });
+
+  await test.step("a forwarded job has the outcome of its target", async () => {
+    const queue = node.queue("jobs");
+    await queue.create({ to: "handover", attempts: 1, runTimeoutMs: 7_200_000 });
+    const resultOf = async (service: string) =>
+      await queue.result((await queue.put({ service, body: 2 })).id, { timeoutMs: 20_000 });
+    assertEquals(await resultOf("count"), [0, 1]);
+    assertEquals((await failureOf(resultOf("broken"))).message.includes("No more"), true);
+  });
+
+  await test.step("a forward cannot reach info, which needs the right to see", async () => {
+    const { code } = await failureOf(client.call("handover", { service: "info" }));
+    assertEquals(code, "BAD_REQUEST");
+  });
+
+  await test.step("a cache cannot swallow a service's events", () => {
+    const options = { cache: { ttlMs: 1 }, subscribe: ["ticks"] };
+    assertThrows(() => node.handle("ticks", () => {}, options), TypeError, "cannot be combined");
+  });
+
+  await test.step("a format that takes exponential time is refused", () => {
+    const schema = { items: { format: "url" } };
+    assertThrows(() => node.handle("links", () => {}, { schema }), TypeError, '"uri"');
+  });
+});
