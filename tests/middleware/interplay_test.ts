@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "@std/assert";
+import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { connect, type Json, type Middleware } from "../../lib/mod.ts";
 import { handleAll, outcomeOf } from "../streams/stream_cases.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
@@ -37,7 +37,7 @@ Deno.test("call features in combination", async (test) => {
     const resultOf = async (service: string) =>
       await queue.result((await queue.put({ service, body: 2 })).id, { timeoutMs: 20_000 });
     assertEquals(await resultOf("count"), [0, 1]);
-    assertEquals((await failureOf(resultOf("broken"))).message.includes("No more"), true);
+    assertStringIncludes((await failureOf(resultOf("broken"))).message, "No more");
   });
 
   await test.step("a forward cannot reach info, which needs the right to see", async () => {
@@ -48,6 +48,19 @@ Deno.test("call features in combination", async (test) => {
   await test.step("a cache cannot swallow a service's events", () => {
     const options = { cache: { ttlMs: 1 }, subscribe: ["ticks"] };
     assertThrows(() => node.handle("ticks", () => {}, options), TypeError, "cannot be combined");
+  });
+
+  await test.step("a recursive schema cannot take exponential time", async () => {
+    const anyOf = [1, 2, 3].map((op) => ({
+      properties: { arg: { $ref: "#" }, op: { const: op } },
+    }));
+    node.handle("tree", () => "valid", { schema: { anyOf } });
+    const tree = (depth: number): Json => depth === 0 ? {} : { op: 3, arg: tree(depth - 1) };
+    assertStringIncludes((await failureOf(node.call("tree", tree(9)))).message, "too complex");
+    assertEquals(await node.call("tree", tree(3)), "valid");
+    const schema = { items: { $ref: "#/$defs/id" }, $defs: { id: { type: "integer" } } };
+    node.handle("list", () => "valid", { schema });
+    assertEquals(await node.call("list", Array(20_000).fill(1)), "valid");
   });
 
   await test.step("a format that takes exponential time is refused", () => {

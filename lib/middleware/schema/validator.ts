@@ -4,6 +4,10 @@ import { ClusterError, type JsonObject, messageOf } from "../../core/mod.ts";
 const LISTED = 5;
 /** Characters of each path and message, which may quote the request. */
 const SHOWN = 200;
+/** Times that any request may follow a `$ref`. Each of its characters allows one more. */
+const BASE_REFERENCES = 10_000;
+/** The same at most, which takes about a second. */
+const MAX_REFERENCES = 200_000;
 /** Keywords whose errors only say that a part is invalid, which has an error of its own. */
 const SUMMARIES =
   /^(?:\$ref|allOf|if|items|prefixItems|properties|patternProperties|(?:additional|unevaluated)\w+)$/;
@@ -16,11 +20,11 @@ export async function loadValidator(
   service: string,
   schema: JsonObject | boolean,
 ): Promise<Validate> {
-  const { Validator } = await import("npm:@cfworker/json-schema@4.1.8");
-  const validator = new Validator(schema, "2020-12");
+  const { dereference, validate } = await import("npm:@cfworker/json-schema@4.1.8");
+  const subschemas = dereference(schema);
   const violationsOf = (body: unknown): { path: string; message: string }[] | undefined => {
     try {
-      const { valid, errors } = validator.validate(body);
+      const { valid, errors } = validate(body, schema, "2020-12", metered(subschemas, body));
       if (valid) return undefined;
       return errors.filter(({ keyword }) => !SUMMARIES.test(keyword)).slice(0, LISTED).map((
         { instanceLocation, keyword, error },
@@ -29,7 +33,7 @@ export async function loadValidator(
         message: keyword === "false" ? "Not allowed." : error.slice(0, SHOWN),
       }));
     } catch (error) {
-      // It throws for a key that is not well-formed Unicode.
+      // It throws for too many references, and for a key that is not well-formed Unicode.
       return [{ path: "", message: messageOf(error) }];
     }
   };
@@ -41,4 +45,19 @@ export async function loadValidator(
       details: { errors },
     });
   };
+}
+
+/** Counts `$ref` lookups: alternatives that each recurse take time exponential in a body's depth. */
+function metered<Lookup extends object>(subschemas: Lookup, body: unknown): Lookup {
+  let count = 0;
+  let limit = BASE_REFERENCES;
+  return new Proxy(subschemas, {
+    get(target, uri): unknown {
+      if (++count === BASE_REFERENCES) {
+        limit = Math.min(MAX_REFERENCES, limit + JSON.stringify(body).length);
+      }
+      if (count <= limit) return Reflect.get(target, uri);
+      throw new RangeError(`It is too complex to validate: "$ref" was followed ${limit} times.`);
+    },
+  });
 }
