@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { testWith } from "../clients/conformance.ts";
 import { CLIENTS, LIBRARY } from "../clients/language.ts";
+import { eventually } from "../support/eventually.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 import { installedPackage, outputOf } from "../support/npm_package.ts";
 import { INPUT_CASES, outcomeOf, OUTPUT_CASES, streamServices } from "./stream_cases.ts";
@@ -36,12 +37,26 @@ async function check(test: Deno.TestContext, command: string[], env = {}, hasInp
   });
 }
 
-testWith(
-  ["python3"],
-  "streams in Python",
-  (_, test) =>
-    check(test, ["python3", "-B", `${LIBRARY}streams.py`], { PYTHONPATH: `${CLIENTS}python` }),
-);
+async function checkOffered(test: Deno.TestContext, [program, ...args]: string[], env = {}) {
+  await using cluster = new LocalCluster();
+  const node = await cluster.found();
+  const options = { args: [...args, node.address], env: { ...env, OFFER: "1" } };
+  await using client = new Deno.Command(program!, options).spawn();
+  await eventually("it offers", () => node.members[0]!.services.includes("nested"));
+  for (const [name, run] of Object.entries({ ...OUTPUT_CASES, ...INPUT_CASES })) {
+    await test.step(`offered: ${name}`, () => run(node));
+  }
+  const stream = node.stream("endless");
+  await stream[Symbol.asyncIterator]().next();
+  client.kill("SIGKILL");
+  assertEquals((await outcomeOf(stream)).at(-1), "WORKER_LOST");
+}
+
+testWith(["python3"], "streams in Python", async (_, test) => {
+  for (const each of [check, checkOffered]) {
+    await each(test, ["python3", "-B", `${LIBRARY}streams.py`], { PYTHONPATH: `${CLIENTS}python` });
+  }
+});
 
 testWith(["node"], "streams in Node.js", async (folder, test) => {
   await Deno.symlink(`${await installedPackage()}/node_modules`, `${folder}/node_modules`);
@@ -52,6 +67,7 @@ testWith(["node"], "streams in Node.js", async (folder, test) => {
 testWith(["go"], "streams in Go", async (folder, test) => {
   await outputOf(["go", "build", "-buildvcs=false", "-o", folder, "./streams"], `${LIBRARY}go`);
   await check(test, [`${folder}/streams`]);
+  await checkOffered(test, [`${folder}/streams`]);
 });
 
 testWith(["cc", "cJSON"], "streams in C, under ASan", async (folder, test) => {

@@ -1,5 +1,6 @@
 """The services of stream_cases.ts. The argument is a member's address."""
 
+import os
 import sys
 
 import muster
@@ -56,6 +57,14 @@ def nested(body, call):
     return stream.result()
 
 
+async def nested_async(body, call):
+    async with call.astream(body["service"], body["body"]) as stream:
+        async for chunk in stream:
+            # Unlike an async generator, a coroutine can also return a result.
+            await call.incoming.asend(chunk)
+        return await stream.result()
+
+
 @app.service
 async def converse(n):
     async with muster.AsyncClient(sys.argv[1]) as client, client.stream("mirror") as stream:
@@ -92,4 +101,7 @@ async def overhear(address):
             return [*heard, (await inbox.__anext__()).body]
 
 
-muster.serve(app)
+if "OFFER" in os.environ:
+    muster.Client(sys.argv[1]).serve({**app, "nested": nested_async}, concurrency=4)
+else:
+    muster.serve(app)

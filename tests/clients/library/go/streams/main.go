@@ -130,12 +130,16 @@ func overhear(ctx context.Context, address string) (heard []json.RawMessage, _ e
 }
 
 func main() {
-	if err := muster.Serve(map[string]muster.Handler{
+	handlers := map[string]muster.Handler{
 		"count": muster.Streaming(count), "endless": muster.Streaming(endless), "progress": progress,
 		"broken": muster.Streaming(broken), "handover": muster.Typed(handover),
 		"mirror": muster.Streaming(mirror), "nested": muster.Streaming(nested),
 		"converse": muster.Typed(converse), "announce": announce, "overhear": muster.Typed(overhear),
-	}); err != nil {
+	}
+	if os.Getenv("OFFER") != "" {
+		log.Fatal(muster.NewClient(os.Args[1]).Serve(context.Background(), handlers, 4))
+	}
+	if err := muster.Serve(handlers); err != nil {
 		log.Fatal(err)
 	}
 }
