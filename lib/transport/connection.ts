@@ -69,6 +69,10 @@ export class Connection implements LinkHandler {
   hasReceived = true;
   /** Milliseconds without a message, as of the latest sweep of {@linkcode Connections}. */
   silentMs = 0;
+  /** Bytes sent to a client as of that sweep. */
+  sentBytes = 0;
+  /** Milliseconds for which that number has not changed. */
+  sendIdleMs = 0;
   /** Whether one side has sent `bye`: the end of the link is no sign of a crash then. */
   isClosing = false;
   /**

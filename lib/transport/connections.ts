@@ -103,10 +103,20 @@ export class Connections {
     for (const connection of this.#open) {
       connection.silentMs = connection.hasReceived ? 0 : connection.silentMs + SWEEP_MS;
       connection.hasReceived = false;
+      const quietMs = Math.max(connection.silentMs, measureSendIdle(connection));
       const isTyped = connection.link.mode === "lines";
       const idleMs = isTyped ? LINES_IDLE_MS : LINK_IDLE_MS;
       if (connection.silentMs >= idleMs) connection.close(`silent for ${idleMs} ms`);
-      else if (connection.silentMs >= KEEP_ALIVE_MS && !isTyped) connection.send({ type: "ping" });
+      else if (quietMs >= KEEP_ALIVE_MS && !isTyped) connection.send({ type: "ping" });
     }
   }
+}
+
+/** A client that streams slowly gets no credit for minutes, and would take the node for dead. */
+function measureSendIdle(connection: Connection): number {
+  const sentBytes = connection.link.traffic?.sentBytes;
+  if (connection.peer.role !== "client" || sentBytes === undefined) return 0;
+  connection.sendIdleMs = sentBytes > connection.sentBytes ? 0 : connection.sendIdleMs + SWEEP_MS;
+  connection.sentBytes = sentBytes;
+  return connection.sendIdleMs;
 }

@@ -176,3 +176,19 @@ Deno.test("a leaving node waits for members that call it, and for clients that a
     false,
   ]);
 });
+
+Deno.test("a client that only sends is pinged, so that it knows the node is alive", () => {
+  const clock = new ManualClock();
+  const traffic = { sentBytes: 0, receivedBytes: 0, queuedBytes: 0 };
+  const link = Object.assign(new FakeLink(), { traffic });
+  sessions(clock).establish(link, CLIENT);
+  const pings = [];
+  for (let time = 5_000; time <= 60_000; time += 5_000) {
+    link.receive({ type: "input", id: 1 });
+    clock.advance(time);
+    if (link.take().length === 0) continue;
+    pings.push(time);
+    traffic.sentBytes++;
+  }
+  assertEquals(pings, [15_000, 35_000, 55_000]);
+});
