@@ -47,7 +47,7 @@ export async function loadValidator(
   };
 }
 
-/** Counts `$ref` lookups: alternatives that each recurse take time exponential in a body's depth. */
+/** Counts `$ref` lookups: recursive alternatives take time exponential in a body's depth. */
 function metered<Lookup extends object>(subschemas: Lookup, body: unknown): Lookup {
   let count = 0;
   let limit = BASE_REFERENCES;
