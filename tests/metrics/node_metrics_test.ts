@@ -64,6 +64,8 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
           told.add(`${name} ${Object.keys(labels).toSorted()}`);
         }
         assert(readExposition(prometheusText(answer)).length > 30);
+        // Scraping in a tight loop would delay heartbeats, and leave the cluster without a master.
+        await new Promise((resolve) => setTimeout(resolve, 10));
       }
     }
     assertEquals([...told].toSorted(), wanted.toSorted());
