@@ -90,7 +90,8 @@ export class DatabaseServer implements AsyncDisposable {
   /** The URL of the unprivileged user `app`. */
   get url(): string {
     const scheme = this.kind === "postgres" ? "postgres" : "mysql";
-    return `${scheme}://app:${DATABASE_PASSWORD}@127.0.0.1:${this.port}/app`;
+    const options = scheme === "mysql" && MYSQLD ? "?allowPublicKeyRetrieval=true" : "";
+    return `${scheme}://app:${DATABASE_PASSWORD}@127.0.0.1:${this.port}/app${options}`;
   }
 
   /** The URL of the superuser. */

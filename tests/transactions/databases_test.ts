@@ -156,7 +156,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
       },
     }, { transactional: true });
     await client.transact((tx) => tx.call("offered", stock.url));
-    const other = stock.url.replace(/app$/, "other");
+    const other = stock.url.replace(/app(?!.*@)/, "other");
     const error = await failureOf(client.transact((tx) => tx.call("offered", other)));
     assertMatch(error.message, /another database/);
     await nothingPrepared();
@@ -302,13 +302,15 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     };
     for (const { url } of both) {
       await expectRefusal(url.replace("@", "x@"), /user and password/);
-      await expectRefusal(`${url}x`, /database name/);
+      await expectRefusal(url.replace(/app(?!.*@)/, "absent"), /database name/);
       await expectRefusal(url.replace("@", "#@"), /percent-encoded/);
       await expectRefusal(`x${url}`, /expected postgres:/);
     }
     await expectRefusal("env:MUSTER_TEST_UNSET", /MUSTER_TEST_UNSET is not set/);
     await expectRefusal(orders.url.replace(/app$/, "postgres"), /create table/);
     if (MYSQLD) {
+      await stock.query("flush privileges", stock.adminUrl);
+      await expectRefusal(stock.url.replace(/\?.*/, ""), /login needs TLS/);
       await stock.query("revoke xa_recover_admin on *.* from app", stock.adminUrl);
       await expectRefusal(stock.url, /XA_RECOVER_ADMIN/);
     } else {

@@ -23,6 +23,11 @@ const REFUSALS: readonly (readonly [RegExp, string])[] = [
     /CERT|SSL|SECURE_TRANSPORT|^UNABLE_TO_VERIFY|^ENOENT$/,
     "TLS failed: check the TLS options in its URL",
   ],
+  [
+    /^PUBLIC_KEY_|^AUTH_SWITCH_/,
+    "MySQL's login needs TLS: add ?ssl={} to its URL, or on a trusted network " +
+    "?allowPublicKeyRetrieval=true",
+  ],
   [/^42704$/, "its URL has an unknown option"],
   [/^NotCapable$/, "Deno needs --allow-net for its host, and --allow-read for its TLS files"],
 ];
