@@ -1,11 +1,19 @@
 package muster
 
 import (
+	"context"
 	"encoding/json"
 	"math/rand"
 	"strings"
 	"testing"
 )
+
+func TestAnOlderMemberGetsNoCallOfATransaction(t *testing.T) {
+	older := newPeer(nil, func(context.Context, []byte) error { return errNotSent })
+	if _, err := older.ask(context.Background(), Fields{"tx": "token"}); Code(err) != "NOT_SUPPORTED" {
+		t.Fatal(err)
+	}
+}
 
 func TestAddresses(t *testing.T) {
 	for text, want := range map[string]string{

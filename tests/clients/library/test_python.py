@@ -26,6 +26,12 @@ class Blocking(unittest.TestCase):
     def fails(self, code):
         return self.assertRaisesRegex(muster.ClusterError, f"^{code}:")
 
+    def test_an_older_member_gets_no_call_of_a_transaction(self):
+        self.client.members()
+        self.client._session().connector._peer.greeting.pop("capabilities")
+        with self.fails("NOT_SUPPORTED"):
+            self.client.call("debit", tx="token")
+
     def test_threads_share_a_client_among_thousands_of_files(self):
         def increment(_):
             with self.client.lock("counter"):
