@@ -211,6 +211,10 @@ begin
     insert into dedup_ids values (_q.id, _given.job->>'dedup_id', _j.id, _j.imported_id,
       _j.created_at + _window, _j.created_at + _window) on conflict do nothing;
     _new_ids := _new_ids + found::int;
+    -- An id that was reused after its window belongs to the newest job.
+    update dedup_ids set job = _j.id, public_id = _j.imported_id,
+      expires_at = _j.created_at + _window, sweep_at = _j.created_at + _window
+    where id = _given.job->>'dedup_id' and queue = _q.id and expires_at < _j.created_at + _window;
   end loop;
   perform count_jobs(_q.id, state, false, count(*), sum(bytes)) from jobs where id = any(_ids) group by state;
   perform add_counts(_q.id, _ids => _new_ids, _put => cardinality(_ids));

@@ -219,11 +219,12 @@ begin
     end if;
     _max := least(_max, 1000 - _c.held);
     for _next in
-      select ctid, id, bytes, suspect from jobs
+      select ctid, id, bytes, suspect, expires_at from jobs
       where queue = _q.id and state = 'ready' and line_rank(blocked, priority, place) < 10::bigint << 48
-        and (expires_at <= _now) is not true
       order by line_rank(blocked, priority, place) limit greatest(0, least(_max, _allowed)) for update skip locked
     loop
+      -- Left to advance(). Filtering in the query could read a whole expired backlog.
+      continue when _next.expires_at <= _now;
       _bytes := _bytes + _next.bytes;
       exit when _bytes > 524288 and _rows <> '{}';
       if _next.suspect then

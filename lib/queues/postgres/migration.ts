@@ -8,6 +8,7 @@ import {
   type MigrationProgress,
   type QueueCaller,
   type QueueInfo,
+  type ScheduleInfo,
 } from "../protocol/mod.ts";
 import type { Catalog, JobRecord, ScheduleRecord, StoredQueue } from "../table/mod.ts";
 import type { Database } from "./database.ts";
@@ -43,6 +44,15 @@ export class Migration {
   async pending(queue: string, caller: QueueCaller): Promise<QueueInfo | undefined> {
     return await this.#embedded?.execute({ op: "show", queue }, caller).catch((error) => {
       if (error instanceof ClusterError && error.code === "QUEUE_NOT_FOUND") return undefined;
+      throw error;
+    });
+  }
+
+  /** The embedded schedule of that name as a row, if there still is one. */
+  async pendingSchedule(name: string, caller: QueueCaller): Promise<object | undefined> {
+    const shown = this.#embedded?.execute({ op: "schedule-show", name }, caller);
+    return await shown?.then(scheduleRowOf, (error) => {
+      if (error instanceof ClusterError && error.code === "SCHEDULE_NOT_FOUND") return undefined;
       throw error;
     });
   }
@@ -90,14 +100,19 @@ export class Migration {
   }
 
   async #moveSchedule(term: MasterTerm, { info, definer }: ScheduleRecord): Promise<void> {
-    const { name, body, paused, next, runs, misses, lastRun, lastMiss, ...options } = info;
-    await this.#database.call("import-schedule", {
-      ...{ name, options, body: JSON.stringify(body), definer, paused, next, runs, misses },
-      last_run: lastRun,
-      last_miss: lastMiss,
-    });
-    await term.propose("schedule-remove", { name });
+    await this.#database.call("import-schedule", { ...scheduleRowOf(info), definer });
+    await term.propose("schedule-remove", { name: info.name });
   }
+}
+
+/** A schedule as a row of `schedules`, without its definer. */
+function scheduleRowOf(info: ScheduleInfo): object {
+  const { name, body, paused, next, runs, misses, lastRun, lastMiss, ...options } = info;
+  return {
+    ...{ name, options, body: JSON.stringify(body), paused, next, runs, misses },
+    last_run: lastRun,
+    last_miss: lastMiss,
+  };
 }
 
 function nextBatch({ jobs }: StoredQueue): JobRecord[] {

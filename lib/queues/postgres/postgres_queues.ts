@@ -199,7 +199,8 @@ export class PostgresQueues implements ExternalEngine {
           throw new ClusterError("BAD_REQUEST", message);
         }
         const fields = { options: { ...options, missed, overlap }, body: JSON.stringify(body) };
-        return scheduleInfo(await call({ ...fields, next }));
+        const unmigrated = await this.#migration.pendingSchedule(request.name, caller);
+        return scheduleInfo(await call({ ...fields, next, unmigrated }));
       }
       case "schedule-resume": {
         const row = await this.#database.call<ScheduleRow>("schedule-show", request);

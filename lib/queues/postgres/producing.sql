@@ -42,6 +42,10 @@ begin
   from (select nextval('serials') as n from generate_series(1, cardinality(_payloads))) drawn;
   if _ids is null then return '{}'; end if;
   if _options @? '$[*].id' then
+    if _q.importing then
+      perform refuse('QUEUE_IN_USE',
+        format('Queue "%s" cannot check ids until it has been migrated; run: muster queue migrate', _q.name));
+    end if;
     -- Sorted, so that two batches cannot deadlock.
     for _id, _i in
       select o->>'id', i from jsonb_array_elements(_options) with ordinality as given(o, i) where o ? 'id' order by 1, 2

@@ -15,6 +15,7 @@ begin
   if (select count(*) from schedules where name <> _r->>'name') >= 1024 then
     perform refuse('BAD_REQUEST', 'There are 1024 schedules already');
   end if;
+  if _r ? 'unmigrated' then perform import_schedule(_r->'unmigrated'); end if;
   insert into schedules as s (name, options, body, definer, next)
   values (_r->>'name', _r->'options', _r->>'body', _r->>'principal', (_r->>'next')::bigint)
   on conflict (name) do update set options = excluded.options, body = excluded.body, definer = excluded.definer,

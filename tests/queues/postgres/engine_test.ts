@@ -114,6 +114,25 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     assertEquals((await queue.peek()).jobs.map(({ body }) => body), [0, 1, 2, 3, 4]);
   });
 
+  await t.step("a take reads a bounded number of rows when a backlog expires", async () => {
+    await member.queue("stale").create();
+    await sql.begin(async (sql) => {
+      await sql`set local search_path = muster`;
+      await sql`select add_jobs(find_queue('stale'), array_agg('{}'::text), jsonb_agg('{"ttlMs":0}'::jsonb))
+        from generate_series(1, 8000)`;
+      const read = async () =>
+        Number(
+          (await sql`select pg_stat_get_xact_tuples_fetched('jobs_ready'::regclass) n`)[0]!["n"],
+        );
+      const before = await read();
+      const [row] = await sql`select dispatch('take', open_consumer('{"queue":"stale"}') ||
+        '{"queue":"stale","cursor":0,"max":10}', '')::json->0 as jobs`;
+      assertEquals(row!["jobs"], []);
+      assert(await read() - before < 100);
+    });
+    await member.queue("stale").delete({ force: true });
+  });
+
   await t.step("keys and the concurrency limit hold across members", async () => {
     for (const concurrency of [null, 3]) {
       const queue = member.queue<number>(`keyed-${concurrency}`);
@@ -262,6 +281,26 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     await until(async () => (await queue.show()).problem !== undefined);
   });
 
+  await t.step("of migrated jobs with one id, the newest keeps it", async () => {
+    const queue = member.queue("reused");
+    await queue.create();
+    const jobs = [1, Date.now(), 2].map((at, place) => ({
+      ...{
+        imported_id: `old-${place}`,
+        dedup_id: '"a"',
+        created_at: at,
+        at,
+        place,
+        state: "ready",
+      },
+      ...{ priority: 0, bytes: 2, failures: 0, crashes: 0, losses: 0, suspect: false },
+    }));
+    await sql`select muster.dispatch('import-queue', ${sql.json({ queue: "reused", jobs })},
+      ${"{}\n{}\n{}"}), muster.dispatch('import-finish', '{}', '')`;
+    assertEquals(await queue.put(1, { id: "a" }), { id: "old-1", duplicate: true });
+    await checkCounters(server);
+  });
+
   await t.step("an interrupted migration resumes, and moves each job once", async () => {
     await using stack = new AsyncDisposableStack();
     const data = stack.adopt(
@@ -273,6 +312,9 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     const queue = () => node.queue("old");
     await queue().create({ attempts: 7, topics: ["old.*"] });
     const dead = await queue().put(AWKWARD);
+    const timetable = { queue: "old", everyMs: 1e9 };
+    await node.schedule("paused").set(timetable);
+    const paused = await node.schedule("paused").pause();
     const worker = queue().work((job) => job.save("half").then(() => job.dead("no")));
     await failureOf(queue().result(dead.id));
     await worker.close();
@@ -295,6 +337,9 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     node = await separate.found({ data: copy, queues: other });
     assertStringIncludes((await failureOf(node.publishAndWait("old.a"))).message, "migrate");
     assertEquals((await queue().create()).paused, true);
+    // A restarted program sets its schedules and repeats its last put.
+    assertEquals(await node.schedule("paused").set(timetable), paused);
+    assertStringIncludes((await failureOf(queue().put("again", { id: "a" }))).message, "migrate");
     const first = remoteQueues(stack.use(await clientOf(node)));
     assertEquals((await first.execute({ op: "migrate" }, { timeoutMs: 30_000 })).done, false);
     await node.leave();
