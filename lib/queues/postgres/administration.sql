@@ -5,7 +5,7 @@ begin
     'oldestAgeMs', (
       select greatest(0, now_ms() - min(head.at)) from generate_series(0::bigint, 10) band, lateral (
         select at from jobs where queue = _q.id and state = 'ready'
-          and line_rank(blocked, priority, place) between band << 48 and ((band + 1) << 48) - 1
+          and line_rank(blocked, priority, place) between band << 56 and ((band + 1) << 56) - 1
         order by line_rank(blocked, priority, place) limit 1
       ) head));
 end $$;
@@ -78,22 +78,41 @@ begin
   return jsonb_build_object('count', _count);
 end $$;
 
--- The jobs in a state, in order, after a cursor.
-create function list_jobs(_queue int, _state job_state, _limit int, _rank bigint = 0, _id bigint = 0)
-returns table (rank bigint, job bigint) language plpgsql as $$
+-- The rows in a state, in order, after a cursor.
+create function list_rows(_queue int, _state job_state, _limit int, _rank bigint = 0, _id bigint = 0)
+returns table (rank bigint, job bigint, size smallint) language plpgsql as $$
 begin
   if _state = 'ready' then
-    return query select line_rank(blocked, priority, place), id from jobs
+    return query select line_rank(blocked, priority, place), id, span from jobs
     where queue = _queue and state = 'ready' and line_rank(blocked, priority, place) > _rank order by 1 limit _limit;
   elsif _state = 'running' then
-    return query select at, id from jobs
+    return query select at, id, span from jobs
     where consumer = any(array(select id from consumers where queue = _queue)) and consumer is not null
       and (at, id) > (_rank, _id) order by 1, 2 limit _limit;
   else
-    return query select at, id from jobs
+    return query select at, id, span from jobs
     where queue = _queue and state = _state and state in ('delayed', 'dead', 'done')
       and (at, id) > (_rank, _id) order by 1, 2 limit _limit;
   end if;
+end $$;
+
+-- The same for jobs. The cursor may point into a packed row.
+create function list_jobs(_queue int, _state job_state, _limit int, _rank bigint = 0, _id bigint = 0)
+returns table (rank bigint, job bigint) language plpgsql as $$
+declare
+  _step int := (_state = 'ready')::int;
+  _row record;
+begin
+  for _row in select * from list_rows(_queue, _state, _limit + 32, _rank - 32 * _step, _id - 32) loop
+    for _n in 0 .. _row.size - 1 loop
+      rank := _row.rank + _n * _step;
+      job := _row.job + _n;
+      continue when (rank, job) <= (_rank, _id);
+      return next;
+      _limit := _limit - 1;
+      if _limit = 0 then return; end if;
+    end loop;
+  end loop;
 end $$;
 
 create function peek(_r jsonb) returns jsonb language plpgsql as $$
@@ -111,7 +130,7 @@ begin
   if _after is null then perform refuse('BAD_REQUEST', '"after" must be the "next" of a page'); end if;
   perform advance(_q);
   for _row in select * from list_jobs(_q.id, _state, _limit + 1, _after[1], _after[2]) loop
-    select describe_job(jobs) into _info from jobs where id = _row.job;
+    select describe_job(j) into _info from job_by_serial(_row.job) j where id is not null;
     _bytes := _bytes + coalesce(octet_length(_info::text), 0);
     if _limit = 0 or (_bytes > 524288 and _page <> '{}') then
       return jsonb_build_object('jobs', _page, 'next', _next);
@@ -126,13 +145,14 @@ end $$;
 create function cancel_job(_r jsonb) returns jsonb language plpgsql as $$
 declare _j jobs := find_job(find_queue(_r->>'queue', 'exclusive'), _r->>'id');
 begin
+  if _j.state <> 'done' then perform unpack(array[_j.id]); end if;
   if _j.state = 'running' and _j.delivery > 0 then
     update jobs set cancelled = true where id = _j.id;
   elsif _j.state <> 'done' then
     update consumers set held = held - 1, suspect = null where id = _j.consumer;
     perform finish_cancelled(_j.id);
   end if;
-  return (select jsonb_build_object('state', state_of(jobs)) from jobs where id = _j.id);
+  return jsonb_build_object('state', state_of(job_by_serial(_j.id)));
 end $$;
 
 -- Retries, moves or purges a batch.
@@ -159,6 +179,7 @@ begin
     end if;
     _ids := _ids || _j.id;
   end loop;
+  perform unpack(_ids);
   -- States are compared as text, so that the planner cannot prefer a partial index to the primary key.
   if _op = 'purge' then
     delete from jobs where id = any(_ids);
@@ -199,10 +220,11 @@ begin
     _j := jsonb_populate_record(null::jobs, _given.job);
     _j.id := nextval('serials');
     _j.queue := _q.id;
-    _j.place := _j.place - (1::bigint << 47);
+    _j.place := _j.place - (1::bigint << 55);
     _j.payload := _given.payload;
     _j.blocked := _j.key is not null;
     _j.cancelled := false;
+    _j.span := 1;
     insert into jobs values (_j.*) on conflict do nothing;
     continue when not found;
     _ids := array_append(_ids, _j.id);

@@ -139,14 +139,18 @@ declare
   _j jobs;
 begin
   if _done <> '{}' then
+    perform unpack_held(_c, _done[1], _done[cardinality(_done)], case when _results = '{}' then _done end);
     with finished as (
       update jobs set state = 'done', cancelled = false, at = _now, result = _results->>delivery::text,
         bytes = coalesce(octet_length(_results->>delivery::text), 0), payload = null, checkpoint = null,
         error = null, key = null, consumer = null, saved = null, progress = null
-      where consumer = _c.id and delivery = any(_done) returning id, delivery
-    ) select array_agg(id), coalesce(array_agg(delivery), '{}') into _ids, _settled from finished;
+      where consumer = _c.id and delivery = any(_done) returning id, delivery, span
+    )
+    select array_agg(id), coalesce(array_agg(delivery), '{}') into _ids, _settled
+    from (select id, generate_series(delivery, delivery + span - 1) as delivery from finished) expanded;
   end if;
   for _how in select jsonb_array_elements(_s->'others') loop
+    perform unpack_held(_c, (_how->'delivery')::bigint, (_how->'delivery')::bigint);
     select * into _j from jobs where consumer = _c.id and delivery = (_how->'delivery')::bigint;
     continue when not found;
     perform give_back(_q, _c, _j, _how);
@@ -170,6 +174,7 @@ end $$;
 create function end_consumer(_q queues, _c consumers, _action text) returns void language plpgsql as $$
 declare _j jobs;
 begin
+  perform unpack_held(_c, 1, _c.last_delivery);
   for _j in select * from jobs where consumer = _c.id loop
     perform give_back(_q, _c, _j, jsonb_build_object('action', case when _j.delivery = 0 then 'release' else _action end));
   end loop;
@@ -192,8 +197,11 @@ declare
   _period bigint := _q.options#>>'{rate,perMs}';
   _allowed bigint;
   _rows tid[] := '{}';
-  _bytes int := 0;
-  _count int;
+  -- For each row, the number of jobs before it.
+  _offsets int[] := '{}';
+  _bytes int;
+  _count int := 0;
+  _end bigint;
   _next record;
 begin
   _is_drained := true;
@@ -212,40 +220,55 @@ begin
   if _c.suspect is not null then
     _rows := array(select ctid from jobs where consumer = _c.id and delivery = 0 and _c.held = 1);
     if _rows = '{}' then return; end if;
-    _c.held := 0;
+    select 0, 1, '{0}' into _c.held, _count, _offsets;
   else
     if _q.options->>'concurrency' is not null then
       select least(_allowed, (_q.options->'concurrency')::int - sum(running)) into _allowed from counters where queue = _q.id;
     end if;
     _max := least(_max, 1000 - _c.held);
-    for _next in
-      select ctid, id, bytes, suspect, expires_at from jobs
-      where queue = _q.id and state = 'ready' and line_rank(blocked, priority, place) < 10::bigint << 48
-      order by line_rank(blocked, priority, place) limit greatest(0, least(_max, _allowed)) for update skip locked
-    loop
-      -- Left to advance(). Filtering in the query could read a whole expired backlog.
-      continue when _next.expires_at <= _now;
-      _bytes := _bytes + _next.bytes;
-      exit when _bytes > 524288 and _rows <> '{}';
-      if _next.suspect then
-        _c.suspect := _next.id;
-        exit;
-      end if;
-      _rows := array_append(_rows, _next.ctid);
+    _allowed := greatest(0, least(_max, _allowed));
+    _end := single_rows_end(_q.id, _allowed::int);
+    <<scan>> loop
+      select '{}', '{}', 0, 0 into _rows, _offsets, _bytes, _count;
+      for _next in
+        select ctid, id, span, bytes, suspect, expires_at from jobs
+        where queue = _q.id and state = 'ready' and line_rank(blocked, priority, place) < coalesce(_end, 10::bigint << 56)
+          and (span = 1 or _end is null)
+        order by line_rank(blocked, priority, place) limit _allowed for update skip locked
+      loop
+        -- Left to advance(). Filtering in the query could read a whole expired backlog.
+        continue when _next.expires_at <= _now;
+        if _count + _next.span > _allowed then
+          -- Small takes unpack ahead, so that they seldom wait for each other.
+          perform unpack(_next.id || array(select id from jobs where queue = _q.id and state = 'ready' and span > 1
+            order by line_rank(false, priority, place) limit case when _allowed < 32 then 8 else 0 end));
+          continue scan;
+        end if;
+        _bytes := _bytes + _next.bytes;
+        exit when _bytes > 524288 and _count > 0;
+        if _next.suspect then
+          _c.suspect := _next.id;
+          exit;
+        end if;
+        _rows := array_append(_rows, _next.ctid);
+        _offsets := array_append(_offsets, _count);
+        _count := _count + _next.span;
+        exit when _count = _allowed;
+      end loop;
+      exit;
     end loop;
-    _is_drained := cardinality(_rows) < _max and _bytes <= 524288 and _c.suspect is null;
+    _is_drained := _count < _max and _bytes <= 524288 and _c.suspect is null;
     if _c.suspect is null then
       if _rows = '{}' then return; end if;
     elsif _c.held = 0 and _rows = '{}' then
-      _rows := array[_next.ctid];
+      select array[_next.ctid], 1, '{0}' into _rows, _count, _offsets;
     else
       update jobs set state = 'running', at = _now, consumer = _c.id, delivery = 0 where id = _c.suspect;
       _c.held := _c.held + 1;
     end if;
   end if;
-  _count := cardinality(_rows);
-  update jobs set state = 'running', at = _now, consumer = _c.id, delivery = _c.last_delivery + n
-  from unnest(_rows) with ordinality as taken(location, n) where ctid = location;
+  update jobs set state = 'running', at = _now, consumer = _c.id, delivery = _c.last_delivery + 1 + n
+  from unnest(_rows, _offsets) as taken(location, n) where ctid = location;
   update consumers set last_delivery = last_delivery + _count, held = _c.held + _count, suspect = _c.suspect,
     alone = case when _count = 0 then alone when _c.held + _count = 1 then last_delivery + 1 end
   where id = _c.id;
@@ -282,11 +305,14 @@ begin
     end if;
     _has_advanced := advance(_q);
     select * into _is_drained, _due from assign_jobs(_q, _c, _max);
+  else
+    -- A repeated take may ask for fewer jobs.
+    perform unpack_held(_c, _cursor + 1, _c.last_delivery);
   end if;
-  select string_agg(item, ','), coalesce(max(delivery), _c.last_delivery) into _jobs, _cursor from (
-    select delivery, bytes, sum(bytes) over (order by delivery rows unbounded preceding) as total,
+  select string_agg(item, ','), coalesce(max(delivery + span - 1), _c.last_delivery) into _jobs, _cursor from (
+    select delivery, span, bytes, sum(bytes) over (order by delivery rows unbounded preceding) as total,
       concat('["', public_id(imported_id, created_at, id), '",', delivery, ',', 1 + failures + crashes + losses,
-        ',', suspect::int, ',', payload, ',' || checkpoint, ']') as item
+        ',', suspect::int, ',[', replace(payload, chr(9), ','), ']', ',' || checkpoint, ']') as item
     from jobs where consumer = _c.id and delivery > _cursor order by delivery limit _max
   ) held where total <= 524288 or total = bytes;
   if _jobs is null and not _q.paused then _due := coalesce(_due, next_due(_q.id)); end if;
@@ -299,6 +325,7 @@ declare
   _delivery bigint := _r->>'delivery';
   _j jobs;
 begin
+  perform unpack_held(_c, _delivery, _delivery);
   select * into _j from jobs where consumer = _c.id and delivery = _delivery;
   if not found then
     perform refuse('NOT_HELD', 'The delivery is not held',

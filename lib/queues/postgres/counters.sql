@@ -52,15 +52,15 @@ declare
   _has_keys boolean := false;
 begin
   if tg_op = 'DELETE' then
-    perform count_jobs(queue, state, false, -count(*), -sum(bytes)) from old_jobs group by queue, state;
+    perform count_jobs(queue, state, false, -sum(span), -sum(bytes)) from old_jobs group by queue, state;
     insert into changed_keys select distinct queue, key from old_jobs where key is not null and state < 'dead';
     return null;
   end if;
   for _g in
-    select queue, state, cancelled, sum(n) as jobs, sum(n * bytes) as bytes, count(key) as keys
+    select queue, state, cancelled, sum(n * span) as jobs, sum(n * bytes) as bytes, count(key) as keys
     from (
-      select queue, state, cancelled, bytes, key, -1 as n from old_jobs
-      union all select queue, state, cancelled, bytes, key, 1 from new_jobs
+      select queue, state, cancelled, span, bytes, key, -1 as n from old_jobs
+      union all select queue, state, cancelled, span, bytes, key, 1 from new_jobs
     ) changes group by 1, 2, 3
   loop
     continue when _g.jobs = 0 and _g.bytes = 0;

@@ -6,18 +6,19 @@ import {
   type Settlement,
 } from "../protocol/mod.ts";
 import { notHeld } from "../table/mod.ts";
+import { idsOfRow } from "./packing.ts";
 
 /** What `settle` returns by consumer: `null` if it held all the deliveries. */
 export type SettleReply = Record<string, { held: number[]; last: number } | null>;
 
 /** What `take` returns. */
 export type TakeReply = [
-  jobs: [
+  rows: [
     id: string,
     delivery: number,
     attempt: number,
     suspect: 0 | 1,
-    payload: Delivery,
+    payloads: Delivery[],
     checkpoint?: Json,
   ][],
   {
@@ -57,7 +58,10 @@ export function encodeSettlements(settlements: readonly Settlement[]): object {
     }
   }
   return Object.fromEntries(
-    Object.entries(groups).map(([name, group]) => [name, { ...group, done: `{${group.done}}` }]),
+    Object.entries(groups).map(([name, group]) => {
+      const done = group.done.sort((a, b) => a - b);
+      return [name, { ...group, done: `{${done}}` }];
+    }),
   );
 }
 
@@ -74,12 +78,17 @@ export function refusalsOf(settlements: readonly Settlement[], reply: SettleRepl
 
 /** Decodes the jobs of a take. */
 export function deliveriesOf(consumer: string, rows: TakeReply[0]): Delivery[] {
-  return rows.map(([id, number, attempt, suspect, delivery, checkpoint]) => {
-    delivery.id = id;
-    delivery.token = `${consumer}.${number}`;
-    delivery.attempt = attempt;
-    if (suspect === 1) delivery.suspect = true;
-    if (checkpoint !== undefined) delivery.checkpoint = checkpoint;
-    return delivery;
-  });
+  const deliveries: Delivery[] = [];
+  for (const [first, number, attempt, suspect, payloads, checkpoint] of rows) {
+    idsOfRow(first, payloads.length).forEach((id, index) => {
+      const delivery = payloads[index] as Delivery;
+      delivery.id = id;
+      delivery.token = `${consumer}.${number + index}`;
+      delivery.attempt = attempt;
+      if (suspect === 1) delivery.suspect = true;
+      if (checkpoint !== undefined) delivery.checkpoint = checkpoint;
+      deliveries.push(delivery);
+    });
+  }
+  return deliveries;
 }

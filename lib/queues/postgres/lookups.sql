@@ -36,11 +36,8 @@ begin
 end $$;
 
 create function job_or_null(_queue int, _id text) returns jobs language plpgsql as $$
-declare
-  _serial bigint := substring(_id from '-([0-9]{1,18})$');
-  _j jobs;
+declare _j jobs := job_by_serial(substring(_id from '-([0-9]{1,18})$')::bigint);
 begin
-  select * into _j from jobs where id = _serial;
   if public_id(_j.imported_id, _j.created_at, _j.id) is distinct from _id then
     select * into _j from jobs where imported_id = _id;
   end if;

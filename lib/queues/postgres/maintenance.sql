@@ -26,7 +26,7 @@ begin
   perform from queues where id = _queue for update skip locked;
   if not found then return false; end if;
   delete from jobs where id = any(array(
-    select job from unnest(enum_range(null::job_state)) state, list_jobs(_queue, state, 5000)));
+    select job from unnest(enum_range(null::job_state)) state, list_rows(_queue, state, 5000)));
   if found then return true; end if;
   delete from dedup_ids where ctid = any(array(select ctid from dedup_ids where queue = _queue and sweep_at > 0 limit 5000));
   if found then return true; end if;
@@ -88,7 +88,7 @@ begin
   if _excess > 0 then
     delete from jobs where ctid = any(array(
       select ctid from (
-        select ctid, sum(bytes + 256) over (order by at, id rows unbounded preceding) - bytes - 256 as freed
+        select ctid, sum(bytes + 256 * span) over (order by at, id rows unbounded preceding) - bytes - 256 * span as freed
         from jobs where queue = _q.id and state = 'done' order by at, id limit least(_batch, _excess / 256 + 1)
       ) oldest where freed < _excess));
   else

@@ -10,6 +10,7 @@
  * | schema versions, built from the SQL files       | `schema.ts`          |
  * | the engine: retries, and requests as SQL calls  | `postgres_queues.ts` |
  * | puts, grouped into transactions                 | `puts.ts`            |
+ * | small jobs that share a row                     | `packing.ts`         |
  * | events for the queues bound to their topics     | `publications.ts`    |
  * | takes and settlements                           | `deliveries.ts`      |
  * | long polls and notifications                    | `wakeups.ts`         |

@@ -22,8 +22,8 @@ begin
   return coalesce((select state < 'dead' and queue = _q.id from jobs where id = _job), false);
 end $$;
 
--- Returns the jobs' ids, with "=" before that of a duplicate. _options has an item for each payload.
--- _replaced is a job that has just made room.
+-- Returns an id for each row, with "=" before that of a duplicate and "+SPAN" after that of a packed
+-- row. _options has an item for each row. _replaced is a job that has just made room.
 create function add_jobs(
   _q queues, _payloads text[], _options jsonb, _from_application boolean = false, _replaced jobs = null
 ) returns text[] language plpgsql as $$
@@ -38,8 +38,8 @@ declare
   _id text;
   _added record;
 begin
-  select array_agg(n), array_agg(public_id(null, _now, n)) into _serials, _ids
-  from (select nextval('serials') as n from generate_series(1, cardinality(_payloads))) drawn;
+  select array_agg(n), array_agg(concat(public_id(null, _now, n), '+' || (o->>'span'))) into _serials, _ids
+  from (select nextval('serials') as n, o from jsonb_array_elements(_options) o) drawn;
   if _ids is null then return '{}'; end if;
   if _options @? '$[*].id' then
     if _q.importing then
@@ -64,17 +64,18 @@ begin
     end loop;
   end if;
   with added as (
-    insert into jobs (id, place, created_at, at, queue, state, bytes, priority, blocked, expires_at, key, payload)
-    select n, n, _now, due, _q.id, case when due > _now then 'delayed'::job_state else 'ready' end,
-      octet_length(payload), coalesce((o->'priority')::int, 0), o ? 'key', due + (o->'ttlMs')::bigint, o->>'key', payload
+    insert into jobs (id, place, created_at, at, queue, state, span, bytes, priority, blocked, expires_at, key, payload)
+    select n, n, _now, due, _q.id, case when due > _now then 'delayed'::job_state else 'ready' end, span,
+      octet_length(payload) - span + 1, coalesce((o->'priority')::int, 0), o ? 'key', due + (o->'ttlMs')::bigint, o->>'key', payload
     from (select unnest(_serials) as n, unnest(_payloads) as payload, jsonb_array_elements(_options) as o) given,
-      lateral (select greatest(_now, (o->'at')::bigint, _now + (o->'delayMs')::bigint) as due) timing
+      lateral (select greatest(_now, (o->'at')::bigint, _now + (o->'delayMs')::bigint) as due) timing,
+      lateral (select coalesce((o->'span')::int, 1) as span) packing
     where n is not null
-    returning at, bytes, key
+    returning at, span, bytes, key
   ), keys as (
     insert into changed_keys select distinct _q.id, key from added where key is not null
   )
-  select count(*) as jobs, count(*) filter (where at > _now) as delayed, sum(bytes) as bytes, max(at) as latest
+  select coalesce(sum(span), 0) as jobs, count(*) filter (where at > _now) as delayed, sum(bytes) as bytes, max(at) as latest
   into _added from added;
   if _added.jobs = 0 then return _ids; end if;
   if _added.latest > _now + 31622400000 then perform refuse('BAD_REQUEST', '"at" must be within 366 days'); end if;
@@ -91,7 +92,7 @@ begin
   return _ids;
 end $$;
 
--- Executes one or more put requests, each a range of the jobs. Only a request that comes alone is
+-- Executes one or more put requests, each a range of the rows. Only a request that comes alone is
 -- looked up: in a group, or beside its first attempt, a repeat violates the primary key.
 -- Other puts queue behind this one, so it soon gives up waiting for an id, and is retried.
 create function put(_r jsonb, _payloads text[]) returns json language plpgsql set lock_timeout = '100ms' as $$

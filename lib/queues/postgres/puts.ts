@@ -8,19 +8,12 @@ import {
   type QueueRequest,
 } from "../protocol/mod.ts";
 import type { Database } from "./database.ts";
+import { type EncodedJobs, idsOfRow, packJobs } from "./packing.ts";
 
 /** Characters of payloads that may wait for the database: seconds of full load. */
 const WAITING_CHARACTERS = 2 ** 26;
 /** What a waiting request counts beyond its payloads. */
 const REQUEST_CHARACTERS = 1_024;
-
-/** Jobs as `add_jobs` takes them. */
-export interface EncodedJobs {
-  /** Each job's options. */
-  readonly jobs: object[];
-  /** Each job's payload. */
-  readonly lines: string[];
-}
 
 /** Encodes jobs. Ids and keys become JSON strings, which text columns can always hold. */
 export function encodeJobs(jobs: readonly NewJob[], caller: QueueCaller): EncodedJobs {
@@ -45,6 +38,16 @@ export function encodeJobs(jobs: readonly NewJob[], caller: QueueCaller): Encode
 /** Decodes an id that `add_jobs` returned. */
 export function enqueuedJob(id: string): EnqueuedJob {
   return id.startsWith("=") ? { id: id.slice(1), duplicate: true } : { id, duplicate: false };
+}
+
+function enqueuedJobs(rows: readonly string[]): EnqueuedJob[] {
+  const jobs: EnqueuedJob[] = [];
+  for (const row of rows) {
+    const [first = "", span] = row.split("+");
+    if (span === undefined) jobs.push(enqueuedJob(row));
+    else for (const id of idsOfRow(first, Number(span))) jobs.push({ id, duplicate: false });
+  }
+  return jobs;
 }
 
 /** A request id, scoped to its principal. */
@@ -74,7 +77,7 @@ export class Puts {
   /** Tries a put once. */
   add(request: QueueRequest<"put">, caller: QueueCaller, giveUpAt: Millis): Promise<EnqueuedJob[]> {
     const { queue } = request;
-    const { jobs, lines } = encodeJobs(request.jobs, caller);
+    const { jobs, lines } = packJobs(encodeJobs(request.jobs, caller));
     const characters = lines.reduce((sum, line) => sum + line.length, REQUEST_CHARACTERS);
     if (this.#characters > WAITING_CHARACTERS) {
       throw this.#database.error("OVERLOADED", "too many puts are waiting");
@@ -117,7 +120,7 @@ export class Puts {
         },
       );
       requests.forEach(({ first, last }, index) =>
-        group[index]?.resolve(ids.slice(first - 1, last).map(enqueuedJob))
+        group[index]?.resolve(enqueuedJobs(ids.slice(first - 1, last)))
       );
     } catch (error) {
       const isShared = isInDoubt(error) || (error as ClusterError).code === "QUEUE_NOT_FOUND";

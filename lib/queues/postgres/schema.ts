@@ -5,6 +5,7 @@ import counters from "./counters.sql" with { type: "text" };
 import dispatch from "./dispatch.sql" with { type: "text" };
 import lookups from "./lookups.sql" with { type: "text" };
 import maintenance from "./maintenance.sql" with { type: "text" };
+import packing from "./packing.sql" with { type: "text" };
 import producing from "./producing.sql" with { type: "text" };
 import schedules from "./schedules.sql" with { type: "text" };
 import tables from "./tables.sql" with { type: "text" };
@@ -15,6 +16,7 @@ export const MIGRATIONS: readonly string[] = [
     tables,
     lookups,
     counters,
+    packing,
     producing,
     consuming,
     administration,

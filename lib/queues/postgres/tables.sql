@@ -18,7 +18,8 @@ create table queues (
 create unique index queues_by_name on queues (name) where not deleted;
 
 create type job_state as enum ('ready', 'delayed', 'running', 'dead', 'done');
-create sequence serials;
+-- Each value leaves room for the jobs of a packed row.
+create sequence serials start 32 increment 32;
 
 create table jobs (
   id bigint primary key,
@@ -34,6 +35,8 @@ create table jobs (
   crashes smallint not null default 0,
   losses smallint not null default 0,
   priority smallint not null,
+  -- The number of jobs in this row: more than 1 if it is packed.
+  span smallint not null,
   -- Of the active jobs with one key, at most one is not blocked.
   blocked boolean not null,
   suspect boolean not null default false,
@@ -53,17 +56,18 @@ create table jobs (
   payload text
 ) with (
   autovacuum_vacuum_scale_factor = 0.01, autovacuum_vacuum_threshold = 10000,
-  vacuum_index_cleanup = on, vacuum_truncate = off
+  vacuum_index_cleanup = on, vacuum_truncate = off, toast_tuple_target = 4080
 );
 
 -- Ready jobs sort by band, then place. Bands 0 to 9 are the priorities; 10 is for blocked jobs.
 create function line_rank(blocked boolean, priority int, place bigint) returns bigint
 language sql immutable as $$
-  select ((case when blocked then 10 else 9 - priority end)::bigint << 48) + (1::bigint << 47) + place
+  select ((case when blocked then 10 else 9 - priority end)::bigint << 56) + (1::bigint << 55) + place
 $$;
 
 -- A plain job is in the primary key and one other index at a time.
 create index jobs_ready on jobs (queue, line_rank(blocked, priority, place)) where state = 'ready';
+create index jobs_packed on jobs (queue, line_rank(false, priority, place)) where state = 'ready' and span > 1;
 create index jobs_held on jobs (consumer, delivery) where consumer is not null;
 create index jobs_by_time on jobs (queue, state, at, id) where state in ('delayed', 'dead', 'done');
 create index jobs_by_key on jobs (queue, key, blocked, place) where key is not null and state < 'dead';

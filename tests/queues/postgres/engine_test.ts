@@ -9,6 +9,7 @@ import { MIGRATIONS, schemaScript } from "../../../lib/queues/postgres/schema.ts
 import { DATABASE_PASSWORD, DatabaseServer, needing } from "../../support/database_server.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 import { checkQueueEngine } from "../engine_compliance.ts";
+import { batchHistory } from "./batch_history.ts";
 import { checkCounters, until } from "./checks.ts";
 
 const clientOf = (node: Node) =>
@@ -30,6 +31,37 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
   await t.step("the engine complies", async (t) => {
     await using client = await clientOf(member);
     await checkQueueEngine(t, remoteQueues(client));
+  });
+
+  await t.step("jobs in packed rows behave as in the embedded engine", async () => {
+    await using separate = new LocalCluster();
+    await using embedded = await clientOf(await separate.found());
+    await using client = await clientOf(member);
+    for (const seed of [1, 2]) {
+      const expected = await batchHistory(remoteQueues(embedded), seed);
+      const actual = await batchHistory(remoteQueues(client), seed);
+      actual.forEach((entry, at) => assertEquals(entry, expected[at], `seed ${seed}, entry ${at}`));
+    }
+    assert((await sql`select from muster.jobs where span > 1 and state = 'done'`).length > 0);
+    await checkCounters(server);
+  });
+
+  await t.step("a take does not overtake a packed row that another has locked", async () => {
+    const queue = member.queue("packed");
+    await queue.create({ leaseMs: 600_000 });
+    await queue.putMany(Array.from({ length: 400 }, (_, body) => ({ body })));
+    const ran: Json[] = [];
+    await using stack = new AsyncDisposableStack();
+    await sql.begin(async (open) => {
+      await open`select muster.dispatch('take', muster.dispatch('open', '{"queue":"packed"}', '')::jsonb ||
+        '{"queue":"packed","cursor":0,"max":1}', '')`;
+      stack.use(queue.work(({ body }) => void ran.push(body)));
+      await until(async () =>
+        ran.length + (await sql`select from pg_locks where not granted`).length > 0
+      );
+    });
+    await until(() => ran.length > 0);
+    assertEquals(ran[0], 1);
   });
 
   await t.step("a job from SQL exists exactly if its transaction commits", async () => {
