@@ -144,7 +144,10 @@ begin
       update jobs set state = 'done', cancelled = false, at = _now, result = _results->>delivery::text,
         bytes = coalesce(octet_length(_results->>delivery::text), 0), payload = null, checkpoint = null,
         error = null, key = null, consumer = null, saved = null, progress = null
-      where consumer = _c.id and delivery = any(_done) returning id, delivery, span
+      -- One range scan, with a binary search in the sorted array.
+      where consumer = _c.id and delivery between _done[1] and _done[cardinality(_done)]
+        and _done[width_bucket(delivery, _done)] = delivery
+      returning id, delivery, span
     )
     select array_agg(id), coalesce(array_agg(delivery), '{}') into _ids, _settled
     from (select id, generate_series(delivery, delivery + span - 1) as delivery from finished) expanded;
