@@ -25,7 +25,6 @@ import {
   type Entry,
   type Proposal,
   type Restored,
-  type SnapshotMeta,
   TRAILING_ENTRIES,
 } from "./raft/mod.ts";
 import type { MachineReader, ReplicatedMachine } from "./replicated_machine.ts";
@@ -80,6 +79,8 @@ export class RaftNode {
   #applied = 0;
   /** The index of the snapshot that is being taken. */
   #taking: number | undefined;
+  /** Resolves when that snapshot is finished or abandoned. */
+  #taken: Promise<void> = Promise.resolve();
   /** A snapshot that only frees space needs a later index and time than these. */
   #reclaimAfter = { index: 0, time: 0 };
   #wasLeader = false;
@@ -303,7 +304,7 @@ export class RaftNode {
     const hasGarbage = bytes >= SPACE_CHECK_BYTES ||
       this.#snapshots.blobs.count > (this.machine.blobs?.savedCount ?? 0);
     if (entries > 0 && hasGarbage && this.#context.ports.clock.now() >= time) {
-      void this.#takeSnapshot();
+      this.#takeSnapshot();
     }
   }
 
@@ -366,7 +367,14 @@ export class RaftNode {
       case "compact":
         return this.#snapshots.accept(effect.snapshot);
       case "send-snapshot":
-        return void this.#stepAfter(this.#sendSnapshot(effect.to, effect.term, effect.snapshot));
+        return void this.#stepAfter(
+          this.#snapshots.send(
+            effect.to,
+            effect.term,
+            effect.snapshot,
+            () => this.#refreshSnapshot(),
+          ),
+        );
       case "role":
         return this.#roleChanged(effect.term, effect.leader, effect.reason);
       case "config": {
@@ -412,7 +420,7 @@ export class RaftNode {
     const since = this.#running?.consensus.sinceSnapshot;
     const isDue = since !== undefined && this.#taking === undefined &&
       this.#snapshots.isDue(since, this.machine);
-    if (isDue) void this.#takeSnapshot();
+    if (isDue) this.#takeSnapshot();
     this.onApplied.emit();
     if (isReconfigured) this.onReconfigured.emit();
     this.#limitMemory();
@@ -428,25 +436,30 @@ export class RaftNode {
     } catch (error) {
       return this.#failed(error);
     }
-    this.step({ type: "trim-log", keepBytes: RECENT_BLOB_BYTES, taking: this.#taking });
+    const { sending } = this.#snapshots;
+    this.step({ type: "trim-log", keepBytes: RECENT_BLOB_BYTES, taking: this.#taking, sending });
   }
 
-  #sendSnapshot(to: NodeId, term: number, snapshot: SnapshotMeta): Promise<ConsensusInput> {
-    const isContinued = snapshot.index >= this.status().firstIndex - 1;
-    if (isContinued) return this.#snapshots.send(to, term, snapshot);
-    // The log was trimmed past it. The leader asks again, and trims no more while the node lags.
-    if (this.#taking === undefined) void this.#takeSnapshot();
-    return Promise.resolve({ type: "snapshot-failed", to });
+  /** Takes snapshots until the log in memory continues the latest one. */
+  async #refreshSnapshot(): Promise<void> {
+    while (!this.#isStopped && this.isLeader) {
+      const { snapshot, firstIndex } = this.status();
+      if ((snapshot?.index ?? 0) >= firstIndex - 1) return;
+      if (this.#taking === undefined) this.#takeSnapshot();
+      await this.#taken;
+    }
+    throw new ClusterError("NOT_MASTER", "The sender's term is over");
   }
 
-  async #takeSnapshot(): Promise<void> {
+  #takeSnapshot(): void {
     const { clock } = this.#context.ports;
     const [index, startedAt] = [this.#applied, clock.now()];
     this.#taking = index;
-    await this.#stepAfter(this.#snapshots.take(index, this.machine));
-    const time = clock.now() + RECLAIM_PAUSE_FACTOR * (clock.now() - startedAt);
-    this.#reclaimAfter = { index, time };
-    this.#taking = undefined;
+    this.#taken = this.#stepAfter(this.#snapshots.take(index, this.machine)).then(() => {
+      const time = clock.now() + RECLAIM_PAUSE_FACTOR * (clock.now() - startedAt);
+      this.#reclaimAfter = { index, time };
+      this.#taking = undefined;
+    });
   }
 
   /** Hands the consensus machine what comes of the disk; one that fails ends the node. */

@@ -33,8 +33,8 @@ import { batches, lostBlob, StoredBlobs, writeCost } from "./stored_blobs.ts";
 export class Snapshots {
   /** The blobs that snapshots refer to. */
   readonly blobs: StoredBlobs;
-  /** The index of each snapshot whose chunks are being sent. */
-  readonly #sending = new Map<NodeId, number>();
+  /** The current transfer to each node, and the index after which it needs the log, once it does. */
+  readonly #transfers = new Map<NodeId, { index?: number }>();
   readonly #clock: Clock;
   readonly #store: Store;
   readonly #rpc: MemberCalls;
@@ -162,7 +162,7 @@ export class Snapshots {
     if (!await writeSnapshot(this.#clock, this.#store, index, chunks, signal)) return undefined;
     this.#written = live;
     // Whatever was applied meanwhile: the index says which state is on disk.
-    return { type: "snapshot-taken", index, sending: [...this.#sending.values()] };
+    return { type: "snapshot-taken", index, sending: this.sending };
   }
 
   /** Moves the oldest blobs from memory to the store, ahead of the next snapshot. */
@@ -241,36 +241,63 @@ export class Snapshots {
     this.#adopted();
   }
 
+  /** The indexes after which transfers need the log. */
+  get sending(): number[] {
+    return [...this.#transfers.values()].flatMap(({ index }) => index ?? []);
+  }
+
   /**
    * Sends the latest snapshot to a node. Its blobs go first, and those of any snapshot taken
-   * meanwhile, so the log has to be kept only while the much smaller chunks are sent.
+   * meanwhile, so the log has to be kept only for the newest blobs and the much smaller chunks.
    *
-   * @returns the input that tells the consensus machine how it went.
+   * @param refresh takes a newer snapshot if the log was trimmed past the latest.
+   * @returns the input that tells the consensus machine how it went; `undefined` if a later
+   * transfer to that node has replaced this one.
    * @throws {ClusterError} `STORE_FAILED` when it cannot be read: trying again would never end.
    */
-  async send(to: NodeId, term: number, meta: SnapshotMeta): Promise<ConsensusInput> {
+  async send(
+    to: NodeId,
+    term: number,
+    meta: SnapshotMeta,
+    refresh?: () => Promise<void>,
+  ): Promise<ConsensusInput | undefined> {
+    const transfer: { index?: number } = {};
+    this.#transfers.set(to, transfer);
+    const isCurrent = (): boolean => this.#transfers.get(to) === transfer;
+    const rpc: MemberCalls = {
+      call: (node, request) =>
+        isCurrent()
+          ? this.#rpc.call(node, request)
+          : Promise.reject(new ClusterError("CANCELLED", "Another transfer has started")),
+    };
     try {
-      for (let nextId = 1; nextId < this.blobs.latest.nextId;) {
-        nextId = await this.#sendBlobs(to, term, nextId);
+      let nextId = 1;
+      while (nextId < this.blobs.latest.nextId) {
+        nextId = await this.#sendBlobs(rpc, to, term, nextId);
+      }
+      transfer.index = 0;
+      await refresh?.();
+      while (nextId < this.blobs.latest.nextId) {
+        nextId = await this.#sendBlobs(rpc, to, term, nextId);
       }
       // A cluster that has taken no snapshot yet starts from an empty state at index 0.
       const snapshot = this.#store.latestSnapshot() ??
         { meta: meta as unknown as Json, chunks: [] };
       const { index } = snapshot.meta as unknown as SnapshotMeta;
-      this.#sending.set(to, index);
-      await sendSnapshot(this.#rpc, to, term, snapshot);
-      return { type: "snapshot-sent", to, index };
+      transfer.index = index;
+      await sendSnapshot(rpc, to, term, snapshot);
+      return isCurrent() ? { type: "snapshot-sent", to, index } : undefined;
     } catch (error) {
       if (error instanceof ClusterError && error.code === "STORE_FAILED") throw error;
-      return { type: "snapshot-failed", to };
+      return isCurrent() ? { type: "snapshot-failed", to } : undefined;
     } finally {
-      this.#sending.delete(to);
+      if (isCurrent()) this.#transfers.delete(to);
     }
   }
 
-  async #sendBlobs(to: NodeId, term: number, firstId: number): Promise<number> {
+  async #sendBlobs(rpc: MemberCalls, to: NodeId, term: number, firstId: number): Promise<number> {
     const call = (body: JsonObject): Promise<Json> =>
-      this.#rpc.call(to, {
+      rpc.call(to, {
         service: SNAPSHOT_SERVICE,
         body: { ...body, term },
         timeoutMs: CHUNK_TIMEOUT_MS,

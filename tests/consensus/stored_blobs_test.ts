@@ -46,7 +46,11 @@ class Replica {
     return input;
   }
 
-  sendTo({ snapshots, machine }: Replica, before: (body: JsonObject) => unknown = () => {}) {
+  sendTo(
+    { snapshots, machine }: Replica,
+    before: (body: JsonObject) => unknown = () => {},
+    refresh?: () => Promise<void>,
+  ) {
     const receiver = new SnapshotReceiver((index) => snapshots.receive(index, 0, machine));
     this.#deliver = async (body) => {
       await before(body);
@@ -57,7 +61,7 @@ class Replica {
       snapshots.install(metaOf(Number(received.meta["index"])));
       return null;
     };
-    return this.snapshots.send("b", 1, metaOf(0));
+    return this.snapshots.send("b", 1, metaOf(0), refresh);
   }
 }
 
@@ -95,7 +99,7 @@ Deno.test("a transfer resumes after both sides restart, and replaces a blob that
   const failed = await leader.sendTo(follower, () => {
     if (follower.stored.length === 4) throw new ClusterError("STORE_FAILED", "the follower's disk");
   });
-  assertEquals(failed.type, "snapshot-failed");
+  assertEquals(failed?.type, "snapshot-failed");
 
   follower.store.blobs.put([[2, "from before --force-new-cluster"]]);
   const restarted = new Replica(follower.store);
@@ -131,10 +135,41 @@ Deno.test("a snapshot without its blobs is not installed", async () => {
   leader.machine.blobs.add("body");
   await leader.snapshot(1);
   let wasSentWhole = false;
-  const { type } = await leader.sendTo(follower, (body) => {
+  const sent = await leader.sendTo(follower, (body) => {
     wasSentWhole = body["last"] === true;
     if (isBlobRequest(body)) throw new ClusterError("BAD_REQUEST", "as older versions answer");
   });
   assert(wasSentWhole);
-  assertEquals([type, follower.store.latestSnapshot()], ["snapshot-failed", undefined]);
+  assertEquals([sent?.type, follower.store.latestSnapshot()], ["snapshot-failed", undefined]);
+});
+
+Deno.test("a transfer copies the backlog before it holds the log and refreshes the snapshot", async () => {
+  const [leader, follower] = [new Replica(), new Replica()];
+  leader.machine.blobs.add("backlog");
+  await leader.snapshot(1);
+  leader.machine.blobs.add("recent");
+  const held: number[][] = [];
+  const sent = await leader.sendTo(
+    follower,
+    ({ offer, last }) => (offer || last) && held.push(leader.snapshots.sending),
+    async () => void await leader.snapshot(2),
+  );
+  assertEquals(sent, { type: "snapshot-sent", to: "b", index: 2 });
+  assertEquals([held, leader.snapshots.sending], [[[], [0], [2]], []]);
+  assertEquals(follower.machine.state.digest(), leader.machine.state.digest());
+});
+
+Deno.test("a superseded transfer stops without disturbing its successor", async () => {
+  const [leader, follower] = [new Replica(), new Replica()];
+  leader.machine.blobs.add("body");
+  await leader.snapshot(1);
+  const [stalled, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const old = leader.sendTo(follower, () => stalled.promise);
+  const current = leader.sendTo(follower, ({ last }) => last && resumed.promise);
+  await leader.turns();
+  stalled.reject(new ClusterError("TIMEOUT", "a call of an earlier term"));
+  // A reported failure would start a third transfer, which breaks the second, and so on.
+  assertEquals([await old, leader.snapshots.sending], [undefined, [1]]);
+  resumed.resolve();
+  assertEquals((await current)?.type, "snapshot-sent");
 });

@@ -8,6 +8,7 @@ import { type Node, startNode } from "../../lib/node/mod.ts";
 import { proveBacklog } from "../../scripts/prove/backlog.ts";
 import { DurableCluster, type Launcher } from "../../scripts/prove/durable_cluster.ts";
 import { run } from "../cli/harness.ts";
+import { SimulatedCluster } from "../cli/simulated_cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { NO_FULL_DISK, onSmallDisk } from "../support/full_disk.ts";
 import { KillablePorts } from "../support/killable_ports.ts";
@@ -25,7 +26,6 @@ const inProcess = (snapshotEntries: number): Launcher => ({
     await startNode({ clock, network, random, ids, store }, {
       name,
       port,
-      profile: "local",
       ...where,
     });
     return {
@@ -81,6 +81,25 @@ Deno.test("bodies that left memory before any snapshot survive a crash and reach
   const hasSnapshot = store.latestSnapshot() !== undefined;
   store.close();
   assert(hasSnapshot, "the trimmed log called for a snapshot");
+});
+
+Deno.test("a voter of a secured cluster gets the bodies that it missed after the log was trimmed", async () => {
+  const cluster = await SimulatedCluster.of("secured");
+  await cluster.ok(1, "queue", "create", "large");
+  cluster.kill(3);
+  await cluster.pass(2_000);
+  const bodies = Array.from({ length: 40 }, (_, at) => `body ${at}`.padEnd(500_000));
+  for (const body of bodies) await cluster.ok(1, "queue", "put", "large", JSON.stringify(body));
+  await cluster.boot(3);
+  cluster.kill(2);
+  await cluster.ok(1, "kv", "put", "needs-the-third", "1");
+  cluster.kill(1);
+  await cluster.ok(3, "backup", "copy", "--stale");
+  const backup = cluster.files.get("copy")!;
+  assertEquals(backup.match(/body \d+ +/g)?.filter((body, at) => body === bodies[at]).length, 40);
+  cluster.kill(3);
+  const store = cluster.disks.get("/data3")!.mount(cluster.world.boot(3));
+  assert(store.latestSnapshot() !== undefined, "it was sent a snapshot");
 });
 
 function start(name: string, store: Store, through?: Node): Promise<Node> {

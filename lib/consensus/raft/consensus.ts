@@ -147,8 +147,9 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
           ...leadership?.followerPositions() ?? [],
         ]);
       case "trim-log": {
-        const matches = Object.values(leadership?.progress ?? {}).map(({ match }) => match);
-        return this.#replica.trim(input.keepBytes, matches, input.taking);
+        const { keepBytes, taking, sending = [] } = input;
+        const needed = leadership?.trimLimits(2 * keepBytes) ?? [];
+        return this.#replica.trim(keepBytes, [...sending, ...needed], taking);
       }
       case "snapshot-sent":
         return leadership?.snapshotSent(input.to, input.index);

@@ -74,10 +74,10 @@ export type ConsensusInput =
   /**
    * Frees applied entries that no follower needs from memory, but for the last `keepBytes`. The
    * disk keeps them. The log may then start after the snapshot, which is of no use to a follower:
-   * the shell answers `send-snapshot` with `snapshot-failed` until it has taken a newer one.
-   * `taking` is the index of a snapshot in progress.
+   * the shell takes a newer one to answer `send-snapshot`. `taking` is the index of a snapshot in
+   * progress, and `sending` is as above. A disconnected follower holds twice `keepBytes` at most.
    */
-  | { type: "trim-log"; keepBytes: number; taking?: Index | undefined }
+  | { type: "trim-log"; keepBytes: number; taking?: Index | undefined; sending?: readonly Index[] }
   /** The whole snapshot that `send-snapshot` asked for, or a later one, is over there. */
   | { type: "snapshot-sent"; to: NodeId; index: Index }
   /** It could not be sent. */

@@ -254,6 +254,16 @@ export class Leader {
       .map(({ state, match, next }) => state === "probe" ? next - 1 : match);
   }
 
+  /** The positions that trimming must not pass: a disconnected follower may lag by `graceBytes`. */
+  trimLimits(graceBytes: number): Index[] {
+    const { log, commitIndex } = this.#replica;
+    const oldest = log.startOfTail(commitIndex, { entries: Infinity, bytes: graceBytes });
+    const matches = [...this.#progress.values()]
+      .filter(({ state, next }) => state === "replicate" || (state === "probe" && next >= oldest))
+      .map(({ match }) => match);
+    return [...matches, ...this.followerPositions()];
+  }
+
   snapshotSent(node: NodeId, index: Index): void {
     const progress = this.#progress.get(node);
     if (progress?.state !== "snapshot") return;

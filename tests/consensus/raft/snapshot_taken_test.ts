@@ -138,14 +138,22 @@ Deno.test("the log is kept for a snapshot in transit and for a follower that is 
   assertEquals(taken(cluster, leader, status().appliedIndex)?.through, index);
 });
 
-Deno.test("a leader trims no entry that a follower lacks, however long that is away", () => {
+Deno.test("trimming waits for a slow follower, but keeps little for a disconnected one", () => {
   const { cluster, leader } = working();
   const { appliedIndex: index } = leader.machine.status();
-  cluster.isolate(THREE.find((id) => id !== leader.id) as string);
+  const trim = (keepBytes: number, sending: number[] = []) => {
+    cluster.give(leader.id, { type: "trim-log", keepBytes, sending });
+    return leader.machine.status().firstIndex - 1;
+  };
+  const node = THREE.find((id) => id !== leader.id) as string;
+  cluster.isolate(node);
   write(cluster, leader, 8);
   cluster.run(5_000);
-  cluster.give(leader.id, { type: "trim-log", keepBytes: 0 });
-  assertEquals(leader.machine.status().firstIndex, index + 1);
+  assertEquals(trim(0), index);
+  cluster.give(leader.id, { type: "link-broken", node });
+  assertEquals(trim(300), index);
+  assertEquals(trim(0, [index + 2]), index + 2);
+  assertEquals(trim(0), index + 8);
 });
 
 Deno.test("trimming past a snapshot in progress does not change that snapshot", () => {
