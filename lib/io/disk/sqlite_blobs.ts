@@ -13,8 +13,12 @@ const RESERVE_BYTES = 268_435_456;
 const CREATE_TABLE = `CREATE TABLE IF NOT EXISTS blobs (
   id INTEGER PRIMARY KEY, checksum INTEGER NOT NULL, escaped INTEGER NOT NULL, text TEXT NOT NULL
 )`;
+/** Start-up lists all ids and a transfer compares all checksums: neither should read the texts. */
+const CREATE_INDEX = "CREATE INDEX blob_checksums ON blobs (id, checksum)";
+const CHECKSUMS = "blobs INDEXED BY blob_checksums";
+const CHECKSUM = `SELECT checksum FROM ${CHECKSUMS} WHERE id = ?`;
 const NEXT_IDS = `SELECT json_group_array(id) AS ids, max(id) AS last
-  FROM (SELECT id FROM blobs WHERE id > ? ORDER BY id LIMIT 65536)`;
+  FROM (SELECT id FROM ${CHECKSUMS} WHERE id > ? ORDER BY id LIMIT 65536)`;
 const FREE_BYTES = `SELECT freelist_count * page_size AS bytes
   FROM pragma_freelist_count, pragma_page_size`;
 
@@ -54,13 +58,16 @@ export class SqliteBlobs implements BlobStore {
 
   checksum(id: number): number | undefined {
     if (!this.#exists) return undefined;
-    const row = this.#sql.row("SELECT checksum FROM blobs WHERE id = ?", id);
+    const row = this.#sql.row(CHECKSUM, id);
     return row?.["checksum"] as number | undefined;
   }
 
   put(blobs: readonly StoredBlob[]): void {
     this.#transaction(() => {
-      if (!this.#exists) this.#sql.run(CREATE_TABLE);
+      if (!this.#exists) {
+        this.#sql.run(CREATE_TABLE);
+        this.#sql.run(CREATE_INDEX);
+      }
       this.#hasTable = true;
       for (const [id, given] of blobs) {
         // Lone surrogates and NUL do not survive as SQLite text.

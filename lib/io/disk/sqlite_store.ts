@@ -36,6 +36,8 @@ const DELETE_CHUNKS = `DELETE FROM chunks WHERE rowid IN
 /** A row that reaches beyond the index stays whole: its earlier entries are never read. */
 const DELETE_ENTRIES = `DELETE FROM log WHERE last <= ? AND first IN
   (SELECT first FROM log ORDER BY first LIMIT ${DELETE_ROWS})`;
+const NEXT_ENTRIES = `SELECT first, last, entries, checksum FROM log
+  WHERE first > ? AND last > ? ORDER BY first LIMIT 1`;
 
 /**
  * A data folder: one SQLite database in WAL mode, synced at each commit. SQLite would do that with
@@ -334,11 +336,10 @@ export class SqliteStore implements Store {
   #readLog(base: number): Json[] {
     const entries: Json[] = [];
     let next = base + 1;
-    const rows = this.#sql.rows(
-      "SELECT first, last, entries, checksum FROM log WHERE last > ? ORDER BY first",
-      base,
-    );
-    for (const row of rows as LogRow[]) {
+    // One row at a time, so that the log is not in memory as text too.
+    const rowAfter = (first: number): LogRow | undefined =>
+      this.#sql.row(NEXT_ENTRIES, first, base) as LogRow | undefined;
+    for (let row = rowAfter(-1); row !== undefined; row = rowAfter(row.first)) {
       if (entries.length === 0 ? row.first > next : row.first !== next) {
         throw this.#damage(`its log has no entry ${next}`);
       }

@@ -6,6 +6,8 @@ import { ClusterError, type Json, type LogChange } from "../../../lib/core/mod.t
 import { openDataFolder } from "../../../lib/io/disk/mod.ts";
 import { RECORD_FILE } from "../../../lib/io/disk/folder_files.ts";
 import { SqliteStore } from "../../../lib/io/disk/sqlite_store.ts";
+import { Sql } from "../../../lib/io/disk/sql.ts";
+import { SqliteBlobs } from "../../../lib/io/disk/sqlite_blobs.ts";
 import { MemoryStore } from "../../../lib/consensus/memory_store.ts";
 import { entries, entry, metaOf, testStore } from "./store_compliance.ts";
 
@@ -518,3 +520,18 @@ Deno.test(
     );
   }),
 );
+
+Deno.test("listing and comparing blobs reads none of their pages", () => {
+  const database = new DatabaseSync(":memory:");
+  const sql = new Sql("test", database);
+  const blobs = new SqliteBlobs("test", sql, (change) => change());
+  blobs.put([[1, "body"]]);
+  const row = sql.row.bind(sql);
+  sql.row = (query, ...values) => {
+    const plan = JSON.stringify(sql.rows(`EXPLAIN QUERY PLAN ${query}`, ...values));
+    assertStringIncludes(plan, "COVERING INDEX");
+    return row(query, ...values);
+  };
+  assertEquals([[...blobs.ids()], typeof blobs.checksum(1)], [[1], "number"]);
+  database.close();
+});
