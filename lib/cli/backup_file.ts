@@ -37,7 +37,7 @@ export class BackupWriter {
   chunk(chunk: Json): string {
     const text = JSON.stringify(chunk);
     this.#checksum = crc32(text, this.#checksum);
-    const own = line({ part: this.#parts++, checksum: crc32(text), chunk });
+    const own = `{"part":${this.#parts++},"checksum":${crc32(text)},"chunk":${text}}\n`;
     return this.#isSecured && this.#parts === 1 ? own + this.chunk(SECURED_MARK) : own;
   }
 

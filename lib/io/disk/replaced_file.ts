@@ -8,6 +8,12 @@ const NAME_REPEATED = 60;
 const SECRET_MODE = 0o600;
 
 /**
+ * Characters written between two syncs. Syncing a large backup all at once would hold up the log of
+ * a node on the same disk for longer than an election timeout.
+ */
+const SYNC_CHARACTERS = 8_388_608;
+
+/**
  * A file that is being written. It takes the place of what was there when it is finished; when it
  * is disposed of before, what was there stays as it was, and nothing is left of it.
  */
@@ -79,6 +85,7 @@ class BesideFile implements ReplacedFile {
   readonly #beside: string;
   readonly #file: Deno.FsFile;
   #isOver = false;
+  #unsynced = 0;
 
   private constructor(path: string, target: string, beside: string, file: Deno.FsFile) {
     this.#path = path;
@@ -114,6 +121,10 @@ class BesideFile implements ReplacedFile {
 
   async write(text: string): Promise<void> {
     await useFile(this.#path, () => writeAll(this.#file, text));
+    this.#unsynced += text.length;
+    if (this.#unsynced < SYNC_CHARACTERS) return;
+    this.#unsynced = 0;
+    await useFile(this.#path, () => this.#file.syncData());
   }
 
   async finish(): Promise<void> {

@@ -326,3 +326,18 @@ Deno.test({
       assertEquals(paths.map((path) => Deno.statSync(path).mode! & 0o777), [0o600, 0o600]);
     }),
 });
+
+Deno.test("a large file is synced as it grows, so that no single sync stalls the disk", async () => {
+  const { prototype } = Deno.FsFile;
+  const { syncData } = prototype;
+  const sizes: number[] = [];
+  prototype.syncData = function () {
+    sizes.push(this.statSync().size);
+    return Promise.resolve();
+  };
+  await inFolder(async (folder) => {
+    await using file = await replaceFile(`${folder}/backup`);
+    for (let part = 0; part < 6; part++) await file.write("x".repeat(3e6));
+  }).finally(() => prototype.syncData = syncData);
+  assertEquals(sizes, [9e6, 18e6]);
+});
