@@ -1,4 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
+import { Catalog } from "../../lib/queues/table/catalog.ts";
+import { captureCatalog } from "../../lib/queues/table/queue_snapshot.ts";
+import { Blobs } from "../../lib/state/store/blobs.ts";
 import { ClusterError, randomBelow, sample, SeededRandom } from "../../lib/core/mod.ts";
 import { needsOfQueueRequest } from "../../lib/queues/authorization.ts";
 import { parseQueueRequest } from "../../lib/queues/protocol/mod.ts";
@@ -71,4 +74,15 @@ Deno.test("a damaged request is refused by name, or can be authorised", () => {
     }
   }
   assert(refused > 500 && refused < 1_500);
+});
+
+Deno.test("rows count their real size in a snapshot, so that its chunks are full", () => {
+  const catalog = new Catalog(new Blobs());
+  catalog.record.epochs = [["epoch", 1]];
+  for (let at = 0; at < 600; at++) catalog.requests.rows.set([at, 0, at % 11, 10 ** (at % 16)]);
+  const items = [...captureCatalog("queues", catalog).items];
+  assertEquals(
+    items.map(({ bytes }) => bytes),
+    items.map(({ item }) => JSON.stringify(item).length),
+  );
 });

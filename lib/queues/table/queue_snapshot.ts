@@ -11,8 +11,6 @@ import type { QueueRecord } from "./queue_state.ts";
 import type { RateWindow } from "./rate_window.ts";
 import type { SortedRows } from "./sorted_rows.ts";
 
-/** The most bytes that a safe integer and its comma take in JSON. */
-const NUMBER_BYTES = 18;
 /** Nesting levels of an item: a body's, and those around it. */
 const ITEM_DEPTH = 40;
 
@@ -85,11 +83,21 @@ function* measured(parts: readonly Iterable<Item>[]): Generator<SnapshotItem> {
   for (const part of parts) {
     for (const item of part) {
       const bytes = item.kind === "rows"
-        ? (item.data.length + 2) * NUMBER_BYTES
+        ? JSON.stringify({ ...item, data: [] }).length + integerBytes(item.data)
         : jsonBytes(item, ITEM_DEPTH) as number;
       yield { item, bytes };
     }
   }
+}
+
+/** The length of integers with commas between them, without formatting them. */
+function integerBytes(integers: readonly number[]): number {
+  let bytes = 2 * integers.length - 1;
+  for (const integer of integers) {
+    if (integer < 0) bytes++;
+    for (let power = 10; power <= Math.abs(integer); power *= 10) bytes++;
+  }
+  return bytes;
 }
 
 /** Fills an empty catalog with the items of a snapshot, in their order. */
