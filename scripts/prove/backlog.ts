@@ -94,12 +94,14 @@ function megabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(0)} MB`;
 }
 
-/** The largest resident size among the nodes: `VmRSS` now, or `VmHWM` at its peak. */
-function memoryOf(cluster: DurableCluster, field: "VmRSS" | "VmHWM"): string {
-  return megabytes(Math.max(...Array.from(cluster.running.values(), ({ pid }) => {
+/** Each node's resident size, now and at its peak. */
+function memoryOf(cluster: DurableCluster): string {
+  return Array.from(cluster.running, ([{ name }, { pid }]) => {
     const status = Deno.readTextFileSync(`/proc/${pid}/status`);
-    return 1_024 * parseInt(status.split(`${field}:`)[1] ?? "");
-  })));
+    const read = (field: string): string =>
+      megabytes(1_024 * parseInt(status.split(`${field}:`)[1] ?? ""));
+    return `${name} ${read("VmRSS")} (peak ${read("VmHWM")})`;
+  }).join(", ");
 }
 
 /** Runs the scenario, and throws when data is wrong. Returns how its steps affected key writes. */
@@ -115,26 +117,28 @@ export async function proveBacklog(
     name: string,
     action: (queue: Queue<string>) => Promise<unknown>,
   ): Promise<number> => {
-    await using client = await cluster.connect([await cluster.allVote()]);
+    print(`${name} ...`);
+    const master = await cluster.allVote();
+    await using client = await cluster.connect([master]);
     const report = await observe(cluster, name, () => action(client.queue("backlog")));
     reports.push(report);
-    print(
-      `${stepLine(report)}, memory ${memoryOf(cluster, "VmRSS")} (peak ${
-        memoryOf(cluster, "VmHWM")
-      })`,
-    );
+    print(`${stepLine(report)}\n  master ${master.name}; ${memoryOf(cluster)}`);
     return report.seconds;
   };
   const timed = async (name: string, action: () => Promise<unknown>): Promise<void> => {
+    print(`${name} ...`);
     const startedAt = performance.now();
     await action();
     print(`${name}: ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`);
   };
-  const checkDepth = async (queue: Queue<string>): Promise<void> =>
-    assertEquals((await queue.show()).counts.ready, jobs);
+  const checkDepth = async (queue: Queue<string>): Promise<void> => {
+    const { ready, running } = (await queue.show()).counts;
+    assertEquals(ready + running, jobs);
+  };
   const rateAt = async (depth: number): Promise<number> => {
     await step(`Fill to ${depth} jobs`, async (queue) => {
-      await queue.create();
+      // A lease that expired on a slow machine would rightly run jobs again.
+      await queue.create({ leaseMs: 120_000 });
       await ledger.fill(queue, depth);
     });
     return cycles /
@@ -157,6 +161,8 @@ export async function proveBacklog(
     await Promise.all(places.map((place) => cluster.start(place)));
     await cluster.allVote();
   });
+
+  print(`  ${memoryOf(cluster)}`);
 
   const master = await cluster.allVote();
   const newcomer = cluster.place("n4");
@@ -194,7 +200,7 @@ export async function proveBacklog(
   await cluster.kill(...cluster.places);
   const restored = cluster.place("restored");
   await timed("Restore", () => launcher.run("restore", backup, "--data", restored.directory));
-  await cluster.start(restored);
+  await timed("Start the restored node", () => cluster.start(restored));
   await step("Check every restored job", async (queue) => {
     await checkDepth(queue);
     await queue.resume();
