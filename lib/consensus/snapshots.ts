@@ -33,7 +33,7 @@ import { batches, lostBlob, StoredBlobs, writeCost } from "./stored_blobs.ts";
 export class Snapshots {
   /** The blobs that snapshots refer to. */
   readonly blobs: StoredBlobs;
-  /** The current transfer to each node, and the index after which it needs the log, once it does. */
+  /** The transfer to each node. In its last phase it needs the log after `index`. */
   readonly #transfers = new Map<NodeId, { index?: number }>();
   readonly #clock: Clock;
   readonly #store: Store;
