@@ -257,8 +257,10 @@ export class ConsumerSession implements JobHolder {
 }
 
 function confirm(batch: readonly Pending[], refused: Refusals): void {
+  // Looking a token up interns it, which is costly beside a short job.
+  const hasRefusals = Object.keys(refused).length > 0;
   for (const { settlement, resolve, reject } of batch) {
-    const error = refused[settlement.token];
+    const error = hasRefusals ? refused[settlement.token] : undefined;
     if (error === undefined || isAlreadySettled(error)) resolve?.();
     else reject(ClusterError.from(error));
   }

@@ -40,13 +40,15 @@ export function parseToken(token: string): { consumer: string; delivery: number 
 /** Groups settlements by consumer, as `settle` takes them. The first for each token counts. */
 export function encodeSettlements(settlements: readonly Settlement[]): object {
   type Group = { done: number[]; results: Record<number, string>; others: object[] };
-  const groups: Record<string, Group> = {};
-  const seen = new Set<string>();
+  const groups = new Map<string, Group & { seen: Set<number> }>();
   for (const settlement of settlements) {
-    if (seen.has(settlement.token)) continue;
-    seen.add(settlement.token);
     const { consumer, delivery } = parseToken(settlement.token);
-    const group = groups[consumer] ??= { done: [], results: {}, others: [] };
+    let group = groups.get(consumer);
+    if (group === undefined) {
+      groups.set(consumer, group = { done: [], results: {}, others: [], seen: new Set() });
+    }
+    if (group.seen.has(delivery)) continue;
+    group.seen.add(delivery);
     if (settlement.action === "done") {
       const { result = null } = settlement;
       group.done.push(delivery);
@@ -58,10 +60,14 @@ export function encodeSettlements(settlements: readonly Settlement[]): object {
     }
   }
   return Object.fromEntries(
-    Object.entries(groups).map(([name, group]) => {
-      const done = group.done.sort((a, b) => a - b);
-      return [name, { ...group, done: `{${done}}` }];
-    }),
+    Array.from(
+      groups,
+      ([name, { done, results, others }]) => [name, {
+        done: `{${done.sort((a, b) => a - b)}}`,
+        results,
+        others,
+      }],
+    ),
   );
 }
 
