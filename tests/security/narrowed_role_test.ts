@@ -152,6 +152,22 @@ Deno.test("a client that lost the right to operate gets no further line of logs"
   assertEquals(ended, { logs: "FORBIDDEN" });
 });
 
+Deno.test("a watch carries workers' log lines only to a client that may operate", async () => {
+  const { program } = await Program.with(["see", "operate"], 1, "admin");
+  const { cluster, client } = program;
+  const { events } = cluster.member(1).node.life;
+  const watch = client.stream({ type: "watch" });
+  const next = async () => (await cluster.world.complete(watch.next(), HEARD_MS, "an event")).value;
+  const line = { event: "line", program: "mail", worker: 1, text: "private" } as const;
+  await next();
+  events.emit(line);
+  assertEquals((await next())?.["event"], "line");
+  await program.after({ op: "role-put", name: "worker", rules: ["see"] });
+  events.emit(line);
+  events.emit({ event: "warning", code: "TIMEOUT", message: "public" });
+  assertEquals((await next())?.["event"], "warning");
+});
+
 Deno.test("a lock goes to the next when its holder may hold it no more", async () => {
   const { program, token } = await Program.with(["lock:*"], WITHOUT_COPY);
   const { cluster } = program;
