@@ -296,7 +296,7 @@ export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {
    */
   trace?: string;
   /**
-   * Serves the status page, and the cluster over HTTP, at a port or `HOST:PORT` of this machine.
+   * Serves the web console, and the cluster over HTTP, at a port or `HOST:PORT` of this machine.
    * The event `page` says where, also for port 0. Default: no HTTP.
    */
   http?: number | string;

@@ -1,6 +1,6 @@
 import type { MiddlewareHandler } from "npm:hono@5.0.3";
-import { isJsonObject } from "../core/mod.ts";
-import type { EventSink } from "../wire/mod.ts";
+import { isJsonObject, type Millis } from "../core/mod.ts";
+import type { EventSink, NodeEvent } from "../wire/mod.ts";
 
 /** What operators do, as opposed to the routine requests of producers and consumers. */
 const ACTIONS: readonly RegExp[] = [
@@ -8,10 +8,26 @@ const ACTIONS: readonly RegExp[] = [
   /^POST \/api\/v1\/queues\/[^/]+\/(?:pause|resume|retry|move|purge)$/,
   /^POST \/api\/v1\/(?:schedules|programs)\//,
 ];
-/** The fields that say what an action applies to. Job bodies are never logged. */
-const LOGGED_FIELDS = ["ids", "state", "to", "workers"];
+/** The fields that say what an action applies to, the longest last. Job bodies are never logged. */
+const LOGGED_FIELDS = ["state", "to", "workers", "ids"];
 /** Characters of a request that are logged. */
 const LOGGED_CHARACTERS = 1_000;
+/** The longest pause between two batches of one bulk action. */
+const BATCH_GAP_MS = 10_000;
+
+/** Recognizes the further batches of a retry, move or purge of all the jobs in a state. */
+export class BulkActions {
+  #last = { action: "", at: -Infinity };
+
+  /** Records an event, and returns whether it continues the previous action. */
+  continues(event: NodeEvent, at: Millis): boolean {
+    if (event.event !== "action") return false;
+    const last = this.#last;
+    const { action } = this.#last = { action: JSON.stringify(event), at };
+    return event.request.includes(' {"state":') && action === last.action &&
+      at - last.at < BATCH_GAP_MS;
+  }
+}
 
 /** Logs each operator action that took effect, or may have, with the principal that sent it. */
 export function logActions(
@@ -29,7 +45,8 @@ export function logActions(
     // After a success, the route has read the whole body and found it within the size limit.
     const body: unknown = ok ? await copy.json().catch(() => null) : null;
     const fields = JSON.stringify(isJsonObject(body) ? body : {}, LOGGED_FIELDS);
-    const { pathname, search } = new URL(url);
+    const { pathname, searchParams } = new URL(url);
+    const search = searchParams.size > 0 ? `?${searchParams}` : "";
     const request = `${method} ${pathname}${search}${fields === "{}" ? "" : ` ${fields}`}`;
     events.emit({
       event: "action",

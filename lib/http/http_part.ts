@@ -19,6 +19,7 @@ import type { HostNode, Part } from "../part/mod.ts";
 import type { Acceptor } from "../transport/mod.ts";
 import type { MemberCalls } from "../rpc/mod.ts";
 import type { MembersView, NodeEvent } from "../wire/mod.ts";
+import { BulkActions } from "./action_log.ts";
 import { ClientPool } from "./client_pool.ts";
 import { EventLog } from "./event_log.ts";
 import { Gateway } from "./gateway.ts";
@@ -69,6 +70,7 @@ export class HttpPart implements Part {
   readonly #world: HttpWorld;
   readonly #clients: ClientPool;
   readonly #log: EventLog;
+  readonly #bulkActions = new BulkActions();
   readonly #names = new MemberNames();
   readonly #feeds: LiveFeeds;
   readonly #history: History;
@@ -169,6 +171,8 @@ export class HttpPart implements Part {
   #happened(event: NodeEvent): void {
     // Programs write as much as they like: `muster logs` has that.
     if (event.event === "line") return;
+    // Purging a million jobs would push all other events out of the buffer.
+    if (this.#bulkActions.continues(event, this.#node.ports.clock.now())) return;
     const { event: name, ...rest } = event as unknown as JsonObject;
     const time = new Date(this.#node.ports.clock.wallTime()).toISOString();
     const { text } = describeEvent({ ...event }, this.#names);

@@ -92,7 +92,8 @@ export function addQueueRoutes(app: Hono<WithCaller>, clock: Clock): void {
     }
     const { jobs } = await execute(context, "put", { jobs: [{ body, ...queryOf(context) }] });
     const job = jobs[0] as EnqueuedJob;
-    const headers = { Location: `${QUEUES}/${context.req.param("queue")}/jobs/${job.id}` };
+    // Relative, so that it stays under a proxy's path.
+    const headers = { Location: `jobs/${job.id}` };
     return jsonAnswer(job, job.duplicate ? 200 : 201, headers);
   });
 }

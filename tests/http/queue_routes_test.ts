@@ -4,6 +4,7 @@ import { LocalCluster } from "../support/local_cluster.ts";
 
 Deno.test("queues, jobs and schedules work over HTTP", async (t) => {
   let url = "";
+  let logged = 0;
   await using cluster = new LocalCluster();
   const node = await cluster.found({
     secure: true,
@@ -11,6 +12,7 @@ Deno.test("queues, jobs and schedules work over HTTP", async (t) => {
     onTokens() {},
     onEvent(event) {
       if (event.event === "page") url = event.url;
+      if (event.event === "action") logged++;
     },
   });
   const admin = await tokenFor(node, "admin");
@@ -80,6 +82,38 @@ Deno.test("queues, jobs and schedules work over HTTP", async (t) => {
     await send(403, "POST queues/mail/pause", {}, await tokenFor(node));
     const { queues: [mail] } = await send(200, "GET queues");
     assertEquals([mail.paused, mail.counts.ready], [false, 0]);
+  });
+
+  await t.step("the batches of one purge are all logged, and listed once", async () => {
+    const before = [logged, (await send(200, "GET events")).last];
+    for (const state of ["dead", "dead", "dead", "delayed"]) {
+      await send(200, "POST queues/mail/purge", { state });
+    }
+    const { events } = await send(200, `GET events?since=${before[1]}`);
+    const listed = events.filter(({ event }: { event: string }) => event === "action");
+    assertEquals([logged - before[0], listed.length], [4, 2]);
+  });
+
+  await t.step("a long request does not push its target out of the log", async () => {
+    await send(200, "PUT queues/other");
+    const { jobs } = await send(200, "POST queues/mail/put", {
+      jobs: Array(200).fill({ body: 1 }),
+    });
+    const ids = jobs.map(({ id }: { id: string }) => id);
+    await send(200, `POST queues/mail/move?${"&".repeat(1_000)}`, { ids, to: "other" });
+    assertMatch(JSON.stringify(await send(200, "GET events")), /move \{\W+to\W+other/);
+  });
+
+  await t.step("a job's Location stays under a proxy's path", async () => {
+    const response = await fetch(`${url}api/v1/queues/other/jobs`, {
+      method: "POST",
+      headers: { authorization: `Bearer ${admin}`, "content-type": "application/json" },
+      body: "1",
+    });
+    const queue = `${url}muster/api/v1/queues/other`;
+    const { id } = await response.json();
+    const { href } = new URL(response.headers.get("location")!, `${queue}/jobs`);
+    assertEquals(href, `${queue}/jobs/${id}`);
   });
 
   await t.step("a schedule is set, run and removed", async () => {

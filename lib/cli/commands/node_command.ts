@@ -89,7 +89,7 @@ export const NODE_FLAGS: readonly Flag[] = [
   {
     name: "http",
     value: "[HOST:]PORT",
-    summary: "serve the status page, metrics and HTTP API on loopback",
+    summary: "serve the web console, metrics and HTTP API on loopback",
   },
   {
     name: "http-name",
