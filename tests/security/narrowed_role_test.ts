@@ -7,6 +7,7 @@ import {
   type Millis,
 } from "../../lib/core/mod.ts";
 import type { Client } from "../../lib/client/mod.ts";
+import type { RunningNode } from "../../lib/node/running_node.ts";
 import { SecuredWorld } from "../sim/secured_world.ts";
 // A node loads them when they are first needed, which takes real time.
 import "../../lib/workers/offers/mod.ts";
@@ -155,7 +156,7 @@ Deno.test("a client that lost the right to operate gets no further line of logs"
 Deno.test("a watch carries workers' log lines only to a client that may operate", async () => {
   const { program } = await Program.with(["see", "operate"], 1, "admin");
   const { cluster, client } = program;
-  const { events } = cluster.member(1).node.life;
+  const { events } = (cluster.member(1).node as RunningNode).life;
   const watch = client.stream({ type: "watch" });
   const next = async () => (await cluster.world.complete(watch.next(), HEARD_MS, "an event")).value;
   const line = { event: "line", program: "mail", worker: 1, text: "private" } as const;
