@@ -43,6 +43,7 @@ export class CallTracker {
   }
 }
 
-function isRefusal(error: unknown): boolean {
+/** Whether an error says that its call never started. */
+export function isRefusal(error: unknown): boolean {
   return error instanceof ClusterError && REFUSALS.has(error.code) && !isInDoubt(error);
 }

@@ -1,6 +1,7 @@
-import { checkCallback, type Json, type Millis } from "../core/mod.ts";
+import { checkCallback, ClusterError, type Json, messageOf, type Millis } from "../core/mod.ts";
 import type { Pipe } from "../streams/mod.ts";
 import type { CallContext, CallOptions, InternalCallOptions } from "./call_context.ts";
+import { CallTracker, isRefusal } from "./call_tracker.ts";
 import type { ServedCall } from "./served_call.ts";
 
 /** A call, as middleware sees it. */
@@ -76,28 +77,61 @@ export class MiddlewareStack {
 
   /** Makes a call through the middleware. */
   call(request: CallRequest, last: (request: CallRequest) => Promise<Json>): Promise<Json> {
-    return this.#all.reduceRight<typeof last>(
-      (next, each) =>
-        each.call === undefined
-          ? next
-          : async (given) =>
-            await each.call?.(given, (changed = given) =>
-              next({ ...changed, options: { ...given.options, ...changed.options } })) as Json,
-      withoutReplay((request.options as InternalCallOptions).pipe, last),
-    )(request);
+    const chain = (innermost: typeof last) =>
+      this.#all.reduceRight<typeof last>(
+        (next, each) =>
+          each.call === undefined ? next : async (given) =>
+            await each.call?.(
+              given,
+              (changed = given) =>
+                next({ ...changed, options: { ...given.options, ...changed.options } }),
+            ) as Json,
+        withoutReplay((request.options as InternalCallOptions).pipe, innermost),
+      )(request);
+    return request.options.tx ? inTransaction(request.service, chain, last) : chain(last);
   }
 
   /** Serves a call through the middleware. */
   handle(body: Json, context: ServedCall, last: (body: Json) => Promise<Json>): Promise<Json> {
-    return this.#all.reduceRight<typeof last>(
-      (next, each) =>
-        each.handle === undefined
-          ? next
-          : async (given) =>
-            await each.handle?.(given, context, (changed = given) => next(changed)) as Json,
-      withoutReplay(context.pipe, last),
-    )(body);
+    const chain = (innermost: typeof last) =>
+      this.#all.reduceRight<typeof last>(
+        (next, each) =>
+          each.handle === undefined
+            ? next
+            : async (given) =>
+              await each.handle?.(given, context, (changed = given) => next(changed)) as Json,
+        withoutReplay(context.pipe, innermost),
+      )(body);
+    return context.tx ? inTransaction(context.service, chain, last) : chain(last);
   }
+}
+
+/**
+ * Fails a call that middleware repeats, or whose outcome it hides. The transaction sees only what
+ * middleware returns, and would otherwise commit work that ran twice or in part.
+ */
+async function inTransaction<Input>(
+  service: string,
+  chain: (innermost: (input: Input) => Promise<Json>) => Promise<Json>,
+  attempt: (input: Input) => Promise<Json>,
+): Promise<Json> {
+  const attempts = new CallTracker();
+  let hasSucceeded = false;
+  const hasStarted = (): boolean => hasSucceeded || attempts.objection !== undefined;
+  const aborted = (reason: string): ClusterError =>
+    new ClusterError("TX_ABORTED", `The transaction cannot commit: ${reason}`);
+  const reply = await chain(async (input) => {
+    if (hasStarted()) throw aborted(attempts.failure ??= `middleware repeated "${service}"`);
+    return await attempts.track(service, async () => {
+      const result = await attempt(input);
+      hasSucceeded = true;
+      return result;
+    });
+  }).catch((error) => {
+    throw hasStarted() && isRefusal(error) ? aborted(messageOf(error)) : error;
+  });
+  if (attempts.objection !== undefined) throw aborted(attempts.objection);
+  return reply;
 }
 
 /** Once a stream has begun, another attempt would repeat chunks, so it gets the last outcome. */

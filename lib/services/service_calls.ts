@@ -102,9 +102,16 @@ export class ServiceCalls implements ServiceChooser {
     return this.#routes.size > 0 && this.#routes.has(service);
   }
 
-  #variantFor(service: string, body: Json, { node, key }: CallOptions): string {
+  #variantFor(
+    service: string,
+    body: Json,
+    { node, key }: CallOptions,
+    tx: CallOptions["tx"],
+  ): string {
     if (this.#routes.size === 0 || node !== undefined) return service;
-    return this.#routes.get(service)?.choose(body, key, this.#node.ports.random) ?? service;
+    // Two variants in one transaction would wait for each other's row locks.
+    const stickyBy = key ?? tx?.split(".")[0];
+    return this.#routes.get(service)?.choose(body, stickyBy, this.#node.ports.random) ?? service;
   }
 
   /** A variant of a routed service has that service's policy, unless it has its own. */
@@ -150,7 +157,8 @@ export class ServiceCalls implements ServiceChooser {
       return this.#loading.then(() => this.#call(service, body, options, traceparent));
     }
     try {
-      return this.#send(this.#variantFor(service, body, options), body, options, traceparent);
+      const variant = this.#variantFor(service, body, options, options.tx);
+      return this.#send(variant, body, options, traceparent);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -280,7 +288,7 @@ export class ServiceCalls implements ServiceChooser {
         return this.serve(body, context, fate, wish);
       });
     }
-    context.service = this.#variantFor(context.service, body, wish);
+    context.service = this.#variantFor(context.service, body, wish, context.tx);
     const { service, trace, principal, pipe, tx } = context;
     pipe?.watchIdle(this.#node.ports.clock, service);
     const { node = this.#fallback(service, tx), key, idempotent, hasTimeout } = wish;

@@ -52,8 +52,8 @@ export class HostedBranch {
   readonly #clock: Clock;
   readonly #number: number;
   readonly #calls = new CallTracker();
-  /** Calls share a database connection, so they take turns. */
-  #turn: Promise<unknown> = Promise.resolve();
+  /** Calls share a database connection, so those at the same depth of reentry take turns. */
+  readonly #turns: Promise<unknown>[] = [];
   #vote: Promise<PreparedBranch[]> | undefined;
   #hasEnded = false;
 
@@ -68,8 +68,8 @@ export class HostedBranch {
 
   /** Serves a call that has come through the participants `callers`. */
   call(body: Json, context: ServedCall, fate: CallFate, callers: number[]): Promise<Json> {
-    const isReentrant = callers.includes(this.#number);
-    if (isReentrant && (this.slot?.concurrency ?? 1) === 1) {
+    const depth = callers.filter((caller) => caller === this.#number).length;
+    if (depth > 0 && (this.slot?.concurrency ?? 1) === 1) {
       throw new ClusterError(
         "BAD_REQUEST",
         `Deadlock: "${context.service}" has a concurrency of 1, and is waiting for this call`,
@@ -78,10 +78,10 @@ export class HostedBranch {
     const run = () => this.#run(body, context, fate);
     const result = this.#calls.track(
       context.service,
-      isReentrant ? run : () => this.#turn.then(run),
+      () => Promise.resolve(this.#turns[depth]).then(run),
       () => fate.isUnstarted,
     );
-    if (!isReentrant) this.#turn = result.catch(() => {});
+    this.#turns[depth] = result.catch(() => {});
     return result;
   }
 
