@@ -9,7 +9,7 @@ import { MysqlResource } from "../../lib/transactions/resources/mysql.ts";
 import { PostgresResource } from "../../lib/transactions/resources/postgres.ts";
 import { DATABASE_PASSWORD, DatabaseServer, MYSQLD, needing } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
-import { installedPackage } from "../support/npm_package.ts";
+import { installedPackage, outputOf } from "../support/npm_package.ts";
 import { hooks, until } from "./support.ts";
 
 const WORKER = new URL("sql_worker.mjs", import.meta.url).pathname;
@@ -181,7 +181,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
   });
 
   await t.step(
-    "a Node.js worker commits, and a node finishes for it when it is killed",
+    "Node.js starts and serves transactions, and a node finishes for a killed worker",
     async () => {
       const directory = await installedPackage();
       const file = `${directory}/sql_worker.bundle.mjs`;
@@ -189,7 +189,11 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
         .output();
       const command = ["node", file, "@muster/muster", orders.url, stock.url];
       const program = await node.serve("worker", { command });
-      await client.transact((tx) => tx.call("worker", insert(6)));
+      const initiator = `import { connect } from "@muster/muster";
+        const client = await connect("${node.address}");
+        await client.transact((tx) => tx.call("worker", "${insert(6)}"));
+        await client.close();`;
+      await outputOf(["node", "--input-type=module", "-e", initiator], directory);
       await client.transact(async (tx) => {
         const { pid, secret } = await tx.call<{ pid: number; secret: string }>("worker", insert(6));
         assertEquals(secret, "");
