@@ -40,7 +40,10 @@ export class LiveFeeds {
    * @param lastId of the last event that the reader had.
    * @throws {ClusterError} `OVERLOADED`, or why the members may not be seen.
    */
-  async open(caller: Caller, lastId: string | undefined): Promise<ReadableStream<Uint8Array>> {
+  async open(
+    caller: Caller,
+    lastId: string | undefined,
+  ): Promise<ReadableStream<Uint8Array<ArrayBuffer>>> {
     if (this.#streams >= HTTP_STREAMS) {
       throw new ClusterError("OVERLOADED", `${HTTP_STREAMS} event streams are already open`);
     }
@@ -189,7 +192,7 @@ const ENCODER = new TextEncoder();
  *
  * @param id what a reader resumes from; `undefined`: from where it was.
  */
-export function encodedEvent(event: string, data: object, id?: string): Uint8Array {
+export function encodedEvent(event: string, data: object, id?: string): Uint8Array<ArrayBuffer> {
   const head = id === undefined ? "" : `id: ${id}\n`;
   // JSON has no line breaks of its own.
   return ENCODER.encode(`${head}event: ${event}\ndata: ${JSON.stringify(data)}\n\n`);
@@ -198,14 +201,14 @@ export function encodedEvent(event: string, data: object, id?: string): Uint8Arr
 /** One reader of server-sent events (WHATWG HTML, 9.2). */
 export class EventStream {
   /** What goes to the reader. */
-  readonly body: ReadableStream<Uint8Array>;
+  readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   readonly #closed: (stream: EventStream) => void;
-  #reader: ReadableStreamDefaultController<Uint8Array> | undefined;
+  #reader: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>> | undefined;
 
   /** @param closed told once, when the reader has gone or was too slow, or `close` was called. */
   constructor(closed: (stream: EventStream) => void) {
     this.#closed = closed;
-    this.body = new ReadableStream<Uint8Array>({
+    this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
       start: (reader) => {
         this.#reader = reader;
       },
@@ -217,7 +220,7 @@ export class EventStream {
    * Sends what `encodedEvent` made. A reader that leaves too much unread is closed: it comes again,
    * and resumes. One that has read all before may get any event, however many members it tells of.
    */
-  send(event: Uint8Array): void {
+  send(event: Uint8Array<ArrayBuffer>): void {
     const hasReadAll = this.#reader?.desiredSize === STREAM_WAITING_BYTES;
     this.#reader?.enqueue(event);
     if (!hasReadAll && (this.#reader?.desiredSize ?? 1) <= 0) this.close();

@@ -13,7 +13,7 @@ export class LeaseHolders {
   /** The most recently used lease is last. */
   readonly #clients = new Map<number, string>();
 
-  /** @param own the leases of this member. */
+  /** Takes the leases that this member holds itself. */
   constructor(own: Pick<HeldLeases, "ids">) {
     const serve = (): Json => ({
       own: own.ids.slice(-LEASE_HOLDERS_KEPT),

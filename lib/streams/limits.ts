@@ -4,7 +4,7 @@
 export const CHUNK_BYTES = 65_536;
 /** Bytes of credit that the smallest chunk costs, for its envelope and its place in a queue. */
 export const MIN_CHUNK_BYTES = 64;
-/** Unconsumed bytes at which a sender waits. It is part of the protocol. */
+/** Unconsumed bytes at which a sender waits: part of the protocol, so both ends know it. */
 export const WINDOW_BYTES = 262_144;
 /** Consumed bytes that are worth a credit message: a quarter of the window. */
 export const CREDIT_STEP_BYTES = 65_536;
@@ -14,11 +14,11 @@ export const REENCODING_FACTOR = 6;
 export const OUTBOX_BYTES = 262_144;
 /** Calls of `send` that wait at once: only a program that does not await them gets there. */
 export const WAITING_SENDS = 4_096;
-/** Open streams of one client connection. */
+/** Open streams of one client connection: each may buffer a window. */
 export const STREAMS_PER_CLIENT = 1_024;
 /** Open streams of one member connection: one client cannot use them up. */
 export const STREAMS_PER_MEMBER = 4_096;
-/** Default milliseconds without progress after which a stream fails. */
+/** Default milliseconds without progress after which a stream fails: it has no deadline. */
 export const STREAM_IDLE_MS = 30_000;
 /** Milliseconds for a stream without a timeout, ten years: finite, so deadlines still add up. */
 export const STREAM_TIMEOUT_MS = 315_360_000_000;

@@ -139,7 +139,7 @@ class ProcessLog {
     for (const look of [...this.#watchers]) look();
   }
 
-  async #readLines(stream: ReadableStream<Uint8Array>): Promise<void> {
+  async #readLines(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {
     let rest = "";
     for await (const chunk of stream.pipeThrough(new TextDecoderStream())) {
       const at = performance.now();
@@ -156,7 +156,7 @@ class ProcessLog {
     }
   }
 
-  async #readText(stream: ReadableStream<Uint8Array>): Promise<void> {
+  async #readText(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {
     for await (const chunk of stream.pipeThrough(new TextDecoderStream())) this.text += chunk;
   }
 }

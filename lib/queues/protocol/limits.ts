@@ -26,11 +26,11 @@ export const MAX_RUN_MS = 86_400_000;
 export const MAX_WAIT_MS = 20_000;
 /** Milliseconds for which a request id is remembered: twice the longest that clients retry. */
 export const REQUEST_WINDOW_MS = 60_000;
-/** Worker crashes that make a job dead. */
+/** Worker crashes that make a job dead: one may be chance. */
 export const MAX_CRASHES = 3;
 /** Expired leases that make a job dead: far more than outages cause. */
 export const MAX_LOSSES = 20;
-/** Missed runs that a schedule catches up on. */
+/** Missed runs that a schedule catches up on: a long outage must not flood its queue. */
 export const MAX_CATCH_UP = 100;
 /** Unfinished jobs in all queues: their index takes about 80 bytes each of a voter's memory. */
 export const MAX_JOBS = 10_000_000;

@@ -1,6 +1,9 @@
 // The services of stream_cases.ts. The argument is a member's address.
 import process from "node:process";
-import { ClusterError, connect, serve } from "@muster/muster";
+
+// Only the project that the test installs can resolve this name.
+const PACKAGE = "@muster/muster";
+const { ClusterError, connect, serve } = await import(PACKAGE);
 
 let produced;
 
