@@ -20,6 +20,12 @@ import {
 } from "./protocol/mod.ts";
 import { describe, evidenceOf, listTransactions } from "./reports.ts";
 
+/**
+ * Starts the idempotency id of a queued job, whose next attempt thereby aborts one that was left
+ * open. A committed job is done, so its outcome need not outlast the acknowledgement.
+ */
+export const JOB_ID_PREFIX = "muster.job ";
+
 /** Who is behind a request. */
 export interface TxCaller {
   /** The client in a secured cluster; absent for members. */
@@ -99,7 +105,10 @@ async function begin(
   for (const id of acknowledged) {
     const record = store.ledger.records.get(id);
     if (record === undefined || record.owner !== owner) continue;
-    if (store.ledger.holderOf(record.key) !== record) master.input({ type: "acknowledged", id });
+    const isJob = record.key?.startsWith(` ${JOB_ID_PREFIX}`);
+    if (isJob || store.ledger.holderOf(record.key) !== record) {
+      master.input({ type: "acknowledged", id });
+    }
   }
   const key = idempotencyId && `${owner ?? ""} ${idempotencyId}`;
   const id = `${cluster}-${await store.beginEpoch()}-${tailOf(ids.next(), 12)}`;

@@ -41,7 +41,7 @@ import {
   parseMemberRequest,
 } from "./envelopes.ts";
 import { Master, notMaster } from "./master.ts";
-import { executeOnMaster } from "./master_requests.ts";
+import { executeOnMaster, JOB_ID_PREFIX } from "./master_requests.ts";
 import {
   type AskMaster,
   MEMBER_SERVICE,
@@ -119,7 +119,8 @@ export class Transactions implements Part, TransactionAccess {
     queues.dispatch.transact = async (job, call) => {
       const leftMs = Math.max(0, Math.ceil(job.deadline - node.ports.clock.now()));
       const timeoutMs = Math.min(leftMs + TX_STEP_MS, TX_TIMEOUT_MAX_MS);
-      const options = { timeoutMs, traceparent: job.traceparent ?? "" };
+      const idempotencyId = JOB_ID_PREFIX + job.id;
+      const options = { timeoutMs, idempotencyId, traceparent: job.traceparent ?? "" };
       await this.transact(async (tx) => tx.done(job, await call(tx.token)), options);
     };
     this.services = {

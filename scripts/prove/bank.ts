@@ -58,10 +58,11 @@ export async function proveBank(options: BankOptions): Promise<void> {
   for (let done = 0; done < jobs;) {
     await waitFor("a job", STALL_MS, async () => done < (done = (await queue.show()).counts.done));
   }
-  await waitFor("the last transaction", HEALING_MS, async () => {
-    const { total } = await bank.client.call<{ total: number }>("muster.tx", { op: "list" });
-    return total + (await bank.prepared()).length === 0;
-  });
+  const left = async (): Promise<
+    unknown[]
+  > => [...await bank.unfinished(), ...await bank.prepared()];
+  await waitFor("the last transaction", HEALING_MS, async () => (await left()).length === 0)
+    .catch(async () => assertEquals(await left(), [], "Transactions are stuck"));
   const settledSeconds = (performance.now() - healedAt) / 1_000;
   await audit(bank, outcomes, jobs);
   log?.(`Job attempts: ${JSON.stringify((await queue.show()).totals)}`);

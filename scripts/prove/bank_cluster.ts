@@ -1,5 +1,6 @@
 import { randomInt } from "node:crypto";
-import { type ClusterClient, ClusterError, type Node } from "../../lib/mod.ts";
+import { type ClusterClient, ClusterError, type Node, type ServedProgram } from "../../lib/mod.ts";
+import type { TxDetails, TxSummary } from "../../lib/transactions/protocol/mod.ts";
 import { DatabaseServer } from "../../tests/support/database_server.ts";
 import { LocalCluster } from "../../tests/support/local_cluster.ts";
 import { buildGoProgram, PYTHON_PROGRAM } from "../../tests/transactions/programs.ts";
@@ -25,6 +26,7 @@ export class BankCluster implements AsyncDisposable {
   #voters!: DurableCluster;
   /** A cluster of its own, which restarts the Python and Go clients and relays their results. */
   #supervisor!: Node;
+  readonly #clients: ServedProgram[] = [];
   #clientKills = 0;
 
   /** Starts everything, with `schema` in both databases. */
@@ -63,7 +65,8 @@ export class BankCluster implements AsyncDisposable {
     this.client = stack.use(await this.#voters.connect());
     this.#supervisor = await stack.use(new LocalCluster()).found();
     for (const [name, program] of programs) {
-      await this.#supervisor.serve(name, { ...program, services: [name, `${name}-transact`] });
+      const services = [name, `${name}-transact`];
+      this.#clients.push(await this.#supervisor.serve(name, { ...program, services }));
     }
   }
 
@@ -90,6 +93,17 @@ export class BankCluster implements AsyncDisposable {
   /** The prepared branches in both databases. */
   async prepared(): Promise<string[]> {
     return (await Promise.all(this.databases.map((database) => database.prepared()))).flat();
+  }
+
+  /** Describes the unfinished transactions that are at least that old. */
+  async unfinished(minAgeMs = 0): Promise<TxSummary[]> {
+    const ask = <Reply>(request: object): Promise<Reply> =>
+      this.client.call<Reply>("muster.tx", request, { timeoutMs: PATIENT_MS });
+    const { transactions } = await ask<{ transactions: TxSummary[] }>({ op: "list" });
+    return await Promise.all(
+      transactions.filter(({ ageMs }) => ageMs >= minAgeMs)
+        .map((each) => ask<TxDetails>({ op: "show", id: each.id }).catch(() => each)),
+    );
   }
 
   /** Kills something, and returns the function that starts it again. */
@@ -120,7 +134,9 @@ export class BankCluster implements AsyncDisposable {
       Deno.kill(pid, "SIGKILL");
       if (fault === "clients") this.#clientKills++;
     }
-    return () => Promise.resolve();
+    // A restart resets the crash backoff, which would soon keep the clients down for long.
+    return () =>
+      Promise.all(fault === "clients" ? this.#clients.map((each) => each.restart()) : []);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

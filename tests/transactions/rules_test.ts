@@ -94,6 +94,30 @@ Deno.test("evidence of a commit outlasts a long outage, and is read before a rol
   assertEquals(bank.counts("row"), [1, 1]);
 });
 
+Deno.test("a job's next attempt aborts the transaction of a member that died", async () => {
+  const bank = await SimulatedBank.of();
+  const queue = bank.node(1).queue("jobs");
+  let id = "";
+  const serve = (number: number, then: () => unknown) =>
+    bank.node(number).handle("job", async (row, context) => {
+      await context.call("a", row);
+      id = context.branch?.split("_")[1] ?? "";
+      await then();
+    }, { transactional });
+  serve(3, NEVER);
+  await bank.run(queue.create({ to: "job", transactional, runTimeoutMs: 600_000 }));
+  await bank.run(queue.put("row"));
+  await bank.until(() => id !== "");
+  bank.kill(3);
+  serve(1, () => {});
+  await bank.until(() => bank.a.rows.length > 0);
+  await bank.settle();
+  // Its outcome is not kept, or jobs would fill the table.
+  await bank.run(bank.node(1).transact(() => {}));
+  await bank.world.run(5_000);
+  assertEquals([bank.a.rows, (await bank.ask({ op: "abort", id })).outcome], [["row"], "unknown"]);
+});
+
 Deno.test("calls and votes", async (t) => {
   const bank = await SimulatedBank.of();
   const { world } = bank;
