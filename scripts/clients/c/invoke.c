@@ -106,7 +106,7 @@ muster_error *muster_publish(muster_call *call, const char *topic, const cJSON *
     muster_put(request, "events", events);
     muster_put(request, "wait", cJSON_CreateBool(wait));
     muster_error *error;
-    cJSON_Delete(muster_invoke(call, "muster.publish", request, 0, &error));
+    cJSON_Delete(muster_invoke_outside(call, "muster.publish", request, 0, &error));
     cJSON_Delete(request);
     return error;
 }

@@ -51,6 +51,8 @@ static const muster_resource resources[] = {
 
 static cJSON *participate(muster_call *call, const cJSON *steps, void *data) {
     (void)data;
+    /* Events are outside the transaction, so an invalid topic must not abort it. */
+    muster_error_free(muster_publish(call, "", NULL, false));
     for (const cJSON *step = steps->child; step; step = step->next) {
         const char *op = step->child->valuestring, *text = step->child->next->valuestring;
         if (strcmp(op, "call") == 0) {
