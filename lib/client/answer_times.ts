@@ -10,6 +10,8 @@ export interface AskTimeouts {
    * late. Default a little over 3 s.
    */
   readonly tryMs?: Millis;
+  /** Whether each try waits for room in the client's request window. */
+  readonly isPaced?: boolean | undefined;
   /** Gives it up. */
   readonly signal?: AbortSignal | undefined;
   /** Told of each try that failed and is made again. */

@@ -33,6 +33,8 @@ import {
   isWrite,
   KEY_VALUE_SERVICE,
   type Outcome,
+  PROBE_SERVICE,
+  RequestWindow,
   sendInDoubt,
   type StateRequest,
 } from "../state/access/mod.ts";
@@ -64,6 +66,9 @@ export class FailoverClient implements AsyncDisposable {
   readonly #cluster: PinnedCluster;
   readonly #leader: LeaderLink;
   readonly #times: AnswerTimes;
+  readonly #window: RequestWindow;
+  /** Until then the member counts as busy, not silent, because it has answered a probe. */
+  #busyUntil: Millis = -Infinity;
   /** The next to try is the first; at most `KNOWN_MEMBERS`. */
   #addresses: Address[];
   #client: Client | undefined;
@@ -80,6 +85,7 @@ export class FailoverClient implements AsyncDisposable {
     this.#cluster = new PinnedCluster(ports);
     this.#leader = new LeaderLink(ports, this.#cluster);
     this.#times = new AnswerTimes(ports.clock);
+    this.#window = new RequestWindow(ports.clock, () => this.#probe());
     this.#addresses = [...addresses];
   }
 
@@ -181,7 +187,7 @@ export class FailoverClient implements AsyncDisposable {
     patience: AskTimeouts,
     waitMs: Millis = 0,
   ): Promise<Json> {
-    const { signal, traceparent, timeoutMs, tryMs = SILENT_MS } = patience;
+    const { signal, traceparent, timeoutMs, tryMs = SILENT_MS, isPaced } = patience;
     const doubt = new Doubt();
     const call = (through: Client, withinMs: Millis): Promise<Json> =>
       through.call({ service, body, traceparent, timeoutMs: withinMs, signal });
@@ -191,10 +197,28 @@ export class FailoverClient implements AsyncDisposable {
         ? call(client, Math.min(leftMs, waitMs + SILENT_MS))
         : this.#times.ask(tryMs, leftMs, (ms) => this.#leader.ask(client, call, ms, doubt));
     try {
-      return await this.#anew({ timeoutMs, tryMs: timeoutMs, signal }, attempt, undefined, doubt);
+      return await this.#anew(
+        { timeoutMs, tryMs: timeoutMs, signal, isPaced },
+        attempt,
+        undefined,
+        doubt,
+      );
     } catch (error) {
       throw doubt.explain(error);
     }
+  }
+
+  async #probe(): Promise<void> {
+    const client = await this.#connected();
+    try {
+      await client.call({ service: PROBE_SERVICE, body: null, timeoutMs: SILENT_MS });
+    } catch (cause) {
+      // With the etcd backend there is no such service, and the round trip has to do.
+      if (ClusterError.from(cause).code === "UNKNOWN_SERVICE") return;
+      // Not NO_QUORUM: another member may have a majority, and queues in PostgreSQL need none.
+      throw new ClusterError("UNAVAILABLE", "The probe failed", { cause });
+    }
+    this.#busyUntil = this.#ports.clock.now() + SILENT_MS;
   }
 
   /**
@@ -331,13 +355,19 @@ export class FailoverClient implements AsyncDisposable {
       if (error.code === "NO_QUORUM" || error.details?.["endpoint"]) outage = error;
       else if (error.code !== "TIMEOUT") outage = undefined;
       else if (!isCutShort) late = error;
+      // Leaving a busy member would make every request in flight start again.
+      const isBusy = patience.isPaced && error.code === "TIMEOUT" && clock.now() < this.#busyUntil;
       // Another member may be on the side of the majority.
-      if (client !== undefined) this.#drop(client);
+      if (client !== undefined && !isBusy) this.#drop(client);
       return true;
     };
     const signals = [signal, this.#over.signal];
     const options = { pauseMs: RETRY_MS, random, giveUpAt, signals, mayPass };
-    return await retry(clock, once, options).catch((error) => {
+    const paced = () => {
+      client = undefined;
+      return this.#window.run(once, giveUpAt - clock.now(), signal);
+    };
+    return await retry(clock, patience.isPaced ? paced : once, options).catch((error) => {
       const before = outage ?? (isCutShort ? late : undefined);
       throw before === undefined ? error : asBefore(error, before);
     });
@@ -431,6 +461,8 @@ export class FailoverClient implements AsyncDisposable {
     if (this.#client !== client) return;
     this.#client = undefined;
     this.#postpone(parseAddress(client.node.address));
+    this.#window.reset();
+    this.#busyUntil = -Infinity;
     this.#left.add(client);
     void client.closed.then(() => this.#left.delete(client));
     client.leave();

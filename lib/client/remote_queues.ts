@@ -1,5 +1,5 @@
 import { ClusterError, type Json } from "../core/mod.ts";
-import { QUEUE_SERVICE, type QueueEngine, waitOf } from "../queues/protocol/mod.ts";
+import { isUrgent, QUEUE_SERVICE, type QueueEngine, waitOf } from "../queues/protocol/mod.ts";
 import type { FailoverClient } from "./failover_client.ts";
 
 /** Milliseconds for which one member may be silent before another is asked. */
@@ -9,7 +9,13 @@ const TRY_MS = 1_000;
 export function remoteQueues(client: FailoverClient): QueueEngine {
   return {
     async execute(request, { timeoutMs, signal, traceparent }): Promise<never> {
-      const patience = { timeoutMs, tryMs: TRY_MS, signal, traceparent };
+      const patience = {
+        timeoutMs,
+        tryMs: TRY_MS,
+        signal,
+        traceparent,
+        isPaced: !isUrgent(request),
+      };
       try {
         return await client.askMaster(
           QUEUE_SERVICE,

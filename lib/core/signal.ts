@@ -7,21 +7,24 @@ export type Subscriber<Told extends readonly unknown[]> = (...told: Told) => voi
  * They are told in the order in which they subscribed, each in the same turn.
  */
 export class Signal<Told extends readonly unknown[] = []> {
-  /**
-   * Replaced, never changed: a listener that subscribes while all are told is told the next time.
-   */
-  #subscribers: readonly Subscriber<Told>[] = [];
+  /** Thousands of requests may subscribe, so adding and removing one must take constant time. */
+  readonly #subscriptions = new Set<{ readonly subscriber: Subscriber<Told> }>();
+  /** A cached copy for `emit`: a change during one takes effect with the next. */
+  #subscribers: readonly Subscriber<Told>[] | undefined;
 
   /** Adds a subscriber; the returned function removes it. */
   subscribe(subscriber: Subscriber<Told>): () => void {
-    this.#subscribers = [...this.#subscribers, subscriber];
+    const subscription = { subscriber };
+    this.#subscriptions.add(subscription);
+    this.#subscribers = undefined;
     return () => {
-      this.#subscribers = this.#subscribers.filter((each) => each !== subscriber);
+      if (this.#subscriptions.delete(subscription)) this.#subscribers = undefined;
     };
   }
 
   /** Tells all. */
   emit(...told: Told): void {
+    this.#subscribers ??= Array.from(this.#subscriptions, ({ subscriber }) => subscriber);
     for (const subscriber of this.#subscribers) subscriber(...told);
   }
 }

@@ -362,9 +362,11 @@ export class RpcServer implements MessageHandler {
   closed(connection: Connection, failure: LinkFailure): void {
     const calls = connection.slot(IncomingCalls);
     this.#sweep.forget(calls);
+    // One error for all: thousands of stack traces would block the event loop.
+    let error: ClusterError | undefined;
     for (const context of calls.waitedFor.values()) {
       const reason = `The caller's connection closed: ${failure.message}`;
-      context.abandon(new ClusterError("UNREACHABLE", reason));
+      context.abandon(error ??= new ClusterError("UNREACHABLE", reason));
       this.#underWay.over(context);
     }
     calls.waitedFor.clear();

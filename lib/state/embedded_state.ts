@@ -2,6 +2,7 @@ import {
   isJsonObject,
   type JsonObject,
   type Metric,
+  NO_NEEDS,
   type NodeId,
   OPERATE_NEEDS,
   type Ports,
@@ -19,6 +20,8 @@ import {
   type KvClient,
   kvClientOf,
   parseStateRequest,
+  PROBE_SERVICE,
+  RequestWindow,
 } from "./access/mod.ts";
 import { type EngineGround, type EngineParts, servedBy, type SharedState } from "./shared_state.ts";
 import { KeyMirror } from "./key_mirror.ts";
@@ -27,7 +30,7 @@ import { LeaderCalls, type ReroutedCalls } from "./leader_calls.ts";
 import { LeaderPath } from "./leader_path.ts";
 import { LockReport } from "./lock_report.ts";
 import { MasterLog } from "./master_log.ts";
-import { MemberRoute } from "./member_route.ts";
+import { MemberRoute, WINDOW_PROBE } from "./member_route.ts";
 import { PartTable } from "./part_table.ts";
 import { StateReplica } from "./state_replica.ts";
 import { STATE_SERVICE, StateService } from "./state_service.ts";
@@ -88,9 +91,10 @@ export class EmbeddedState implements SharedState {
     this.leaderCalls = new LeaderCalls(clock, consensus, rpc);
     const registry = new TableRegistry(tables);
     this.#replica = new StateReplica(clock, consensus, registry);
-    this.log = new MasterLog(this.#replica, consensus, ports.random);
+    const window = new RequestWindow(clock, () => this.#engine.get(WINDOW_PROBE));
+    this.log = new MasterLog(this.#replica, consensus, ports.random, window);
     const service = new StateService(this.#replica, consensus, registry, ports.random);
-    this.#route = new MemberRoute(id, clock, consensus, service, rpc);
+    this.#route = new MemberRoute(id, clock, consensus, service, rpc, window);
     const engine = new EmbeddedEngine(
       clock,
       this.#route,
@@ -103,6 +107,7 @@ export class EmbeddedState implements SharedState {
     const noLeaderError = (cause: unknown) => this.#route.noLeaderError(cause);
     this.#backups = new Backups(id, ports, this.#replica, consensus, rpc, noLeaderError);
     consensus.onChange.subscribe(({ leader }, previous) => {
+      if (leader !== previous.leader) window.reset();
       if (leader !== undefined && leader !== previous.leader) engine.leaderChanged(leader);
     });
     this.#path = rpc;
@@ -114,6 +119,12 @@ export class EmbeddedState implements SharedState {
         from: "member",
         needs: (body) => needsOf(parseStateRequest(body, STATE_SERVICE)),
         serve: (body, context) => service.serve(body, context),
+      },
+      [PROBE_SERVICE]: {
+        from: "anyone",
+        needs: () => NO_NEEDS,
+        // Unlike this member's own probe, a copy waits its turn in the window.
+        serve: () => engine.get({ ...WINDOW_PROBE }).then(() => null),
       },
       [BACKUP_SERVICE]: {
         from: "anyone",

@@ -1,17 +1,26 @@
 import { ClusterError, type Json, type Random, randomId } from "../core/mod.ts";
 import type { ConsensusService } from "../consensus/mod.ts";
+import type { RequestWindow } from "./access/mod.ts";
 import { namingOlder } from "./state_errors.ts";
 import type { StateReplica } from "./state_replica.ts";
 import { EPOCH_TABLE, epochOf, type TableKind } from "./store/mod.ts";
 
-/** What a part on the master needs of the Raft log besides its own table. */
+/** What a part needs of the Raft log besides its own table. */
 export class MasterLog {
+  /** Paces this member's requests to the master, also when that is itself. */
+  readonly window: RequestWindow;
   readonly #replica: StateReplica;
   readonly #consensus: ConsensusService;
   readonly #random: Random;
 
   /** Works on that replica of the state. */
-  constructor(replica: StateReplica, consensus: ConsensusService, random: Random) {
+  constructor(
+    replica: StateReplica,
+    consensus: ConsensusService,
+    random: Random,
+    window: RequestWindow,
+  ) {
+    this.window = window;
     this.#replica = replica;
     this.#consensus = consensus;
     this.#random = random;

@@ -8,9 +8,20 @@ import {
   PendingCalls,
   timedOut,
 } from "../rpc/mod.ts";
-import type { AnswerTo, Attempt, StateRequest, StateRoute } from "./access/mod.ts";
+import {
+  type AnswerTo,
+  type Attempt,
+  type GetRequest,
+  isWrite,
+  type RequestWindow,
+  type StateRequest,
+  type StateRoute,
+} from "./access/mod.ts";
 import { distantLeader, noQuorum, unheardLeader } from "./state_errors.ts";
 import { STATE_SERVICE, type StateService } from "./state_service.ts";
+
+/** The window's probe: a linearizable read, which passes through the master and a majority. */
+export const WINDOW_PROBE: GetRequest = { op: "get", key: "$policy/" };
 
 /** A request that this node answers itself. */
 interface OwnRequest extends PendingCall {
@@ -30,6 +41,7 @@ export class MemberRoute implements StateRoute {
   readonly #consensus: ConsensusService;
   readonly #service: StateService;
   readonly #rpc: MemberCalls;
+  readonly #window: RequestWindow;
   readonly #own = new PendingCalls<OwnRequest>();
   readonly #sweep: DeadlineSweep<PendingCalls<OwnRequest>>;
 
@@ -40,12 +52,14 @@ export class MemberRoute implements StateRoute {
     consensus: ConsensusService,
     service: StateService,
     rpc: MemberCalls,
+    window: RequestWindow,
   ) {
     this.#id = id;
     this.#clock = clock;
     this.#consensus = consensus;
     this.#service = service;
     this.#rpc = rpc;
+    this.#window = window;
     this.#sweep = new DeadlineSweep(clock, (own, now) => {
       for (const [, { fail, timeoutMs }] of own.expire(now)) {
         fail(timedOut(STATE_SERVICE, timeoutMs, { name: undefined }));
@@ -67,6 +81,23 @@ export class MemberRoute implements StateRoute {
   }
 
   ask<Request extends StateRequest>(
+    node: NodeId,
+    request: Request,
+    timeoutMs: Millis,
+  ): Attempt<AnswerTo<Request>> {
+    if (bypassesWindow(request)) return this.#askNow(node, request, timeoutMs);
+    const waiting = this.#window.isOpen ? undefined : new AbortController();
+    let attempt: Attempt<AnswerTo<Request>> | undefined;
+    const answer = this.#window.run(
+      (leftMs) => (attempt = this.#askNow(node, request, leftMs)).answer,
+      timeoutMs,
+      waiting?.signal,
+      request.op === "apply-all" ? request.commands.length : 1,
+    );
+    return { answer, giveUp: () => attempt === undefined ? waiting?.abort() : attempt.giveUp() };
+  }
+
+  #askNow<Request extends StateRequest>(
     node: NodeId,
     request: Request,
     timeoutMs: Millis,
@@ -144,4 +175,10 @@ export class MemberRoute implements StateRoute {
     });
     return { answer, giveUp: () => fail(cancelled(STATE_SERVICE, undefined, true)) };
   }
+}
+
+/** A lease must not expire behind a backlog, and a stale read needs no master. */
+function bypassesWindow(request: StateRequest): boolean {
+  if (!isWrite(request)) return request === WINDOW_PROBE || request.stale === true;
+  return request.op === "apply" && request.command.type === "keep-alive";
 }

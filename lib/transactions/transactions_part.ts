@@ -295,10 +295,12 @@ export class Transactions implements Part, TransactionAccess {
     const { clock } = this.#node.ports;
     const giveUpAt = clock.now() + timeoutMs;
     const body = envelope as unknown as Json;
-    const { leaderCalls } = this.#below.state;
+    const { leaderCalls, log } = this.#below.state;
+    const send = (leftMs: Millis) =>
+      leaderCalls.call(MASTER_SERVICE, body, leftMs, undefined, true);
     return retry(
       clock,
-      () => leaderCalls.call(MASTER_SERVICE, body, giveUpAt - clock.now(), undefined, true),
+      () => log?.window.run(send, giveUpAt - clock.now()) ?? send(giveUpAt - clock.now()),
       {
         pauseMs: RETRY_MS,
         longestPauseMs: 5 * RETRY_MS,

@@ -4,7 +4,7 @@
  * others finish, none starts after a confirmed `done`, and each atomic effect and each occurrence
  * of a schedule happens once. It needs Python and Go. The deadly jobs take two minutes to die.
  *
- *     deno run -A scripts/prove/queue_chaos.ts [--seconds 300] [--rate 20] [--window 100]
+ *     deno run -A scripts/prove/queue_chaos.ts [--seconds 300] [--rate 20] [--window JOBS]
  *
  * @module
  */
@@ -16,8 +16,8 @@ import { flagNumber } from "./table.ts";
 
 const durationMs = flagNumber("seconds", 300) * 1_000;
 const jobsPerSecond = flagNumber("rate", 20);
-/** The most unfinished jobs. Each has a request in flight, which each new master gets again. */
-const windowJobs = flagNumber("window", 100);
+/** The most unfinished jobs. By default the producer never waits. */
+const windowJobs = flagNumber("window", Infinity);
 const FAULT_PAUSE_MS = 4_000;
 const TICK_MS = 1_000;
 /** How long a job may take before it counts as lost. */

@@ -2,6 +2,7 @@ import { assertEquals, assertStrictEquals } from "@std/assert";
 import type { ConsensusService, PaceAdvice, VoterName } from "../../lib/consensus/mod.ts";
 import { ClusterError, type Json } from "../../lib/core/mod.ts";
 import type { AnswerTo, StateRequest } from "../../lib/state/mod.ts";
+import { RequestWindow } from "../../lib/state/access/mod.ts";
 import { MemberRoute } from "../../lib/state/member_route.ts";
 import type { StateService } from "../../lib/state/state_service.ts";
 import { failureOf } from "../support/local_cluster.ts";
@@ -22,7 +23,8 @@ function routeOf(
   };
   const knows = (request: StateRequest) => request !== NEWER;
   const service = { answer, knows } as unknown as StateService;
-  const route = new MemberRoute("n1", clock, consensus as ConsensusService, service, rpc);
+  const window = new RequestWindow(clock, () => Promise.resolve());
+  const route = new MemberRoute("n1", clock, consensus as ConsensusService, service, rpc, window);
   return { clock, route, called };
 }
 

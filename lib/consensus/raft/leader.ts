@@ -292,6 +292,8 @@ export class Leader {
     this.#advanceCommit();
     this.#tellCounts(false);
     if (this.#handOverWhenRemoved()) return;
+    // Reads that missed the round that has just ended begin theirs now.
+    this.#confirmReads();
     const isHeartbeat = replica.now >= this.#heartbeatAt;
     const canRead = replica.rules.mayRead(replica.commitIndex >= this.#firstIndex);
     const isReadRound = this.reads.wantsRound && canRead;
@@ -299,7 +301,7 @@ export class Leader {
     if (isHeartbeat) this.#beat();
     if (isReadRound) this.reads.begin(this.#round);
     this.#feeding.feedAll(this.#round, isHeartbeat || isReadRound);
-    if (this.reads.isConfirming) this.reads.confirm(this.#ofMajority(({ round }) => round));
+    this.#confirmReads();
     for (const [node, index] of this.#departing) {
       const isTold = (this.#progress.get(node)?.toldCommit ?? Infinity) >= index;
       if (isTold || replica.commitIndex > index + APPEND_ENTRIES) {
@@ -307,6 +309,10 @@ export class Leader {
         this.#progress.delete(node);
       }
     }
+  }
+
+  #confirmReads(): void {
+    if (this.reads.isConfirming) this.reads.confirm(this.#ofMajority(({ round }) => round));
   }
 
   /** Each heartbeat brings the election timeout in line with the nearest majority's round trips. */

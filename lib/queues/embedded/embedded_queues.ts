@@ -11,6 +11,7 @@ import type { SystemServices } from "../../rpc/mod.ts";
 import { Doubt, type LeaderCalls } from "../../state/mod.ts";
 import { callerOf, needsOfQueueRequest } from "../authorization.ts";
 import {
+  isUrgent,
   parseQueueRequest,
   type QueueCaller,
   type QueueEngine,
@@ -87,14 +88,16 @@ export class EmbeddedQueues implements QueueEngine {
     request: Request,
     caller: QueueCaller,
   ): Promise<QueueReply<Request["op"]>> {
-    const { consensus, node: { ports: { clock } } } = this.#context;
+    const { consensus, log, node: { ports: { clock } } } = this.#context;
     const giveUpAt = clock.now() + Math.min(caller.timeoutMs, REQUEST_WINDOW_MS / 2);
     const doubt = new Doubt();
-    const attempt = (): Promise<unknown> => {
-      const timeoutMs = Math.max(1, Math.ceil(giveUpAt - clock.now()));
-      return consensus.isLeading
+    const send = (timeoutMs: Millis): Promise<unknown> =>
+      consensus.isLeading
         ? this.#executeHere(request, { ...caller, timeoutMs })
         : this.#forward(request, caller, timeoutMs);
+    const attempt = (): Promise<unknown> => {
+      const timeoutMs = Math.max(1, Math.ceil(giveUpAt - clock.now()));
+      return isUrgent(request) ? send(timeoutMs) : log.window.run(send, timeoutMs, caller.signal);
     };
     const mayPass = (error: unknown): boolean => {
       doubt.isUnknown ||= isInDoubt(error);

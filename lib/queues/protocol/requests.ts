@@ -325,3 +325,8 @@ export function takesRequestId(
 export function waitOf(request: QueueRequest): number {
   return request.op === "take" || request.op === "result" ? request.waitMs ?? 0 : 0;
 }
+
+/** Whether a request overtakes a backlog, so that consumers keep their leases and drain it. */
+export function isUrgent({ op }: QueueRequest): boolean {
+  return op === "heartbeat" || op === "take";
+}

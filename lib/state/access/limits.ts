@@ -32,3 +32,9 @@ export const LEASE_RETRY_MS = 100;
  * was granted just then, is given back. It is given back all the same, or goes with its lease.
  */
 export const GIVE_BACK_MS = 1_000;
+/** Unacknowledged requests to a new master: tens of milliseconds on a machine short of CPU. */
+export const MIN_WINDOW = 64;
+/** Unacknowledged requests to a master that keeps up: enough to fill a connection between sites. */
+export const MAX_WINDOW = 4_096;
+/** Milliseconds of queueing delay that halve the window: a tenth of the usual election timeout. */
+export const WINDOW_DELAY_MS = 70;

@@ -13,6 +13,7 @@
  * | requests, repeated until a leader has answered | `embedded_engine.ts`, `caller_deadline.ts` |
  * | ids of commands, so that each is done once     | `numbered_commands.ts`                     |
  * | commands that share a request                  | `command_batches.ts`                       |
+ * | congestion control towards the master          | `request_window.ts`                        |
  * | what a caller hears when an answer was lost    | `doubt.ts`                                 |
  * | leases and locks that this process holds       | `lease.ts`, `lock.ts`, `held_leases.ts`    |
  * | outcomes as results and errors                 | `outcomes.ts`                              |
@@ -82,3 +83,4 @@ export type {
   Transaction,
   TransactionResult,
 } from "../store/mod.ts";
+export { PROBE_SERVICE, RequestWindow } from "./request_window.ts";
