@@ -54,7 +54,7 @@ const envelope = object({
     isJsonObject(value) && Object.keys(HOST_REQUESTS).includes(value["op"] as string)
       ? hostRequest(value, field)
       : parseTxRequest(value),
-}, { principal: name, isOperator: boolean });
+}, { principal: name, isOperator: boolean, traceparent: name });
 
 const memberRequest = tagged("op", {
   prepare: object({ gid }),

@@ -30,6 +30,8 @@ export const JOB_ID_PREFIX = "muster.job ";
 export interface TxCaller {
   /** The client in a secured cluster; absent for members. */
   readonly principal?: string | undefined;
+  /** The trace context of a commit that enqueues jobs. */
+  readonly traceparent?: string | undefined;
   /** Whether it may abort the transactions of others. */
   readonly isOperator?: boolean | undefined;
 }
@@ -48,10 +50,15 @@ export async function executeOnMaster(
       return await begin(master, request, caller);
     case "enlist":
       return await enlist(master, request);
-    case "commit":
+    case "commit": {
       checkOwner(ledger.records.get(request.id), caller);
-      master.input({ type: "commit", id: request.id, effects: request.effects });
+      const { traceparent } = caller;
+      const effects = traceparent === undefined
+        ? request.effects
+        : { ...request.effects, traceparent };
+      master.input({ type: "commit", id: request.id, effects });
       return await master.outcome(request.id);
+    }
     case "abort": {
       const { id, reason: message = "it was cancelled" } = request;
       if (caller.isOperator !== true) checkOwner(ledger.records.get(id), caller);

@@ -42,10 +42,10 @@ export function embeddedBackend(
   queues: { stamp(): Promise<Stamp> },
 ): TransactionBackend {
   async function logged(effects: TxEffects, principal: string | undefined): Promise<LoggedEffects> {
-    const { jobs: given = [], ...rest } = effects;
+    const { jobs: given = [], traceparent, ...rest } = effects;
     if (given.length === 0 && !rest.done?.length) return rest;
     const stamp = await queues.stamp();
-    const { jobs, characters } = logJobs(given, { principal });
+    const { jobs, characters } = logJobs(given, { principal, traceparent });
     if (jobs.length > (rest.done?.length ?? 0)) log.checkRoom(characters);
     return { ...rest, jobs, stamp };
   }

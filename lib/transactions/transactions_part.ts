@@ -13,6 +13,7 @@ import type { NodeContext, Part } from "../part/mod.ts";
 import type { Queues } from "../queues/mod.ts";
 import {
   type HandleOptions,
+  isTraceparent,
   type ParticipantChannel,
   type ParticipantPool,
   resultOfHandler,
@@ -286,7 +287,10 @@ export class Transactions implements Part, TransactionAccess {
   }
 
   #traced(envelope: MasterEnvelope, timeoutMs: Millis, traceparent = ""): Promise<Json> {
-    const send = () => this.#send(envelope, timeoutMs);
+    const { request } = envelope;
+    const hasJobs = request.op === "commit" && (request.effects?.jobs?.length ?? 0) > 0;
+    const traced = hasJobs && isTraceparent(traceparent) ? { ...envelope, traceparent } : envelope;
+    const send = () => this.#send(traced, timeoutMs);
     return this.#below.rpc.registry.tracer?.transaction(envelope.request.op, traceparent, send) ??
       send();
   }

@@ -243,6 +243,15 @@ Deno.test("calls and votes", async (t) => {
     assertEquals((await bank.run(one.queues()))[0]?.totals.put, 0);
   });
 
+  await t.step("a job carries the trace of its transaction", async () => {
+    const traceparent = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`;
+    await bank.run(three.transact((tx) => tx.queue("mail").put(1), { traceparent }));
+    const seen = Promise.withResolvers<string | undefined>();
+    const worker = one.queue("mail").work((job) => seen.resolve(job.traceparent));
+    assertEquals(await bank.run(seen.promise), traceparent);
+    await bank.run(worker.close());
+  });
+
   await t.step("calls stick to their participant, also while its node leaves", async () => {
     serveDatabase(one, "b");
     await world.run(2_000);

@@ -208,7 +208,7 @@ class OpenTransaction implements DistributedTransaction {
     this.#add("done", { queue, token, result });
   }
 
-  #add(kind: keyof TxEffects, operation: object): void {
+  #add(kind: Exclude<keyof TxEffects, "traceparent">, operation: object): void {
     this.#checkOpen();
     try {
       checkBody("An operation of transaction", this.id, operation);

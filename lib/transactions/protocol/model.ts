@@ -32,6 +32,8 @@ export interface AbortReason {
 
 /** What is checked and applied together with the commit decision. */
 export interface TxEffects extends JobEffects {
+  /** The trace context of the jobs. The master takes it from the call; a request cannot set it. */
+  traceparent?: string;
   /** Deliveries to mark done. */
   done?: { queue: string; token: string; result?: Json }[];
 }
