@@ -133,7 +133,7 @@ export class ConnectionCalls implements MessageHandler {
         followed,
         forwardable,
         pipe,
-        deadline,
+        deadline: parent?.waitsForHandler ? Infinity : deadline,
         resolve,
         reject,
       };
@@ -151,7 +151,11 @@ export class ConnectionCalls implements MessageHandler {
       if (signal !== undefined) {
         call.release = onAbort(signal, () => this.#cancel(calls, id, signal));
       }
-      if (parent !== undefined) parent.onAbandoned = () => this.#cancel(calls, id, parent.signal);
+      if (parent?.waitsForHandler) {
+        parent.onAbandoned = () => calls.connection.send({ type: "cancel", id });
+      } else if (parent !== undefined) {
+        parent.onAbandoned = () => this.#cancel(calls, id, parent.signal);
+      }
       this.#sweep.watch(calls, deadline);
     });
   }
@@ -238,9 +242,7 @@ export class ConnectionCalls implements MessageHandler {
     for (const call of calls.waiting) {
       call.fail(new ClusterError("UNREACHABLE", `The connection closed: ${failure.message}`));
     }
-    for (const call of calls.sent.takeAll()) {
-      this.#lose(call, "The connection broke", failure.message);
-    }
+    this.#lose(calls.sent.takeAll(), "The connection broke", failure.message);
   }
 
   /**
@@ -252,14 +254,21 @@ export class ConnectionCalls implements MessageHandler {
     const own = sent.takeSome(({ service, pipe }) =>
       isClusterService(service) && pipe === undefined
     );
-    for (const call of own) this.#lose(call, "It was cancelled", reason);
+    this.#lose(own, "It was cancelled", reason);
   }
 
-  #lose(call: OutgoingCall, what: string, why: string): void {
-    call.release?.();
-    const reason = `${what} before "${call.service}" was answered: ${why}`;
-    failCall(call, new ClusterError("UNREACHABLE", reason, OUTCOME_UNKNOWN));
-    this.#underWay.over(call);
+  #lose(lost: Iterable<OutgoingCall>, what: string, why: string): void {
+    // Long polls share an error: thousands of stack traces would delay the election that follows.
+    const shared = new Map<string, ClusterError>();
+    for (const call of lost) {
+      call.release?.();
+      const reason = `${what} before "${call.service}" was answered: ${why}`;
+      const error = shared.get(call.service) ??
+        new ClusterError("UNREACHABLE", reason, OUTCOME_UNKNOWN);
+      if (isClusterService(call.service)) shared.set(call.service, error);
+      failCall(call, error);
+      this.#underWay.over(call);
+    }
   }
 
   /**

@@ -63,6 +63,8 @@ export interface ParentCall {
   readonly isAbandoned: boolean;
   /** Called when that happens. */
   onAbandoned: ((reason: ClusterError) => void) | undefined;
+  /** If set, only an answer or the end of the connection ends the call, even once cancelled. */
+  readonly waitsForHandler?: true;
 }
 
 /** What a caller asks of a link. */

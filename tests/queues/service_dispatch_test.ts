@@ -1,6 +1,10 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Json, QueueOptions } from "../../lib/mod.ts";
-import type { Scripts } from "../../lib/simulation/mod.ts";
+import { connectTo } from "../../lib/client/mod.ts";
+import "../../lib/client/serving/mod.ts";
+import "../../lib/workers/offers/mod.ts";
+import { parseAddress } from "../../lib/core/mod.ts";
+import { portsOf, type Scripts } from "../../lib/simulation/mod.ts";
 import "../../lib/workers/programs/mod.ts";
 import { SimCluster } from "../sim/sim_cluster.ts";
 
@@ -82,4 +86,27 @@ Deno.test("a backlog uses all workers until direct calls need their share", asyn
   await world.run(2_500);
   assertEquals((await show("q")).counts.running, 3);
   assertEquals(await wait(node.call("s", 1, { timeoutMs: 50 })), 1);
+});
+
+Deno.test("a timed-out job is held until an offering client's handler returns", async () => {
+  const { world, node, wait, put, show } = await served(1, 1, {
+    to: "offered",
+    runTimeoutMs: 1_000,
+    attempts: 3,
+  });
+  const process = world.boot(9);
+  const client = await wait(connectTo(portsOf(process), [parseAddress(node.address)], 10_000));
+  const runs: { signal: AbortSignal; end: (result: null) => void }[] = [];
+  await wait(
+    client.offer({ offered: (_, { signal }) => new Promise((end) => runs.push({ signal, end })) }),
+  );
+  await put("q", null);
+  await world.run(10_000);
+  assertEquals(runs.map(({ signal }) => signal.aborted), [true]);
+  runs[0]!.end(null);
+  await world.run(10_000);
+  assertEquals([runs.length, (await show("q")).totals.failures], [2, 1]);
+  process.kill();
+  await world.run(2_000);
+  assertEquals((await show("q")).counts.running, 0);
 });

@@ -1,5 +1,4 @@
 import {
-  CALL_TIMEOUT_MAX_MS,
   type Clock,
   ClusterError,
   type Json,
@@ -181,9 +180,7 @@ export class OfferPool implements Swept {
     if (pipe !== undefined && !connection.supports("streams")) {
       throw unsupported("streams", `The client that offers "${service}"`);
     }
-    const leftMs = Math.max(1, Math.ceil(deadline - this.#clock.now()));
-    // A job may have more time than a call can carry.
-    const timeoutMs = pipe === undefined ? Math.min(leftMs, CALL_TIMEOUT_MAX_MS) : leftMs;
+    const timeoutMs = Math.max(1, Math.ceil(deadline - this.#clock.now()));
     // What a client says of it is dropped: it may have begun.
     fate.isUnstarted = false;
     offerer.running += slots;
