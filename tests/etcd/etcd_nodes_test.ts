@@ -43,6 +43,12 @@ Deno.test("a cluster on etcd has a master and no voters, and all that members ca
     "The state is stored in etcd: use etcdctl snapshot",
   ]);
 
+  for (const use of [() => a.queue("q").create(), () => b.queue("q").put(1), () => c.schedules()]) {
+    const refusal = await failureOf(use());
+    assertEquals(refusal.code, "NOT_SUPPORTED");
+    assertStringIncludes(refusal.message, "--queues");
+  }
+
   assertEquals((await failureOf(b.transfer("c"))).code, "BAD_REQUEST");
   assertEquals(await c.transfer("b"), b.id);
   await eventually("all know that b leads", () => isMaster(b.id), nodes);

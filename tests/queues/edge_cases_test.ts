@@ -1,5 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import type { JsonObject } from "../../lib/mod.ts";
+import { ClusterError } from "../../lib/core/mod.ts";
+import { MasterLog } from "../../lib/state/mod.ts";
 import { MAX_QUEUES } from "../../lib/queues/protocol/mod.ts";
 import { SimCluster } from "../sim/sim_cluster.ts";
 
@@ -77,4 +79,83 @@ Deno.test("metrics fit a message with the most queues, and keep those that have 
   const text = JSON.stringify(await node.call("muster.metrics", null, { node: node.id }));
   assert(text.length < 2 ** 20, `${text.length} bytes`);
   assert(text.includes(names.at(-1)!));
+});
+
+Deno.test("a request id that is reused for other jobs yields no invented job ids", async () => {
+  const { node, wait, queue } = await withQueue();
+  const put = async (...jobs: JsonObject[]) =>
+    (await wait(node.call("muster.queue", { op: "put", queue: "q", jobs, requestId: "r" })) as {
+      jobs: { id: string }[];
+    }).jobs;
+  await put({ body: 1 });
+  const jobs = [...await put({ body: 2 }, { body: 3 }), ...await put({ body: 4, id: "a" })];
+  const found = await wait(Promise.all(jobs.map(({ id }) => queue.job(id))));
+  assertEquals(found.map(({ body }) => body), [2, 3, 4]);
+});
+
+Deno.test("a job put while the clock is briefly behind keeps its TTL and its id", async () => {
+  const { world, clock, wait, queue } = await withQueue();
+  const put = () => wait(queue.put(null, { id: "a", ttlMs: 3_600_000 }));
+  clock.setWall(-30 * 86_400_000);
+  const { id } = await put();
+  clock.setWall(30 * 86_400_000);
+  await world.run(70_000);
+  assertEquals([(await wait(queue.job(id))).state, (await put()).duplicate], ["ready", true]);
+});
+
+Deno.test("an idle consumer takes over a suspect that waits behind a long job", async () => {
+  const { node, wait, queue } = await withQueue();
+  const ask = async (op: string, fields = {}) =>
+    await wait(node.call("muster.queue", { op, queue: "q", ...fields })) as {
+      consumer: string;
+      jobs: { id: string; token: string }[];
+    };
+  await wait(queue.putMany([{ body: "long" }, { body: "suspect" }]));
+  const [busy, idle] = [(await ask("open")).consumer, (await ask("open")).consumer];
+  const { id, token } = (await ask("take", { consumer: busy, cursor: 0, max: 2 })).jobs[1]!;
+  await ask("take", { consumer: busy, cursor: 2, max: 1, settle: [{ token, action: "crash" }] });
+  const { jobs } = await ask("take", { consumer: idle, cursor: 0, max: 1 });
+  assertEquals(jobs.map((job) => job.id), [id]);
+});
+
+Deno.test("after --force-new-cluster, queues and schedules wait for the operator", async () => {
+  const cluster = await SimCluster.of(3, 1, { isDurable: true });
+  const { world } = cluster;
+  const wait = <T>(step: Promise<T>) => world.complete(step, 60_000, "a request");
+  const before = cluster.member(1).node;
+  await wait(before.queue("q").create());
+  await wait(before.schedule("s").set({ queue: "q", everyMs: 3_600_000 }));
+  const { id } = await wait(before.queue("q").put(7));
+  before.queue("q").work(() => new Promise(() => {}));
+  await world.run(3_000);
+  for (const { process } of cluster.running) process.kill();
+  const { node } = await cluster.start(2, { isForced: true });
+  const queue = node.queue("q");
+  queue.work(({ body }) => body);
+  await world.run(2_000);
+  const { paused, counts } = await wait(queue.show());
+  assertEquals([paused, counts.ready, (await wait(node.schedule("s").show())).paused], [
+    true,
+    1,
+    true,
+  ]);
+  await wait(queue.resume());
+  assertEquals(await wait(queue.result(id)), 7);
+});
+
+Deno.test("without disk space, only checkpoints that grow large are refused", async () => {
+  const { wait, queue } = await withQueue();
+  const { id } = await wait(queue.put(null));
+  const { checkRoom } = MasterLog.prototype;
+  using _ = { [Symbol.dispose]: () => MasterLog.prototype.checkRoom = checkRoom };
+  queue.work(async (job) => {
+    const save = (bytes: number) =>
+      job.save("x".repeat(bytes)).then(() => "saved", ({ code }) => code);
+    await save(20_000);
+    MasterLog.prototype.checkRoom = () => {
+      throw new ClusterError("NO_SPACE", "The disk is full");
+    };
+    return [await save(60_000), await save(20_000), await save(10), await save(1_000)];
+  });
+  assertEquals(await wait(queue.result(id)), ["NO_SPACE", "saved", "saved", "saved"]);
 });

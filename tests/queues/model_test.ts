@@ -93,7 +93,7 @@ class Model {
         ? held.pop()
         : held.some((job) => job.isSuspect)
         ? undefined
-        : this.next();
+        : (held.length === 0 ? this.oldestReserved() : undefined) ?? this.next();
       if (job === undefined) break;
       Object.assign(job, { state: "running", holder: consumer, isAlone: held.length === 0 });
       if (job.isSuspect && held.length > 0) break;
@@ -103,6 +103,14 @@ class Model {
       this.starts.push(this.now);
     }
     return taken;
+  }
+
+  oldestReserved() {
+    const serial = ({ id }: ModelJob) => Number(id.split("-").at(-1));
+    return this.jobs.filter((job) => job.state === "running" && job.token === undefined).sort((
+      a,
+      b,
+    ) => serial(a) - serial(b))[0];
   }
 
   next() {

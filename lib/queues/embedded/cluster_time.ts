@@ -11,6 +11,8 @@ export interface TimeReading {
   readonly now: Millis;
   /** The last trusted time, present only while the clocks are in doubt. */
   readonly frozenAt?: Millis;
+  /** The same if it is later than `now`, which `frozenAt` never is. */
+  readonly trustedAt?: Millis;
 }
 
 /**
@@ -48,7 +50,9 @@ export class ClusterTime {
     else if (agreeing === offsets.length) this.problem = undefined;
     else this.problem = hasMajority ? "skew" : "disagreement";
     if (!hasMajority || this.problem === "jump") {
-      return { now, frozenAt: Math.min(now, this.#trusted) };
+      return now < this.#trusted
+        ? { now, frozenAt: now, trustedAt: this.#trusted }
+        : { now, frozenAt: this.#trusted };
     }
     this.#trusted = now;
     return { now };

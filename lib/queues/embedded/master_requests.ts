@@ -1,4 +1,4 @@
-import { ClusterError, type Millis, sleep } from "../../core/mod.ts";
+import { ClusterError, type Millis, sleep, utf8Bytes } from "../../core/mod.ts";
 import {
   type JobInfo,
   MAX_QUEUES,
@@ -25,6 +25,8 @@ import { deliveriesOf, jobInfo, jobPage, orThrow, queueInfo } from "./views.ts";
 
 /** The part of a caller's time that a poll leaves for its reply. */
 const REPLY_MS = 500;
+/** Checkpoints up to this size need no free space, so that jobs with steps drain a full disk. */
+const SMALL_CHECKPOINT_BYTES = 4_096;
 
 /** Executes a request on the master. The reply shares no object with the table. */
 export async function executeOnMaster(
@@ -43,7 +45,7 @@ export async function executeOnMaster(
       try {
         log.checkRoom(characters);
       } catch (error) {
-        if (!catalog.isRepeated({ principal, queue, requestId })) throw error;
+        if (!catalog.isRepeated({ principal, queue, requestId, jobs })) throw error;
       }
       return await term.propose("put", { queue, jobs, requestId }, principal);
     }
@@ -62,6 +64,9 @@ export async function executeOnMaster(
         principal,
       );
     }
+    case "save":
+      checkRoomForCheckpoint(term, request, principal);
+      return await proposeRequest(term, request, principal);
     case "create":
     case "alter":
     case "pause":
@@ -160,6 +165,19 @@ async function publish(
     term.context.log.checkRoom(characters * most);
   }
   return await term.propose("publish", { topics, jobs, requestId }, principal) as { jobs: number };
+}
+
+function checkRoomForCheckpoint(
+  term: MasterTerm,
+  request: QueueRequest<"save">,
+  principal: string | undefined,
+): void {
+  const bytes = utf8Bytes(JSON.stringify(request.checkpoint ?? null));
+  const queue = term.catalog.queues.get(request.queue);
+  const hold = queue?.deliveries.held(request.token, principal);
+  if (bytes <= SMALL_CHECKPOINT_BYTES || hold === undefined || !("serial" in hold)) return;
+  const growth = bytes - (queue?.jobs.get(hold.serial)?.history?.checkpointBytes ?? 0);
+  if (growth > 0) term.context.log.checkRoom(growth);
 }
 
 function proposeRequest(

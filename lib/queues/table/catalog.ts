@@ -56,7 +56,9 @@ export interface CatalogRecord {
 }
 
 /** What identifies a request. */
-export type RequestKey = Pick<Stamped<"put">, "principal" | "queue" | "requestId">;
+export type RequestKey =
+  & Pick<Stamped<"put">, "principal" | "queue" | "requestId">
+  & Pick<JobChanges, "jobs">;
 
 interface PlannedJob {
   readonly queue: StoredQueue;
@@ -182,7 +184,7 @@ export class Catalog {
   /** Enqueues events in all their queues or in none, once for each request id. */
   publish(command: Stamped<"publish">): { jobs: number } | CommandError {
     const { uptime: now } = this.record;
-    const request = this.#digestOfRequest({ ...command, queue: "" });
+    const request = this.#digestOfRequest({ ...command, queue: "", jobs: [] });
     const known = request && this.requests.find(request, now);
     if (known !== undefined) return { jobs: known };
     const bound = this.boundTo(command.topics);
@@ -264,9 +266,13 @@ export class Catalog {
     });
   }
 
-  #digestOfRequest({ principal = "", queue, requestId }: RequestKey): Digest | undefined {
+  #digestOfRequest(
+    { principal = "", queue, requestId, jobs = [] }: RequestKey,
+  ): Digest | undefined {
     if (requestId === undefined) return undefined;
-    return digestOf(`${principal} ${queue} ${requestId}`, this.record.salt);
+    // A retry's reply is rebuilt from the number of jobs and their ids, so those must match too.
+    const ids = JSON.stringify(jobs.map(({ id }) => id ?? 0));
+    return digestOf(`${principal} ${queue} ${ids}${requestId}`, this.record.salt);
   }
 
   #checkDemands(
@@ -292,7 +298,7 @@ export class Catalog {
   }
 
   #add({ queue, job, serial, text, bytes, digest }: PlannedJob, stamp: Stamp): void {
-    const { now } = stamp;
+    const { now, trustedAt = now } = stamp;
     const at = Math.max(now, job.at ?? now + (job.delayMs ?? 0));
     queue.jobs.add({
       serial,
@@ -301,7 +307,9 @@ export class Catalog {
       priority: job.priority ?? 0,
       createdAt: now,
       at,
-      expiresAt: job.ttlMs === undefined ? 0 : at + job.ttlMs,
+      expiresAt: job.ttlMs === undefined
+        ? 0
+        : Math.max(at, trustedAt + (job.delayMs ?? 0)) + job.ttlMs,
       key: job.key === undefined ? 0 : digestOf(job.key, this.record.salt)[0] + 1,
       blob: this.blobs.add(text),
       bytes,
@@ -309,7 +317,12 @@ export class Catalog {
     });
     queue.record.totals.put++;
     if (digest === undefined) return;
-    queue.ids.add(digest, serial, now + queue.record.options.dedupWindowMs, expiryTime(stamp));
+    queue.ids.add(
+      digest,
+      serial,
+      trustedAt + queue.record.options.dedupWindowMs,
+      expiryTime(stamp),
+    );
   }
 }
 

@@ -15,6 +15,8 @@ export interface Stamp {
   readonly now: Millis;
   /** The time by which things expire, if not `now`: it stands still while clocks are in doubt. */
   readonly frozenAt?: Millis;
+  /** The last trusted time, if `now` is in doubt and earlier. New TTLs and ids count from it. */
+  readonly trustedAt?: Millis;
   /** How long the queues have had a master. Request ids expire by it, whatever the date does. */
   readonly uptime?: Millis;
   /** A random integer, for jitter. */

@@ -83,6 +83,8 @@ export class Deliveries {
   readonly holds: Map<number, Hold> = new Map();
   /** Recent starts, for the rate limit. */
   readonly starts: RateWindow = new RateWindow();
+  /** The suspects that wait for a consumer with no other job. */
+  readonly #reserved = new Set<Hold>();
   readonly #queue: QueueState;
 
   /** No consumers yet. */
@@ -99,6 +101,7 @@ export class Deliveries {
   attach(hold: Hold): void {
     this.consumers.get(hold.consumer)?.holds.set(hold.number, hold);
     this.holds.set(hold.serial, hold);
+    if (hold.number === RESERVED) this.#reserved.add(hold);
   }
 
   /** An open consumer, if the principal may use it. Members may use any. */
@@ -136,7 +139,7 @@ export class Deliveries {
   owes(consumer: Consumer, cursor: number, now: Millis): boolean {
     if (cursor !== consumer.cursor) return true;
     const { paused, options } = this.#queue.record;
-    return consumer.holds.size === 1 && consumer.holds.has(RESERVED) && !paused &&
+    return this.#suspectFor(consumer) !== undefined && !paused &&
       this.starts.allowance(options.rate, now) > 0;
   }
 
@@ -148,7 +151,7 @@ export class Deliveries {
     const jobs: Taken["jobs"] = [];
     queue.advance(command);
     if (max > 0 && this.owes(consumer, cursor, now)) {
-      jobs.push(this.#deliver(consumer, this.#detach(consumer.holds.get(RESERVED) as Hold), now));
+      jobs.push(this.#deliver(consumer, this.#detach(this.#suspectFor(consumer) as Hold), now));
     }
     const limit = Math.min(max, this.allowance(now));
     for (let bytes = 0; jobs.length < limit && this.accepts(consumer);) {
@@ -218,6 +221,18 @@ export class Deliveries {
     if (hold.number === RESERVED) this.settle(hold, { action: "release", token: "" }, stamp);
   }
 
+  /** The reserved suspect that a consumer can run alone: its own, or if it is idle, the oldest. */
+  #suspectFor(consumer: Consumer): Hold | undefined {
+    const { holds } = consumer;
+    if (holds.size === 1) return holds.get(RESERVED);
+    if (holds.size > 0 || !this.accepts(consumer)) return undefined;
+    let oldest: Hold | undefined;
+    for (const hold of this.#reserved) {
+      if (hold.serial < (oldest?.serial ?? Infinity)) oldest = hold;
+    }
+    return oldest;
+  }
+
   #deliver(consumer: Consumer, job: JobRecord, now: Millis): Taken["jobs"][number] {
     const { serial } = job;
     const isAlone = consumer.holds.size === 0;
@@ -264,6 +279,7 @@ export class Deliveries {
     consumer.holds.delete(hold.number);
     if (consumer.suspect === hold.serial) consumer.suspect = 0;
     this.holds.delete(hold.serial);
+    this.#reserved.delete(hold);
     return this.#queue.jobs.get(hold.serial) as JobRecord;
   }
 }
