@@ -9,6 +9,7 @@ import {
 import type { Master } from "./master.ts";
 import type { Enlisted, HostRequest } from "./members.ts";
 import {
+  originOf,
   parseGid,
   type PreparedBranch,
   tailOf,
@@ -96,8 +97,10 @@ export async function executeOnMaster(
       await master.confirm();
       return request.gids.filter((gid) => {
         const id = parseGid(gid)?.id ?? "";
+        const { cluster, epoch } = originOf(id);
         // After a restore, a marker may be the only evidence for a branch that is yet to be found.
-        return !ledger.open.has(id) && ["commit", "abort"].includes(verdictOf(master, id));
+        return !ledger.open.has(id) && cluster === master.context.cluster &&
+          epoch === master.store.epoch;
       });
   }
 }

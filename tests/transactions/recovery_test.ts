@@ -1,34 +1,38 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import { parseTypedAddress } from "../../lib/core/mod.ts";
 import { engineOnEtcd } from "../../lib/etcd/mod.ts";
 import { openDataFolder } from "../../lib/io/disk/mod.ts";
 import { HttpEtcdClient } from "../../lib/io/etcd/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
-import type { Node } from "../../lib/mod.ts";
+import type { DistributedTransaction, Node } from "../../lib/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
-import type { TxDetails } from "../../lib/transactions/protocol/mod.ts";
+import { OUTCOME_MS, type TxDetails } from "../../lib/transactions/protocol/mod.ts";
 import { run } from "../cli/harness.ts";
+import { AgreementWatch } from "../sim/agreement_watch.ts";
 import { ETCD_VERSION, EtcdServer } from "../support/etcd_server.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { MemoryDatabase, withDatabases } from "./memory_database.ts";
-import { serveDatabase, transfer } from "./simulated_bank.ts";
-import { until } from "./support.ts";
+import { serveDatabase, SimulatedBank, transfer } from "./simulated_bank.ts";
+import { hooks, until } from "./support.ts";
 
 const HAS_ETCD = ETCD_VERSION !== undefined &&
   new Deno.Command("sh", { args: ["-c", "command -v etcdctl"] }).outputSync().success;
 
-/** A cluster of one, with its state in a data directory or in etcd. */
+/** A node with its state in a data directory or in etcd. */
 async function start(
   state: string | EtcdServer,
   a: MemoryDatabase,
   b: MemoryDatabase,
+  member?: Node,
 ): Promise<Node> {
   const ports = systemPorts();
   if (typeof state === "string") ports.store = await openDataFolder(state);
   const startEngine = typeof state === "string"
     ? undefined
     : () => engineOnEtcd(new HttpEtcdClient({ endpoints: state.addresses }), ports, "/muster/");
-  const options = { port: 0, join: [], makeMasterOnError: true };
+  const join = member ? [parseTypedAddress(member.address)] : [];
+  const options = { port: 0, join, makeMasterOnError: !member };
   const node = await startNode(ports, options, undefined, undefined, {
     more: [withDatabases({ a, b })],
     startEngine,
@@ -74,6 +78,30 @@ Deno.test("after muster restore, an operator resolves a lost decision with muste
     assertEquals(await muster(node, "tx", "forget", stuck.id), "0 forgotten");
     assertEquals(await muster(node, "tx", "list", "--json"), '0 {"transactions":[],"total":0}');
   }));
+
+Deno.test("a commit that is resolved while a database is down keeps its evidence", async () => {
+  const bank = await SimulatedBank.of();
+  const { b, world } = bank;
+  serveDatabase(bank.node(2), "b");
+  await world.run(2_000);
+  b.isLying = true;
+  const { id } = await bank.run(
+    bank.node(1).transact(async (tx) => {
+      for (const service of ["a", "b"]) await tx.call(service, "row", { node: "n2" });
+      bank.kill(3);
+    }),
+  );
+  bank.kill(1, 2);
+  b.crash();
+  AgreementWatch.endAll();
+  await bank.start(3, { isForced: true });
+  await world.run(10_000);
+  await bank.ask({ op: "resolve", id, decision: "commit" });
+  await world.run(OUTCOME_MS + 10_000);
+  b.isDown = b.isLying = false;
+  await world.run(5_000);
+  assertMatch((await bank.ask({ op: "show", id })).advice, /A branch has committed/);
+});
 
 Deno.test("a bad resources file is refused without being quoted", () =>
   inFolder(async (folder) => {
@@ -147,6 +175,21 @@ Deno.test({
     await until(() => a.prepared.size + b.prepared.size === 0);
     assertEquals([a.rows.at(-1), b.rows.at(-1)], ["inherited", "inherited"]);
     assertEquals((await node.transact(() => {}, { idempotencyId: "k" })).id, first);
+  });
+
+  await t.step("the next master finishes a decision, and continues a vote", async () => {
+    await using master = await start(etcd, a, b);
+    await using next = await start(etcd, a, b, master);
+    const write = (tx: DistributedTransaction, row: string) =>
+      Promise.all(["a", "b"].map((service) => tx.call(service, row, { node: next.id })));
+    next.handle("gate", () => {}, { transactional: hooks({ prepare: () => master.leave() }) });
+    assertEquals(next.master, master.id);
+    b.isLying = true;
+    await next.transact((tx) => write(tx, "decided"));
+    await next.transact((tx) => write(tx, "voting").then(() => tx.call("gate")));
+    b.isLying = false;
+    await until(() => a.prepared.size + b.prepared.size === 0);
+    for (const { rows } of [a, b]) assertEquals(rows.slice(-2).sort(), ["decided", "voting"]);
   });
 
   await t.step("after a snapshot restore, nothing is rolled back on a guess", async () => {
