@@ -42,3 +42,5 @@ export const WAITING_REPLY_CHARACTERS = 268_435_456;
 export const RECENT_ERRORS = 10;
 /** Characters kept of each recent error's message: room for a short stack trace. */
 export const RECENT_ERROR_CHARACTERS = 2_000;
+/** Calls of a closed connection abandoned in one turn of the event loop: a few milliseconds. */
+export const ABANDONED_PER_TURN = 128;

@@ -18,6 +18,7 @@ import {
   turnOf,
 } from "../core/mod.ts";
 import {
+  ABANDONED_PER_TURN,
   CALL_CHARACTERS_PER_LINK,
   CALLS_PER_CLIENT,
   CALLS_PER_LINK,
@@ -362,15 +363,21 @@ export class RpcServer implements MessageHandler {
   closed(connection: Connection, failure: LinkFailure): void {
     const calls = connection.slot(IncomingCalls);
     this.#sweep.forget(calls);
-    // One error for all: thousands of stack traces would block the event loop.
-    let error: ClusterError | undefined;
-    for (const context of calls.waitedFor.values()) {
-      const reason = `The caller's connection closed: ${failure.message}`;
-      context.abandon(error ??= new ClusterError("UNREACHABLE", reason));
-      this.#underWay.over(context);
-    }
+    const contexts = [...calls.waitedFor.values()];
     calls.waitedFor.clear();
     calls.replies.clear();
+    if (contexts.length === 0) return;
+    const reason = `The caller's connection closed: ${failure.message}`;
+    this.#abandonInTurns(contexts, new ClusterError("UNREACHABLE", reason));
+  }
+
+  /** Ending thousands of long polls in one turn would hold up Raft's heartbeats. */
+  #abandonInTurns(contexts: ServedCall[], reason: ClusterError): void {
+    for (const context of contexts.splice(0, ABANDONED_PER_TURN)) {
+      context.abandon(reason);
+      this.#underWay.over(context);
+    }
+    if (contexts.length > 0) this.#clock.setTimer(0, () => this.#abandonInTurns(contexts, reason));
   }
 
   /** Sets no more timers. */
@@ -466,7 +473,8 @@ function finish(
 ): boolean {
   calls.running--;
   calls.characters -= characters;
-  if (calls.waitedFor.get(id) === context) calls.waitedFor.delete(id);
+  if (calls.waitedFor.get(id) !== context) return false;
+  calls.waitedFor.delete(id);
   return !context.isAbandoned;
 }
 

@@ -102,3 +102,21 @@ Deno.test("a client holds back its backlog while nobody answers", async () => {
   await wait(puts);
   assertEquals((await wait(queue.show())).totals.put, REQUESTS);
 });
+
+Deno.test("the calls of a lost client are abandoned over several turns", async () => {
+  const cluster = await SimCluster.of(1, 1);
+  const { world } = cluster;
+  const { node } = cluster.member(1);
+  let abandoned = 0;
+  node.handle("poll", (_, { signal }) => new Promise(() => signal.onabort = () => abandoned++));
+  const process = world.boot(9);
+  const connecting = connectTo(portsOf(process), [parseAddress(node.address)], 10_000);
+  const client = await world.complete(connecting, 1_000, "connecting");
+  for (let n = 0; n < REQUESTS; n++) void client.call("poll", null);
+  await world.run(100);
+  process.kill();
+  await world.runUntil(() => abandoned > 0, 1_000);
+  assert(abandoned < REQUESTS);
+  await world.run(100);
+  assertEquals(abandoned, REQUESTS);
+});
