@@ -46,6 +46,18 @@ Deno.test("a permitted pattern matches only permitted topics", () => {
   fc.assert(property, { seed: 1, numRuns: 3_000 });
 });
 
+Deno.test("a wildcard in a rule means what it does in a pattern", () => {
+  const wanted = ["a", "a.b", "a.*", "a.>", "a.b.c", "a.*.c", "a.b.*", "*.b", "ab.c"];
+  const granted = (rule: string) =>
+    wanted.filter((pattern) => new RuleRights([rule]).allows(needToSubscribe(pattern)));
+  assertEquals(granted("subscribe:a.*"), ["a.b", "a.*"]);
+  assertEquals(granted("subscribe:a.>"), wanted.slice(1, -2));
+  assertEquals(granted("subscribe:*"), wanted);
+  const rights = new RuleRights(["publish:a.*", "call:a.*"]);
+  assert(!rights.allows({ action: "publish", name: "a.b.c" }));
+  assert(rights.allows({ action: "call", name: "a.b.c" }));
+});
+
 Deno.test("an invalid topic or pattern is named in the error", () => {
   const never = ["", ".", "a.", "a..b", "a b", "a\n", "\ud800", "a*", ">.a", "$x", "$client.>"];
   for (const name of [...never, "x".repeat(129), `${"a.".repeat(16)}a`]) {

@@ -52,9 +52,7 @@ export function matches(pattern: string, topic: string): boolean {
 
 /** The right to every topic that a pattern can match. */
 export function needToSubscribe(pattern: string): Need {
-  const wildcard = pattern.search(/[*>]/);
-  if (wildcard < 0) return { action: "subscribe", name: pattern };
-  return { action: "subscribe", name: pattern.slice(0, wildcard), isPrefix: true };
+  return { action: "subscribe", name: pattern };
 }
 
 /** The right to publish on a topic. Whoever may offer a service may notify its callers. */

@@ -90,7 +90,10 @@ export class RuleRights implements Pick<Rights, "allows"> {
     const isAllowed = this.#rules.some(([allowed, pattern]) => {
       if (allowed === "admin") return true;
       if (allowed !== action) return false;
-      return name === undefined || (pattern !== undefined && covers(pattern, name, isPrefix));
+      if (name === undefined) return true;
+      if (pattern === undefined) return false;
+      const isTopic = action === "publish" || action === "subscribe";
+      return isTopic ? coversTopics(pattern, name) : covers(pattern, name, isPrefix);
     });
     return isAllowed || (or !== undefined && this.allows(or));
   }
@@ -106,9 +109,16 @@ function covers(pattern: string, name: string, isPrefix: boolean): boolean {
   return name.startsWith(pattern.slice(0, -1));
 }
 
+/**
+ * Whether a rule covers a topic, or every topic that a subscription's pattern matches. As in such a
+ * pattern, a final `.*` is one token, and a final `>` one or more.
+ */
+function coversTopics(granted: string, wanted: string): boolean {
+  if (granted.endsWith(".*") && /[.>]/.test(wanted.slice(granted.length - 1))) return false;
+  return covers(granted.replace(/(^|\.)>$/, "$1*"), wanted, false);
+}
+
 function partsOf(rule: string): readonly [string, string | undefined] {
-  // For topics, a final ">" means what it does in a pattern.
-  if (/^(?:publish|subscribe):(?:.*\.)?>$/.test(rule)) return partsOf(`${rule.slice(0, -1)}*`);
   const colon = rule.indexOf(":");
   return colon === -1 ? [rule, undefined] : [rule.slice(0, colon), rule.slice(colon + 1)];
 }
