@@ -227,7 +227,7 @@ export class PubSub implements Part {
   ): Promise<Subscriber> {
     const { pattern, group } = parseSubscribe(request, principal);
     void this.#mesh.start();
-    const subscriber = this.#mesh.subscribers.add(pattern, group, owner, signal);
+    const subscriber = this.#mesh.subscribers.add(pattern, group, owner, signal, principal);
     await this.#mesh.sync();
     return subscriber;
   }

@@ -14,8 +14,15 @@ import {
   LOSS_WARNING_MS,
   type Sequences,
   SUBSCRIPTIONS,
+  TOKEN_SHARE,
 } from "./fanout/mod.ts";
 import type { EventDelivery, Receipt } from "./messages.ts";
+
+/** A number of subscriptions, and the bytes of their patterns and groups. */
+interface Usage {
+  readonly count: number;
+  readonly bytes: number;
+}
 
 /** A subscription on this node. */
 export class Subscriber {
@@ -65,6 +72,7 @@ export class Subscribers {
   /** The number of changes so far. */
   version = 0;
   readonly #node: NodeContext;
+  readonly #usageByPrincipal = new Map<string, Usage>();
   #bytes = 0;
 
   /** Has none yet. */
@@ -73,22 +81,32 @@ export class Subscribers {
   }
 
   /** Adds a subscription until `signal` is aborted, or throws `TOO_MANY`. */
-  add(pattern: string, group: string | null, owner: string, signal: AbortSignal): Subscriber {
+  add(
+    pattern: string,
+    group: string | null,
+    owner: string,
+    signal: AbortSignal,
+    principal?: string,
+  ): Subscriber {
     signal.throwIfAborted();
     const bytes = utf8Bytes(JSON.stringify([pattern, group]));
-    if (this.all.size >= SUBSCRIPTIONS || this.#bytes + bytes > INTEREST_BYTES) {
-      const limit = `${SUBSCRIPTIONS} subscriptions, with ${INTEREST_BYTES} bytes of patterns`;
-      const reason = `Cannot subscribe to "${pattern}": a node takes at most ${limit}`;
-      throw new ClusterError("TOO_MANY", reason);
-    }
+    const checkRoom = (used: Usage, share: number, who: string): void => {
+      const [maxCount, maxBytes] = [SUBSCRIPTIONS * share, INTEREST_BYTES * share];
+      if (used.count < maxCount && used.bytes + bytes <= maxBytes) return;
+      const limit = `at most ${maxCount} subscriptions, with ${maxBytes} bytes of patterns`;
+      throw new ClusterError("TOO_MANY", `Cannot subscribe to "${pattern}": ${who} ${limit}`);
+    };
+    checkRoom({ count: this.all.size, bytes: this.#bytes }, 1, "a node takes");
+    const own = principal === undefined ? undefined : this.#usageByPrincipal.get(principal);
+    if (own !== undefined) checkRoom(own, TOKEN_SHARE, "on each node, one token can have");
     const id = ++this.version;
     const subscriber = new Subscriber([id, pattern, group], owner, this.budget);
     this.all.set(id, subscriber);
-    this.#bytes += bytes;
+    this.#addUsage(principal, 1, bytes);
     this.onChange.emit(id);
     onAbort(signal, () => {
       this.all.delete(id);
-      this.#bytes -= bytes;
+      this.#addUsage(principal, -1, -bytes);
       this.version++;
       subscriber.backlog.release();
       subscriber.waiting.forEach((go) => go());
@@ -96,6 +114,15 @@ export class Subscribers {
       this.onChange.emit(id);
     });
     return subscriber;
+  }
+
+  #addUsage(principal: string | undefined, count: number, bytes: number): void {
+    this.#bytes += bytes;
+    if (principal === undefined) return;
+    const used = this.#usageByPrincipal.get(principal) ?? { count: 0, bytes: 0 };
+    const total = { count: used.count + count, bytes: used.bytes + bytes };
+    if (total.count === 0) this.#usageByPrincipal.delete(principal);
+    else this.#usageByPrincipal.set(principal, total);
   }
 
   /** Gives a batch to a subscriber, and notes in the receipt what its publisher must know. */
