@@ -65,3 +65,8 @@ export const ADMIN_NEEDS: readonly Need[] = [{ action: "admin" }];
 export const SEE_NEEDS: readonly Need[] = [{ action: "see" }];
 /** What operating the members takes. */
 export const OPERATE_NEEDS: readonly Need[] = [{ action: "operate" }];
+
+/** The refusal for a connection without a token, which may be from a command or a library. */
+export const TOKEN_REQUIRED: string =
+  "This cluster is secured: provide a token (--token, MUSTER_TOKEN or a library's token option). " +
+  "Commands also use a saved `muster login`; libraries only if MUSTER_CONTEXT names it";

@@ -1,4 +1,11 @@
-import { ClusterError, isoTime, type Link, type Need, type NodeId } from "../core/mod.ts";
+import {
+  ClusterError,
+  isoTime,
+  type Link,
+  type Need,
+  type NodeId,
+  TOKEN_REQUIRED,
+} from "../core/mod.ts";
 import type { Connection } from "./connection.ts";
 import type { Hello } from "./handshake.ts";
 
@@ -83,10 +90,7 @@ export function accessFault(
   }
   // A member's certificate makes it a member, and never a program that may do everything.
   if (standing.standing !== "member" || peer.role === "client") {
-    return new ClusterError(
-      "UNAUTHENTICATED",
-      "This cluster is secured: provide a token (--token, or muster login)",
-    );
+    return new ClusterError("UNAUTHENTICATED", TOKEN_REQUIRED);
   }
   if (standing.identity.kind === "voter") return undefined;
   if (from === "voter") {

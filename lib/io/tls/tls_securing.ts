@@ -7,6 +7,7 @@ import {
   messageOf,
   type NodeId,
   onAbort,
+  TOKEN_REQUIRED,
 } from "../../core/mod.ts";
 import type { JudgedConnection, Securing, SecuringHandler, TcpConnection } from "../securing.ts";
 import { ConnDuplex, type RawConnection } from "./conn_duplex.ts";
@@ -186,10 +187,7 @@ function beginsAsHello(bytes: Uint8Array): boolean {
 }
 
 function plainSpeech(): ClusterError {
-  return new ClusterError(
-    "SECURED",
-    "This cluster is secured: join it with --token, or use it after `muster login`",
-  );
+  return new ClusterError("SECURED", TOKEN_REQUIRED);
 }
 
 /** What it means that a handshake that we began did not come to its end. */
