@@ -9,6 +9,7 @@ import {
   parseAddress,
   SEE_NEEDS,
   Signal,
+  unsupported,
   withCapabilities,
 } from "../core/mod.ts";
 import { FOUNDING_WAIT_MS, TWIN_MS } from "./limits.ts";
@@ -77,6 +78,8 @@ export class Bootstrap {
   readonly #over = new AbortController();
   /** While this node waits for those with whom it founds. */
   #gathering: ExpectBootstrap | undefined;
+  /** The services that have a route, as far as this node knows. */
+  #routed: readonly string[];
   #isFounder = false;
 
   /**
@@ -96,6 +99,7 @@ export class Bootstrap {
     this.#context = context;
     this.#plan = plan;
     this.#kept = kept;
+    this.#routed = kept?.routed ?? [];
     this.#below = below;
     this.#startedAt = ports.clock.now();
     this.seekers = new Seekers(ports.clock, () => local.ownAddress.hasOthers(plan.named));
@@ -146,6 +150,28 @@ export class Bootstrap {
     if (await this.#joinSeekers(tried)) return;
     if (makeMasterOnError) return await this.#found();
     throw noCluster(join, tried, [...this.seekers.passedBy]);
+  }
+
+  /** Saves which services have a route: after a restart, the state may be unreachable. */
+  setRouted(services: readonly string[]): void {
+    if (JSON.stringify(services) === JSON.stringify(this.#routed)) return;
+    this.#routed = services;
+    this.keeper.saveOrStop();
+  }
+
+  /**
+   * Refuses a member that would ignore the routes. A voter is exempt, since a quorum may need it:
+   * it stops by itself when it reaches a route in the log.
+   */
+  checkRouteSupport({ node, cluster, capabilities }: Hello): void {
+    if (this.#routed.length === 0 || node === undefined || capabilities.includes("routes")) return;
+    if (this.#below.consensus.view.voters.includes(node.id)) return;
+    const { message } = unsupported("routes", `Member ${node.name}`);
+    // REMOVED is the only refusal that stops a 0.1.0 node that is a member already.
+    throw new ClusterError(
+      cluster === undefined ? "NOT_SUPPORTED" : "REMOVED",
+      `${message}, or delete all routes`,
+    );
   }
 
   /** Answers another node that waits for those with whom it founds. */
@@ -200,6 +226,7 @@ export class Bootstrap {
     const { certified } = this.#plan;
     return {
       ...identity,
+      ...(this.#routed.length === 0 ? {} : { routed: this.#routed }),
       ...(engine === undefined ? {} : { engine }),
       ...(certified === undefined ? {} : { certified: certified.keep() }),
     };

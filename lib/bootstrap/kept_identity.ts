@@ -40,6 +40,8 @@ export interface KeptIdentity {
   voters: VoterName[];
   /** What keeps the state of its cluster; absent: the members do. */
   engine?: EngineIdentity;
+  /** The services that had a route; absent if none did. */
+  routed?: readonly string[];
   /** Certificate and keys, as security keeps them; absent in a plain cluster. */
   certified?: Json;
   /** What is known of the backup that the folder was made from, until a node starts with it. */
@@ -66,7 +68,7 @@ export function readIdentity(store: Store): KeptIdentity | undefined {
     throw new ClusterError("STORE_FAILED", "The data directory has a log but no node identity");
   }
   const fields: Record<string, unknown> = isJsonObject(kept) ? kept : {};
-  const { id, cluster, isFounder, incarnation, address, members, voters } = fields;
+  const { id, cluster, isFounder, incarnation, address, members, voters, routed } = fields;
   const isSound = isId(id) && isId(cluster) && isInteger(incarnation, 1) &&
     Array.isArray(members) &&
     typeof address === "string";
@@ -78,6 +80,7 @@ export function readIdentity(store: Store): KeptIdentity | undefined {
   const engine = parseEngine(fields["engine"]);
   return {
     ...{ id, cluster, isFounder: isFounder === true, incarnation, address, ...known },
+    ...(Array.isArray(routed) ? { routed: routed.map(String) } : {}),
     ...(certified === undefined ? {} : { certified }),
     ...(engine === undefined ? {} : { engine }),
   };

@@ -60,7 +60,7 @@ export class Reception implements Gatekeeper {
    * Checks that members may come in now.
    *
    * @throws {ClusterError} `NOT_A_MEMBER` while this node joins, which keeps in mind who dialled
-   * it, or `SHUTTING_DOWN` once it has left.
+   * it, `SHUTTING_DOWN` once it has left, or the refusal of a member that is too old for routes.
    */
   checkOpen(hello: Hello): void {
     const { phase, self, isClosing } = this.#context;
@@ -73,6 +73,7 @@ export class Reception implements Gatekeeper {
     if (isClosing) {
       throw new ClusterError("SHUTTING_DOWN", `${self.name} is leaving the cluster`);
     }
+    this.#bootstrap.checkRouteSupport(hello);
   }
 
   /** Somebody was sent away, with its hello if that was understood. */

@@ -228,8 +228,12 @@ function composeParts(
   registry.chooser = services;
   pubsub.store = queues.bindings;
   policies.onChange.subscribe((all) => services.follow(all));
-  routes.onChange.subscribe((all) => services.followRoutes(all));
-  routes.onLoading.subscribe((loaded) => services.awaitRoutes(loaded));
+  routes.existedBeforeRestart = kept?.routed !== undefined;
+  routes.onChange.subscribe((all) => {
+    services.followRoutes(all);
+    bootstrap.setRouted([...all.keys()]);
+  });
+  routes.onLoading.subscribe((loaded) => services.awaitRoutes(loaded, kept?.routed));
   acceptor.onDialled.subscribe((address) => bootstrap.addressCheck.dialled(address));
   acceptor.onRejected.subscribe((...rejected) => reception.rejected(...rejected));
   peers.onLinkMade.subscribe((member) => consensus.link(member, "link-made"));

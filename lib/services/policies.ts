@@ -98,6 +98,8 @@ export class Policies<Setting = ServicePolicy> implements Part {
   readonly onChange: Signal<[all: ReadonlyMap<string, Setting>]> = new Signal();
   /** This node first hears of some that it has not read; the promise waits a while for them. */
   readonly onLoading: Signal<[loaded: Promise<void>]> = new Signal();
+  /** Whether this node knew of some when it last ran. Set before it joins. */
+  existedBeforeRestart = false;
   readonly #kind: SettingKind<Setting>;
   readonly #prefix: string;
   readonly #tag: string;
@@ -148,6 +150,8 @@ export class Policies<Setting = ServicePolicy> implements Part {
   }
 
   joined(): void {
+    // There may be no master to announce them, to this node or to those that join through it.
+    if (this.existedBeforeRestart) this.#setTag("1");
     for (const { tags } of this.#membership.members()) this.#hear(tags);
     // Behind what the node does to become ready: until then nobody calls through it.
     const { clock } = this.#node.ports;
@@ -211,10 +215,12 @@ export class Policies<Setting = ServicePolicy> implements Part {
 
   /** The leader says in its own record when policies changed last: so all hear of it, by gossip. */
   #announce(): void {
+    if (this.#consensus.isLeading) this.#setTag(String(this.#mirror.changedAt));
+  }
+
+  #setTag(revision: string): void {
     const own = this.#membership.member(this.#node.id);
-    const revision = String(this.#mirror.changedAt);
-    if (own === undefined || !this.#consensus.isLeading) return;
-    if (revision === (own.tags[this.#tag] ?? "0")) return;
+    if (own === undefined || revision === (own.tags[this.#tag] ?? "0")) return;
     const tags = { ...own.tags, [this.#tag]: revision };
     this.#membership.step({ type: "describe", tags });
   }

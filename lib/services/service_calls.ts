@@ -43,6 +43,7 @@ import {
 } from "./routing/mod.ts";
 
 const NO_OPTIONS: CallOptions = {};
+const NEVER_READ: ReadonlyMap<string, Route> = new Map();
 
 /** Calls of services wherever they are offered: of this node itself, and of clients, passed on. */
 export class ServiceCalls implements ServiceChooser {
@@ -55,9 +56,11 @@ export class ServiceCalls implements ServiceChooser {
   /** The services that were called; the one that was looked at last is the last. */
   readonly #called = new Map<string, CalledService>();
   #policies: PoliciesByService = new Map();
-  #routes: ReadonlyMap<string, Route> = new Map();
+  #routes: ReadonlyMap<string, Route> = NEVER_READ;
   /** Set while a node that has just joined reads the routes. */
   #loading: Promise<void> | undefined;
+  /** Set while there are routes that this node has not read: the services that may have one. */
+  #unread: Pick<ReadonlySet<string>, "has"> | undefined;
 
   /** Chooses among the members that membership knows. */
   constructor(
@@ -90,12 +93,20 @@ export class ServiceCalls implements ServiceChooser {
   /** Sends calls to variants as these routes say from now on. */
   followRoutes(routes: ReadonlyMap<string, Route>): void {
     this.#routes = routes;
+    this.#unread = undefined;
     this.follow(this.#policies);
   }
 
-  /** Holds calls back until the routes are known. */
-  awaitRoutes(loaded: Promise<void>): void {
+  /**
+   * Holds calls back until `loaded`. If the routes are still unknown then, calls of the `routed`
+   * services fail. Default: of every service that can have a route.
+   */
+  awaitRoutes(loaded: Promise<void>, routed?: readonly string[]): void {
     this.#loading = loaded.then(() => this.#loading = undefined);
+    if (this.#routes !== NEVER_READ) return;
+    this.#unread = routed === undefined
+      ? { has: (service) => !isSystemService(service) && !service.includes("@") }
+      : new Set(routed);
   }
 
   isRouted(service: string): boolean {
@@ -108,7 +119,12 @@ export class ServiceCalls implements ServiceChooser {
     { node, key }: CallOptions,
     tx: CallOptions["tx"],
   ): string {
-    if (this.#routes.size === 0 || node !== undefined) return service;
+    if (node !== undefined) return service;
+    if (this.#unread?.has(service)) {
+      const reason = "this member has not read the routes yet, which needs a quorum";
+      throw new ClusterError("NOT_READY", `Cannot call "${service}": ${reason}`);
+    }
+    if (this.#routes.size === 0) return service;
     // Two variants in one transaction would wait for each other's row locks.
     const stickyBy = key ?? tx?.split(".")[0];
     return this.#routes.get(service)?.choose(body, stickyBy, this.#node.ports.random) ?? service;
@@ -153,7 +169,7 @@ export class ServiceCalls implements ServiceChooser {
     options: InternalCallOptions,
     traceparent: string | undefined,
   ): Promise<Json> {
-    if (this.#loading !== undefined) {
+    if (this.#loading !== undefined && !isClusterService(service)) {
       return this.#loading.then(() => this.#call(service, body, options, traceparent));
     }
     try {

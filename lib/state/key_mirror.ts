@@ -96,7 +96,8 @@ export class KeyMirror {
         this.#retryMs = Math.min(2 * pauseMs, MIRROR_RETRY_MS);
         this.#pause = new AbortController();
         await sleep(this.#clock, pauseMs, signal, this.#pause.signal);
-        if (this.#retryMs < MIRROR_RETRY_MS) continue;
+        // A failed read is no sign that the announced change does not exist.
+        continue;
       }
       if (this.#revision >= this.#told) this.#readsBehind = 0;
       else if (++this.#readsBehind < READS_BEHIND) {

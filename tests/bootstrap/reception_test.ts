@@ -40,7 +40,11 @@ function doorOf(phase: string, isClosing = false) {
   const told: string[] = [];
   const note = (what: string) => () => void told.push(what);
   const context = { phase, isClosing, self: { name: "ada" }, ports: { clock: new ManualClock() } };
-  const bootstrap = { metItself: note("itself"), seekers: { receive: note("seeker") } };
+  const bootstrap = {
+    metItself: note("itself"),
+    checkRouteSupport: () => {},
+    seekers: { receive: note("seeker") },
+  };
   const [others, warnings] = [{ dialled: note("stranger") }, { warn: note("warned") }];
   const parts = [context, true, { member: () => undefined }, bootstrap, others, warnings];
   const door = new Reception(...parts as unknown as ConstructorParameters<typeof Reception>);

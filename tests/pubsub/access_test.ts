@@ -2,7 +2,8 @@ import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { connect } from "../../lib/mod.ts";
 import { foundSecured } from "../clients/secured_node.ts";
 import { eventually } from "../support/eventually.ts";
-import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { freePort } from "../support/free_ports.ts";
+import { failureOf, LocalCluster, stateOf } from "../support/local_cluster.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 
@@ -55,6 +56,24 @@ Deno.test("principals keep to their own events and cached replies", async (test)
     assertEquals((await failureOf(bob.publishAndWait(topics[0]))).code, "FORBIDDEN");
   });
 
+  await test.step("a library without a token is told how to give one", async () => {
+    const { message } = await failureOf(connect({ clusterip: [relay.address] }));
+    assertMatch(message, /MUSTER_TOKEN.*MUSTER_CONTEXT/);
+  });
+
+  await test.step("one token cannot take all subscriptions of a node", async () => {
+    const { token } = await secure({ op: "token-create", kind: "client", roles: ["shop"] });
+    await using first = await connect({ clusterip: [relay.address], token });
+    await using second = await connect({ clusterip: [relay.address], token });
+    const openInbox = (client: typeof first) =>
+      client.stream("muster.subscribe", { inbox: "y".repeat(16) })[Symbol.asyncIterator]().next();
+    await Promise.all(Array.from({ length: 1_024 }, () => openInbox(first)));
+    assertMatch((await failureOf(openInbox(second))).message, /one token .* 1024 subscriptions/);
+    await using _other = await bob.subscribe("orders.old");
+    await first.close();
+    await eventually("there is room", () => openInbox(second).then(() => true, () => false));
+  });
+
   await test.step("a subscription lies inside the grant, and ends with it", async () => {
     for (const pattern of [">", "*.new", "orders", "ordersx.>"]) {
       assertEquals((await failureOf(ada.subscribe(pattern))).code, "FORBIDDEN");
@@ -83,7 +102,6 @@ Deno.test(
     const setRoute = () =>
       node.call("muster.route", { op: "set", service: "s", route: { else: "v2" } });
     for (const name of ["s", "s@v2"]) node.handle(name, () => name);
-    await setRoute();
     const old = await processes.start("old", node, "--observer");
     await using client = await connect({ clusterip: [old.address] });
     for (
@@ -91,7 +109,6 @@ Deno.test(
         () => client.publishAndWait("t"),
         () => client.subscribe("t"),
         () => Array.fromAsync(client.query("s")),
-        () => client.call("s"),
         setRoute,
       ]
     ) {
@@ -106,3 +123,52 @@ Deno.test(
     await Promise.all([client.close(), processes.leave(old)]);
   },
 );
+
+Deno.test("a be12f763 member cannot join or return while a route exists", {
+  ignore: !HAS_RELEASES,
+}, async () => {
+  await using stack = new AsyncDisposableStack();
+  const data = stack.adopt(
+    await Deno.makeTempDir(),
+    (path) => Deno.remove(path, { recursive: true }),
+  );
+  const node = await stack.use(new LocalCluster()).found();
+  const main = await mainOf("be12f763");
+  const port = String(freePort());
+  const start = (...flags: string[]) =>
+    stack.use(new Deno.Command(Deno.execPath(), {
+      args: ["run", "-A", "--no-check", main, "--myport", port, "--observer"]
+        .concat("--clusterip", node.address, ...flags),
+      stdout: "piped",
+      stderr: "piped",
+      signal: AbortSignal.timeout(30_000),
+    }).spawn());
+  const until = (state: string) =>
+    eventually(`old is ${state}`, () => stateOf(node, "old") === state, [node], 30_000);
+  const durable = ["--name", "old", "--data", data];
+  const joinAndCrash = async () => {
+    const child = start(...durable);
+    await until("alive");
+    await eventually(
+      "it has saved its identity",
+      () =>
+        [...Deno.readDirSync(data)].some(({ name, isFile }) =>
+          isFile && !name.endsWith(".tmp") &&
+          Deno.readTextFileSync(`${data}/${name}`).includes(node.id)
+        ),
+    );
+    child.kill("SIGKILL");
+    await child.output();
+    await until("dead");
+  };
+  await joinAndCrash();
+  await node.call("muster.route", { op: "set", service: "s", route: { else: "v2" } });
+  for (const flags of [durable, ["--name", "fresh"]]) {
+    const { success, stdout, stderr } = await start(...flags).output();
+    const output = await new Blob([stdout, stderr]).text();
+    assertMatch(output, new RegExp(`Member ${flags[1]} does not support routes`));
+    assertEquals(success, false);
+  }
+  await node.call("muster.route", { op: "del", service: "s" });
+  await joinAndCrash();
+});

@@ -103,3 +103,21 @@ Deno.test("routes survive a restart of a secured cluster", async () => {
   });
   assertEquals((await cluster.json(3, "route", "del", "s")).deleted, true);
 });
+
+Deno.test("a member that cannot read the routes refuses the calls they may apply to", async () => {
+  const cluster = await SimulatedCluster.of("plain");
+  const errorOf = async (machine: number, service: string) =>
+    (await cluster.ask(machine, "call", service, "--timeout", "30s")).err;
+  await cluster.ok(1, "route", "set", "s", '{"else":"v2"}');
+  await cluster.add(4, "join");
+  await cluster.pass(2_000);
+  for (const machine of [1, 2, 3, 4]) cluster.kill(machine);
+  await cluster.boot(4, "--observer");
+  await cluster.boot(5, "--observer", "--clusterip", "10.0.0.4");
+  for (const machine of [4, 5]) assertMatch(await errorOf(machine, "s"), /not read the routes/);
+  assertMatch(await errorOf(4, "other"), /offers/);
+  await cluster.pass(120_000);
+  for (const machine of [2, 3]) await cluster.boot(machine);
+  await cluster.pass(20_000);
+  for (const machine of [2, 4, 5]) assertMatch(await errorOf(machine, "s"), /s@v2/);
+});
