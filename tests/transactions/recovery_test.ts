@@ -107,7 +107,7 @@ Deno.test("a bad resources file is refused without being quoted", () =>
   inFolder(async (folder) => {
     const url = '"postgres://app:hunter2@127.0.0.1/app"';
     const files: [string, RegExp][] = [
-      [`{"db": ${url.slice(1)}}`, /Invalid JSON/],
+      [`{"db": ${url.slice(1)}}`, /Invalid JSON at line 1, character 8/],
       [`[${url}]`, /expected an object/],
       [`{${url}: "db"}`, /Invalid name of resource 1/],
       [`{"db": ${url}, "db": ${url}}`, /named twice/],

@@ -1,6 +1,7 @@
 import { messageOf, type OpenSqlPool } from "../../core/mod.ts";
 import type { FurtherPart } from "../../node/mod.ts";
 import { resourcesPart } from "../../transactions/resources/mod.ts";
+import { jsonFaultAt } from "../arguments/json_body.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
 
@@ -25,12 +26,18 @@ export async function resourcesIn(
   }
 }
 
-function parseResources(text: string): unknown {
+function parseResources(written: string): unknown {
+  const text = written.replace(/^\uFEFF/, "");
   let urls: unknown;
   try {
-    urls = JSON.parse(text.replace(/^\uFEFF/, ""));
+    urls = JSON.parse(text);
   } catch {
-    throw new TypeError('Invalid JSON: expected an object like {"orders": "postgres://…"}');
+    const lines = text.slice(0, jsonFaultAt(text)).split("\n");
+    const place = `line ${lines.length}, character ${[...lines.at(-1) ?? ""].length + 1}`;
+    throw new TypeError(
+      `Invalid JSON at ${place}: expected an object like {"orders": "postgres://…"}, ` +
+        "without comments or trailing commas",
+    );
   }
   const values = Object.values(urls ?? {});
   const strings = text.match(/"(?:[^"\\]|\\.)*"/g) ?? [];
