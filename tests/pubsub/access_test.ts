@@ -67,11 +67,13 @@ Deno.test("principals keep to their own events and cached replies", async (test)
     await using second = await connect({ clusterip: [relay.address], token });
     const openInbox = (client: typeof first) =>
       client.stream("muster.subscribe", { inbox: "y".repeat(16) })[Symbol.asyncIterator]().next();
-    await Promise.all(Array.from({ length: 1_024 }, () => openInbox(first)));
+    await Promise.all(Array.from({ length: 1_023 }, () => openInbox(first)));
+    const last = await second.subscribe("orders.old");
     assertMatch((await failureOf(openInbox(second))).message, /one token .* 1024 subscriptions/);
     await using _other = await bob.subscribe("orders.old");
-    await first.close();
-    await eventually("there is room", () => openInbox(second).then(() => true, () => false));
+    await last[Symbol.asyncDispose]();
+    await second.call("who", 1, there);
+    assertMatch((await openInbox(second)).value.subscribed, /^\$client/);
   });
 
   await test.step("a subscription lies inside the grant, and ends with it", async () => {
@@ -153,7 +155,7 @@ Deno.test("a be12f763 member cannot join or return while a route exists", {
       "it has saved its identity",
       () =>
         [...Deno.readDirSync(data)].some(({ name, isFile }) =>
-          isFile && !name.endsWith(".tmp") &&
+          isFile && !name.endsWith(".new") &&
           Deno.readTextFileSync(`${data}/${name}`).includes(node.id)
         ),
     );
