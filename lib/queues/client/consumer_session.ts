@@ -1,7 +1,7 @@
 import { ClusterError, LEASE_STEP_MS, type Millis, sleep, type Timer } from "../../core/mod.ts";
 import {
-  BATCH_BYTES,
   BATCH_JOBS,
+  JOB_BATCH_BYTES,
   type QueueReply,
   type Refusals,
   type Settlement,
@@ -136,7 +136,7 @@ export class ConsumerSession implements JobHolder {
     let count = 0;
     for (
       let bytes = 0;
-      count < Math.min(this.#pending.length, BATCH_JOBS) && bytes < BATCH_BYTES;
+      count < Math.min(this.#pending.length, BATCH_JOBS) && bytes < JOB_BATCH_BYTES;
       count++
     ) {
       const { settlement } = this.#pending[count] as Pending;

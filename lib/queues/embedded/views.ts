@@ -1,8 +1,8 @@
 import { ClusterError, type Json, type Millis, utf8Bytes } from "../../core/mod.ts";
 import { CommandError } from "../../state/store/mod.ts";
 import {
-  BATCH_BYTES,
   type Delivery,
+  JOB_BATCH_BYTES,
   type JobInfo,
   type JobPage,
   type JobPayload,
@@ -101,7 +101,7 @@ export function jobPage(catalog: Catalog, request: QueueRequest<"peek">): JobPag
   for (const row of rows.slice(0, limit)) {
     const info = jobInfo(catalog, queue, queue.jobs.get(row[1]) as JobRecord, true);
     bytes += utf8Bytes(JSON.stringify(info));
-    if (bytes > BATCH_BYTES && jobs.length > 0) break;
+    if (bytes > JOB_BATCH_BYTES && jobs.length > 0) break;
     jobs.push(info);
   }
   return {

@@ -2,8 +2,8 @@ import { ClusterError } from "../../core/mod.ts";
 import type { EmbeddedQueues, MasterTerm } from "../embedded/mod.ts";
 import type { ExternalContext } from "../external_engine.ts";
 import {
-  BATCH_BYTES,
   BATCH_JOBS,
+  JOB_BATCH_BYTES,
   type JobPayload,
   type MigrationProgress,
   type QueueCaller,
@@ -122,7 +122,7 @@ function nextBatch({ jobs }: StoredQueue): JobRecord[] {
   for (const row of [ready, delayed, dead].find(({ size }) => size > 0)?.range(BATCH_JOBS) ?? []) {
     const job = jobs.get(row[1]) as JobRecord;
     batch.push(job);
-    if ((bytes += job.bytes + (job.history?.checkpointBytes ?? 0)) > 2 * BATCH_BYTES) break;
+    if ((bytes += job.bytes + (job.history?.checkpointBytes ?? 0)) > 2 * JOB_BATCH_BYTES) break;
   }
   return batch;
 }

@@ -1,8 +1,8 @@
 import { type ClusterError, isInDoubt, type Millis } from "../../core/mod.ts";
 import {
-  BATCH_BYTES,
   BATCH_JOBS,
   type EnqueuedJob,
+  JOB_BATCH_BYTES,
   type NewJob,
   type QueueCaller,
   type QueueRequest,
@@ -98,7 +98,8 @@ export class Puts {
     while (waiting.length > 0) {
       let [jobs, characters] = [0, 0];
       const end = waiting.findIndex((put) =>
-        (jobs += put.jobs.length) > BATCH_JOBS || (characters += put.characters) > 2 * BATCH_BYTES
+        (jobs += put.jobs.length) > BATCH_JOBS ||
+        (characters += put.characters) > 2 * JOB_BATCH_BYTES
       );
       await this.#commit(queue, waiting.splice(0, end < 0 ? Infinity : Math.max(1, end)));
     }

@@ -17,7 +17,7 @@ export const ID_CHARACTERS = 256;
 /** Jobs that one operation touches, and that one consumer holds: a few milliseconds of work. */
 export const BATCH_JOBS = 1_000;
 /** Bytes of the jobs in one batch or reply, unless the first alone is larger. */
-export const BATCH_BYTES = 524_288;
+export const JOB_BATCH_BYTES = 524_288;
 /** Milliseconds of the longest delay, TTL, backoff or interval: 366 days. */
 export const MAX_DELAY_MS = 31_622_400_000;
 /** Milliseconds of the longest run timeout or lease: a day. */

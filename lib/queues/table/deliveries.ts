@@ -1,6 +1,6 @@
 import type { Json, Millis } from "../../core/mod.ts";
 import { CommandError } from "../../state/store/mod.ts";
-import { BATCH_BYTES, BATCH_JOBS, type Refusals, type Settlement } from "../protocol/mod.ts";
+import { BATCH_JOBS, JOB_BATCH_BYTES, type Refusals, type Settlement } from "../protocol/mod.ts";
 import { expiryTime, type Stamp, type Stamped } from "./commands.ts";
 import { historyOf, type JobRecord } from "./job_index.ts";
 import type { QueueState } from "./queue_state.ts";
@@ -158,7 +158,7 @@ export class Deliveries {
       const job = queue.jobs.next();
       if (job === undefined || (job.expiresAt !== 0 && job.expiresAt <= expiryTime(command))) break;
       bytes += sizeOf(job);
-      if (bytes > BATCH_BYTES && jobs.length > 0) break;
+      if (bytes > JOB_BATCH_BYTES && jobs.length > 0) break;
       const delivered = this.#deliver(consumer, job, now);
       if (delivered.hold.number !== RESERVED) jobs.push(delivered);
     }
@@ -266,7 +266,7 @@ export class Deliveries {
       if (hold.number <= cursor) continue;
       const job = this.#queue.jobs.get(hold.serial) as JobRecord;
       bytes += sizeOf(job);
-      if (jobs.length >= max || (bytes > BATCH_BYTES && jobs.length > 0)) {
+      if (jobs.length >= max || (bytes > JOB_BATCH_BYTES && jobs.length > 0)) {
         return { jobs, cursor: hold.number - 1 };
       }
       jobs.push({ hold, job });

@@ -1,8 +1,8 @@
 import { ClusterError, isInDoubt, messageOf, sleep, utf8Bytes } from "../../../core/mod.ts";
 import type { Queue } from "../../../queues/client/mod.ts";
 import {
-  BATCH_BYTES,
   BATCH_JOBS,
+  JOB_BATCH_BYTES,
   type JobOptions,
   type NewJob,
   parseQueueRequest,
@@ -101,7 +101,7 @@ async function* batches(
     const lingering = sleep(clock, LINGER_MS, full.signal, interrupted);
     try {
       // The log holds a job's id and key twice, so a batch stays well below the limit.
-      while (batch.jobs.length < BATCH_JOBS && batch.bytes < BATCH_BYTES / 4) {
+      while (batch.jobs.length < BATCH_JOBS && batch.bytes < JOB_BATCH_BYTES / 4) {
         const next = await Promise.race([reading ??= lines.next(), lingering]);
         isOver = next?.done === true;
         if (next === undefined || next.done) break;
