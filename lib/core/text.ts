@@ -58,7 +58,8 @@ const PART_LETTERS = 4;
 export function nearestOf(typed: string, known: readonly string[]): string | undefined {
   const wanted = typed.toLowerCase();
   if (wanted === "") return undefined;
-  const begun = known.find((word) => word.toLowerCase().startsWith(wanted));
+  const [begun] = known.filter((word) => word.toLowerCase().startsWith(wanted))
+    .sort((a, b) => a.length - b.length);
   if (begun !== undefined) return begun;
   const held = known.find((word) => word.toLowerCase().includes(wanted));
   if (held !== undefined && wanted.length >= PART_LETTERS) return held;

@@ -14,7 +14,7 @@ import {
   LOSS_WARNING_MS,
   type Sequences,
   SUBSCRIPTIONS,
-  TOKEN_SHARE,
+  TOKEN_PERCENT,
 } from "./fanout/mod.ts";
 import type { EventDelivery, Receipt } from "./messages.ts";
 
@@ -98,7 +98,7 @@ export class Subscribers {
     };
     checkRoom({ count: this.all.size, bytes: this.#bytes }, 1, "a node takes");
     const own = principal === undefined ? undefined : this.#usageByPrincipal.get(principal);
-    if (own !== undefined) checkRoom(own, TOKEN_SHARE, "on each node, one token can have");
+    if (own !== undefined) checkRoom(own, TOKEN_PERCENT / 100, "on each node, one token can have");
     const id = ++this.version;
     const subscriber = new Subscriber([id, pattern, group], owner, this.budget);
     this.all.set(id, subscriber);

@@ -43,9 +43,11 @@ const KINDS: Readonly<Record<string, WordKind>> = {
   "NEW": "free",
   "NODE": "members",
   "P": "keys",
+  "PATTERN": "free",
   "PREFIX": "keys",
   "PROGRAM": "programs",
   "QUEUE": "queues",
+  "RESOURCE": "free",
   "ROLE": "roles",
   "RULE": "free",
   "SCHEDULE": "schedules",
@@ -53,6 +55,7 @@ const KINDS: Readonly<Record<string, WordKind>> = {
   "SUBCOMMAND": "free",
   "TARGET": "queues",
   "TO": "members",
+  "TOPIC": "free",
   "VALUE": "free",
 };
 

@@ -28,8 +28,8 @@ export const IN_FLIGHT_CHARACTERS = 524_288;
 export const SUBSCRIPTIONS = 4_096;
 /** Bytes of their patterns and groups together: the whole list travels in one frame. */
 export const INTEREST_BYTES = 786_432;
-/** The share of both limits that the clients of one token may use: the rest is left for others. */
-export const TOKEN_SHARE = 0.25;
+/** Percent of both limits that the clients of one token may use: the rest is left for others. */
+export const TOKEN_PERCENT = 25;
 /** Milliseconds that a new subscriber or publisher waits for a silent member: one dial. */
 export const SYNC_MS = 2_000;
 /** Milliseconds before a failed exchange is first repeated: gossip takes about as long. */
