@@ -1164,9 +1164,15 @@ func (p *participant) serve(ctx context.Context, b *branch, m message, handler H
 	if b == nil {
 		return handler(ctx, m.Body)
 	}
+	var request branchRequest
 	defer func() {
-		if failure := p.leave(b); err == nil {
+		ending, failure := p.leave(b)
+		if err == nil {
 			err = failure
+		}
+		// Only the request that ran the hook may confirm a commit. The node repeats the others.
+		if err == nil && request.Op == "commit" && ending != "commit" {
+			err = &Error{Code: "UNAVAILABLE", Message: "The branch is busy"}
 		}
 	}()
 	if m.Service != branchService {
@@ -1175,7 +1181,7 @@ func (p *participant) serve(ctx context.Context, b *branch, m message, handler H
 		defer cancel()
 		return handler(ctx, m.Body)
 	}
-	if request, _ := As[branchRequest](m.Body, nil); request.Op == "prepare" {
+	if request, _ = As[branchRequest](m.Body, nil); request.Op == "prepare" {
 		return p.prepare(ctx, b)
 	}
 	return nil, nil
@@ -1232,11 +1238,12 @@ func (p *participant) prepare(ctx context.Context, b *branch) ([]Fields, error) 
 	return append(vote, Fields{"gid": b.id, "resource": nil}), p.hooks.Prepare(b.id)
 }
 
-func (p *participant) leave(b *branch) error {
+// leave returns how it ended the branch, or "" if the branch stays open.
+func (p *participant) leave(b *branch) (string, error) {
 	p.mutex.Lock()
 	if b.users--; b.users > 0 || b.ending == "" {
 		p.mutex.Unlock()
-		return nil
+		return "", nil
 	}
 	delete(p.branches, b.id)
 	p.mutex.Unlock()
@@ -1248,11 +1255,11 @@ func (p *participant) leave(b *branch) error {
 	}
 	switch {
 	case p.hooks != nil && b.ending == "commit":
-		return p.hooks.Commit(b.id)
+		return b.ending, p.hooks.Commit(b.id)
 	case p.hooks != nil && b.ending == "abort":
-		return p.hooks.Abort(b.id)
+		return b.ending, p.hooks.Abort(b.id)
 	}
-	return nil
+	return b.ending, nil
 }
 
 // disconnect follows the last message: it aborts work that has not voted, and leaves the rest prepared.
@@ -1273,7 +1280,7 @@ func (p *participant) disconnect() {
 	}
 	p.mutex.Unlock()
 	for _, b := range open {
-		_ = p.leave(b)
+		_, _ = p.leave(b)
 	}
 }
 

@@ -689,15 +689,17 @@ class Participant:
             vote.append({"gid": branch.id, "resource": None})
         return vote
 
-    def leave(self, branch: Branch) -> None:
+    def leave(self, branch: Branch) -> str | None:
+        """Returns how it ended the branch, or None if the branch stays open."""
         with self._mutex:
             branch.users -= 1
             if branch.users or not branch.ending:
-                return
+                return None
             del self._branches[branch.id]
         branch.end(branch.ending)
         if self._hooks and branch.ending != "release":
             getattr(self._hooks, branch.ending)(branch.id)
+        return branch.ending
 
     def disconnect(self) -> None:
         """The node is gone: aborts work that has not voted, and leaves the rest prepared."""
@@ -1292,14 +1294,18 @@ class Peer:
         service, body, branch = call.message["service"], call.message.get("body"), call._branch
         if branch is None or self.participant is None:
             return self._handlers[service](body, call)
+        op = call.message["body"]["op"] if service == BRANCH_SERVICE else None
         try:
-            if service == BRANCH_SERVICE:
-                return self.participant.control(branch, call.message["body"]["op"])
+            if op is not None:
+                return self.participant.control(branch, op)
             return self._handlers[service](body, call)
         finally:
             # A cancelled async handler may still be using its connection.
             branch.must_close |= call.cancelled.is_set()
-            self.participant.leave(branch)
+            ending = self.participant.leave(branch)
+            # Only the request that ran the hook may confirm a commit. The node repeats the others.
+            if op == "commit" and ending != op:
+                raise ClusterError("UNAVAILABLE", "The branch is busy")
 
     def _fail(self, number: int, error: BaseException) -> None:
         if not isinstance(error, ClusterError):

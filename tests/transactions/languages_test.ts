@@ -1,4 +1,7 @@
 import { existsSync, readdirSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
 import { assertEquals, assertMatch } from "@std/assert";
 import type { DistributedTransaction } from "../../lib/mod.ts";
 import type { TxDetails } from "../../lib/transactions/protocol/mod.ts";
@@ -10,6 +13,40 @@ import { buildCProgram, buildGoProgram, PYTHON_PROGRAM, SQL_NEEDS } from "./prog
 import { hooks, until } from "./support.ts";
 
 const PATIENT = { timeoutMs: 30_000 };
+
+/** Plays the node, and commits a branch that another request still occupies. */
+async function checkOverlappingCommit([program, ...args]: string[], cwd: string, member: string) {
+  const env = { ...Deno.env.toObject(), SERVICE: "s", MEMBERS: member, HOOKS: "1" };
+  const worker = spawn(program!, args, { cwd, env, stdio: ["pipe", "pipe", "inherit"] });
+  const closed = once(worker, "close");
+  const lines = createInterface({ input: worker.stdout })[Symbol.asyncIterator]();
+  const exchange = async (message: object) => {
+    worker.stdin.write(`${JSON.stringify({ ...PATIENT, ...message })}\n`);
+    return JSON.parse((await lines.next()).value!);
+  };
+  const branch = "overlap";
+  const commit = { type: "call", service: "muster.branch", body: { op: "commit", branch } };
+  try {
+    await exchange({
+      type: "hello",
+      protocol: 1,
+      concurrency: 2,
+      services: ["s"],
+      capabilities: ["calls", "transactions"],
+    });
+    const body = [["outside", "plain"]];
+    let nested = await exchange({ type: "call", id: 1, service: "s", tx: "tx", branch, body });
+    assertEquals(nested.type, "call");
+    assertEquals((await exchange({ ...commit, id: 2 })).code, "UNAVAILABLE");
+    while (nested.type === "call") {
+      nested = await exchange({ type: "reply", id: nested.id, body: null });
+    }
+    assertEquals((await exchange({ ...commit, id: 3 })).type, "reply");
+  } finally {
+    worker.kill("SIGKILL");
+    await closed;
+  }
+}
 
 testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", async (folder, t) => {
   await using orders = await DatabaseServer.start("postgres");
@@ -155,6 +192,10 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
   }
 
   for (const [name, command] of Object.entries(commands)) {
+    await t.step(
+      `${name} confirms no commit before its hook has run`,
+      () => checkOverlappingCommit(command, folder, node.address),
+    );
     const program = await serve(name, command);
     await checkParticipant(name);
     if (name === "c") await program.stop();

@@ -185,7 +185,12 @@ cJSON *muster_run_in_branch(muster_call *call, cJSON *(*run_handler)(muster_call
     bool has_ended = --branch->users == 0 && branch->ending != NONE;
     if (has_ended) *link_to(call->worker, branch->id) = branch->next;
     pthread_mutex_unlock(&call->worker->mutex);
+    bool commits = has_ended && branch->ending == COMMIT;
     muster_error *error = has_ended ? end(branch, call->worker->hooks) : NULL;
+    /* Only the request that ran the hook may confirm a commit. The node repeats the others. */
+    if (!error && requested == COMMIT && !commits) {
+        error = muster_error_new("UNAVAILABLE", "The branch is busy");
+    }
     if (error) muster_fail_with(call, error);
     return reply;
 }

@@ -154,15 +154,17 @@ class Participant:
             vote.append({"gid": branch.id, "resource": None})
         return vote
 
-    def leave(self, branch: Branch) -> None:
+    def leave(self, branch: Branch) -> str | None:
+        """Returns how it ended the branch, or None if the branch stays open."""
         with self._mutex:
             branch.users -= 1
             if branch.users or not branch.ending:
-                return
+                return None
             del self._branches[branch.id]
         branch.end(branch.ending)
         if self._hooks and branch.ending != "release":
             getattr(self._hooks, branch.ending)(branch.id)
+        return branch.ending
 
     def disconnect(self) -> None:
         """The node is gone: aborts work that has not voted, and leaves the rest prepared."""

@@ -321,14 +321,18 @@ class Peer:
         service, body, branch = call.message["service"], call.message.get("body"), call._branch
         if branch is None or self.participant is None:
             return self._handlers[service](body, call)
+        op = call.message["body"]["op"] if service == BRANCH_SERVICE else None
         try:
-            if service == BRANCH_SERVICE:
-                return self.participant.control(branch, call.message["body"]["op"])
+            if op is not None:
+                return self.participant.control(branch, op)
             return self._handlers[service](body, call)
         finally:
             # A cancelled async handler may still be using its connection.
             branch.must_close |= call.cancelled.is_set()
-            self.participant.leave(branch)
+            ending = self.participant.leave(branch)
+            # Only the request that ran the hook may confirm a commit. The node repeats the others.
+            if op == "commit" and ending != op:
+                raise ClusterError("UNAVAILABLE", "The branch is busy")
 
     def _fail(self, number: int, error: BaseException) -> None:
         if not isinstance(error, ClusterError):
