@@ -337,12 +337,21 @@ begin
   return _j;
 end $$;
 
--- Returns the ids of the new jobs, for each of their queues.
+-- Returns the ids of the new jobs, for each of their queues; null if the delivery is already settled.
 create function complete(_r jsonb, _payloads text[]) returns jsonb language plpgsql as $$
 declare
   _q queues := find_queue(_r->>'queue', 'shared');
-  _j jobs := held_job(lock_consumer(_q, _r->>'consumer', _r->>'principal'), _r);
+  _c consumers := lock_consumer(_q, _r->>'consumer', _r->>'principal');
+  _delivery bigint := _r->>'delivery';
+  _j jobs;
 begin
+  perform unpack_held(_c, _delivery, _delivery);
+  if _delivery <= _c.last_delivery and not exists (select from jobs where consumer = _c.id and delivery = _delivery) then
+    -- An error would return at once. Committing the consumer's row lock waits for the synchronous
+    -- standby, which may not have received the first attempt yet.
+    return 'null';
+  end if;
+  _j := held_job(_c, _r);
   perform settle(_q, _r);
   return (
     select coalesce(jsonb_object_agg(queue, add_jobs(find_queue(queue, 'put'), _payloads[first:last], jobs, false, _j)), '{}')

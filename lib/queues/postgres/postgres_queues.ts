@@ -281,7 +281,8 @@ export class PostgresQueues implements ExternalEngine {
     });
     const settle = encodeSettlements([{ token, action: "done", result }]);
     const fields = { ...parseToken(token), settle, puts, then: undefined, result: undefined };
-    const ids = await call<Record<string, string[]>>(fields, payloads);
+    const ids = await call<Record<string, string[]> | null>(fields, payloads);
+    if (ids === null) throw ClusterError.from(notHeld(token, true).error);
     for (const { queue } of puts) this.#wakeups.changed(queue);
     return { jobs: jobs.map(({ queue }) => enqueuedJob(ids[queue]?.shift() as string)) };
   }

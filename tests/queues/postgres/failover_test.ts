@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { connect } from "../../../lib/mod.ts";
+import { QUEUE_SERVICE, type QueueReply } from "../../../lib/queues/protocol/mod.ts";
 import { DATABASE_PASSWORD, DatabaseServer, needing } from "../../support/database_server.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 import { checkCounters, until } from "./checks.ts";
@@ -67,6 +68,21 @@ Deno.test(needing(["postgres"], "no job is lost or doubled when PostgreSQL fails
       await put;
     });
     assertEquals((await lost.show()).totals.put, 1);
+  });
+
+  await t.step("a repeated complete waits for the standby too", async () => {
+    const ask = <Reply>(request: object) =>
+      master.call<Reply>(QUEUE_SERVICE, { queue: "lost", ...request }, PATIENT);
+    const { consumer } = await ask<QueueReply<"open">>({ op: "open" });
+    const { jobs } = await ask<QueueReply<"take">>({ op: "take", consumer, cursor: 0, max: 1 });
+    const complete = { op: "complete", token: jobs[0]!.token, then: {} };
+    await ask(complete);
+    assertEquals((await failureOf(ask(complete))).details?.["settled"], true);
+    // Only a transaction that writes and commits waits. Its write is the lock on the consumer.
+    const [row] = await primary.query(
+      `select pg_xact_status(xmax::text::xid8) as status from muster.consumers where name = '${consumer}'`,
+    );
+    assertEquals(row!["status"], "committed");
   });
 
   await t.step(
