@@ -13,7 +13,7 @@ import {
   type Timer,
 } from "../core/mod.ts";
 import { JOIN_AGAIN_MS } from "./limits.ts";
-import { dial, type DialAttempt, type Welcome } from "../transport/mod.ts";
+import { dial, type DialAttempt, isName, type Welcome } from "../transport/mod.ts";
 import { isOfTwin, runsElsewhere } from "./twin.ts";
 
 /** How to join. */
@@ -327,7 +327,12 @@ function answerOf(
     return { outcome: "refused", error: runsElsewhere(address, plan.id) };
   }
   if (refusal.code === "SELF") {
-    return { outcome: "no-answer", reason: "that is this node itself", isCertain: true };
+    // A name gets here only if it could not be expanded to its addresses.
+    const risk = isName(address) && plan.otherwise === "found"
+      ? "; the name's other addresses were not tried, so this node may create a second cluster: " +
+        "use an unrestricted --allow-net, or list each member in --clusterip"
+      : "";
+    return { outcome: "no-answer", reason: `that is this node itself${risk}`, isCertain: true };
   }
   // What answers in some other protocol is not a cluster, whatever it says.
   if (refusal.code === "BAD_MESSAGE") {

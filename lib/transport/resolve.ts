@@ -44,6 +44,7 @@ async function resolveOne(
   return result.slice(0, ADDRESSES_PER_NAME).map((host) => ({ host, port: address.port }));
 }
 
-function isName({ host }: Address): boolean {
+/** Whether a host is a name that may stand for several machines. */
+export function isName({ host }: Address): boolean {
   return host !== "localhost" && !host.includes(":") && !/^[\d.]+$/.test(host);
 }

@@ -1,4 +1,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import type { Network } from "../../lib/core/mod.ts";
+import { systemPorts } from "../../lib/io/mod.ts";
+import { startNode } from "../../lib/node/mod.ts";
 import { TcpNetwork } from "../../lib/io/tcp_network.ts";
 import { SimulatedCluster } from "../cli/simulated_cluster.ts";
 import { SimulatedMachines } from "../cli/simulated_machines.ts";
@@ -70,4 +73,26 @@ Deno.test("the real network asks the system's resolver", async () => {
     new TcpNetwork().lookup({ host: "localhost", port: 1 }, done)
   );
   assert(Array.isArray(found) && found.includes("127.0.0.1"), String(found));
+});
+
+Deno.test("a node warns when a name that it may not expand leads to itself", async () => {
+  const real = new TcpNetwork();
+  let port = 0;
+  const network: Network = {
+    traffic: () => real.traffic(),
+    listen(...args) {
+      const listener = real.listen(...args);
+      port = listener.address.port;
+      return listener;
+    },
+    lookup: ({ host }, done) => done([host]),
+    dial: (_, ...rest) => real.dial({ host: "127.0.0.1", port }, ...rest),
+  };
+  const warnings: string[] = [];
+  await using _node = await startNode(
+    { ...systemPorts(), network },
+    { port: 0, join: [{ host: "all.test", port: 1 }], makeMasterOnError: true },
+    (event) => void (event.event === "join-attempt" && warnings.push(event.message)),
+  );
+  assertMatch(warnings.join(), /second cluster.*--allow-net/);
 });
