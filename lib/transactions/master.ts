@@ -160,9 +160,28 @@ export class Master {
           .catch((error) => ({ status: "retry" as const, detail: messageOf(error) }));
         return this.input({ type: "tried", id, gid: branch.gid, result });
       }
+      case "review":
+        return await this.#review(effect.record)
+          .finally(() => this.input({ type: "reviewed", id: effect.record.id }));
       case "drop":
         return await this.store.drop(effect.ids)
           .catch(() => effect.ids.forEach((id) => this.#observe(id)));
+    }
+  }
+
+  /** An inherited commit stands if one branch has committed, or all are still prepared. */
+  async #review({ id, branches }: TxRecord): Promise<void> {
+    const { members } = this.context;
+    const prepared = await Promise.all(branches.map((branch) => members.isPrepared(branch)));
+    const markers = await Promise.all(
+      branches.map(({ gid, resource }) =>
+        resource === null
+          ? []
+          : members.askFinisher<string[]>({ op: "committed", gid, resource }).catch(() => [])
+      ),
+    );
+    if (prepared.every(Boolean) || markers.flat().length > 0) {
+      await this.apply({ op: "resolve", id, decision: "commit" });
     }
   }
 

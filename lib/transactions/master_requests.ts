@@ -177,7 +177,8 @@ async function checkUncommitted(master: Master, record: TxRecord): Promise<void>
     throw wrongState(record, `its branch in "${branch.resource}" has committed, so it must commit`);
   }
   if (resource !== undefined) {
-    const fix = "bring it back, or restart the nodes without that resource";
+    const fix =
+      "start it and a node that has it; if it is gone for good, point its name at an empty database";
     throw wrongState(record, `it may have committed in "${resource}", which is down: ${fix}`);
   }
 }

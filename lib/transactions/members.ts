@@ -115,6 +115,12 @@ export class Members {
     throw new ClusterError("UNAVAILABLE", failure);
   }
 
+  /** Whether a database shows a branch as prepared. Hooks cannot be asked. */
+  async isPrepared({ gid, resource }: PreparedBranch): Promise<boolean> {
+    return resource !== null &&
+      await this.askFinisher({ op: "verify", gid, resource }).then(() => true, () => false);
+  }
+
   /** Tries once to finish a branch, which `participant` has prepared. */
   async finish(
     { gid, resource }: PreparedBranch,

@@ -38,25 +38,33 @@ export async function describe(master: Master, record: TxRecord): Promise<TxDeta
     member: master.context.members.nameOf(node),
   }));
   const branches = [
-    ...record.branches.map((branch) => ({
+    ...await Promise.all(record.branches.map(async (branch) => ({
       ...branch,
-      status: evidence ? "prepared" : master.coordinator.obstacle(id, branch.gid) ?? "finished",
-    })),
+      status: evidence === undefined
+        ? master.coordinator.obstacle(id, branch.gid) ?? "finished"
+        : !record.wasCommitting || await master.context.members.isPrepared(branch)
+        ? "prepared"
+        : "not seen prepared",
+    }))),
     ...evidence?.committed.map((branch) => ({ ...branch, status: "committed" })) ?? [],
   ];
   const [waitingFor, advice] = evidence
     ? [
       "an operator: a restore or forced cluster may have lost its decision",
-      verdictFrom(id, evidence),
+      verdictFrom(record, evidence),
     ]
     : guidance(master, record);
   return { ...summarize(master, record), participants, branches, reason, waitingFor, advice };
 }
 
 /** Looks for a transaction's markers in every resource. */
-export async function evidenceOf({ context: { members } }: Master, id: string): Promise<Evidence> {
+export async function evidenceOf(
+  { store, context: { members } }: Master,
+  id: string,
+): Promise<Evidence> {
   const evidence: Evidence = { committed: [], unread: [] };
-  await Promise.all(Array.from(members.finishers.keys(), async (resource) => {
+  const resources = new Set([...members.finishers.keys(), ...store.ledger.resources]);
+  await Promise.all(Array.from(resources, async (resource) => {
     try {
       const request = { op: "committed", gid: branchId(id, 0), resource } as const;
       const gids = await members.askFinisher<string[]>(request);
@@ -114,11 +122,16 @@ function guidance(master: Master, record: TxRecord): [waitingFor: string, advice
   ];
 }
 
-function verdictFrom(id: string, { committed, unread }: Evidence): string {
+function verdictFrom({ id, wasCommitting }: TxRecord, { committed, unread }: Evidence): string {
   const resolve = `muster tx resolve ${id}`;
   if (committed.length > 0) return `A branch has committed, so the rest must: ${resolve} commit`;
   if (unread.length > 0) {
     return `Bring back ${unread.join(", ")} first: it may have committed there`;
+  }
+  if (wasCommitting) {
+    return "Its commit was logged, but may have been overruled. Check the data of each branch that " +
+      `is not seen prepared. If one was rolled back: ${resolve} rollback, and undo its key writes ` +
+      `and job operations. Otherwise: ${resolve} commit`;
   }
   return "No running resource has a committed branch. If the application saw it commit: " +
     `${resolve} commit. Otherwise: ${resolve} rollback`;

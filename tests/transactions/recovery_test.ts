@@ -22,7 +22,7 @@ const HAS_ETCD = ETCD_VERSION !== undefined &&
 /** A node with its state in a data directory or in etcd. */
 async function start(
   state: string | EtcdServer,
-  a: MemoryDatabase,
+  a: MemoryDatabase | undefined,
   b: MemoryDatabase,
   member?: Node,
 ): Promise<Node> {
@@ -34,7 +34,7 @@ async function start(
   const join = member ? [parseTypedAddress(member.address)] : [];
   const options = { port: 0, join, makeMasterOnError: !member };
   const node = await startNode(ports, options, undefined, undefined, {
-    more: [withDatabases({ a, b })],
+    more: [withDatabases({ ...a && { a }, b })],
     startEngine,
   });
   for (const name of ["a", "b"]) serveDatabase(node, name);
@@ -77,6 +77,24 @@ Deno.test("after muster restore, an operator resolves a lost decision with muste
     const stuck = await node.transact((tx) => transfer(tx, "stuck"));
     assertEquals(await muster(node, "tx", "forget", stuck.id), "0 forgotten");
     assertEquals(await muster(node, "tx", "list", "--json"), '0 {"transactions":[],"total":0}');
+  }));
+
+Deno.test("a rollback is refused while no node has a resource that was in use", () =>
+  inFolder(async (folder) => {
+    const [a, b] = [new MemoryDatabase(), new MemoryDatabase()];
+    await using lost = await start(`${folder}/old`, a, b);
+    await lost.transact((tx) => transfer(tx, "earlier"));
+    await run(["backup", `${folder}/backup`, "--clusterip", lost.address]);
+    b.isLying = true;
+    const { id } = await lost.transact((tx) => transfer(tx, "row"));
+    await lost.leave();
+
+    await run(["restore", `${folder}/backup`, "--data", `${folder}/new`]);
+    await using node = await start(`${folder}/new`, undefined, b);
+    const tx = (...args: string[]) => run(["tx", ...args, "--clusterip", node.address]);
+    await until(async () => (await tx("in-doubt")).out.includes(id));
+    assertMatch((await tx("resolve", id, "rollback")).err, /committed\s+in\s+"a"/);
+    assertEquals(b.prepared.size, 1);
   }));
 
 Deno.test("a commit that is resolved while a database is down keeps its evidence", async () => {

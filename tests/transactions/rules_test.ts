@@ -69,6 +69,32 @@ Deno.test("a forced cluster finishes known decisions, and guesses at no others",
   ]);
 });
 
+Deno.test("a forced cluster does not finish a commit that has a rolled-back branch", async () => {
+  const bank = await SimulatedBank.of();
+  const { a, b, world } = bank;
+  a.isLying = b.isLying = true;
+  const { id } = await bank.run(bank.node(1).transact((tx) => transfer(tx, "overruled")));
+  await bank.run(bank.node(1).transact((tx) => transfer(tx, "intact")));
+  bank.kill(1, 2, 3);
+  // What a majority that never had the commit entry would have begun to do.
+  a.finish([...a.prepared.keys()][0]!, false);
+  a.isLying = b.isLying = false;
+  a.crash();
+  AgreementWatch.endAll();
+  await bank.start(3, { isForced: true });
+  await world.run(10_000);
+  a.isDown = false;
+  await world.run(10_000);
+  assertEquals([bank.counts("overruled"), bank.counts("intact")], [[0, 0], [1, 1]]);
+  const { state, branches, advice } = await bank.ask({ op: "show", id });
+  assertEquals(state, "in-doubt");
+  assertEquals(branches.map(({ status }) => status).sort(), ["not seen prepared", "prepared"]);
+  assertMatch(advice, /undo its key writes/);
+  await bank.ask({ op: "resolve", id, decision: "abort" });
+  await bank.settle();
+  assertEquals(bank.counts("overruled"), [0, 0]);
+});
+
 Deno.test("evidence of a commit outlasts a long outage, and is read before a rollback", async () => {
   const bank = await SimulatedBank.of();
   const { a, b, world } = bank;

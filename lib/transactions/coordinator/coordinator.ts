@@ -32,6 +32,8 @@ export type CoordinatorInput =
   | { type: "acknowledged"; id: string }
   /** A sweep has found one of its branches prepared. */
   | { type: "found"; id: string }
+  /** A review has ended, whatever it found. */
+  | { type: "reviewed"; id: string }
   | { type: "commit"; id: string; effects: TxEffects | undefined }
   | { type: "voted"; id: string; participant: number; branches: readonly PreparedBranch[] }
   | { type: "verified"; id: string; participant: number }
@@ -47,6 +49,8 @@ export type CoordinatorEffect =
   | { type: "propose"; command: TxCommand; effects?: TxEffects | undefined }
   | { type: "tell"; record: TxRecord; participant: number; decision: Decision }
   | { type: "finish"; record: TxRecord; branch: PreparedBranch; decision: Decision }
+  /** Resolve an inherited commit if the databases show that it is safe to finish. */
+  | { type: "review"; record: TxRecord }
   | { type: "drop"; ids: string[] };
 
 /** Phase one of a transaction. */
@@ -67,7 +71,7 @@ interface Unfinished {
 
 interface Progress {
   record: TxRecord;
-  /** When to propose the abort of an active transaction, or the end of a decided one. */
+  /** When to propose the abort of an active transaction, the end of a decided one, or a review. */
   proposeAt: Millis;
   ballot?: Ballot;
   phaseTwo?: { untold: Set<number>; unfinished: Map<string, Unfinished> };
@@ -135,7 +139,10 @@ export class Coordinator implements Machine<CoordinatorInput, CoordinatorEffect>
     if (record.state === "active" || progress.phaseTwo !== undefined) return;
     progress.proposeAt = Infinity;
     const decision = decisionOf(record);
-    if (decision === undefined) return;
+    if (decision === undefined) {
+      if (record.wasCommitting) progress.proposeAt = this.#after(FIRST_RETRY_MS);
+      return;
+    }
     const untried = { retryAt: Infinity, pauseMs: FIRST_RETRY_MS, detail: "being finished" };
     progress.phaseTwo = {
       untold: new Set(participants.keys()),
@@ -154,6 +161,9 @@ export class Coordinator implements Machine<CoordinatorInput, CoordinatorEffect>
     switch (input.type) {
       case "acknowledged":
         progress.isAcknowledged = true;
+        return;
+      case "reviewed":
+        if (state === "in-doubt") progress.proposeAt = this.#after(LONGEST_RETRY_MS);
         return;
       case "found":
         // An earlier master began the vote. A live initiator repeats its request promptly.
@@ -224,6 +234,11 @@ export class Coordinator implements Machine<CoordinatorInput, CoordinatorEffect>
 
   #proposeEnd(progress: Progress): void {
     const { id, state, timeoutMs } = progress.record;
+    if (state === "in-doubt") {
+      progress.proposeAt = Infinity;
+      this.#effects.push({ type: "review", record: progress.record });
+      return;
+    }
     progress.proposeAt = this.#after(LONGEST_RETRY_MS);
     const reason = { code: "TIMEOUT", message: `it timed out (limit: ${timeoutMs} ms)` };
     this.#propose(state === "active" ? { op: "abort", id, reason } : { op: "finish", id });

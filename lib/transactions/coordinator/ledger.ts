@@ -46,6 +46,8 @@ export interface TxRecord {
   readonly branches: readonly PreparedBranch[];
   /** Why it was aborted. */
   readonly reason?: AbortReason;
+  /** Whether a restore or forced cluster found it committing, with its keys and jobs applied. */
+  readonly wasCommitting?: true;
 }
 
 /** A change to one transaction. All are safe to repeat. */
@@ -92,6 +94,8 @@ export class Ledger {
   readonly open: Set<string> = new Set();
   /** The clusters whose branches are ours: a restored cluster has a new id. */
   readonly clusters: Set<string> = new Set();
+  /** Every resource that has had a branch, and so may hold the evidence of a lost commit. */
+  readonly resources: Set<string> = new Set();
   /** The transaction that has or may have committed, by idempotency id. */
   readonly #byKey = new Map<string, TxRecord>();
 
@@ -105,6 +109,7 @@ export class Ledger {
     const { id, key } = record;
     this.records.set(id, record);
     this.clusters.add(originOf(id).cluster);
+    for (const { resource } of record.branches) if (resource !== null) this.resources.add(resource);
     if (isFinished(record)) this.open.delete(id);
     else this.open.add(id);
     if (decisionOf(record) === "abort") this.#freeKey(record);
@@ -140,16 +145,17 @@ export class Ledger {
   }
 
   /**
-   * The records that change when later history may have been lost. An unfinished abort is doubted
-   * too: a forced cluster adopts log entries that the lost majority may have overruled.
+   * The records that change when later history may have been lost. An unfinished decision is
+   * doubted too: a forced cluster adopts log entries that the lost majority may have overruled.
    */
   inherited(): TxRecord[] {
     return Array.from(this.open, (id) => this.records.get(id) as TxRecord)
-      .filter(({ state }) => state === "active" || state === "aborting")
+      .filter(({ state }) => state === "active" || state === "aborting" || state === "committing")
       .map(({ key, ...record }) => ({
         ...record,
         // An aborted attempt has passed its idempotency id on.
-        ...key && record.state === "active" && { key },
+        ...key && record.state !== "aborting" && { key },
+        ...record.state === "committing" && { wasCommitting: true as const },
         state: "in-doubt",
       }));
   }
@@ -204,7 +210,7 @@ function transition(record: TxRecord, command: TxCommand): TxRecord {
         : { ...record, branches: [...branches, command.branch] };
     case "resolve": {
       if (state !== "in-doubt") return record;
-      const { reason: _, ...rest } = record;
+      const { reason: _, wasCommitting: __, ...rest } = record;
       const reason = { code: "CANCELLED", message: "an operator rolled it back" };
       return command.decision === "commit"
         ? { ...rest, state: "committing" }

@@ -79,15 +79,21 @@ export class TransactionTable implements ReplicatedTable {
   }
 
   snapshot(): SnapshotSection[] {
-    const all = [...this.ledger.clusters, ...this.ledger.records.values()];
+    const { clusters, resources, records } = this.ledger;
+    const all = [
+      ...clusters,
+      ...Array.from(resources, (resource) => ({ resource })),
+      ...records.values(),
+    ];
     const items = all.values().map((item) => ({ item, bytes: jsonBytes(item) as number }));
     return [{ type: NAME, count: all.length, items }];
   }
 
   fill(_type: string, items: readonly unknown[]): void {
-    for (const item of items) {
+    for (const item of items as (string | { resource: string } | TxRecord)[]) {
       if (typeof item === "string") this.ledger.clusters.add(item);
-      else this.ledger.set(item as TxRecord);
+      else if ("resource" in item) this.ledger.resources.add(item.resource);
+      else this.ledger.set(item);
     }
   }
 
