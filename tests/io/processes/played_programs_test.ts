@@ -110,7 +110,12 @@ Deno.test("where only the program is permitted it alone is signalled, and nobody
   assertEquals([options?.detached, options?.stdin, options?.stdout, options?.stderr], [
     ...[false, "inherit", "inherit", "inherit"],
   ]);
-  assertEquals(options?.env, { MUSTER_TOKEN: "", MUSTER_STATE_PASSWORD: "", COLOUR: "blue" });
+  assertEquals(options?.env, {
+    MUSTER_TOKEN: "",
+    MUSTER_STATE_PASSWORD: "",
+    MUSTER_QUEUES: "",
+    COLOUR: "blue",
+  });
 });
 
 Deno.test("where all is permitted the whole group is signalled, guarded, and ended with its leader", async () => {

@@ -37,6 +37,7 @@ class Echo {
     });
     this.processes = new ScriptedProcesses(host, { it });
     const registry = {
+      invalidate: () => {},
       has: (service: string) => this.offered.has(service),
       handle: (service: string, handler: QueueingHandler) => {
         this.offered.set(service, handler);
