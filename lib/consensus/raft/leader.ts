@@ -353,7 +353,9 @@ export class Leader {
 
   #append(type: "noop" | "command" | "config", data: Json, table?: string): Index {
     const { index } = this.#replica.appendNew(type, data, table);
-    this.#uncommittedBytes += this.#replica.log.bytesAt(index);
+    const bytes = this.#replica.log.bytesAt(index);
+    this.#uncommittedBytes += bytes;
+    this.#pace.appendedBytes += bytes;
     return index;
   }
 

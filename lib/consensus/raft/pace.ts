@@ -23,6 +23,8 @@ const EVEN_HEARTBEATS = 1.5;
  * busy now and then, most stalls fall into them.
  */
 export const EVEN_MS = 20_000;
+/** Bytes appended between two heartbeats that count as heavy writing: about 2 MB/s on a LAN. */
+export const HEAVY_BYTES = 262_144;
 
 /** How long one node's answers took lately. */
 export class RoundTrips {
@@ -53,11 +55,17 @@ export function timeoutFor(roundTripMs: Millis): Millis {
  * Where nothing was late for a while, silence means more: voters wait for `electionTimeoutLeastMs`
  * only. The first late answer ends that, so that whatever delays messages again and again causes no
  * election that there would not have been anyway.
+ *
+ * Heavy writing doubles the timeout for as long: a saturated disk can block a sync, and with it a
+ * whole node, for half a second without warning.
  */
 export class Pace {
   readonly #replica: Replica;
   /** When a majority's answer was last late, or this node began to lead. */
   #unevenAt: Millis;
+  #heavyAt: Millis = -Infinity;
+  /** Bytes appended since the last heartbeat. */
+  appendedBytes = 0;
   /** The election timeouts that voters were told, each with when it was first; the latest last. */
   #told: { at: Millis; timeoutMs: Millis }[] = [];
 
@@ -78,7 +86,12 @@ export class Pace {
     const isAlone = roundTripMs === -Infinity;
     const isEven = !isAlone && replica.now - this.#unevenAt >= EVEN_MS;
     const shortestMs = isEven ? replica.evenTimeoutMs : replica.usualTimeoutMs;
-    replica.pace(Math.max(shortestMs, timeoutFor(roundTripMs)));
+    if (this.appendedBytes >= HEAVY_BYTES) this.#heavyAt = replica.now;
+    this.appendedBytes = 0;
+    const isHeavy = !isAlone && replica.now - this.#heavyAt < EVEN_MS;
+    replica.pace(
+      Math.max(isHeavy ? 2 * replica.usualTimeoutMs : shortestMs, timeoutFor(roundTripMs)),
+    );
     const timeoutMs = replica.electionTimeoutMs;
     if (timeoutMs === this.#told.at(-1)?.timeoutMs) return;
     const { now, longestTimeoutMs } = replica;

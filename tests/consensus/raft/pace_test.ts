@@ -1,6 +1,12 @@
 import { assert, assertEquals } from "@std/assert";
 import { Consensus, type ConsensusMessage } from "../../../lib/consensus/raft/mod.ts";
-import { EVEN_MS, Pace, RoundTrips, timeoutFor } from "../../../lib/consensus/raft/pace.ts";
+import {
+  EVEN_MS,
+  HEAVY_BYTES,
+  Pace,
+  RoundTrips,
+  timeoutFor,
+} from "../../../lib/consensus/raft/pace.ts";
 import { type Message, SeededRandom } from "../../../lib/core/mod.ts";
 import type { Replica } from "../../../lib/consensus/raft/replica.ts";
 import { appendOf, tell } from "./single_machine.ts";
@@ -49,6 +55,7 @@ function lead(
     lateAt = Infinity,
     silentAt = Infinity,
     nodes = NODES,
+    heavyAt = Infinity,
   } = {},
 ) {
   const machine = new Consensus({
@@ -71,7 +78,9 @@ function lead(
     const inputs = due.map(({ from, message }) =>
       ({ type: "message", from, message: message as unknown as Message }) as const
     );
-    for (const input of [...inputs, { type: "tick" } as const]) {
+    const proposals = now === heavyAt ? [{ request: 1, data: "x".repeat(HEAVY_BYTES) }] : [];
+    const writes = proposals.map(() => ({ type: "propose", proposals }) as const);
+    for (const input of [...inputs, ...writes, { type: "tick" } as const]) {
       for (const effect of machine.handle(now, input)) {
         if (effect.type !== "send") continue;
         const { to: from, message } = effect;
@@ -230,4 +239,11 @@ Deno.test("a leader counts on the shortest time that a voter may have been told 
       assertEquals(pace.shortestSince(at), shortest, `${agoMs} ms before ${replica.now}`);
     }
   }
+});
+
+Deno.test("after heavy writes a leader outlasts a stall of 800 ms, and later not", () => {
+  const servedMs = (silentAt: number) =>
+    lead(2, 2_500, { heavyAt: 5_000, silentAt, forMs: silentAt + 3_000 }).servedMs;
+  assert(servedMs(6_000) > 800, `${servedMs(6_000)} ms`);
+  assert(servedMs(6_000 + EVEN_MS) < 700);
 });
