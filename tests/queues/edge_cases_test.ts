@@ -159,3 +159,18 @@ Deno.test("without disk space, only checkpoints that grow large are refused", as
   });
   assertEquals(await wait(queue.result(id)), ["NO_SPACE", "saved", "saved", "saved"]);
 });
+
+Deno.test("concurrent puts keep their order, and each is refused on its own", async () => {
+  const { wait, queue } = await withQueue();
+  await wait(queue.alter({ maxJobs: 5 }));
+  const [first, repeated] = await wait(Promise.all([
+    queue.put(1, { id: "a" }),
+    queue.put(1, { id: "a" }),
+    queue.putMany([{ body: 2 }]),
+    queue.put(3),
+  ]));
+  assertEquals(repeated, { id: first.id, duplicate: true });
+  const puts = [4, NaN, 5, 6].map((body) => queue.put(body).then(() => "ok", ({ code }) => code));
+  assertEquals(await wait(Promise.all(puts)), ["ok", "BAD_REQUEST", "ok", "QUEUE_FULL"]);
+  assertEquals((await wait(queue.peek())).jobs.map(({ body }) => body), [1, 2, 3, 4, 5]);
+});

@@ -6,6 +6,7 @@
  * | the public interfaces                     | `api.ts`              |
  * | queue and schedule handles                | `queue_client.ts`     |
  * | copying, validating and sending requests  | `requester.ts`        |
+ * | one request for the puts of one turn      | `put_batcher.ts`      |
  * | a worker: slots, reconnecting, closing    | `job_worker.ts`       |
  * | one lease: takes, settlements, heartbeats | `consumer_session.ts` |
  * | one delivery: signal, steps, outcome      | `held_job.ts`         |

@@ -67,10 +67,13 @@ export class QueueClient implements QueueAccess {
       pause: () => requester.ask({ op: "pause", queue }),
       resume: () => requester.ask({ op: "resume", queue }),
       delete: async (options) => (await requester.ask({ ...options, op: "delete", queue })).count,
-      put: async (body, { signal, timeoutMs, traceparent, ...options } = {}) =>
-        (await putMany([{ ...options, body }], { signal, timeoutMs, traceparent }))[
-          0
-        ] as EnqueuedJob,
+      put: async (body, { signal, timeoutMs, traceparent, ...options } = {}) => {
+        const job = { ...options, body } as NewJob;
+        if ((signal ?? timeoutMs ?? traceparent) === undefined) {
+          return await requester.put(queue, job);
+        }
+        return (await putMany([job], { signal, timeoutMs, traceparent }))[0] as EnqueuedJob;
+      },
       putMany,
       result: (id, options = {}) => this.#result(queue, id, options),
       job: (id) => requester.ask({ op: "job", queue, id }),

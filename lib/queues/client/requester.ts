@@ -9,7 +9,10 @@ import {
   SharedTurns,
 } from "../../core/mod.ts";
 import type { AskOptions } from "../../state/access/mod.ts";
+import { PutBatcher } from "./put_batcher.ts";
 import {
+  type EnqueuedJob,
+  type NewJob,
   parseQueueRequest,
   type QueueEngine,
   type QueueReply,
@@ -49,6 +52,9 @@ export class Requester {
   readonly #engine: QueueEngine;
   readonly #timeoutMs: Millis;
   readonly #turns: SharedTurns;
+  readonly #puts = new PutBatcher(async (queue, jobs) =>
+    (await this.send({ op: "put", queue, jobs, requestId: this.nextId() })).jobs
+  );
   #prefix: string | undefined;
   #requests = 0;
 
@@ -78,12 +84,18 @@ export class Requester {
     return await this.send(copyRequest(request), options);
   }
 
+  /** Copies, validates and enqueues one job, in one request with the other puts of this turn. */
+  put(queue: string, job: NewJob): Promise<EnqueuedJob> {
+    return this.#puts.put(queue, copyRequest({ op: "put", queue, jobs: [job] }).jobs[0] as NewJob);
+  }
+
   /** Sends a valid request that shares no object with the program. */
   async send<Request extends QueueRequest>(
     request: Request,
     options: AskOptions = {},
   ): Promise<QueueReply<Request["op"]>> {
     const { timeoutMs = this.#timeoutMs + waitOf(request), signal, traceparent } = options;
+    this.#puts.flush();
     checkSignal(signal);
     if (!isInteger(timeoutMs, 1)) {
       throw new RangeError(`Invalid timeoutMs ${timeoutMs}: expected a positive integer`);
