@@ -1,4 +1,4 @@
-import { ClusterError, MachineRunner, messageOf, type Millis, Signal } from "../core/mod.ts";
+import { ClusterError, MachineRunner, messageOf, type Millis, Signal, sleep } from "../core/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import {
   Coordinator,
@@ -21,6 +21,9 @@ import {
 } from "./protocol/mod.ts";
 import type { TransactionStore } from "./store.ts";
 
+/** Open transactions from which changes wait a millisecond, to share one sync of the log. */
+const GROUP_COMMIT_FROM = 6;
+
 /** What a master needs of its node. */
 export interface MasterContext {
   /** The node. */
@@ -42,6 +45,8 @@ export class Master {
   /** The state of each unfinished transaction as last seen, and who waits for it to change. */
   readonly #watched = new Map<string, { record: TxRecord; onChange: Signal }>();
   #isOver = false;
+  /** Releases the changes that wait for a group commit, in order. */
+  #group: Promise<void> | undefined;
 
   /** Resumes whatever earlier masters left unfinished. */
   constructor(context: MasterContext, store: TransactionStore) {
@@ -74,6 +79,11 @@ export class Master {
 
   /** Stores a change, and acts on the result. */
   async apply(command: TxCommand, effects?: TxEffects): Promise<TxRecord> {
+    if (this.#group === undefined && this.#watched.size >= GROUP_COMMIT_FROM) {
+      this.#group = sleep(this.context.node.ports.clock, 1);
+      void this.#group.then(() => this.#group = undefined);
+    }
+    if (this.#group !== undefined) await this.#group;
     if (this.#isOver) throw notMaster();
     try {
       return await this.store.apply(command, effects);
