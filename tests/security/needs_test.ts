@@ -101,7 +101,11 @@ Deno.test("a machine that has a token that allows nothing is forbidden everythin
     const code = await codeOf(client.request({ type }, 10_000));
     if (code !== "FORBIDDEN") allowed.push(`${type}: ${code}`);
   }
-  const called = services.filter(({ from, service }) => from === "anyone" && service !== "echo")
+  // These two reveal and change nothing.
+  const open = ["echo", "muster.barrier"];
+  const called = services.filter(({ from, service }) =>
+    from === "anyone" && !open.includes(service)
+  )
     .map(({ service }) => service);
   for (const service of [...called, SECURITY_SERVICE, "greet"]) {
     for (const body of OPERATIONS[service] ?? [null]) {
