@@ -28,6 +28,9 @@ export class LineSplitter {
   /** The last three bytes that came: a character may span two chunks. */
   #lastBytes = 0;
 
+  /** Whether the stream is over, so that a line which follows had no line break. */
+  hasEnded = false;
+
   /** @param limit characters of one line. */
   constructor(limit: number, sink: LineSink) {
     this.#limit = limit;
@@ -59,6 +62,7 @@ export class LineSplitter {
   /** The stream is over: what came last is a line, ended or not. */
   end(): void {
     this.#take(this.#decoder.decode());
+    this.hasEnded = true;
     if (this.#length > 0) this.#finish("");
   }
 

@@ -89,12 +89,7 @@ class SystemProcess implements RunningProcess {
     this.#child = child;
     this.#record = record;
     this.#input = new InputPipe(child.stdin, () => handler.writable());
-    const output = isDaemon
-      ? new LogLines((text) => handler.line(text))
-      : new LineSplitter(FRAME_BYTES, {
-        line: (text, isMalformed) => handler.line(text, isMalformed),
-        tooLong: (beginning) => handler.tooLong(beginning.length),
-      });
+    const output = isDaemon ? new LogLines((text) => handler.line(text)) : messageLines(handler);
     void this.#follow(handler, [
       new OutputPipe(child.stdout, output, isDaemon),
       new OutputPipe(child.stderr, new LogLines((text) => handler.errorLine(text)), isDaemon),
@@ -215,6 +210,28 @@ class OutputPipe {
   /** Reads no more; what waits in a line that has not ended comes first. */
   close(): void {
     void this.#reader.cancel().catch(() => {});
+  }
+}
+
+/** Splits a worker's output. A message that its death cut short is logged, and not an answer. */
+function messageLines(handler: ProcessHandler): LineSplitter {
+  const lines: LineSplitter = new LineSplitter(FRAME_BYTES, {
+    line(text, isMalformed) {
+      if (lines.hasEnded && isTruncatedObject(text)) {
+        handler.errorLine(`The output ended in the middle of a message: ${text.slice(0, 200)}`);
+      } else handler.line(text, isMalformed);
+    },
+    tooLong: (beginning) => handler.tooLong(beginning.length),
+  });
+  return lines;
+}
+
+function isTruncatedObject(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return false;
+  } catch {
+    return text.startsWith("{");
   }
 }
 
