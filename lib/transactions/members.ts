@@ -1,4 +1,5 @@
 import {
+  type Clock,
   ClusterError,
   type Json,
   messageOf,
@@ -9,7 +10,13 @@ import {
 import type { MembershipService } from "../membership/mod.ts";
 import type { MemberCalls } from "../rpc/mod.ts";
 import type { Enlistment, FinishResult } from "./coordinator/mod.ts";
-import { type Decision, type PreparedBranch, TX_STEP_MS } from "./protocol/mod.ts";
+import {
+  type Decision,
+  HEDGE_MS,
+  type PreparedBranch,
+  STAND_IN_MS,
+  TX_STEP_MS,
+} from "./protocol/mod.ts";
 
 /** The system service that takes a {@linkcode MemberRequest}. */
 export const MEMBER_SERVICE = "muster.tx-member";
@@ -57,17 +64,21 @@ export class Members {
   readonly #self: NodeId;
   readonly #membership: MembershipService;
   readonly #rpc: MemberCalls;
+  readonly #clock: Clock;
+  /** By resource, the member that last answered when the first one did not. */
+  readonly #standIns = new Map<string, { node: NodeId; until: Millis }>();
   #finishers: Map<string, NodeId[]> | undefined;
 
   /** Follows the member list. */
-  constructor(self: NodeId, membership: MembershipService, rpc: MemberCalls) {
+  constructor(self: NodeId, membership: MembershipService, rpc: MemberCalls, clock: Clock) {
+    this.#clock = clock;
     this.#self = self;
     this.#membership = membership;
     this.#rpc = rpc;
     membership.onChange.subscribe(() => this.#finishers = undefined);
   }
 
-  /** The members that have each resource, the most promising first. */
+  /** The members that have each resource, this one first. */
   get finishers(): ReadonlyMap<string, NodeId[]> {
     if (this.#finishers !== undefined) return this.#finishers;
     const finishers = new Map<string, NodeId[]>();
@@ -91,28 +102,42 @@ export class Members {
     return this.#rpc.call(node, { service: MEMBER_SERVICE, body: request as Json, timeoutMs });
   }
 
-  /** Asks the members that have a resource in turn, until a reply `isFinal`. */
+  /**
+   * Asks the members that have a resource in turn, until a reply `isFinal`. A slow one is not
+   * awaited alone, since it may have lost its link to the database. Every request may be repeated.
+   */
   async askFinisher<Reply>(
     request: Extract<MemberRequest, { resource: string }>,
     isFinal: (reply: Reply) => boolean = () => true,
   ): Promise<Reply> {
     const { resource } = request;
-    if (!this.finishers.has(resource)) this.#finishers = undefined;
-    const nodes = this.finishers.get(resource) ?? [];
-    let failure: string | undefined;
-    let reply: Reply | undefined;
-    for (const node of [...nodes]) {
-      try {
-        reply = await this.ask(node, request) as Reply;
-        if (isFinal(reply)) return reply;
-      } catch (error) {
-        failure ??= `${messageOf(error)} (on ${this.nameOf(node)})`;
-        nodes.push(...nodes.splice(nodes.indexOf(node), 1));
+    const nodes = this.#candidates(resource);
+    const replies: Reply[] = [];
+    const failures: string[] = [];
+    const final = Promise.withResolvers<{ node: NodeId; reply: Reply }>();
+    const attempts: Promise<void>[] = [];
+    for (const node of nodes) {
+      const attempt = (this.ask(node, request) as Promise<Reply>).then((reply) => {
+        if (isFinal(reply)) final.resolve({ node, reply });
+        else replies.push(reply);
+      }, (error) => void failures.push(`${messageOf(error)} (on ${this.nameOf(node)})`));
+      const isLast = attempts.push(attempt) === nodes.length;
+      const hedge = Promise.withResolvers<void>();
+      const timer = isLast ? undefined : this.#clock.setTimer(HEDGE_MS, hedge.resolve);
+      const ended = isLast ? Promise.all(attempts).then(() => {}) : attempt;
+      const winner = await Promise.race([final.promise, ended, hedge.promise]);
+      timer?.cancel();
+      if (winner === undefined) continue;
+      if (winner.node !== nodes[0]) {
+        this.#standIns.set(resource, { node: winner.node, until: this.#clock.now() + STAND_IN_MS });
       }
+      return winner.reply;
     }
-    if (reply !== undefined) return reply;
-    failure ??= `no running member has the resource "${resource}": start one with --resources`;
-    throw new ClusterError("UNAVAILABLE", failure);
+    if (replies.length > 0) return replies[0] as Reply;
+    throw new ClusterError(
+      "UNAVAILABLE",
+      failures[0] ?? `no running member has the resource "${resource}": start one with --resources`,
+    );
   }
 
   /** Whether a database shows a branch as prepared. Hooks cannot be asked. */
@@ -135,5 +160,13 @@ export class Members {
     const service = participant.isLocal ? participant.services[0] : undefined;
     await this.ask(participant.node, { op: "tell", gid, decision, service });
     return { status: "done", detail: "confirmed" };
+  }
+
+  #candidates(resource: string): readonly NodeId[] {
+    if (!this.finishers.has(resource)) this.#finishers = undefined;
+    const nodes = this.finishers.get(resource) ?? [];
+    const standIn = this.#standIns.get(resource);
+    if (standIn === undefined || standIn.until <= this.#clock.now()) return nodes;
+    return nodes.toSorted((a, b) => Number(b === standIn.node) - Number(a === standIn.node));
   }
 }

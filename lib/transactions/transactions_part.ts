@@ -111,7 +111,7 @@ export class Transactions implements Part, TransactionAccess {
     this.#backend = state.log === undefined || queues.engine === undefined
       ? state.transactions as TransactionBackend
       : embeddedBackend(state.table(TRANSACTION_TABLE), state.log, queues.engine);
-    this.#members = new Members(node.id, membership, rpc.client);
+    this.#members = new Members(node.id, membership, rpc.client, node.ports.clock);
     this.#host = rpc.registry.transactions = new BranchHost(node, rpc, this.#askMaster);
     this.#initiator = new Initiator({
       ask: (request, timeoutMs, traceparent) => this.#traced({ request }, timeoutMs, traceparent),

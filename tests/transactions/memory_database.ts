@@ -8,6 +8,8 @@ export class MemoryDatabase {
   readonly markers = new Set<string>();
   readonly prepared = new Map<string, string[]>();
   isDown = false;
+  /** The processes, by their clocks, whose statements get no answer until they time out. */
+  readonly silentTo = new Set<Clock>();
   /** Acknowledges commits without committing. */
   isLying = false;
   /** Called before and after each statement. */
@@ -67,7 +69,8 @@ export class MemoryDatabase {
   async #run<T>(clock: Clock, statement: () => T, generation = this.#generation): Promise<T> {
     const travel = async () => {
       this.onStep();
-      await sleep(clock, 1);
+      await sleep(clock, this.silentTo.has(clock) ? 5_000 : 1);
+      if (this.silentTo.has(clock)) throw new Error("no answer");
       if (this.isDown || generation !== this.#generation) throw new Error("connection lost");
     };
     await travel();

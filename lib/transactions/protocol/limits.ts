@@ -20,6 +20,10 @@ export const OUTCOME_MS = 600_000;
 export const TX_STEP_MS = 10_000;
 /** Milliseconds for which a caller waits for phase two, which normally takes a few. */
 export const PHASE_TWO_MS = 1_000;
+/** Milliseconds without an answer about a database, after which the next member is asked too. */
+export const HEDGE_MS = 500;
+/** Milliseconds for which the member that stood in for another is asked first. */
+export const STAND_IN_MS = 60_000;
 /** Milliseconds between recovery sweeps: an orphaned branch holds its locks until the next. */
 export const RECOVERY_MS = 2_000;
 /** Ids in one request, reply or statement, which keeps each far below the frame limit. */
