@@ -44,6 +44,8 @@ export class Master {
   readonly #runner: MachineRunner<CoordinatorInput, CoordinatorEffect>;
   /** The state of each unfinished transaction as last seen, and who waits for it to change. */
   readonly #watched = new Map<string, { record: TxRecord; onChange: Signal }>();
+  /** Until when new transactions are refused, because recovery is waiting for room. */
+  reservedUntil: Millis = -Infinity;
   #isOver = false;
   /** Releases the changes that wait for a group commit, in order. */
   #group: Promise<void> | undefined;
@@ -59,7 +61,10 @@ export class Master {
       // The coordinator repeats what must not fail.
       (effect) => void this.#perform(effect).catch(() => {}),
     );
-    for (const id of store.ledger.records.keys()) this.#observe(id);
+    for (const { record, keepMs } of store.ledger.outcomes(context.node.ports.clock.wallTime())) {
+      this.input({ type: "inherited", id: record.id, keepMs });
+    }
+    for (const id of store.ledger.open) this.#observe(id);
   }
 
   input(input: CoordinatorInput): void {
@@ -85,8 +90,10 @@ export class Master {
     }
     if (this.#group !== undefined) await this.#group;
     if (this.#isOver) throw notMaster();
+    const isDecision = command.op === "commit" || command.op === "resolve";
+    const now = Math.round(this.context.node.ports.clock.wallTime());
     try {
-      return await this.store.apply(command, effects);
+      return await this.store.apply(isDecision ? { ...command, now } : command, effects);
     } finally {
       this.#observe(command.id);
     }

@@ -1,4 +1,5 @@
 import { ClusterError } from "../core/mod.ts";
+import { errorOf } from "../state/access/mod.ts";
 import {
   decisionOf,
   type Enlistment,
@@ -9,9 +10,12 @@ import {
 import type { Master } from "./master.ts";
 import type { Enlisted, HostRequest } from "./members.ts";
 import {
+  KEPT_TRANSACTIONS,
+  OPEN_TRANSACTIONS,
   originOf,
   parseGid,
   type PreparedBranch,
+  RECOVERY_MS,
   tailOf,
   TX_TIMEOUT_MS,
   txAborted,
@@ -121,6 +125,7 @@ async function begin(
     }
   }
   const key = idempotencyId && `${owner ?? ""} ${idempotencyId}`;
+  if (store.ledger.holderOf(key) === undefined) await checkRoom(master, key);
   const id = `${cluster}-${await store.beginEpoch()}-${tailOf(ids.next(), 12)}`;
   const secret = tailOf(ids.next(), 16);
   const startedAt = Math.round(clock.wallTime());
@@ -139,6 +144,19 @@ async function begin(
   const reason = { code: "CANCELLED", message: "a later attempt has the same idempotency id" };
   await master.apply({ op: "abort", id: record.id, reason });
   return await begin(master, request, { principal: owner });
+}
+
+/**
+ * Keeps room for the branches that recovery finds. The ledger has one limit for both, and that
+ * cannot change: every version must apply a log entry in the same way.
+ */
+async function checkRoom(master: Master, key: string | undefined): Promise<void> {
+  const { store: { ledger }, context: { node: { ports: { clock } } } } = master;
+  const hasRoom = ledger.records.size < KEPT_TRANSACTIONS - OPEN_TRANSACTIONS;
+  if (hasRoom && clock.now() >= master.reservedUntil) return;
+  // The refusal says that nothing with this id has committed, which a deposed master cannot know.
+  await master.confirm();
+  if (ledger.holderOf(key) === undefined) throw errorOf(ledger.refusal().error);
 }
 
 async function enlist(master: Master, request: Request<"enlist">): Promise<Enlisted | null> {
@@ -193,8 +211,11 @@ async function judge(
   const isListed = master.store.ledger.records.get(id)?.branches
     .some(({ gid }) => gid === branch.gid);
   if (verdict === "in-doubt" && isPrepared && !isListed) {
-    const now = Math.round(master.context.node.ports.clock.wallTime());
-    await master.apply({ op: "adopt", id, branch, now }).catch(() => {});
+    const { clock } = master.context.node.ports;
+    const now = Math.round(clock.wallTime());
+    await master.apply({ op: "adopt", id, branch, now }).catch(({ code }: ClusterError) => {
+      if (code === "TOO_MANY") master.reservedUntil = clock.now() + 2 * RECOVERY_MS;
+    });
   }
   if (isPrepared) master.input({ type: "found", id });
   // A sweep would only race with the coordinator.

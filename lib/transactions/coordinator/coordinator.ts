@@ -29,6 +29,8 @@ export type CoordinatorInput =
   | { type: "tick" }
   /** A record was applied, `ageMs` after its transaction began. */
   | { type: "stored"; record: TxRecord; ageMs: Millis }
+  /** An outcome of an earlier term. These come first, the shortest `keepMs` first. */
+  | { type: "inherited"; id: string; keepMs: Millis }
   | { type: "acknowledged"; id: string }
   /** A sweep has found one of its branches prepared. */
   | { type: "found"; id: string }
@@ -96,6 +98,7 @@ export class Coordinator implements Machine<CoordinatorInput, CoordinatorEffect>
     this.#effects = [];
     if (input.type === "tick") this.#tick();
     else if (input.type === "stored") this.#stored(input.record, input.ageMs);
+    else if (input.type === "inherited") this.#outcomes.set(input.id, this.#after(input.keepMs));
     else {
       const progress = this.#open.get(input.id);
       if (progress !== undefined) this.#advance(progress, input);

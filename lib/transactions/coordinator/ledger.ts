@@ -6,6 +6,7 @@ import {
   KEPT_TRANSACTIONS,
   OPEN_TRANSACTIONS,
   originOf,
+  OUTCOME_MS,
   PARTICIPANTS,
   type PreparedBranch,
   TX_REASON_CHARACTERS,
@@ -38,6 +39,8 @@ export interface TxRecord {
   readonly key?: string | undefined;
   /** When it began, in milliseconds since 1970. */
   readonly startedAt: Millis;
+  /** When it was committed or resolved. Version 0.2.0 omits it, so no command may depend on it. */
+  readonly decidedAt?: Millis;
   /** The time that it has to reach a decision. */
   readonly timeoutMs: Millis;
   /** Who has been called. */
@@ -59,10 +62,10 @@ export type TxCommand =
       fields: Pick<TxRecord, "secret" | "owner" | "key" | "startedAt" | "timeoutMs">;
     }
     | { op: "enlist"; participant: Enlistment }
-    | { op: "commit"; votes: number; branches: readonly PreparedBranch[] }
+    | { op: "commit"; votes: number; branches: readonly PreparedBranch[]; now?: Millis }
     | { op: "abort"; reason: AbortReason }
     | { op: "adopt"; branch: PreparedBranch; now: Millis }
-    | { op: "resolve"; decision: Decision }
+    | { op: "resolve"; decision: Decision; now?: Millis }
     | { op: "hazard" | "finish" }
   );
 
@@ -133,15 +136,35 @@ export class Ledger {
     if (command.op !== "begin" && command.op !== "adopt") {
       return new CommandError("TX_UNKNOWN", `Transaction ${id} is not known`);
     }
+    const holder = command.op === "begin" ? this.holderOf(command.fields.key) : undefined;
+    if (holder !== undefined) return holder;
     if (this.open.size >= OPEN_TRANSACTIONS || this.records.size >= KEPT_TRANSACTIONS) {
-      const what = `${this.open.size} open and ${this.records.size} stored transactions`;
-      return new CommandError("TOO_MANY", `The cluster is at its limit with ${what}`);
+      return this.refusal();
     }
-    if (command.op === "begin") {
-      return this.holderOf(command.fields.key) ?? { ...empty, ...command.fields, state: "active" };
-    }
+    if (command.op === "begin") return { ...empty, ...command.fields, state: "active" };
     const { now: startedAt, branch } = command;
     return { ...empty, state: "in-doubt", secret: "", startedAt, timeoutMs: 0, branches: [branch] };
+  }
+
+  /** The error for a transaction that there is no room for. */
+  refusal(): CommandError {
+    const what = `${this.open.size} open and ${this.records.size} stored transactions`;
+    return new CommandError("TOO_MANY", `The cluster is at its limit with ${what}`);
+  }
+
+  /**
+   * Each outcome with the time for which a new master must still keep it, the shortest first.
+   *
+   * @param wallTime the master's clock. It is trusted only up to the latest time in the ledger, so
+   * that one clock that is ahead cannot free an idempotency id early.
+   */
+  outcomes(wallTime: Millis): { record: TxRecord; keepMs: Millis }[] {
+    const records = [...this.records.values()];
+    const now = Math.min(wallTime, records.reduce((max, each) => Math.max(max, each.startedAt), 0));
+    return records.filter(isFinished).map((record) => {
+      const { startedAt, timeoutMs, decidedAt = startedAt + timeoutMs } = record;
+      return { record, keepMs: Math.min(OUTCOME_MS, decidedAt + OUTCOME_MS - now) };
+    }).sort((a, b) => a.keepMs - b.keepMs);
   }
 
   /**
@@ -201,6 +224,7 @@ function transition(record: TxRecord, command: TxCommand): TxRecord {
         ...record,
         state: command.votes > 0 ? "committing" : "committed",
         branches: command.branches,
+        ...command.now !== undefined && { decidedAt: command.now },
       };
     case "abort":
       return state === "active" ? aborted(record, command.reason) : record;
@@ -210,7 +234,8 @@ function transition(record: TxRecord, command: TxCommand): TxRecord {
         : { ...record, branches: [...branches, command.branch] };
     case "resolve": {
       if (state !== "in-doubt") return record;
-      const { reason: _, wasCommitting: __, ...rest } = record;
+      const { reason: _, wasCommitting: __, ...kept } = record;
+      const rest = { ...kept, ...command.now !== undefined && { decidedAt: command.now } };
       const reason = { code: "CANCELLED", message: "an operator rolled it back" };
       return command.decision === "commit"
         ? { ...rest, state: "committing" }
