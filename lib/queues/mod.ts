@@ -10,6 +10,8 @@
  * | queues that feed a service | `service_dispatch.ts`, `service_runner.ts` |
  * | queues that store events | `topic_bindings.ts` |
  * | cron and interval arithmetic                    | `timetable.ts`     |
+ * | cron syntax that is refused or rewritten        | `cron_dialects.ts` |
+ * | defining queues and schedules, on either engine | `definitions.ts`   |
  * | the data model, operations and the engine port  | `protocol/`        |
  * | the API that programs use                       | `client/`          |
  * | the engine on the cluster's own log             | `embedded/`        |

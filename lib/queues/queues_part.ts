@@ -13,6 +13,7 @@ import { isTraceparent, type Rpc, type ServedCall, type SystemServices } from ".
 import type { SharedState } from "../state/mod.ts";
 import { callerOf, needsOfQueueRequest } from "./authorization.ts";
 import { QueueClient } from "./client/mod.ts";
+import { setSchedule } from "./definitions.ts";
 import { EmbeddedQueues } from "./embedded/mod.ts";
 import type { ExternalContext, ExternalEngine } from "./external_engine.ts";
 import {
@@ -186,6 +187,9 @@ export class Queues implements Part, QueueEngine {
       throw new ClusterError("SHUTTING_DOWN", "This node has stopped");
     }
     const { membership, rpc: { client, registry: { tracer } } } = this.#below;
+    if (request.op === "schedule-set") {
+      return await setSchedule(engine, request, caller) as QueueReply<Request["op"]>;
+    }
     if ((request.op === "create" || request.op === "alter") && request.options?.topics) {
       const reply = await engine.execute<Request>(request, caller);
       await this.bindings.announce(membership, client);
