@@ -22,6 +22,8 @@ export interface SqlSession {
 export interface SqlConnection extends SqlSession {
   /** What the server speaks. */
   readonly dialect: SqlDialect;
+  /** Whether its pool has just opened it. */
+  readonly isNew?: boolean;
   /** Returns the connection to its pool, or closes it. It takes no more statements. */
   release(shouldClose: boolean): void;
 }
@@ -36,6 +38,8 @@ export interface SqlPool {
    * @throws {ClusterError} `UNAVAILABLE` if the server is down, `NOT_PERMITTED` if it refuses.
    */
   connect(): Promise<SqlConnection>;
+  /** Closes the idle connections, which may lead to a server that is gone or demoted. */
+  closeIdle(): void;
   /** Closes all connections, including those in use. */
   close(): Promise<void>;
 }

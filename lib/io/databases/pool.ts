@@ -83,6 +83,7 @@ class Pool implements SqlPool {
     let isReleased = false;
     return {
       dialect: this.dialect,
+      isNew: idle === undefined,
       query: (text, parameters) =>
         new Promise((resolve, reject) => {
           const inFlight = this.#open.get(connection);
@@ -98,6 +99,10 @@ class Pool implements SqlPool {
         else if (this.#open.has(connection)) this.#idle.add(connection);
       },
     };
+  }
+
+  closeIdle(): void {
+    for (const connection of this.#idle) this.#discard(connection);
   }
 
   async close(): Promise<void> {
