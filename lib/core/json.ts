@@ -54,17 +54,6 @@ export function nestingFault(value: unknown, levels: number): NestingFault | und
   return undefined;
 }
 
-/** Whether a value without cycles has NaN or ±Infinity, which `JSON.stringify` turns into null. */
-export function hasNonFiniteNumber(value: unknown): boolean {
-  if (typeof value === "number") return !Number.isFinite(value);
-  if (typeof value !== "object" || value === null) return false;
-  if (Array.isArray(value)) return value.some(hasNonFiniteNumber);
-  const object = value as JsonObject;
-  if (typeof object["toJSON"] === "function") return false;
-  for (const key in object) if (hasNonFiniteNumber(object[key])) return true;
-  return false;
-}
-
 /**
  * Every string of a JSON text, in which numbers do not count, and every number that 64 bits may not
  * keep: they always keep 15 digits (`DBL_DIG` of C).

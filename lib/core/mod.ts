@@ -22,7 +22,7 @@
  * | a node's name and tags; the member that a text means | `metadata.ts`, `find_member.ts`, `member_state.ts` |
  * | what a request needs, and who has it                 | `access.ts`                       |
  * | protocol extensions, and who supports them           | `capabilities.ts`                 |
- * | checks of JSON                                       | `json.ts`                         |
+ * | checks of JSON                                       | `json.ts`, `json_fault.ts`        |
  * | texts, times and durations for people, and from them | `text.ts`, `time_text.ts`         |
  * | collections, and counts over time                    | `heap.ts`, `id_set.ts`, `renewed_map.ts`, `rate_limit.ts`, `rolling_counts.ts` |
  * | what a part measures                                 | `metric.ts`, `loop_lag.ts`        |
@@ -48,6 +48,7 @@ export * from "./held.ts";
 export * from "./id_set.ts";
 export * from "./ids.ts";
 export * from "./json.ts";
+export * from "./json_fault.ts";
 export * from "./json_pointer.ts";
 export * from "./limits.ts";
 export * from "./load_soon.ts";

@@ -3,10 +3,10 @@ import {
   CALL_TIMEOUT_MAX_MS,
   checkSignal,
   ClusterError,
-  hasNonFiniteNumber,
   isInteger,
   isNonEmptyString,
   type Json,
+  jsonFault,
   MESSAGE_DEPTH,
   messageOf,
   type Millis,
@@ -268,28 +268,19 @@ const BODY_LEVELS = MESSAGE_DEPTH - 1;
  *
  * @param what and `service` name it in the error.
  * @throws {ClusterError} `BAD_REQUEST` when it is nested too deep, has a key `__proto__`, or has a
- * number that JSON cannot carry.
+ * value that JSON cannot carry.
  */
 export function checkBody(what: string, service: string, body: unknown): void {
   if (isChunkSource(body)) {
     const advice = "to stream it, use `yield*` in a generator handler, or `send` its chunks";
     throw new ClusterError("BAD_REQUEST", `${what} "${service}" is an iterator: ${advice}`);
   }
-  const fault = nestingFault(body, BODY_LEVELS);
-  if (fault === undefined) {
-    // The cluster's own reports may send an unknown figure as null.
-    if (!hasNonFiniteNumber(body) || (isClusterService(service) && service !== PUBLISH_SERVICE)) {
-      return;
-    }
-    throw new ClusterError(
-      "BAD_REQUEST",
-      `${what} "${service}" is not JSON: it has NaN or Infinity`,
-    );
-  }
-  const how = fault === "too-deep"
-    ? `is nested deeper than ${BODY_LEVELS} levels`
-    : 'has a key named "__proto__"';
-  throw new ClusterError("BAD_REQUEST", `${what} "${service}" ${how}`);
+  const fault = jsonFault(body, BODY_LEVELS);
+  if (fault === undefined) return;
+  // The cluster's own reports may send an unknown figure as null.
+  const isReport = isClusterService(service) && service !== PUBLISH_SERVICE;
+  if (isReport && nestingFault(body, BODY_LEVELS) === undefined) return;
+  throw new ClusterError("BAD_REQUEST", `${what} "${service}" ${fault}`);
 }
 
 /**

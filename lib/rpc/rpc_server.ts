@@ -323,7 +323,7 @@ export class RpcServer implements MessageHandler {
 
   #reply(calls: IncomingCalls, call: IncomingCall, body: Json | void): void {
     try {
-      checkBody("The reply of", call.service, body);
+      if (!(body instanceof Forward)) checkBody("The reply of", call.service, body);
       calls.replies.send(replyMessage(calls.connection, call.id, body), this.#budget);
     } catch (error) {
       return this.#fail(calls, call, error);

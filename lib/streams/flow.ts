@@ -1,11 +1,10 @@
 import {
   ClusterError,
-  hasNonFiniteNumber,
   isInteger,
   type Json,
+  jsonFault,
   MESSAGE_DEPTH,
   messageOf,
-  nestingFault,
   utf8Bytes,
 } from "../core/mod.ts";
 import { CHUNK_BYTES, CREDIT_STEP_BYTES, MIN_CHUNK_BYTES, WINDOW_BYTES } from "./limits.ts";
@@ -47,16 +46,15 @@ export function chunkOf(value: unknown): Chunk & { readonly text: string } {
 }
 
 function encode(value: unknown): string {
+  let fault: string | undefined;
   try {
     if (ArrayBuffer.isView(value)) throw new TypeError("encode binary data, such as in base64");
-    if (nestingFault(value, MESSAGE_DEPTH - 1) !== undefined) {
-      throw new TypeError('it is nested too deeply or has a key named "__proto__"');
-    }
-    if (hasNonFiniteNumber(value)) throw new TypeError("it has NaN or Infinity");
-    return JSON.stringify(value) ?? "null";
+    fault = jsonFault(value, MESSAGE_DEPTH - 1);
+    if (fault === undefined) return JSON.stringify(value) ?? "null";
   } catch (cause) {
     throw new ClusterError("BAD_REQUEST", `A chunk is not JSON: ${messageOf(cause)}`, { cause });
   }
+  throw new ClusterError("BAD_REQUEST", `A chunk ${fault}`);
 }
 
 /** A chunk that can be kept: its sender may change an object after sending it. */

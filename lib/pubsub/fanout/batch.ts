@@ -1,11 +1,4 @@
-import {
-  ClusterError,
-  hasNonFiniteNumber,
-  type Json,
-  messageOf,
-  nestingFault,
-  utf8Bytes,
-} from "../../core/mod.ts";
+import { ClusterError, type Json, jsonFault, messageOf, utf8Bytes } from "../../core/mod.ts";
 import { BATCH_OVERHEAD_CHARACTERS, EVENT_BYTES, EVENT_DEPTH } from "./limits.ts";
 import { checkName } from "./topics.ts";
 
@@ -97,10 +90,8 @@ export class EventEncoder {
 function encodeBody(topic: string, body: unknown): string {
   try {
     if (ArrayBuffer.isView(body)) throw new TypeError("encode binary data, such as in base64");
-    if (nestingFault(body, EVENT_DEPTH) !== undefined) {
-      throw new TypeError(`it has over ${EVENT_DEPTH} levels or a key named "__proto__"`);
-    }
-    if (hasNonFiniteNumber(body)) throw new TypeError("it has NaN or Infinity");
+    const fault = jsonFault(body, EVENT_DEPTH);
+    if (fault !== undefined) throw new TypeError(`it ${fault}`);
     return JSON.stringify(body) ?? "null";
   } catch (cause) {
     const reason = `Invalid body for an event on "${topic}": ${messageOf(cause)}`;

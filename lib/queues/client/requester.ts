@@ -2,8 +2,8 @@ import {
   checkSignal,
   type Clock,
   ClusterError,
+  copyToSend,
   isInteger,
-  messageOf,
   type Millis,
   type Ports,
   SharedTurns,
@@ -27,21 +27,7 @@ import {
  * @throws {ClusterError} `BAD_REQUEST` or `TOO_LARGE`.
  */
 export function copyRequest<Request extends QueueRequest>(request: Request): Request {
-  let text: string;
-  try {
-    text = JSON.stringify(request);
-    if (text.includes("null")) JSON.stringify(request, refuseNonFinite);
-  } catch (cause) {
-    throw new ClusterError("BAD_REQUEST", `The value is not JSON: ${messageOf(cause)}`, { cause });
-  }
-  return parseQueueRequest(JSON.parse(text)) as Request;
-}
-
-function refuseNonFinite(_key: string, value: unknown): unknown {
-  if (typeof value === "number" && !Number.isFinite(value)) {
-    throw new TypeError(`it contains ${value}`);
-  }
-  return value;
+  return parseQueueRequest(copyToSend(request)) as Request;
 }
 
 /** Sends a program's requests to an engine that retries them. */

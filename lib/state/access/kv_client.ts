@@ -1,11 +1,4 @@
-import {
-  ClusterError,
-  hasNonFiniteNumber,
-  type Json,
-  messageOf,
-  SharedTurns,
-  WATCH_POLL_MS,
-} from "../../core/mod.ts";
+import { copyToSend, type Json, SharedTurns, WATCH_POLL_MS } from "../../core/mod.ts";
 import type { AskOptions, StateEngine, WatchBatch, WatchOutcome, WatchRequest } from "./engine.ts";
 import { errorOf, resultOf } from "./outcomes.ts";
 import type {
@@ -253,17 +246,6 @@ function selectorOf(what: string | { prefix: string }): { key: string } | { pref
 
 function copyOf<T>(json: T): T {
   return JSON.parse(JSON.stringify(json)) as T;
-}
-
-/** A copy of what a program writes. It refuses what JSON cannot carry. */
-function copyToSend<T>(value: T): T {
-  try {
-    const copy = copyOfValue(value as Json) as T;
-    if (hasNonFiniteNumber(value)) throw new TypeError("it has NaN or Infinity");
-    return copy;
-  } catch (cause) {
-    throw new ClusterError("BAD_REQUEST", `The value is not JSON: ${messageOf(cause)}`, { cause });
-  }
 }
 
 /** A copy of a value. Most values are texts and numbers, which nobody can change anyway. */
