@@ -42,8 +42,10 @@ async function flagsOf(main: string, command: string): Promise<Record<string, st
   const help = new TextDecoder().decode(stdout);
   const flags = [...help.matchAll(/^ {2,6}(?:-\w, )?(--[\w-]+)/gm)].map(([, flag]) => flag);
   const all = { [command]: flags.join(" ") };
-  const list = /^Commands\b.*\n((?: .*\n)+)/im.exec(help)?.[1] ?? "";
-  for (const [, name] of list.matchAll(new RegExp(`^  ${command} ?([a-z-]+)`, "gm"))) {
+  // The main help lists its commands under topics.
+  const sections = help.matchAll(/^(?!Usage|Example)[A-Z].*:\n((?: .*\n)+)/gm);
+  const list = Array.from(sections, ([, lines]) => lines).join("");
+  for (const [, name] of list.matchAll(new RegExp(`^  ${command} ?([a-z][a-z-]*)  `, "gm"))) {
     if (!command.includes(" ")) {
       Object.assign(all, await flagsOf(main, `${command} ${name}`.trim()));
     }
