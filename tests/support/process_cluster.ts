@@ -269,5 +269,6 @@ function permissionsFor(flags: readonly string[]): string[] {
       : [`--allow-read=${folder}`, `--allow-write=${folder}`, "--allow-sys=statfs"]),
     ...(services === undefined ? [] : [`--allow-read=${services}`, "--allow-run"]),
     ...(resources === undefined ? [] : [`--allow-read=${resources}`, "--allow-env=PG*,TZ"]),
+    ...(flags.includes("--queues") && resources === undefined ? ["--allow-env=PG*"] : []),
   ];
 }

@@ -75,7 +75,11 @@ begin
   return null;
 end $$;
 
-create trigger updated after update on jobs referencing old table as old_jobs new table as new_jobs
-  for each statement execute function track_jobs();
-create trigger deleted after delete on jobs referencing old table as old_jobs
-  for each statement execute function track_jobs();
+-- Replacing a trigger would wait for every open transaction that has enqueued a job.
+do $$ begin
+  if exists (select from pg_trigger where tgrelid = 'jobs'::regclass and tgname = 'updated') then return; end if;
+  create trigger updated after update on jobs referencing old table as old_jobs new table as new_jobs
+    for each statement execute function track_jobs();
+  create trigger deleted after delete on jobs referencing old table as old_jobs
+    for each statement execute function track_jobs();
+end $$;

@@ -13,7 +13,7 @@ import {
   type SqlPool,
 } from "../../core/mod.ts";
 import type { DatabaseAddress } from "./address.ts";
-import { prepareSchema } from "./schema.ts";
+import { alterTables, prepareSchema } from "./schema.ts";
 
 /** Connections for puts. They can wait for applications' locks, and must not starve heartbeats. */
 const PUT_CONNECTIONS = 3;
@@ -27,6 +27,8 @@ const CHECK_MS = 1_000;
 const SILENCE_MS = 5_000;
 /** The time to check or upgrade the schema, which includes waiting for other nodes to do so. */
 const SETUP_MS = 30_000;
+/** Health checks between two attempts to alter a table that is in use. */
+const ALTER_CHECKS = 5;
 /** How long a failure to connect is reported before the servers are tried again. */
 const RECONNECT_MS = 250;
 
@@ -196,7 +198,8 @@ export class Database {
       await monitor.query("listen muster").catch(() => {});
       setup.cancel();
       if (!offer(pool)) return;
-      while (true) {
+      for (let checks = 0, isAltered = false;; checks++) {
+        if (checks % ALTER_CHECKS === 0) isAltered ||= await this.#ask(monitor, alterTables);
         await sleep(this.#clock, CHECK_MS, signal);
         await this.#checkPrimary(monitor);
       }
@@ -208,12 +211,15 @@ export class Database {
   }
 
   async #checkPrimary(monitor: SqlConnection): Promise<void> {
-    const timer = this.#clock.setTimer(SILENCE_MS, () => monitor.release(true));
-    const { rows } = await monitor.query<{ transaction_read_only: string }>(
-      "show transaction_read_only",
-    ).finally(() => timer.cancel());
-    if (rows[0]?.transaction_read_only === "off") return;
+    const { rows } = await this.#ask(monitor, () => monitor.query("show transaction_read_only"));
+    if (rows[0]?.["transaction_read_only"] === "off") return;
     throw new ClusterError("UNAVAILABLE", "no server accepts writes");
+  }
+
+  /** Closes the monitor if the server is silent. */
+  #ask<T>(monitor: SqlConnection, work: (monitor: SqlConnection) => Promise<T>): Promise<T> {
+    const timer = this.#clock.setTimer(SILENCE_MS, () => monitor.release(true));
+    return work(monitor).finally(() => timer.cancel());
   }
 
   #translate(error: unknown, isSent: boolean): ClusterError {
@@ -222,7 +228,10 @@ export class Database {
       const isNamed = error.details?.["endpoint"] !== undefined;
       return isNamed ? error : this.error(error.code as ErrorCode, error.message, doubt);
     }
-    const { code = "", hint, detail = "{}" } = error as Record<string, string | undefined>;
+    const { code = "", severity, hint, detail = "{}" } = error as Record<
+      string,
+      string | undefined
+    >;
     const message = messageOf(error);
     if (code === "MU000") {
       return new ClusterError(hint as ErrorCode, message, { details: JSON.parse(detail) });
@@ -232,6 +241,8 @@ export class Database {
     if (PERMANENT.test(code)) {
       return this.error(code.startsWith("22") ? "BAD_REQUEST" : "STORE_FAILED", message);
     }
-    return this.error("UNAVAILABLE", `the connection failed (${code})`, doubt);
+    // The driver's own messages may quote the URL.
+    const reason = severity === undefined ? "the connection failed" : message;
+    return this.error("UNAVAILABLE", `${reason} (${code})`, doubt);
   }
 }

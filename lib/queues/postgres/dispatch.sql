@@ -1,5 +1,5 @@
--- The entry point for nodes: one statement, and one transaction, for each operation. _lines holds
--- job payloads, one on each line. The reply is JSON.
+-- Executes one operation. _lines holds job payloads, one on each line. The reply is JSON. Nodes of
+-- 0.2.0 call this directly.
 --
 -- A queue goes from empty to millions of rows faster than statistics follow, so the settings hold
 -- the planner to index scans. They end with the call, which suits transaction pooling.
@@ -52,4 +52,16 @@ begin
   end case;
 end $$;
 
-revoke all on all functions in schema muster from public;
+-- The entry point for nodes. It commits before the reply is sent, so a node that vanishes holds no
+-- lock. A request that arrives after _not_after gets a null reply: its sender has moved on.
+create procedure run(_op text, _r jsonb, _lines text, _not_after float8, inout reply text) language plpgsql as $$
+declare _timeout_at timestamptz := now() + nullif(current_setting('statement_timeout'), '0')::interval;
+begin
+  if muster.now_ms() > _not_after then return; end if;
+  reply := muster.dispatch(_op, _r, _lines);
+  commit;
+  -- In a procedure, statement_timeout ends the wait for a synchronous standby without an error.
+  if clock_timestamp() >= _timeout_at then
+    raise query_canceled using message = 'canceling statement due to statement timeout';
+  end if;
+end $$;

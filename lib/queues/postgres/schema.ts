@@ -10,51 +10,85 @@ import producing from "./producing.sql" with { type: "text" };
 import schedules from "./schedules.sql" with { type: "text" };
 import tables from "./tables.sql" with { type: "text" };
 
-/** The SQL for each schema version, from 1. Never edit a released one: append the next. */
-export const MIGRATIONS: readonly string[] = [
-  [
-    tables,
-    lookups,
-    counters,
-    packing,
-    producing,
-    consuming,
-    administration,
-    schedules,
-    maintenance,
-    dispatch,
-  ]
-    .join("\n"),
-];
+/** Nodes refuse a schema with a higher version, so it rises only if older nodes would fail. */
+const VERSION = 1;
+/**
+ * Rises with each release that changes a function; 0.2.0 has revision 0. A node replaces the
+ * functions of a lower revision and uses those of a higher one, so they must go on serving older
+ * nodes. To change a function's signature, first drop the old one with `if exists`.
+ */
+const REVISION = 1;
+
+const FUNCTIONS = [
+  lookups,
+  counters,
+  packing,
+  producing,
+  consuming,
+  administration,
+  schedules,
+  maintenance,
+  dispatch,
+].join("\n").replace(/^create (function|procedure)/gm, "create or replace $1");
 
 const HAS_SCHEMA =
   "exists (select from pg_tables where schemaname = 'muster' and tablename = 'meta')";
+const HAS_REVISION = `exists (select from pg_proc p join pg_namespace n on n.oid = pronamespace
+  where nspname = 'muster' and proname = 'revision')`;
 
-/** One atomic statement that creates or upgrades the schema. Many may run it at once, or again. */
-export function schemaScript(migrations: readonly string[] = MIGRATIONS): string {
-  const steps = migrations.map((sql, from) =>
-    `if _version <= ${from} then execute $migration$\n${sql}$migration$;\n` +
-    `update meta set version = ${from + 1};\nend if;`
-  );
-  return `-- Muster's queue schema, version ${migrations.length}. It is safe to run this again.
-do $schema$
+/** Creates or upgrades the schema atomically. It waits for no transaction that uses the tables. */
+const UPGRADE = `do $schema$
 declare
-  _version int := 0;
+  _is_new boolean;
+  _revision int := 0;
+  _role text;
   _path text := current_setting('search_path');
 begin
 perform pg_advisory_xact_lock(1836413815, 0);
 if not exists (select from pg_namespace where nspname = 'muster') then create schema muster; end if;
-if ${HAS_SCHEMA} then
-  select version into _version from muster.meta;
-end if;
 perform set_config('search_path', 'muster, pg_temp', true);
-${steps.join("\n")}
+_is_new := not ${HAS_SCHEMA};
+if _is_new then execute $tables$
+${tables}$tables$;
+insert into meta (version) values (${VERSION});
+end if;
+if ${HAS_REVISION} then _revision := revision(); end if;
+if _revision < ${REVISION} and (select version from meta) = ${VERSION} then execute $functions$
+${FUNCTIONS}
+create or replace function revision() returns int language sql as 'select ${REVISION}';
+$functions$;
+if _is_new then revoke all on all functions in schema muster from public; end if;
+-- The roles that nodes use get the new functions too.
+for _role in select grantee::regrole from pg_proc, aclexplode(proacl)
+  where oid = 'dispatch'::regproc and grantee <> 0 and not _is_new
+loop
+  execute format('grant execute on all routines in schema muster to %s', _role);
+end loop;
+end if;
 perform set_config('search_path', _path, true);
 end $schema$;`;
+
+/**
+ * Changes to the tables of 0.2.0, which nodes can work without. Each is a transaction of its own
+ * that soon gives up, because all queue operations wait while it waits for its table.
+ */
+const ALTERATIONS = ["meta", "changed_keys", "counters", "arrivals"].map((table) =>
+  `do $$ begin
+if (select relreplident from pg_class where oid = 'muster.${table}'::regclass) = 'd' then
+  set local lock_timeout = '100ms';
+  alter table muster.${table} replica identity full;
+end if;
+end $$;`
+);
+
+/** The statements that create or upgrade the schema. Many may run them at once, or again. */
+export function schemaScript(): string {
+  const title = `-- Muster's queue schema, version ${VERSION}, revision ${REVISION}.`;
+  return [`${title} It is safe to run this again.`, UPGRADE, ...ALTERATIONS].join("\n");
 }
 
 /**
- * Checks that a server can store queues, and brings its schema up to date.
+ * Checks that a server can store queues, and brings its functions up to date.
  *
  * @returns the random id that the schema got when it was created.
  */
@@ -62,7 +96,7 @@ export async function prepareSchema(connection: SqlConnection): Promise<string> 
   const row = async <Row>(text: string): Promise<Row> =>
     (await connection.query(text)).rows[0] as Row;
   const { problem, exists } = await row<{ problem: string | null; exists: boolean }>(
-    `select ${HAS_SCHEMA}, case
+    `select ${HAS_REVISION}, case
       when current_setting('server_version_num')::int < 140000 then 'version 14 or later is required'
       when current_setting('server_encoding') <> 'UTF8' then 'the database must have the encoding UTF8'
       when current_setting('transaction_isolation') <> 'read committed' then format(
@@ -70,18 +104,28 @@ export async function prepareSchema(connection: SqlConnection): Promise<string> 
     end as problem`,
   );
   if (problem !== null) throw new ClusterError("NOT_SUPPORTED", problem);
-  const read = (): Promise<{ id: string; version: number }> => row("select * from muster.meta");
-  if (!exists || (await read()).version < MIGRATIONS.length) {
-    await connection.query(schemaScript()).catch((error) => {
+  const read = (): Promise<{ id: string; version: number; revision: number }> =>
+    row("select id, version, muster.revision() from muster.meta");
+  if (!exists || (await read()).revision < REVISION) {
+    await connection.query(UPGRADE).catch((error) => {
       if (error.code !== "42501") throw error;
       const fix = "have an administrator apply the output of: muster queue schema";
       throw new ClusterError("NOT_PERMITTED", `${messageOf(error)}; ${fix}`);
     });
   }
   const { id, version } = await read();
-  if (version === MIGRATIONS.length) return id;
+  if (version === VERSION) return id;
   throw new ClusterError(
     "NEWER_CLUSTER",
-    `the schema has version ${version}, and this node supports ${MIGRATIONS.length}: upgrade Muster`,
+    `the schema has version ${version}, and this node supports ${VERSION}: upgrade Muster`,
   );
+}
+
+/** Brings the tables up to date, if this user may. Returns `false` if one of them was in use. */
+export async function alterTables(connection: SqlConnection): Promise<boolean> {
+  let isDone = true;
+  for (const statement of ALTERATIONS) {
+    await connection.query(statement).catch(({ code }) => isDone &&= code === "42501");
+  }
+  return isDone;
 }

@@ -2,7 +2,6 @@
 -- as JSON in text columns: jsonb would reject \u0000 and reorder keys.
 
 create table meta (id uuid not null default gen_random_uuid(), version int not null);
-insert into meta (version) values (0);
 
 create table queues (
   id int generated always as identity primary key,
@@ -144,3 +143,9 @@ create index on counters (queue);
 -- serialization failures.
 create table arrivals (queue int not null, ready int, delayed int, bytes bigint, ids int);
 create index on arrivals (queue);
+
+-- A table without a primary key needs this to be updated while it is in a publication.
+alter table meta replica identity full;
+alter table changed_keys replica identity full;
+alter table counters replica identity full;
+alter table arrivals replica identity full;

@@ -5,7 +5,7 @@ import { parseAddress } from "../../../lib/core/mod.ts";
 import { systemPorts } from "../../../lib/io/mod.ts";
 import { connect, type Json, type Node } from "../../../lib/mod.ts";
 import { QueueClient } from "../../../lib/queues/client/mod.ts";
-import { MIGRATIONS, schemaScript } from "../../../lib/queues/postgres/schema.ts";
+import { schemaScript } from "../../../lib/queues/postgres/schema.ts";
 import { DATABASE_PASSWORD, DatabaseServer, needing } from "../../support/database_server.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 import { checkQueueEngine } from "../engine_compliance.ts";
@@ -251,13 +251,19 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
 
   const other = await createDatabase("other");
 
-  await t.step("nodes that start at once create one schema, and upgrades run once", async () => {
+  await t.step("nodes that start at once create one schema, and none downgrades it", async () => {
     await using separate = new LocalCluster();
     await Promise.all([1, 2, 3, 4].map(() => separate.found({ queues: other })));
-    const upgrade = schemaScript([...MIGRATIONS, "create table added ();"]);
-    await Promise.all([1, 2, 3].map(() => server.query(upgrade, other)));
+    await server.query(
+      "create or replace function muster.revision() returns int language sql as 'select 99'",
+      other,
+    );
+    await server.query(schemaScript(), other);
+    await separate.found({ queues: other });
+    assertEquals(await server.query("select muster.revision()", other), [{ revision: 99 }]);
+    await server.query("update muster.meta set version = 2", other);
     assertEquals((await failureOf(separate.found({ queues: other }))).code, "NEWER_CLUSTER");
-    await server.query(`update muster.meta set version = ${MIGRATIONS.length}`, other);
+    await server.query("update muster.meta set version = 1", other);
   });
 
   await t.step(

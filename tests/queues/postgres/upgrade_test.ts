@@ -1,0 +1,97 @@
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import postgres from "postgres";
+import { connect, type Json } from "../../../lib/mod.ts";
+import { schemaScript } from "../../../lib/queues/postgres/schema.ts";
+import { DatabaseServer, needing } from "../../support/database_server.ts";
+import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
+import { ProcessCluster, runProgram } from "../../support/process_cluster.ts";
+import { HAS_RELEASES, mainOf } from "../../support/release.ts";
+import { checkCounters, until } from "./checks.ts";
+
+const { name, ignore } = needing(["postgres"], "the schema of 0.2.0 is upgraded in place");
+
+/** Every definition in the schema. */
+const DEFINITIONS = `
+  select pg_get_functiondef(oid) as item from pg_proc where pronamespace = 'muster'::regnamespace
+  union all select concat_ws(' ', relname, relreplident, reloptions, attname, atttypid::regtype, pg_get_indexdef(c.oid))
+  from pg_class c left join pg_attribute on attrelid = c.oid where relnamespace = 'muster'::regnamespace
+  union all select pg_get_triggerdef(oid) from pg_trigger order by 1`;
+
+Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
+  await using server = await DatabaseServer.start("postgres");
+  const main = await mainOf("a27030e0" as never);
+  const asAdmin = (database: string, text: string) =>
+    server.query(text, server.adminUrl.replace(/postgres$/, database));
+  const createDatabase = async (name: string, owner: string) => {
+    await asAdmin("postgres", `create database ${name} owner ${owner}`);
+    return server.url.replace(/app$/, name);
+  };
+  const fresh = await createDatabase("fresh", "app");
+
+  await t.step("a new schema works under a publication of all tables", async () => {
+    await asAdmin("fresh", "create publication everything for all tables");
+    await using cluster = new LocalCluster();
+    const queue = (await cluster.found({ queues: fresh })).queue("mail");
+    await queue.create();
+    await using _worker = queue.work(({ body }) => body);
+    assertEquals(await queue.result((await queue.put(1, { key: "k" })).id), 1);
+
+    await asAdmin("fresh", "alter table muster.counters replica identity nothing");
+    const { message } = await failureOf(queue.put(2, { timeoutMs: 2_000 }));
+    await asAdmin("fresh", "alter table muster.counters replica identity full");
+    assertStringIncludes(message, "does not have a replica identity");
+  });
+
+  await t.step("beside a released node and an open transaction", async () => {
+    await using released = new ProcessCluster(main);
+    await using cluster = new LocalCluster();
+    await using sql = postgres(server.url, { max: 1 });
+    const old = await released.start("old", undefined, "--queues", server.url);
+    await using client = await connect(old.address);
+    await client.queue("mail").create();
+    await client.queue("mail").put(0, { key: "k", id: "a" });
+    const node = await sql.begin(async (open) => {
+      await open`select muster.enqueue('mail', '1', key => 'k')`;
+      const node = await cluster.join(old.address, { queues: server.url, voter: false });
+      await node.queue("mail").put(2, { key: "k" });
+      return node;
+    });
+    const expected = await server.query(DEFINITIONS, fresh);
+    await until(async () =>
+      JSON.stringify(await server.query(DEFINITIONS)) === JSON.stringify(expected)
+    );
+    await asAdmin("app", "create publication everything for all tables");
+
+    const restarted = await released.start("again", old, "--queues", server.url);
+    await using again = await connect(restarted.address);
+    assertEquals((await again.queue("mail").put(0, { id: "a" })).duplicate, true);
+    await again.queue("mail").put(3, { key: "k" });
+    const ran: Json[] = [];
+    await using _worker = again.queue("mail").work(({ body }) => void ran.push(body));
+    await until(async () => (await node.queue("mail").show()).counts.done === 4);
+    assertEquals(ran, [0, 1, 2, 3]);
+    assertEquals(await server.query(DEFINITIONS), expected);
+    await checkCounters(server);
+  });
+
+  await t.step("by an administrator, without new grants", async () => {
+    await using cluster = new LocalCluster();
+    const queues = await createDatabase("managed", "postgres");
+    await asAdmin(
+      "managed",
+      `${(await runProgram(main, "queue", "schema")).out}
+      grant usage on schema muster to app;
+      grant select, insert, update, delete on all tables in schema muster to app;
+      grant usage on all sequences in schema muster to app;
+      grant execute on all functions in schema muster to app;
+      alter default privileges revoke execute on routines from public;
+      create publication everything for all tables`,
+    );
+    const { message } = await failureOf(cluster.found({ queues }));
+    assertStringIncludes(message, "muster queue schema");
+    await asAdmin("managed", schemaScript() + schemaScript());
+    const queue = (await cluster.found({ queues })).queue("mail");
+    await queue.create();
+    await queue.put(1);
+  });
+});
