@@ -93,3 +93,8 @@ export const SNAPSHOT_CHUNKS_IN_FLIGHT = 8;
  * jobs finish within it, and the garbage collector lets the heap grow to four times what is live.
  */
 export const RECENT_BLOB_BYTES = 8_388_608;
+/**
+ * Bytes of blobs in memory past which no further entry is applied until some are written: more than
+ * the master lets queues add at once.
+ */
+export const UNSAVED_BLOB_BYTES = 134_217_728;

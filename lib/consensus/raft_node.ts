@@ -9,6 +9,7 @@ import {
   type Message,
   type NodeId,
   Signal,
+  type Timer,
 } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
@@ -34,7 +35,12 @@ import { checkCommandFits } from "./command_fit.ts";
 import type { LeaderInfo, LeaderReason } from "./leader_info.ts";
 import type { ReceivedSnapshot } from "./snapshot_transfer.ts";
 import { receiveBlobs } from "./blob_transfer.ts";
-import { RECENT_BLOB_BYTES, RECLAIM_PAUSE_FACTOR, SPACE_CHECK_BYTES } from "./limits.ts";
+import {
+  RECENT_BLOB_BYTES,
+  RECLAIM_PAUSE_FACTOR,
+  SPACE_CHECK_BYTES,
+  UNSAVED_BLOB_BYTES,
+} from "./limits.ts";
 import { Readiness } from "./readiness.ts";
 import { Snapshots } from "./snapshots.ts";
 
@@ -85,6 +91,7 @@ export class RaftNode {
   #reclaimAfter = { index: 0, time: 0 };
   #wasLeader = false;
   #view: LeaderInfo = { leader: undefined, term: 0, voters: [], learners: [] };
+  #spilling: Timer | undefined;
   #isStopped = false;
 
   /** Takes no part before it is started. */
@@ -317,6 +324,7 @@ export class RaftNode {
   stop(): void {
     this.#isStopped = true;
     this.#running?.runner.stop();
+    this.#spilling?.cancel();
     this.#snapshots.stop();
     this.#answers.stop();
   }
@@ -409,6 +417,11 @@ export class RaftNode {
       this.#applied = index;
       const result = type === "command" ? machine.apply(index, data, table) : undefined;
       this.#answers.applied(index, term, result);
+      // Small entries can make large blobs, and a replay applies thousands of entries in one turn.
+      const { blobs } = machine;
+      while (blobs && blobs.unsavedBytes > UNSAVED_BLOB_BYTES && this.#context.store.isDurable) {
+        this.#snapshots.spill(blobs);
+      }
     }
     // The machine must not be told anything before the effects of this input are done.
     const isReconfigured = entries.some(({ type }) => type === "config");
@@ -438,6 +451,11 @@ export class RaftNode {
     }
     const { sending } = this.#snapshots;
     this.step({ type: "trim-log", keepBytes: RECENT_BLOB_BYTES, taking: this.#taking, sending });
+    if (blobs.unsavedBytes <= RECENT_BLOB_BYTES) return;
+    this.#spilling ??= this.#context.ports.clock.setTimer(0, () => {
+      this.#spilling = undefined;
+      this.#limitMemory();
+    });
   }
 
   /** Takes snapshots until the log in memory continues the latest one. */

@@ -2,7 +2,9 @@ import {
   CALL_TIMEOUT_MS,
   capabilitiesIn,
   ClusterError,
+  isInDoubt,
   type Millis,
+  OUTCOME_UNKNOWN,
   RateLimit,
 } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
@@ -65,7 +67,17 @@ export class TopicBindings implements EventStore {
   }
 
   async store(publication: Publication): Promise<number> {
-    return (await this.#request(publication)).jobs;
+    const { jobs, stored, error } = await this.#storeInParts(publication);
+    if (error === undefined) return jobs;
+    if (stored === 0) throw error;
+    // A publisher that does not read `stored` must not conclude that nothing was.
+    const details = { ...error.details, ...OUTCOME_UNKNOWN.details, stored };
+    throw ClusterError.from({
+      ...error.toJSON(),
+      details: isInDoubt(error)
+        ? details
+        : { ...details, refused: publication.events.length - stored },
+    });
   }
 
   storeLater(publication: Publication): void {
@@ -122,18 +134,39 @@ export class TopicBindings implements EventStore {
   }
 
   async #storeOrCount(publication: Publication): Promise<void> {
-    const { events } = publication;
-    try {
-      if (events.length > 0) await this.#request(publication);
-    } catch (thrown) {
-      const error = ClusterError.from(thrown);
-      const byTopic = Map.groupBy(events, ({ topic }) => topic);
-      if (error.code !== "QUEUE_FULL" || byTopic.size === 1) return this.#lose(events, error);
-      // A full queue must not cost the events on topics that it is not bound to.
-      await Promise.all(
-        byTopic.values().map((events) => this.#storeOrCount({ ...publication, events })),
-      );
-    }
+    if (publication.events.length === 0) return;
+    const { stored, error } = await this.#storeInParts(publication);
+    if (error === undefined) return;
+    const events = publication.events.slice(stored);
+    const byTopic = Map.groupBy(events, ({ topic }) => topic);
+    if (error.code !== "QUEUE_FULL" || byTopic.size === 1) return this.#lose(events, error);
+    // A full queue must not cost the events on topics that it is not bound to.
+    await Promise.all(
+      byTopic.values().map((events) => this.#storeOrCount({ ...publication, events })),
+    );
+  }
+
+  /** Stores events in order, in smaller parts if need be, up to the first that fails alone. */
+  async #storeInParts(
+    publication: Publication,
+  ): Promise<{ jobs: number; stored: number; error?: ClusterError }> {
+    const { clock } = this.#node.ports;
+    const { events: all, isAwaited } = publication;
+    const giveUpAt = clock.now() + publication.timeoutMs;
+    let [jobs, stored, size] = [0, 0, all.length];
+    do {
+      const events = all.slice(stored, stored + size);
+      const timeoutMs = isAwaited ? Math.max(1, giveUpAt - clock.now()) : publication.timeoutMs;
+      try {
+        jobs += (await this.#request({ ...publication, events, timeoutMs })).jobs;
+        stored += events.length;
+      } catch (thrown) {
+        const error = ClusterError.from(thrown);
+        if (events.length <= 1 || !lacksRoom(error)) return { jobs, stored, error };
+        size = Math.ceil(events.length / 2);
+      }
+    } while (stored < all.length);
+    return { jobs, stored };
   }
 
   async #refresh(): Promise<void> {
@@ -163,6 +196,12 @@ export class TopicBindings implements EventStore {
     const message = `Any queues bound to "${first.topic}" are losing events: ${reason}`;
     this.#node.events.emit({ event: "warning", code, message });
   }
+}
+
+/** Whether fewer events might be stored, and no earlier attempt can still store them all. */
+function lacksRoom(error: ClusterError): boolean {
+  const { code } = error;
+  return code === "TOO_LARGE" || (["QUEUE_FULL", "NO_SPACE"].includes(code) && !isInDoubt(error));
 }
 
 function indexOf(patterns: readonly string[]): PatternIndex<true> | undefined {

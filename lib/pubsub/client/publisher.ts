@@ -85,7 +85,9 @@ export class Publisher {
     open.events.push(event);
     open.bytes += bytes;
     this.#bytes += bytes;
-    return open.done.promise;
+    if (!isAwaited) return open.done.promise;
+    const index = open.events.length - 1;
+    return open.done.promise.catch((error) => failOwn(error, index));
   }
 
   /** See `EventAccess.flush`. */
@@ -128,4 +130,16 @@ export class Publisher {
       if (rest.length > 0) await this.#sendPlain({ ...publication, events: rest });
     }
   }
+}
+
+/** Throws what the failure of a request means for one of its events, unless that one was stored. */
+function failOwn(error: unknown, index: number): void {
+  if (!(error instanceof ClusterError)) throw error;
+  const { stored, refused, outcome, ...details } = error.details ?? {};
+  if (typeof stored !== "number") throw error;
+  if (index < stored) return;
+  throw ClusterError.from({
+    ...error.toJSON(),
+    details: refused === undefined ? { ...details, outcome } : details,
+  });
 }

@@ -1,5 +1,6 @@
 import { ClusterError, type Millis, sleep, utf8Bytes } from "../../core/mod.ts";
 import {
+  checkPublication,
   type JobInfo,
   MAX_QUEUES,
   type QueueCaller,
@@ -12,6 +13,7 @@ import {
   consumerNotFound,
   isActive,
   logJobs,
+  payloadText,
   type PlainOp,
   QUEUE_TABLE,
   type StoredQueue,
@@ -149,22 +151,32 @@ async function publish(
   const { catalog } = term;
   const { principal } = caller;
   const topics = events.map(({ topic }) => topic);
-  const copies = (): number => Math.max(0, ...catalog.boundTo(topics).map(({ length }) => length));
+  let queues = catalog.boundTo(topics);
   // Events that no queue wants stay out of the log, but a deposed master must not decide that.
-  if (copies() === 0) await term.confirm();
+  if (queues.every(({ length }) => length === 0)) {
+    await term.confirm();
+    queues = catalog.boundTo(topics);
+  }
   if (events.length === 0) {
     const bound = new Set(
       catalog.queues.values().flatMap(({ record }) => record.options.topics ?? []),
     );
     return { jobs: 0, topics: bound.size > MAX_QUEUES ? [">"] : [...bound] };
   }
-  const most = copies();
-  if (most === 0) return { jobs: 0 };
-  const { jobs, characters } = logJobs(events.map((body) => ({ body })), caller);
+  if (queues.every(({ length }) => length === 0)) return { jobs: 0 };
+  const { jobs } = logJobs(events.map((body) => ({ body })), caller);
+  const growth = { jobs: 0, bytes: 0 };
   if (!catalog.isRepeated({ principal, queue: "", requestId })) {
-    term.context.log.checkRoom(characters * most);
+    for (const [at, job] of jobs.entries()) {
+      const copies = queues[at]?.length ?? 0;
+      growth.jobs += copies;
+      growth.bytes += copies * utf8Bytes(payloadText(job));
+    }
+    checkPublication(growth.jobs, growth.bytes);
+    term.admission.checkFanOut(growth);
   }
-  return await term.propose("publish", { topics, jobs, requestId }, principal) as { jobs: number };
+  const proposal = term.propose("publish", { topics, jobs, requestId }, principal);
+  return await term.admission.track(growth, proposal) as { jobs: number };
 }
 
 function checkRoomForCheckpoint(

@@ -11,6 +11,7 @@ import {
   type StoredQueue,
 } from "../table/mod.ts";
 import { objectionTo } from "../authorization.ts";
+import { Admission } from "./admission.ts";
 import { ConsumerLeases } from "./consumer_leases.ts";
 import { LongPolls } from "./long_polls.ts";
 import { VoterClocks } from "./voter_clocks.ts";
@@ -41,6 +42,8 @@ export class MasterTerm {
   readonly signal: AbortSignal;
   /** The cluster's time. */
   readonly clocks: VoterClocks;
+  /** What the commands in flight will add. */
+  readonly admission: Admission;
   /** The consumers' leases. */
   readonly leases: ConsumerLeases = new ConsumerLeases();
   /** The requests that wait, by queue. */
@@ -52,6 +55,7 @@ export class MasterTerm {
     this.context = context;
     this.catalog = table.copy.catalog;
     this.signal = signal;
+    this.admission = new Admission(context);
     this.clocks = new VoterClocks(node, consensus, rpc, this.catalog.record);
   }
 

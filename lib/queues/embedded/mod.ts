@@ -6,6 +6,7 @@
  * | the engine: routes requests to the master    | `embedded_queues.ts`                 |
  * | the master's memory for one term             | `master_term.ts`                     |
  * | requests on the master, and their replies    | `master_requests.ts`, `views.ts`     |
+ * | room for the commands in flight              | `admission.ts`                       |
  * | takes and result requests that wait          | `long_polls.ts`                      |
  * | commands that time makes due                 | `housekeeping.ts`                    |
  * | the consumers' leases                        | `consumer_leases.ts`                 |
@@ -15,6 +16,7 @@
  */
 export { EmbeddedQueues } from "./embedded_queues.ts";
 export type { EngineContext, MasterTerm } from "./master_term.ts";
+export type * from "./admission.ts";
 export type * from "./consumer_leases.ts";
 export type * from "./long_polls.ts";
 export type * from "./voter_clocks.ts";

@@ -38,3 +38,5 @@ export const MAX_JOBS = 10_000_000;
 export const QUEUE_TOPICS = 16;
 /** Jobs that one publication may make: a full batch of events for 64 queues. */
 export const PUBLISHED_JOBS = 64_000;
+/** Bytes of those jobs: the largest event for every queue, and under a second of disk writes. */
+export const PUBLISHED_BYTES = 67_108_864;

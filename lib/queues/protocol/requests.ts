@@ -20,6 +20,8 @@ import {
   MAX_RUN_MS,
   MAX_WAIT_MS,
   PROGRESS_BYTES,
+  PUBLISHED_BYTES,
+  PUBLISHED_JOBS,
   QUEUE_TOPICS,
   RESULT_BYTES,
 } from "./limits.ts";
@@ -312,6 +314,19 @@ const request = tagged(
 export function parseQueueRequest(data: unknown): QueueRequest {
   request(data, QUEUE_SERVICE);
   return data as QueueRequest;
+}
+
+/**
+ * Checks what one publication would add to the queues that are bound to its topics.
+ *
+ * @throws {ClusterError} `TOO_LARGE`.
+ */
+export function checkPublication(jobs: number, bytes: number): void {
+  if (jobs <= PUBLISHED_JOBS && bytes <= PUBLISHED_BYTES) return;
+  const excess = jobs > PUBLISHED_JOBS
+    ? `${PUBLISHED_JOBS} jobs`
+    : `${PUBLISHED_BYTES} bytes of jobs`;
+  throw new ClusterError("TOO_LARGE", `These events would make over ${excess}`);
 }
 
 /** Whether a request needs a `requestId` to be safe to repeat. */

@@ -13,6 +13,7 @@ import {
   expiryTime,
   type JobChanges,
   type LoggedJob,
+  payloadText,
   type Stamp,
   type Stamped,
 } from "./commands.ts";
@@ -194,9 +195,11 @@ export class Catalog {
     if (request !== undefined && !this.requests.makeRoom(1, MAX_REQUESTS, request, now)) {
       return new CommandError("OVERLOADED", "Too many publish requests a minute: use batches");
     }
-    const jobs = command.jobs.flatMap((job, at) =>
-      bound[at]?.map((queue) => ({ ...job, queue })) ?? []
-    );
+    const jobs = command.jobs.flatMap((job, at) => {
+      // All copies share one string. Entries of version 0.2.0 may make gigabytes of them.
+      const payload = payloadText(job);
+      return bound[at]?.map((queue) => ({ ...job, payload, queue })) ?? [];
+    });
     const commit = this.prepare({ jobs }, command, undefined);
     if (commit instanceof CommandError) return commit;
     if (request !== undefined) {
@@ -245,13 +248,13 @@ export class Catalog {
       // Duplicates use up a serial too: a repeated request finds its jobs by their offsets.
       const serial = this.record.next + enqueued.length;
       const demand = demandOn(queue);
-      const { id, payload } = job;
+      const { id } = job;
       const digest = id === undefined ? undefined : digestOf(id, this.record.salt);
       const known = digest &&
         (queue.ids.find(digest, expiryTime(stamp)) ?? demand.ids.get(id as string));
       enqueued.push({ id: this.idOf(known ?? serial), duplicate: known !== undefined });
       if (known !== undefined) continue;
-      const text = typeof payload === "string" ? payload : JSON.stringify(payload);
+      const text = payloadText(job);
       const bytes = utf8Bytes(text);
       planned.push({ queue, job, serial, text, bytes, digest });
       demand.jobs++;

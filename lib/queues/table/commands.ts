@@ -36,6 +36,11 @@ export interface LoggedJob extends JobOptions {
   payload: string | JobPayload;
 }
 
+/** The text that is stored for a job. */
+export function payloadText({ payload }: LoggedJob): string {
+  return typeof payload === "string" ? payload : JSON.stringify(payload);
+}
+
 /** Characters of payload text in one command: escaped and encoded, they still fit a log entry. */
 const PAYLOAD_TEXT_CHARACTERS = 131_072;
 /** Bytes of a payload as a JSON string, in which form it is copied to a new replica. */

@@ -1,0 +1,54 @@
+import { ClusterError } from "../../core/mod.ts";
+import { PUBLISHED_BYTES, PUBLISHED_JOBS } from "../protocol/mod.ts";
+import type { EngineContext } from "./master_term.ts";
+
+/** Bytes that a stored payload takes beyond its text. */
+const BLOB_OVERHEAD_BYTES = 64;
+
+/** What commands add to the queues, at most. */
+export interface Growth {
+  jobs: number;
+  bytes: number;
+}
+
+/**
+ * Counts what the commands in flight will add. The table does not show it yet, so without this each
+ * of many concurrent commands would be checked against the same free room.
+ */
+export class Admission {
+  /** The sum over the commands in flight. */
+  readonly pending: Growth = { jobs: 0, bytes: 0 };
+  readonly #context: EngineContext;
+
+  /** Nothing is in flight yet. */
+  constructor(context: EngineContext) {
+    this.#context = context;
+  }
+
+  /** Counts a command until it has been applied or has failed. */
+  track<T>({ jobs, bytes }: Growth, proposal: Promise<T>): Promise<T> {
+    const { pending } = this;
+    pending.jobs += jobs;
+    pending.bytes += bytes;
+    return proposal.finally(() => {
+      pending.jobs -= jobs;
+      pending.bytes -= bytes;
+    });
+  }
+
+  /**
+   * Checks that a command which is far smaller than its effect may be proposed now. The log limits
+   * only the size of the commands in flight.
+   *
+   * @throws {ClusterError} `OVERLOADED` until earlier ones are applied and on disk, or `NO_SPACE`.
+   */
+  checkFanOut({ jobs, bytes }: Growth): void {
+    const { log, node, table } = this.#context;
+    const { pending } = this;
+    const unsavedBytes = node.store.isDurable ? table.copy.catalog.blobs.unsavedBytes : 0;
+    if (pending.jobs >= PUBLISHED_JOBS || pending.bytes + unsavedBytes >= PUBLISHED_BYTES / 2) {
+      throw new ClusterError("OVERLOADED", "The jobs of earlier events are still being stored");
+    }
+    log.checkRoom(pending.bytes + bytes + (pending.jobs + jobs) * BLOB_OVERHEAD_BYTES);
+  }
+}
