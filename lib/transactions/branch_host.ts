@@ -170,6 +170,7 @@ export class BranchHost implements TransactionHost {
       branchId(token.id, found.participant),
       pool,
       found.leftMs,
+      () => this.#askMaster({ op: "enlist", ...token, service, participant: undefined }),
     );
     this.#branches.set(branch.id, { branch, unroute });
     this.#scheduleReview();

@@ -45,6 +45,7 @@ const HOST_REQUESTS = {
   }),
   judge: object({ branches: array(object({ gid, resource })), isPrepared: boolean }),
   confirm: object({ gid, services }),
+  lingering: object({ resource, sessions: array(object({ gid, detail: string })) }),
   obsolete: object({ gids: array(string) }),
 };
 const hostRequest = tagged("op", HOST_REQUESTS);

@@ -16,6 +16,7 @@ import {
   parseGid,
   type PreparedBranch,
   TX_STEP_MS,
+  txAborted,
 } from "./protocol/mod.ts";
 
 /** How long a slot may outlast its transaction's timeout: a vote, a wait and a last request. */
@@ -54,14 +55,26 @@ export class HostedBranch {
   readonly #calls = new CallTracker();
   /** Calls share a database connection, so those at the same depth of reentry take turns. */
   readonly #turns: Promise<unknown>[] = [];
+  readonly #timeoutAt: Millis;
+  readonly #askWhy: () => Promise<unknown>;
+  /** The functions that give up the calls in flight. */
+  readonly #interrupts = new Set<() => void>();
   #vote: Promise<PreparedBranch[]> | undefined;
   #hasEnded = false;
 
-  constructor(clock: Clock, id: string, pool: ParticipantPool, leftMs: Millis) {
+  /** `askWhy` rejects with the master's `TX_ABORTED` if the transaction was aborted. */
+  constructor(
+    clock: Clock,
+    id: string,
+    pool: ParticipantPool,
+    leftMs: Millis,
+    askWhy: () => Promise<unknown>,
+  ) {
     this.id = id;
     this.pool = pool;
     this.startedAt = clock.now();
-    this.giveUpAt = this.startedAt + leftMs;
+    this.giveUpAt = this.#timeoutAt = this.startedAt + leftMs;
+    this.#askWhy = askWhy;
     this.#clock = clock;
     this.#number = parseGid(id)?.participant as number;
   }
@@ -82,7 +95,7 @@ export class HostedBranch {
       () => fate.isUnstarted,
     );
     this.#turns[depth] = result.catch(() => {});
-    return result;
+    return this.#untilEnd(result, context);
   }
 
   /** Asks the participant once, however many masters ask. */
@@ -94,9 +107,37 @@ export class HostedBranch {
   async end(op: Exclude<BranchRequest["op"], "prepare">): Promise<void> {
     const { slot } = this;
     this.#hasEnded = true;
+    for (const interrupt of this.#interrupts) interrupt();
     if (slot === undefined) return;
     await this.#vote?.catch(() => {});
     await control(this.#clock, slot, { op, branch: this.id }).finally(() => slot.release());
+  }
+
+  /** A call fails with its transaction, and says why, whatever the abort does to its handler. */
+  async #untilEnd(result: Promise<Json>, context: ServedCall): Promise<Json> {
+    const interrupted = Promise.withResolvers<never>();
+    let ended: ClusterError | undefined;
+    const interrupt = (): void => {
+      if (context.isAbandoned) return;
+      context.abandon(ended = new ClusterError("TX_ABORTED", "The transaction has ended"));
+      if (!context.waitsForHandler) interrupted.reject(ended);
+    };
+    this.#interrupts.add(interrupt);
+    try {
+      return await Promise.race([result, interrupted.promise]);
+    } catch (error) {
+      if (this.#clock.now() >= this.#timeoutAt) {
+        throw txAborted(parseGid(this.id)?.id as string, {
+          code: "TIMEOUT",
+          message: "it timed out",
+        });
+      }
+      if (ended === undefined) throw error;
+      const why = await this.#askWhy().catch((reply) => reply);
+      throw why instanceof ClusterError && why.code === "TX_ABORTED" ? why : ended;
+    } finally {
+      this.#interrupts.delete(interrupt);
+    }
   }
 
   async #run(body: Json, context: ServedCall, fate: CallFate): Promise<Json> {

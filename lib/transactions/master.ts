@@ -10,7 +10,7 @@ import {
   type TxCommand,
   type TxRecord,
 } from "./coordinator/mod.ts";
-import type { Members } from "./members.ts";
+import type { Lingering, Members } from "./members.ts";
 import {
   branchId,
   parseGid,
@@ -46,6 +46,9 @@ export class Master {
   readonly #watched = new Map<string, { record: TxRecord; onChange: Signal }>();
   /** Until when new transactions are refused, because recovery is waiting for room. */
   reservedUntil: Millis = -Infinity;
+  /** By resource, the latest report of sessions that outlive their transactions. */
+  readonly lingering: Map<string, { until: Millis; sessions: (Lingering & { since: Millis })[] }> =
+    new Map();
   #isOver = false;
   /** Releases the changes that wait for a group commit, in order. */
   #group: Promise<void> | undefined;
@@ -252,7 +255,7 @@ export class Master {
 }
 
 /** Whether a transaction may stay unfinished until an operator acts. */
-export function needsOperator({ state }: TxRecord): boolean {
+export function needsOperator({ state }: Pick<TxRecord, "state">): boolean {
   return state === "in-doubt" || state === "hazard";
 }
 

@@ -23,7 +23,13 @@ import {
   type TxReply,
   type TxRequest,
 } from "./protocol/mod.ts";
-import { describe, evidenceOf, listTransactions } from "./reports.ts";
+import {
+  describe,
+  describeLingering,
+  evidenceOf,
+  listTransactions,
+  noteLingering,
+} from "./reports.ts";
 
 /**
  * Starts the idempotency id of a queued job, whose next attempt thereby aborts one that was left
@@ -74,7 +80,8 @@ export async function executeOnMaster(
       await master.confirm();
       return listTransactions(master, request);
     case "show":
-      return await describe(master, await read(master, request.id));
+      return describeLingering(master, request.id) ??
+        await describe(master, await read(master, request.id));
     case "resolve":
       return await resolve(master, request);
     case "forget": {
@@ -97,6 +104,9 @@ export async function executeOnMaster(
       }
       return null;
     }
+    case "lingering":
+      noteLingering(master, request.resource, request.sessions);
+      return null;
     case "obsolete":
       await master.confirm();
       return request.gids.filter((gid) => {

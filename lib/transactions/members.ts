@@ -45,8 +45,18 @@ export type HostRequest =
   | { op: "judge"; branches: PreparedBranch[]; isPrepared: boolean }
   /** A participant of those services has finished a branch of its own hooks. */
   | { op: "confirm"; gid: string; services: readonly string[] }
+  /** Replaces the list of a resource's sessions that outlive their aborted transactions. */
+  | { op: "lingering"; resource: string; sessions: Lingering[] }
   /** Asks which of these markers may be deleted. */
   | { op: "obsolete"; gids: string[] };
+
+/** A database session that a node could not end. */
+export interface Lingering {
+  /** Its branch. */
+  readonly gid: string;
+  /** Why, and what an operator can do. */
+  readonly detail: string;
+}
 
 /** The reply to `enlist`: the participant that has the service, which may be an earlier one. */
 export interface Enlisted extends Pick<Enlistment, "node" | "nonce"> {

@@ -1,8 +1,11 @@
 import { formatAge, type Metric } from "../core/mod.ts";
 import type { TxRecord } from "./coordinator/mod.ts";
 import { type Master, needsOperator } from "./master.ts";
+import type { Lingering } from "./members.ts";
 import {
   branchId,
+  LINGERING_MS,
+  parseGid,
   type PreparedBranch,
   TX_BATCH,
   type TxDetails,
@@ -22,8 +25,7 @@ export function listTransactions(
   master: Master,
   { inDoubt = false, resource }: TxOperations["list"][0],
 ): TxOperations["list"][1] {
-  const all = openRecords(master).filter((record) => !inDoubt || needsOperator(record))
-    .map((record) => summarize(master, record))
+  const all = unfinished(master).filter((summary) => !inDoubt || needsOperator(summary))
     .filter(({ resources }) => resource === undefined || resources.includes(resource))
     .sort((a, b) => b.ageMs - a.ageMs);
   return { transactions: all.slice(0, TX_BATCH), total: all.length };
@@ -57,6 +59,30 @@ export async function describe(master: Master, record: TxRecord): Promise<TxDeta
   return { ...summarize(master, record), participants, branches, reason, waitingFor, advice };
 }
 
+/** Keeps a node's report of the sessions that it could not end in a resource. */
+export function noteLingering(master: Master, resource: string, reported: Lingering[]): void {
+  const now = master.context.node.ports.clock.now();
+  const known = new Map(master.lingering.get(resource)?.sessions.map((each) => [each.gid, each]));
+  for (const [name, { until }] of master.lingering) if (until < now) master.lingering.delete(name);
+  const sessions = reported.slice(0, TX_BATCH)
+    .map((each) => ({ ...each, since: known.get(each.gid)?.since ?? now }));
+  master.lingering.set(resource, { until: now + LINGERING_MS, sessions });
+}
+
+/** An aborted transaction that still has database sessions; `undefined` for any other. */
+export function describeLingering(master: Master, id: string): TxDetails | undefined {
+  const found = lingeringOf(master).get(id);
+  return found && {
+    ...found.summary,
+    participants: [],
+    branches: found.branches,
+    reason: master.store.ledger.records.get(id)?.reason ?? null,
+    waitingFor: `the end of its sessions in "${found.summary.resources.join('", "')}"`,
+    advice:
+      "Its sessions may hold locks, and Muster keeps trying to end them. Do as each branch says",
+  };
+}
+
 /** Looks for a transaction's markers in every resource. */
 export async function evidenceOf(
   { store, context: { members } }: Master,
@@ -78,16 +104,50 @@ export async function evidenceOf(
 
 /** The number of unfinished transactions in each state, and the age of the oldest. */
 export function* transactionGauges(master: Master): Iterable<Metric> {
-  const records = openRecords(master);
+  const all = unfinished(master);
   for (const state of ["active", "committing", "aborting", "in-doubt", "hazard"]) {
-    const ages = records.filter((each) => each.state === state).map((each) => master.ageOf(each));
+    const ages = all.filter((each) => each.state === state).map(({ ageMs }) => ageMs);
     yield ["muster_transactions", ages.length, { state }];
     yield ["muster_transaction_oldest_age_seconds", Math.max(0, ...ages) / 1_000, { state }];
   }
 }
 
-function openRecords({ store: { ledger } }: Master): TxRecord[] {
-  return Array.from(ledger.open, (id) => ledger.records.get(id) as TxRecord);
+/** The transactions that the ledger has finished, but a database has not. */
+function lingeringOf(
+  master: Master,
+): Map<string, { summary: TxSummary } & Pick<TxDetails, "branches">> {
+  const { store: { ledger }, context: { node: { ports: { clock } } } } = master;
+  const found: ReturnType<typeof lingeringOf> = new Map();
+  for (const [resource, { until, sessions }] of master.lingering) {
+    for (const { gid, detail, since } of until < clock.now() ? [] : sessions) {
+      const id = parseGid(gid)?.id as string;
+      const record = ledger.records.get(id);
+      if (record !== undefined && record.state !== "aborted") continue;
+      const ageMs = record ? master.ageOf(record) : Math.round(clock.now() - since);
+      const { summary, branches } = found.get(id) ?? {
+        summary: {
+          id,
+          state: "aborting",
+          ageMs,
+          owner: record?.owner ?? null,
+          resources: [],
+        } as TxSummary,
+        branches: [] as TxDetails["branches"],
+      };
+      if (!summary.resources.includes(resource)) summary.resources.push(resource);
+      branches.push({ gid, resource, status: detail });
+      found.set(id, { summary, branches });
+    }
+  }
+  return found;
+}
+
+function unfinished(master: Master): TxSummary[] {
+  const { open, records } = master.store.ledger;
+  return [
+    ...Array.from(open, (id) => summarize(master, records.get(id) as TxRecord)),
+    ...Array.from(lingeringOf(master).values(), ({ summary }) => summary),
+  ];
 }
 
 function summarize(master: Master, record: TxRecord): TxSummary {

@@ -1,8 +1,15 @@
 import { ClusterError, messageOf, type Millis, sleep, type SqlConnection } from "../core/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import type { FinishResult, Verdict } from "./coordinator/mod.ts";
-import type { AskMaster } from "./members.ts";
-import { type Decision, OUTCOME_MS, parseGid, RECOVERY_MS, TX_BATCH } from "./protocol/mod.ts";
+import type { AskMaster, Lingering } from "./members.ts";
+import {
+  BUSY_RECOVERY_MS,
+  type Decision,
+  OUTCOME_MS,
+  parseGid,
+  RECOVERY_MS,
+  TX_BATCH,
+} from "./protocol/mod.ts";
 
 const DONE: FinishResult = { status: "done", detail: "finished" };
 
@@ -16,6 +23,10 @@ export interface Resource {
   committed(gids: readonly string[]): Promise<string[]>;
   /** Tries to finish a prepared branch. Success proves nothing. */
   finish(gid: string, decision: Decision): Promise<void>;
+  /** The branches that a participant's session has open. */
+  sessions(): Promise<string[]>;
+  /** Ends the session that has a branch, and no other. An error says what an operator can do. */
+  endSession(gid: string): Promise<void>;
   /** The next page of markers older than `ageMs`, in order. */
   markers(after: string, ageMs: Millis): Promise<string[]>;
   /** Deletes markers. */
@@ -35,6 +46,9 @@ export class ResourceKeeper {
   readonly #node: NodeContext;
   readonly #isPrepared: (gid: string) => Promise<boolean>;
   readonly #isCommitted: (gid: string) => Promise<boolean>;
+  /** The decided branches whose sessions the last sweep tried to end. */
+  #ended: ReadonlySet<string> = new Set();
+  #hasReported = false;
 
   constructor(node: NodeContext, name: string, resource: Resource) {
     this.resource = resource;
@@ -79,31 +93,73 @@ export class ResourceKeeper {
     const { clock } = this.#node.ports;
     let pruneAt = clock.now() + OUTCOME_MS;
     while (!signal.aborted) {
+      const earlier = this.#ended;
       await this.#sweep(askMaster, signal).catch(() => {});
+      const isBusy = [...this.#ended].some((gid) => !earlier.has(gid));
       if (clock.now() >= pruneAt) {
         pruneAt = Infinity;
         void this.#prune(askMaster).catch(() => {}).then(() => pruneAt = clock.now() + OUTCOME_MS);
       }
-      await sleep(clock, RECOVERY_MS, signal);
+      await sleep(clock, isBusy ? BUSY_RECOVERY_MS : RECOVERY_MS, signal);
     }
   }
 
   /** Lists first and asks second, so that the ledger knows every transaction on the list. */
   async #sweep(askMaster: AskMaster, signal: AbortSignal): Promise<void> {
-    let gids: string[];
+    let prepared: string[], sessions: string[];
     try {
       if (this.problem !== undefined) await this.resource.check();
-      gids = (await this.resource.prepared()).filter(parseGid);
+      prepared = await this.resource.prepared();
+    } catch (error) {
+      return signal.aborted ? undefined : this.#report(error);
+    }
+    await this.#settle(askMaster, prepared, true, (gid, decision) => this.finish(gid, decision));
+    try {
+      sessions = await this.resource.sessions();
       this.problem = undefined;
     } catch (error) {
       return signal.aborted ? undefined : this.#report(error);
     }
+    await this.#endSessions(askMaster, sessions);
+  }
+
+  /** Frees what silent hosts, hung handlers and blocked statements hold, and reports the rest. */
+  async #endSessions(askMaster: AskMaster, gids: string[]): Promise<void> {
+    const ended = new Set<string>();
+    const sessions: Lingering[] = [];
+    await this.#settle(askMaster, gids, false, async (gid) => {
+      ended.add(gid);
+      const detail = await this.resource.endSession(gid).then(
+        () => this.#ended.has(gid) ? "its session was told to end, and is rolling back" : undefined,
+        messageOf,
+      );
+      // A committed branch holds no rows, and its outcome may be gone from the ledger.
+      if (detail !== undefined && !await this.#isCommitted(gid)) sessions.push({ gid, detail });
+    });
+    this.#ended = ended;
+    if (sessions.length === 0 && !this.#hasReported) return;
+    this.#hasReported = sessions.length > 0;
+    await askMaster({
+      op: "lingering",
+      resource: this.#name,
+      sessions: sessions.slice(0, TX_BATCH),
+    });
+  }
+
+  /** Acts on those of the branches that are decided, and that the coordinator is not finishing. */
+  async #settle(
+    askMaster: AskMaster,
+    listed: string[],
+    isPrepared: boolean,
+    act: (gid: string, decision: Decision) => Promise<unknown>,
+  ): Promise<void> {
+    const gids = [...new Set(listed)].filter(parseGid);
     while (gids.length > 0) {
       const branches = gids.splice(0, TX_BATCH).map((gid) => ({ gid, resource: this.#name }));
-      const verdicts = await askMaster<Verdict[]>({ op: "judge", branches, isPrepared: true });
+      const verdicts = await askMaster<Verdict[]>({ op: "judge", branches, isPrepared });
       await Promise.allSettled(branches.map(({ gid }, index) => {
         const verdict = verdicts[index];
-        return (verdict === "commit" || verdict === "abort") && this.finish(gid, verdict);
+        return (verdict === "commit" || verdict === "abort") && act(gid, verdict);
       }));
     }
   }

@@ -189,6 +189,7 @@ export class Transactions implements Part, TransactionAccess {
     const plain = { concurrency, queue, schema, cache, subscribe };
     if (!transactional) return registry.handle(service, handler, plain);
     const participant = new Participant(
+      this.#node.ports.clock,
       transactional,
       (resource) => this.#keepers.get(resource)?.resource.connect(),
     );

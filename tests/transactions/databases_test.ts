@@ -266,13 +266,15 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     }
   });
 
-  await t.step("a node leaves a MariaDB branch alone while its preparer is connected", async () => {
+  await t.step("a node finishes no MariaDB branch while its preparer is connected", async () => {
     const pool = await openSqlPool(stock.url);
     const resource = new MysqlResource("stock", new SystemClock(), pool, pool);
     await commitDespite(10, async () => {
       const gid = (await resource.prepared()).find((each) => each.includes(id.slice(0, 18)));
-      assertMatch((await failureOf(resource.finish(gid as string, "commit"))).message, /KILL \d+/);
+      await resource.finish(gid as string, "commit");
+      assertEquals(await counts(10), [0, 0]);
     }).finally(() => resource.close());
+    await until(async () => `${await counts(10)}` === "1,1");
   });
 
   await t.step("a visible marker is no commit while MariaDB lists its branch", async () => {

@@ -39,6 +39,8 @@ export class MemoryDatabase {
       prepared: () => this.#run(clock, () => [...this.prepared.keys()]),
       committed: (gids) => this.#run(clock, () => gids.filter((gid) => this.markers.has(gid))),
       finish: (gid, decision) => this.#run(clock, () => this.finish(gid, decision === "commit")),
+      sessions: () => Promise.resolve([]),
+      endSession: () => Promise.resolve(),
       markers: (after) =>
         this.#run(clock, () => [...this.markers].sort().filter((gid) => gid > after)),
       deleteMarkers: (gids) =>
@@ -53,7 +55,7 @@ export class MemoryDatabase {
     const rows: string[] = [];
     const execute = (text: string) => {
       const [, verb, gid = ""] =
-        /^(?:close \w+; )?(begin|prepare|commit|rollback)[^']*'?([^']*)/.exec(text) ?? [];
+        /^(?:close \w+; )?(begin|prepare|commit|rollback)[^';]*'?([\w-]*)/.exec(text) ?? [];
       if (verb === undefined) rows.push(text);
       else if (verb === "prepare") this.prepared.set(gid, rows);
       else if (verb !== "begin" && gid !== "") this.finish(gid, verb === "commit");

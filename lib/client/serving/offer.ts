@@ -108,7 +108,9 @@ export class StandingOffer implements Offer {
 
   async #registerOnce(): Promise<Registration> {
     const { signal } = this.#withdrawn;
-    const participant = this.#transactional ? new Participant(this.#transactional) : undefined;
+    const participant = this.#transactional
+      ? new Participant(this.#ports.clock, this.#transactional)
+      : undefined;
     const branches = participant && { transactional: true, prepared: await participant.recover() };
     const client = await this.#cluster.openConnection(signal);
     const lost = Promise.withResolvers<ClusterError | undefined>();

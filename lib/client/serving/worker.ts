@@ -38,7 +38,7 @@ export async function runWorker(
 ): Promise<void> {
   const names = servicesOf(handlers);
   const calls = new CallsThroughNode(channel);
-  const participant = transactional ? new Participant(transactional) : undefined;
+  const participant = transactional ? new Participant(clock, transactional) : undefined;
   const prepared = participant && await participant.recover();
   const host = new HandlerHost(clock, handlers, {
     participant,

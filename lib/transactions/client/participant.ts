@@ -1,12 +1,19 @@
 import {
   checkCallback,
+  type Clock,
   ClusterError,
   type Json,
+  type Millis,
   type SqlConnection,
   type SqlSession,
 } from "../../core/mod.ts";
 import { CallTracker, type ParticipantHooks, type ServedCall } from "../../rpc/mod.ts";
-import { type BranchRequest, DATABASES_PER_PARTICIPANT, isResourceName } from "../protocol/mod.ts";
+import {
+  type BranchRequest,
+  DATABASES_PER_PARTICIPANT,
+  isResourceName,
+  TX_TIMEOUT_MAX_MS,
+} from "../protocol/mod.ts";
 import { adaptConnection, SqlBranch } from "./sql_branch.ts";
 
 /** What a participant holds of one transaction. */
@@ -18,6 +25,12 @@ class Branch {
   /** Settles when the handlers and the vote that have started are over. */
   idle: Promise<unknown> = Promise.resolve();
   isOpen = true;
+  /** When its transaction times out. */
+  readonly timeoutAt: Millis;
+
+  constructor(timeoutAt: Millis) {
+    this.timeoutAt = timeoutAt;
+  }
 
   run<T>(what: string, work: () => T | Promise<T>): Promise<T> {
     const result = this.calls.track(what, work, () => false);
@@ -33,15 +46,18 @@ class Branch {
 
 /** Runs handlers in transactions, and prepares and finishes their work when its node asks. */
 export class Participant {
+  readonly #clock: Clock;
   readonly #hooks: ParticipantHooks | undefined;
   readonly #connect: (resource: string) => Promise<SqlConnection> | undefined;
   readonly #branches = new Map<string, Branch>();
 
   /** `connect` reaches the node's own resources, for handlers in its process. */
   constructor(
+    clock: Clock,
     transactional: true | ParticipantHooks,
     connect: (resource: string) => Promise<SqlConnection> | undefined = () => undefined,
   ) {
+    this.#clock = clock;
     this.#connect = connect;
     if (transactional === true) return;
     for (const hook of ["prepare", "commit", "abort", "recover"] as const) {
@@ -58,7 +74,8 @@ export class Participant {
   /** Runs a handler for a call that has a `branch`. */
   run(context: ServedCall, handler: () => unknown): Promise<unknown> {
     const id = context.branch as string;
-    const branch = this.#branches.get(id) ?? new Branch();
+    const branch = this.#branches.get(id) ??
+      new Branch(this.#clock.now() + TX_TIMEOUT_MAX_MS);
     this.#branches.set(id, branch);
     context.nestedCalls = branch.calls;
     context.enlist = (resource: string, connect?: () => unknown) => {
@@ -133,9 +150,9 @@ export class Participant {
       connection.release(false);
       throw ended();
     }
-    const database = new SqlBranch(gid, connection);
+    const database = new SqlBranch(this.#clock, gid, connection);
     branch.databases.set(resource, database);
-    await database.begin();
+    await database.begin(Math.max(0, branch.timeoutAt - this.#clock.now()));
     return driver ?? {
       query: (text, parameters) =>
         branch.isOpen ? connection.query(text, parameters) : Promise.reject(ended()),

@@ -1,5 +1,18 @@
-import type { SqlConnection, SqlDialect, SqlResult } from "../../core/mod.ts";
-import { type Decision, gidLiteral } from "../protocol/mod.ts";
+import {
+  type Clock,
+  ClusterError,
+  type Millis,
+  type SqlConnection,
+  type SqlDialect,
+  type SqlResult,
+} from "../../core/mod.ts";
+import {
+  type Decision,
+  gidLiteral,
+  SERVER_GRACE_MS,
+  SESSION_FENCE,
+  TX_STEP_MS,
+} from "../protocol/mod.ts";
 
 type Step = "begin" | "prepare" | "rollback" | Decision;
 
@@ -10,41 +23,60 @@ const MARK = "insert into muster_branches (gid) values (GID)";
  */
 const GUARD =
   "declare muster_branch cursor with hold for select current_setting('a handler must not commit')";
+/** Names the session for finishers and lowers its timeouts, until the transaction ends. */
+const TAG =
+  "select set_config('application_name', concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
+  "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, SECONDS * 1000)::int::text, true) " +
+  "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name";
+const FENCE = `begin; select pg_advisory_xact_lock_shared(${SESSION_FENCE}); commit`;
 
-/**
- * The statements of each step: `rollback` comes before the vote, `abort` after it. In MySQL a named
- * lock tells finishers that the preparing connection is still open.
- */
+/** In MySQL a named lock tells finishers which connection has the branch. */
+const LOCK = "set @muster = get_lock(GID, 0), " +
+  "@muster_idle = @@wait_timeout, @muster_wait = @@innodb_lock_wait_timeout, " +
+  "wait_timeout = least(@@wait_timeout, SECONDS), " +
+  "innodb_lock_wait_timeout = least(@@innodb_lock_wait_timeout, SECONDS)";
+/** A finisher holds the second lock while it kills, so it cannot hit the connection's next user. */
+const UNLOCK = "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @muster_wait, " +
+  "@muster = get_lock(concat(GID, '!'), 5), @muster = release_lock(GID), " +
+  "@muster = release_lock(concat(GID, '!'))";
+
+/** The statements of each step: `rollback` comes before the vote, `abort` after it. */
 const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> = {
   postgres: {
-    begin: [`begin; ${GUARD}; ${MARK}`],
-    prepare: ["close muster_branch; prepare transaction GID"],
-    rollback: ["rollback"],
+    // Without the savepoint, a failed statement would undo the name and the timeouts.
+    begin: [`begin; ${GUARD}; ${TAG}; ${MARK}; savepoint muster_branch`],
+    prepare: [`close muster_branch; prepare transaction GID; ${FENCE}`],
+    rollback: [`rollback; ${FENCE}`],
     commit: ["commit prepared GID"],
     abort: ["rollback prepared GID"],
   },
   mysql: {
-    begin: ["do get_lock(GID, 0)", "xa start GID", MARK],
+    begin: [LOCK, "xa start GID", MARK],
     prepare: ["xa end GID", "xa prepare GID"],
-    rollback: ["xa end GID", "xa rollback GID", "do release_lock(GID)"],
-    commit: ["xa commit GID", "do release_lock(GID)"],
-    abort: ["xa rollback GID", "do release_lock(GID)"],
+    rollback: ["xa end GID", "xa rollback GID", UNLOCK],
+    commit: ["xa commit GID", UNLOCK],
+    abort: ["xa rollback GID", UNLOCK],
   },
 };
 
-/** One database connection in a transaction. Any failure closes it. */
+/** One database connection in a transaction. Any failure closes it, and so does silence. */
 export class SqlBranch {
   readonly gid: string;
+  readonly #clock: Clock;
   #connection: SqlConnection | undefined;
   #isPrepared = false;
+  /** Fails the step in flight. A driver may never settle the statement of a closed connection. */
+  #interrupt: ((error: Error) => void) | undefined;
 
-  constructor(gid: string, connection: SqlConnection) {
+  constructor(clock: Clock, gid: string, connection: SqlConnection) {
     this.gid = gid;
+    this.#clock = clock;
     this.#connection = connection;
   }
 
-  begin(): Promise<void> {
-    return this.#run("begin");
+  /** `leftMs` is the time until the transaction times out. */
+  begin(leftMs: Millis): Promise<void> {
+    return this.#run("begin", Math.ceil((leftMs + SERVER_GRACE_MS) / 1_000));
   }
 
   async prepare(): Promise<void> {
@@ -62,18 +94,31 @@ export class SqlBranch {
   release(shouldClose: boolean): void {
     this.#connection?.release(shouldClose);
     this.#connection = undefined;
+    this.#interrupt?.(new Error("The database connection is closed"));
   }
 
-  async #run(step: Step): Promise<void> {
+  async #run(step: Step, seconds?: number): Promise<void> {
     const connection = this.#connection;
     if (connection === undefined) throw new Error("The database connection is closed");
+    const timer = this.#clock.setTimer(TX_STEP_MS, () => {
+      const message = `The database did not answer within ${TX_STEP_MS / 1_000} s`;
+      this.#interrupt?.(new ClusterError("TIMEOUT", message));
+    });
     try {
       for (const statement of STATEMENTS[connection.dialect][step]) {
-        await connection.query(statement.replaceAll("GID", gidLiteral(this.gid)));
+        const text = statement.replaceAll("GID", gidLiteral(this.gid))
+          .replaceAll("SECONDS", String(seconds));
+        await new Promise((resolve, reject) => {
+          this.#interrupt = reject;
+          connection.query(text).then(resolve, reject);
+        });
       }
     } catch (error) {
       this.release(true);
       throw error;
+    } finally {
+      this.#interrupt = undefined;
+      timer.cancel();
     }
   }
 }

@@ -48,6 +48,12 @@ export function gidLiteral(gid: string): string {
   return `'${gid}'`;
 }
 
+/**
+ * The key of a PostgreSQL advisory lock. A node holds it from finding a branch's session until it
+ * has signalled it, and a participant waits for it before the session may serve other work.
+ */
+export const SESSION_FENCE = "1836413812, 0";
+
 /** Reads the `tx` of a call; `undefined` if it is malformed. */
 export function parseTxToken(
   token: string,

@@ -26,6 +26,12 @@ export const HEDGE_MS = 500;
 export const STAND_IN_MS = 60_000;
 /** Milliseconds between recovery sweeps: an orphaned branch holds its locks until the next. */
 export const RECOVERY_MS = 2_000;
+/** Milliseconds to the next sweep after one that ended a session: more may be piling up. */
+export const BUSY_RECOVERY_MS = 250;
+/** Milliseconds for which the master lists a reported session: a slow sweep must not hide it. */
+export const LINGERING_MS = 15_000;
+/** Milliseconds by which a database's own timeouts follow a transaction's, which goes first. */
+export const SERVER_GRACE_MS = 1_000;
 /** Ids in one request, reply or statement, which keeps each far below the frame limit. */
 export const TX_BATCH = 500;
 /** Characters of a stored abort reason, which every replica keeps with the outcome. */

@@ -1,12 +1,26 @@
-import { ClusterError, sleep } from "../../core/mod.ts";
+import { ClusterError, messageOf, type Millis, sleep } from "../../core/mod.ts";
 import { type Decision, gidLiteral, parseGid } from "../protocol/mod.ts";
-import { gidList, SqlResource } from "./sql_resource.ts";
+import { gidList, isOn, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
 
 /** The wait for a closed connection to hand over its branch, which takes microseconds. */
 const DETACH_MS = 250;
+/** How long after its `created_at` a marker may first be seen. */
+const MARKER_DELAY_MS = 15_000;
+/** Shows the markers of branches that have not committed, to the next statement. */
+const DIRTY_READ = "set transaction isolation level read uncommitted";
 
 /** A MySQL or MariaDB database. */
 export class MysqlResource extends SqlResource {
+  protected readonly role = "select @@read_only as replica";
+  /** Overrides the server's defaults. The timeouts free what a node that vanishes was holding. */
+  protected readonly setup = [
+    "set autocommit = 1, completion_type = 'NO_CHAIN', sql_mode = '', time_zone = '+00:00', " +
+    "sql_select_limit = 4294967295, wait_timeout = 30, " +
+    `innodb_lock_wait_timeout = ${STATEMENT_MS / 1_000}`,
+  ];
+  /** No open branch has begun before this time. */
+  #openSince: Millis | undefined;
+
   async check(): Promise<void> {
     const [{ version = "", name = null } = {}] = await this.query<
       { version: string; name: string }
@@ -28,7 +42,7 @@ export class MysqlResource extends SqlResource {
     }
     await this.ensureMarkers(
       "(gid varchar(64) character set ascii primary key, " +
-        "created_at timestamp not null default current_timestamp) engine = InnoDB",
+        "created_at timestamp not null default current_timestamp, index (created_at)) engine = InnoDB",
     );
   }
 
@@ -37,11 +51,38 @@ export class MysqlResource extends SqlResource {
     const gids = await this.#listed();
     if (gids.length === 0) return [];
     const rows = await this.query<{ gid: string; replica: unknown }>(
-      "set transaction isolation level read uncommitted",
+      DIRTY_READ,
       `select gid, @@read_only as replica from muster_branches where gid in ${gidList(gids)}`,
     );
-    if (rows.some(({ replica }) => !/^(0|OFF)$/.test(String(replica)))) throw this.notPrimary();
+    if (rows.some(({ replica }) => isOn(replica))) throw this.notPrimary();
     return rows.map(({ gid }) => gid);
+  }
+
+  /** Named locks cannot be listed, so it tries those of the recent markers. */
+  async sessions(): Promise<string[]> {
+    const now = this.clock.now();
+    const since = this.#openSince;
+    // After a failure, the next call reads all markers.
+    this.#openSince = undefined;
+    const recent = since === undefined
+      ? "true"
+      : `created_at >= now() - interval ${
+        Math.ceil((now - since + MARKER_DELAY_MS) / 1_000)
+      } second`;
+    const rows = await this.query<{ gid: string; age: unknown }>(
+      DIRTY_READ,
+      "select gid, timestampdiff(second, created_at, now()) as age from muster_branches " +
+        `where ${recent} and is_used_lock(gid) is not null`,
+    );
+    const [server] = await this.query<{ replica: unknown }>(this.role);
+    if (isOn(server?.replica)) throw this.notPrimary();
+    this.#openSince = now - 1_000 * rows.reduce((max, { age }) => Math.max(max, Number(age)), 0);
+    return rows.map(({ gid }) => gid);
+  }
+
+  async endSession(gid: string): Promise<void> {
+    const holder = await this.#holder(gid);
+    if (holder !== null) await this.#kill(gid, holder);
   }
 
   /**
@@ -56,16 +97,10 @@ export class MysqlResource extends SqlResource {
 
   /** MariaDB can acknowledge `XA COMMIT` without committing while the preparer is disconnecting. */
   async finish(gid: string, decision: Decision): Promise<void> {
-    const xid = gidLiteral(gid);
-    const [lock] = await this.query<{ holder: unknown }>(`select is_used_lock(${xid}) as holder`);
-    if (lock?.holder !== null) {
-      throw new ClusterError(
-        "UNAVAILABLE",
-        `the connection that prepared it is still open; if its process is gone, run KILL ${lock?.holder}`,
-      );
-    }
+    const holder = await this.#holder(gid);
+    if (holder !== null) return await this.#kill(gid, holder);
     await sleep(this.clock, DETACH_MS, this.closed.signal);
-    await this.query(`xa ${decision === "commit" ? "commit" : "rollback"} ${xid}`);
+    await this.query(`xa ${decision === "commit" ? "commit" : "rollback"} ${gidLiteral(gid)}`);
   }
 
   /** A table scan would wait for the markers of prepared branches. */
@@ -76,6 +111,39 @@ export class MysqlResource extends SqlResource {
       ...gids.map((gid) => `delete from muster_branches where gid = ${gidLiteral(gid)}`),
       "commit",
     );
+  }
+
+  /** The id of the connection that has a branch, or `null`. */
+  async #holder(gid: string): Promise<unknown> {
+    const [row] = await this.query<{ id: unknown }>(
+      `select is_used_lock(${gidLiteral(gid)}) as id`,
+    );
+    return row?.id;
+  }
+
+  /** KILL looks the connection up again, behind a lock that its participant needs to let go. */
+  async #kill(gid: string, holder: unknown): Promise<void> {
+    // It ends by itself, and some versions of MariaDB roll back an interrupted commit.
+    const committing = await this.query(
+      `select id from information_schema.processlist where id = ${Number(holder)} ` +
+        "and info like 'xa commit%'",
+    );
+    if (committing.length > 0) return;
+    const fence = `concat(${gidLiteral(gid)}, '!')`;
+    try {
+      await this.query(
+        `do get_lock(${fence}, 1)`,
+        `kill is_used_lock(${gidLiteral(gid)})`,
+        `do release_lock(${fence})`,
+      );
+    } catch (error) {
+      if (await this.#holder(gid) === null) return;
+      throw new ClusterError(
+        "UNAVAILABLE",
+        `its participant's connection holds it. Run KILL ${holder} as an administrator, or grant ` +
+          `CONNECTION_ADMIN (MariaDB: CONNECTION ADMIN) to the nodes' user. ${messageOf(error)}`,
+      );
+    }
   }
 
   async #listed(): Promise<string[]> {

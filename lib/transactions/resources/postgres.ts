@@ -1,13 +1,37 @@
-import { type Decision, gidLiteral } from "../protocol/mod.ts";
-import { SqlResource } from "./sql_resource.ts";
+import { ClusterError, messageOf } from "../../core/mod.ts";
+import { type Decision, gidLiteral, SESSION_FENCE } from "../protocol/mod.ts";
+import { SqlResource, STATEMENT_MS } from "./sql_resource.ts";
 
 /** Only the user who prepared a transaction, or a superuser, can finish it. */
 const PREPARED = `select gid from pg_prepared_xacts where database = current_database()
   and (owner = current_user or current_setting('is_superuser') = 'on')
-  union all select null where pg_is_in_recovery()`;
+  union all select null where pg_is_in_recovery()
+  union all select '' where current_setting('transaction_read_only') = 'on'`;
+
+/** A participant puts the gid in its session's name for as long as the branch is open. */
+const SESSIONS = `select split_part(application_name, ' ', 1) as gid, pid, usename
+  from pg_stat_activity where datname = current_database() and application_name like 'muster_%'`;
+
+/** The roles that can change the application's tables, but not insert markers. */
+const WRITERS = `select quote_ident(rolname) as name from pg_roles r
+  where current_setting('is_superuser') = 'on' and rolname !~ '^pg_'
+  and not has_table_privilege(r.oid, 'muster_branches', 'insert')
+  and (r.oid = (select datdba from pg_database where datname = current_database())
+    or exists (select from pg_class c where relkind in ('r', 'p') and relpersistence <> 't'
+      and has_table_privilege(r.oid, c.oid, 'insert, update, delete')))`;
+
+/**
+ * Settings for one statement, since a pooler may share the session. A serializable read of the
+ * markers would make handlers fail, and closing a connection does not stop its statement.
+ */
+const SETTINGS = "set transaction isolation level read committed; " +
+  `set local statement_timeout = ${STATEMENT_MS}`;
 
 /** A PostgreSQL database. */
 export class PostgresResource extends SqlResource {
+  protected readonly role = "select pg_is_in_recovery() as replica";
+  protected readonly setup = [];
+
   async check(): Promise<void> {
     const [settings] = await this.query<{ slots: string }>(
       "select current_setting('max_prepared_transactions') as slots",
@@ -21,18 +45,52 @@ export class PostgresResource extends SqlResource {
     await this.ensureMarkers(
       "(gid varchar(64) primary key, created_at timestamptz not null default now())",
     );
+    // A superuser's table is closed to handlers. Of nodes that grant at once, one succeeds.
+    const writers = (await this.query<{ name: string }>(WRITERS)).map(({ name }) => name);
+    if (writers.length > 0) await this.succeeds(`grant insert on muster_branches to ${writers}`);
   }
 
   async prepared(): Promise<string[]> {
     const gids = await this.gids(PREPARED);
     // A standby lists no branches, which must not be taken for their absence.
     if (gids.some((gid) => gid === null)) throw this.notPrimary();
-    return gids;
+    // A read-only server can still finish its branches, but its address may soon lead elsewhere.
+    if (gids.includes("")) this.reconnect();
+    return gids.filter((gid) => gid !== "");
   }
 
   async finish(gid: string, decision: Decision): Promise<void> {
-    await this.query(
+    // These statements must come alone.
+    await super.query(
       `${decision === "commit" ? "commit" : "rollback"} prepared ${gidLiteral(gid)}`,
     );
+  }
+
+  sessions(): Promise<string[]> {
+    return this.gids(SESSIONS);
+  }
+
+  async endSession(gid: string): Promise<void> {
+    const session = `from (${SESSIONS}) sessions where gid = ${gidLiteral(gid)}`;
+    try {
+      await this.query(
+        `select pg_advisory_xact_lock(${SESSION_FENCE})`,
+        `select pg_terminate_backend(pid) ${session}`,
+      );
+    } catch (error) {
+      const [left] = await this.query<{ pid: number; usename: string }>(`select * ${session}`);
+      if (left === undefined) return;
+      throw new ClusterError(
+        "UNAVAILABLE",
+        `a session of ${left.usename} holds it. Run SELECT pg_terminate_backend(${left.pid}) as ` +
+          `a superuser, or grant pg_signal_backend to the nodes' user. ${messageOf(error)}`,
+      );
+    }
+  }
+
+  /** Sends the statements in one message, which the server runs as one transaction. */
+  protected override async query<Row>(...statements: string[]): Promise<Row[]> {
+    const results = await super.query<Row[]>([SETTINGS, ...statements].join("; "));
+    return results.at(-1) ?? [];
   }
 }

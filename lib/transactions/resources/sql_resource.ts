@@ -12,7 +12,14 @@ import type { Resource } from "../resource_keeper.ts";
 /** Connections that a node uses for its own statements in one database. */
 const CONNECTIONS = 4;
 /** Less than a step, so that the master hears which database is silent. */
-const STATEMENT_MS = TX_STEP_MS / 2;
+export const STATEMENT_MS = TX_STEP_MS / 2;
+
+const REPLICA = "the server is a read-only replica: its URL must lead to the primary";
+
+/** Reads a boolean as any of the servers returns it. */
+export function isOn(value: unknown): boolean {
+  return !/^(0|OFF|false)$/.test(String(value));
+}
 
 /** Gids as the operand of `in`. */
 export function gidList(gids: readonly string[]): string {
@@ -23,11 +30,17 @@ export function gidList(gids: readonly string[]): string {
 export abstract class SqlResource implements Resource {
   protected readonly clock: Clock;
   protected readonly closed: AbortController = new AbortController();
+  /** A query for one row whose `replica` says whether the server is one. */
+  protected abstract readonly role: string;
+  /** What a new connection for the node's own statements runs first. */
+  protected abstract readonly setup: readonly string[];
   readonly #name: string;
   readonly #own: SqlPool;
   readonly #handlers: SqlPool;
   readonly #waiting: (() => void)[] = [];
   #free = CONNECTIONS;
+  /** The latest failure to reach the server, which also fails the statements that were waiting. */
+  #outage: { error: unknown } | undefined;
 
   constructor(name: string, clock: Clock, own: SqlPool, handlers: SqlPool) {
     this.clock = clock;
@@ -39,6 +52,8 @@ export abstract class SqlResource implements Resource {
   abstract check(): Promise<void>;
   abstract prepared(): Promise<string[]>;
   abstract finish(gid: string, decision: Decision): Promise<void>;
+  abstract sessions(): Promise<string[]>;
+  abstract endSession(gid: string): Promise<void>;
 
   committed(gids: readonly string[]): Promise<string[]> {
     return this.gids(`select gid from muster_branches where gid in ${gidList(gids)}`);
@@ -57,8 +72,23 @@ export abstract class SqlResource implements Resource {
     await this.query(`delete from muster_branches where gid in ${gidList(gids)}`);
   }
 
-  connect(): Promise<SqlConnection> {
-    return this.#handlers.connect().catch((error) => Promise.reject(this.#named(error)));
+  async connect(): Promise<SqlConnection> {
+    const connection = await this.#take(this.#handlers, [])
+      .catch((error) => Promise.reject(this.#named(error)));
+    let hasAnswered = false;
+    return {
+      dialect: connection.dialect,
+      query: async (text, parameters) => {
+        const result = await connection.query<never>(text, parameters);
+        hasAnswered = true;
+        return result;
+      },
+      release: (shouldClose) => {
+        connection.release(shouldClose);
+        // Whatever broke it while it was idle has probably broken the others too.
+        if (shouldClose && !hasAnswered) this.#handlers.closeIdle();
+      },
+    };
   }
 
   async close(): Promise<void> {
@@ -73,7 +103,14 @@ export abstract class SqlResource implements Resource {
 
   /** The error for a replica, which may become the primary. */
   protected notPrimary(): ClusterError {
-    return this.#named("the server is a read-only replica: its URL must lead to the primary");
+    this.reconnect();
+    return this.#named(REPLICA);
+  }
+
+  /** Makes the next statements open new connections, which may reach another server. */
+  protected reconnect(): void {
+    this.#own.closeIdle();
+    this.#handlers.closeIdle();
   }
 
   /** Creates the marker table unless it exists. Several nodes may try at once. */
@@ -95,16 +132,24 @@ export abstract class SqlResource implements Resource {
     return false;
   }
 
-  protected async gids(...statements: string[]): Promise<string[]> {
-    return (await this.query<{ gid: string }>(...statements)).map(({ gid }) => gid);
+  protected async gids(statement: string): Promise<string[]> {
+    return (await this.query<{ gid: string }>(statement)).map(({ gid }) => gid);
   }
 
   /** Runs statements on one connection, and returns the rows of the last. */
   protected async query<Row>(...statements: string[]): Promise<Row[]> {
     if (this.#waiting.length >= TX_BATCH) throw this.#named("too many statements are waiting");
+    const outage = this.#outage;
     if (this.#free-- <= 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
-      return await this.#run(await this.#own.connect(), statements);
+      if (this.#outage !== outage) throw this.#outage?.error;
+      const connection = await this.#take(this.#own, this.setup).catch((error) => {
+        this.#outage = { error };
+        throw error;
+      });
+      const rows = await this.#run<Row>(connection, statements);
+      connection.release(false);
+      return rows;
     } catch (error) {
       throw this.#named(error);
     } finally {
@@ -113,17 +158,34 @@ export abstract class SqlResource implements Resource {
     }
   }
 
+  /** No connection to a replica enters a pool: there it would outlast the failover. */
+  async #take(pool: SqlPool, setup: readonly string[]): Promise<SqlConnection> {
+    const connection = await pool.connect();
+    if (connection.isNew !== true) return connection;
+    const [row] = await this.#run<{ replica: unknown }>(connection, [...setup, this.role]);
+    if (!isOn(row?.replica)) return connection;
+    connection.release(true);
+    throw new Error(REPLICA);
+  }
+
+  /** A failure closes the connection. */
   async #run<Row>(connection: SqlConnection, statements: string[]): Promise<Row[]> {
-    const timer = this.clock.setTimer(STATEMENT_MS, () => connection.release(true));
+    let silence: Error | undefined;
+    const timer = this.clock.setTimer(STATEMENT_MS, () => {
+      silence = new Error(`the server did not answer within ${STATEMENT_MS / 1_000} s`);
+      this.#outage = { error: silence };
+      connection.release(true);
+      this.reconnect();
+    });
     try {
       let rows: Row[] = [];
       for (const statement of statements) ({ rows } = await connection.query<Row>(statement));
-      connection.release(false);
       return rows;
     } catch (error) {
       // After a failover, a new connection may reach the new primary.
       connection.release(true);
-      throw error;
+      this.#own.closeIdle();
+      throw silence ?? error;
     } finally {
       timer.cancel();
     }
