@@ -4,15 +4,18 @@
  *
  * `deno run -A scripts/prove/bank.ts [--seconds 600] [--jobs 10000] [--rest-ms N]`
  *
- * With `--rest-ms` the clients pause after each fault, to spare a shared machine.
+ * With `--rest-ms` the clients pause after each fault, to spare a shared machine. With `--silent`,
+ * which needs root, hosts vanish and lose their databases instead; `--short` tries two such faults.
  *
  * @module
  */
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
-import { ClusterError } from "../../lib/mod.ts";
-import { BankCluster, FAULTS, type Step } from "./bank_cluster.ts";
+import { type ClusterClient, ClusterError } from "../../lib/mod.ts";
+import { BankCluster, FAULTS, type Step, TRANSACTION_MS } from "./bank_cluster.ts";
+import { NetworkLab } from "./network_lab.ts";
+import { SilentFaults } from "./silent_faults.ts";
 import { flagNumber } from "./table.ts";
 
 const CLIENTS = 16;
@@ -22,6 +25,10 @@ const BALANCE = 1_000;
 const HEALING_MS = 60_000;
 /** Milliseconds without progress after which the run has failed. */
 const STALL_MS = 120_000;
+/** Milliseconds past its timeout within which a transaction must have freed the databases. */
+const RELEASE_MS = 15_000;
+/** Backends in one database: on each member, a worker's 16 and the node's own, twice over. */
+const BACKENDS = 2 * 3 * (16 + 4);
 const POLL_MS = 100;
 
 /** The size of a run. Every fault happens at least once. */
@@ -29,6 +36,8 @@ export interface BankOptions {
   readonly seconds: number;
   readonly jobs: number;
   readonly restMs: number;
+  /** Makes the faults silent. */
+  readonly lab?: NetworkLab | undefined;
   readonly log?: (line: string) => void;
 }
 
@@ -37,16 +46,37 @@ type Outcomes = Record<"committed" | "aborted" | "unknown", number[]>;
 
 /** Runs the test, and throws if a guarantee is broken. */
 export async function proveBank(options: BankOptions): Promise<void> {
-  const { jobs, log } = options;
+  const { seconds, jobs, lab, log } = options;
   await using bank = new BankCluster();
-  await bank.start(`create table account (id int primary key, balance int);
+  await bank.start(
+    `create table account (id int primary key, balance int);
     create table ledger (id int, amount int);
     create table job (id int);
-    insert into account values ${range(0, ACCOUNTS).map((id) => `(${id}, ${BALANCE})`)}`);
+    create table probe (id int);
+    insert into account values ${range(0, ACCOUNTS).map((id) => `(${id}, ${BALANCE})`)}`,
+    lab,
+  );
   const queue = bank.client.queue("jobs");
   const retries = { attempts: 1_000, backoffMs: 500, maxBackoffMs: 2_000 };
-  await queue.create({ to: "go", transactional: true, concurrency: 8, ...retries });
-  const outcomes = await transferUnderFaults(bank, options);
+  const limits = { concurrency: 8, ...lab && { runTimeoutMs: TRANSACTION_MS } };
+  await queue.create({ to: "go", transactional: true, ...limits, ...retries });
+  await using silent = lab && new SilentFaults({
+    lab,
+    voters: bank.voters,
+    databases: bank.databases,
+    probes: { transactions: commitOn, "key writes": (name, { kv }) => kv.put(name, null) },
+    lockMs: TRANSACTION_MS + RELEASE_MS,
+    backends: BACKENDS,
+    seconds,
+  });
+  let outcomes: Outcomes;
+  {
+    await using load = new Load(bank);
+    outcomes = load.outcomes;
+    if (silent === undefined) await killInTurn(bank, load, options);
+    else await silent.inflict((share) => load.prepareFault(share * jobs));
+    log?.(`Transfers: ${load}`);
+  }
 
   const healedAt = performance.now();
   const atHealing = new Set(await bank.prepared());
@@ -64,52 +94,82 @@ export async function proveBank(options: BankOptions): Promise<void> {
   await waitFor("the last transaction", HEALING_MS, async () => (await left()).length === 0)
     .catch(async () => assertEquals(await left(), [], "Transactions are stuck"));
   const settledSeconds = (performance.now() - healedAt) / 1_000;
+  await silent?.checkReleased();
   await audit(bank, outcomes, jobs);
   log?.(`Job attempts: ${JSON.stringify((await queue.show()).totals)}`);
   log?.(`Passed. Nothing was unfinished ${settledSeconds.toFixed(1)} s after healing`);
 }
 
-async function transferUnderFaults(
-  bank: BankCluster,
-  { seconds, jobs, restMs, log }: BankOptions,
-): Promise<Outcomes> {
-  const outcomes: Outcomes = { committed: [], aborted: [], unknown: [] };
-  const startedAt = performance.now();
-  let [lastId, enqueued, isResting, isOver] = [0, 0, false, false];
-  const clients = Promise.all(
-    range(0, CLIENTS).map(async (client) => {
-      while (!isOver) {
-        if (!isResting) {
-          const id = ++lastId;
-          const outcome = await transfer(bank, client, id);
-          outcomes[outcome].push(id);
-          if (outcome === "committed") continue;
-        }
-        await delay(randomInt(5 * POLL_MS));
-      }
-    }),
-  );
-  try {
-    for (let round = 1, progress = 0; progress < 1; round++) {
-      const elapsed = (performance.now() - startedAt) / 1_000;
-      progress = Math.min(1, elapsed / seconds, round / FAULTS.length);
-      enqueued = await enqueueJobs(bank, enqueued, Math.ceil(progress * jobs));
-      // Each fault must hit a cluster that is committing.
-      const wanted = outcomes.committed.length + randomInt(CLIENTS / 2, 2 * CLIENTS);
-      isResting = false;
-      await waitFor("a commit", STALL_MS, () => outcomes.committed.length >= wanted);
-      const fault = FAULTS[(round - 1) % FAULTS.length] as typeof FAULTS[number];
-      const heal = await bank.inflict(fault);
-      isResting = restMs > 0;
-      await Promise.all([heal(), delay(restMs)]);
-      const counts = Object.entries(outcomes).map(([name, ids]) => `${ids.length} ${name}`);
-      log?.(`${elapsed.toFixed(0)} s, fault ${round} (${fault}): ${counts.join(", ")}`);
-    }
-  } finally {
-    isOver = true;
-    await clients;
+/** Clients that transfer money until they are disposed of. */
+class Load implements AsyncDisposable {
+  readonly outcomes: Outcomes = { committed: [], aborted: [], unknown: [] };
+  isResting = false;
+  readonly #bank: BankCluster;
+  readonly #clients: Promise<void>[];
+  #lastId = 0;
+  #enqueued = 0;
+  #isOver = false;
+
+  constructor(bank: BankCluster) {
+    this.#bank = bank;
+    this.#clients = range(0, CLIENTS).map((client) => this.#run(client));
   }
-  return outcomes;
+
+  /** Enqueues jobs up to that number, and waits until the cluster is busy committing. */
+  async prepareFault(jobs: number): Promise<void> {
+    await enqueueJobs(this.#bank, this.#enqueued, Math.ceil(jobs));
+    this.#enqueued = Math.ceil(jobs);
+    const wanted = this.outcomes.committed.length + randomInt(CLIENTS / 2, 2 * CLIENTS);
+    this.isResting = false;
+    await waitFor("a commit", STALL_MS, () => this.outcomes.committed.length >= wanted);
+  }
+
+  toString(): string {
+    return Object.entries(this.outcomes).map(([name, ids]) => `${ids.length} ${name}`).join(", ");
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isOver = true;
+    await Promise.all(this.#clients);
+  }
+
+  async #run(client: number): Promise<void> {
+    while (!this.#isOver) {
+      if (!this.isResting) {
+        const id = ++this.#lastId;
+        const outcome = await transfer(this.#bank, client, id);
+        this.outcomes[outcome].push(id);
+        if (outcome === "committed") continue;
+      }
+      await delay(randomInt(5 * POLL_MS));
+    }
+  }
+}
+
+async function killInTurn(
+  bank: BankCluster,
+  load: Load,
+  { seconds, jobs, restMs, log }: BankOptions,
+): Promise<void> {
+  const startedAt = performance.now();
+  for (let round = 1, progress = 0; progress < 1; round++) {
+    const elapsed = (performance.now() - startedAt) / 1_000;
+    progress = Math.min(1, elapsed / seconds, round / FAULTS.length);
+    await load.prepareFault(progress * jobs);
+    const fault = FAULTS[(round - 1) % FAULTS.length] as typeof FAULTS[number];
+    const heal = await bank.inflict(fault);
+    load.isResting = restMs > 0;
+    await Promise.all([heal(), delay(restMs)]);
+    log?.(`${elapsed.toFixed(0)} s, fault ${round} (${fault}): ${load}`);
+  }
+}
+
+/** A transaction on one member's workers, in both databases, that waits for no other's rows. */
+async function commitOn(node: string, client: ClusterClient): Promise<void> {
+  await client.transact(async (tx) => {
+    await tx.call("python", [["orders", "insert into probe values (1)"]], { node });
+    await tx.call("go", [["stock", "insert into probe values (1)"]], { node });
+  }, { timeoutMs: TRANSACTION_MS });
 }
 
 async function transfer(bank: BankCluster, client: number, id: number): Promise<keyof Outcomes> {
@@ -129,14 +189,13 @@ async function transfer(bank: BankCluster, client: number, id: number): Promise<
   }
 }
 
-async function enqueueJobs(bank: BankCluster, from: number, to: number): Promise<number> {
+async function enqueueJobs(bank: BankCluster, from: number, to: number): Promise<void> {
   const jobs = range(from, to).map((id) => ({
     body: ["orders", "stock"].map((resource) => [resource, `insert into job values (${id})`]),
   }));
   while (jobs.length > 0) {
     await bank.client.queue("jobs").putMany(jobs.splice(0, 1_000), { timeoutMs: 30_000 });
   }
-  return to;
 }
 
 async function audit(bank: BankCluster, outcomes: Outcomes, jobs: number): Promise<void> {
@@ -177,7 +236,8 @@ function range(from: number, to: number): number[] {
 
 if (import.meta.main) {
   await proveBank({
-    seconds: flagNumber("seconds", 600),
+    lab: Deno.args.includes("--silent") ? await NetworkLab.enter() : undefined,
+    seconds: Deno.args.includes("--short") ? 0 : flagNumber("seconds", 600),
     jobs: flagNumber("jobs", 10_000),
     restMs: flagNumber("rest-ms", 0),
     log: console.log,

@@ -5,7 +5,8 @@ import { DatabaseServer } from "../../tests/support/database_server.ts";
 import { LocalCluster } from "../../tests/support/local_cluster.ts";
 import { buildGoProgram, PYTHON_PROGRAM } from "../../tests/transactions/programs.ts";
 import { until } from "../../tests/transactions/support.ts";
-import { DurableCluster, type Place, processLauncher } from "./durable_cluster.ts";
+import { DATABASE_HOSTS, type NetworkLab } from "./network_lab.ts";
+import { SecuredVoters, VOTER_NAMES } from "./secured_voters.ts";
 
 /** What is killed, in turn. */
 export const FAULTS = ["clients", "master", "workers", "PostgreSQL", "MariaDB"] as const;
@@ -15,35 +16,36 @@ export type Step = readonly [resource: string, sql: string];
 
 const LANGUAGES = ["python", "go"] as const;
 /** Short, because a killed client's transaction holds its locks until then. */
-const TRANSACTION_MS = 5_000;
+export const TRANSACTION_MS = 5_000;
 const PATIENT_MS = 120_000;
 
-/** Two databases, three voters with Python and Go workers, and clients in three languages. */
+/** Two databases, secured voters with Python and Go workers, and clients in three languages. */
 export class BankCluster implements AsyncDisposable {
   readonly databases: DatabaseServer[] = [];
+  voters!: SecuredVoters;
   client!: ClusterClient;
   readonly #stack = new AsyncDisposableStack();
-  #voters!: DurableCluster;
   /** A cluster of its own, which restarts the Python and Go clients and relays their results. */
   #supervisor!: Node;
   readonly #clients: ServedProgram[] = [];
   #clientKills = 0;
 
   /** Starts everything, with `schema` in both databases. */
-  async start(schema: string): Promise<void> {
+  async start(schema: string, lab?: NetworkLab): Promise<void> {
     const stack = this.#stack;
     const folder = await Deno.makeTempDir({ prefix: "muster-bank-" });
     stack.defer(() => Deno.remove(folder, { recursive: true }));
+    const urls: string[] = [];
     for (const kind of ["postgres", "mariadb"] as const) {
       const database = stack.use(await DatabaseServer.start(kind));
       this.databases.push(database);
       await database.query(schema);
+      urls.push(lab ? await database.expose(DATABASE_HOSTS[kind]) : database.url);
     }
-    const [orders = "", stock = ""] = this.databases.map(({ url }) => url);
+    const [orders = "", stock = ""] = urls;
     const flags = ["--resources", `${folder}/resources`, "--services", `${folder}/services`];
-    this.#voters = stack.use(new DurableCluster(stack.use(processLauncher(undefined, flags))));
-    const places = ["n1", "n2", "n3"].map((name) => this.#voters.place(name));
-    const members = places.map(({ address }) => address).join(" ");
+    this.voters = stack.use(new SecuredVoters(folder, flags, lab));
+    const members = this.voters.addresses.join(" ");
     const commands = { python: PYTHON_PROGRAM, go: await buildGoProgram(folder) };
     const programs = LANGUAGES.map((name) =>
       [name, {
@@ -60,13 +62,14 @@ export class BankCluster implements AsyncDisposable {
     for (const [name, content] of Object.entries(files)) {
       await Deno.writeTextFile(`${folder}/${name}`, JSON.stringify(content));
     }
-    for (const place of places) await this.#voters.start(place);
-    await this.#voters.allVote();
-    this.client = stack.use(await this.#voters.connect());
+    await this.voters.startAll();
+    this.client = this.voters.admin;
+    const token = await this.voters.token("client", "admin");
     this.#supervisor = await stack.use(new LocalCluster()).found();
     for (const [name, program] of programs) {
       const services = [name, `${name}-transact`];
-      this.#clients.push(await this.#supervisor.serve(name, { ...program, services }));
+      const env = { ...program.env, MUSTER_TOKEN: token };
+      this.#clients.push(await this.#supervisor.serve(name, { ...program, env, services }));
     }
   }
 
@@ -109,16 +112,16 @@ export class BankCluster implements AsyncDisposable {
   /** Kills something, and returns the function that starts it again. */
   async inflict(fault: typeof FAULTS[number]): Promise<() => Promise<unknown>> {
     if (fault === "master") {
-      const master = await this.#voters.allVote();
-      await this.#voters.kill(master);
-      return () => this.#voters.start(master).then(() => this.#voters.allVote());
+      const master = await this.voters.master();
+      await this.voters.kill(master);
+      return () => this.voters.start(master).then(() => this.voters.master());
     }
     if (fault === "PostgreSQL" || fault === "MariaDB") {
       const database = this.databases[fault === "PostgreSQL" ? 0 : 1] as DatabaseServer;
       await database.kill();
       return () => database.restart();
     }
-    const { name } = this.#voters.places[randomInt(3)] as Place;
+    const name = VOTER_NAMES[randomInt(3)];
     const [caller, node] = fault === "clients"
       ? [this.#supervisor, this.#supervisor.name]
       : [this.client, name];

@@ -6,15 +6,22 @@
  *
  *     deno run -A scripts/prove/queue_chaos.ts [--seconds 300] [--rate 20] [--window JOBS]
  *
+ * `--postgres` stores the queues in PostgreSQL. With `--silent`, which needs root, hosts
+ * vanish and lose the database instead. `--short` tries such faults on the master only.
+ *
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterError, JobInfo, Queue } from "../../lib/mod.ts";
+import type { ClusterClient, ClusterError, JobInfo, Queue } from "../../lib/mod.ts";
+import { DatabaseServer } from "../../tests/support/database_server.ts";
+import { DATABASE_HOSTS, NetworkLab } from "./network_lab.ts";
 import { Fleet } from "./queue_workers/fleet.ts";
+import { SilentFaults } from "./silent_faults.ts";
 import { flagNumber } from "./table.ts";
 
-const durationMs = flagNumber("seconds", 300) * 1_000;
+const lab = Deno.args.includes("--silent") ? await NetworkLab.enter() : undefined;
+const seconds = Deno.args.includes("--short") ? 0 : flagNumber("seconds", 300);
 const jobsPerSecond = flagNumber("rate", 20);
 /** The most unfinished jobs. By default the producer never waits. */
 const windowJobs = flagNumber("window", Infinity);
@@ -22,9 +29,19 @@ const FAULT_PAUSE_MS = 4_000;
 const TICK_MS = 1_000;
 /** How long a job may take before it counts as lost. */
 const RESULT_MS = 600_000;
+/** How long PostgreSQL may keep a transaction of a lost member. */
+const LOCK_MS = 10_000;
+/** Backends in PostgreSQL: 10 for each member, and as many again that a lost one leaves behind. */
+const BACKENDS = 2 * 3 * 10;
+/** A body that does not fit a socket's buffer, so that a cut can catch a server in mid-reply. */
+const LARGE_BODY = "x".repeat(400_000);
 
-await using fleet = new Fleet();
-await using cluster = await fleet.startMembers();
+await using database = Deno.args.includes("--postgres")
+  ? await DatabaseServer.start("postgres")
+  : undefined;
+const url = lab ? await database?.expose(DATABASE_HOSTS.postgres) : database?.url;
+await using fleet = new Fleet(url === undefined ? [] : ["--queues", url], lab);
+const cluster = await fleet.startMembers();
 const [pulled, served, receipts, ticks] = [
   cluster.queue("pulled"),
   cluster.queue("served"),
@@ -33,16 +50,52 @@ const [pulled, served, receipts, ticks] = [
 ];
 const options = { leaseMs: 4_000, backoffMs: 100, maxBackoffMs: 200 };
 for (const queue of [pulled, served, receipts, ticks]) await queue.create(options);
+for (const name of ["large", "unserved"]) await cluster.queue(name).create(options);
 await served.alter({ to: "run" });
 const schedule = cluster.schedule("tick");
 await schedule.set({ queue: ticks.name, everyMs: TICK_MS, missed: "all", overlap: "allow" });
 await fleet.startConsumers();
+for (const address of lab ? fleet.voters.addresses : []) {
+  const large = (await fleet.voters.connect([address])).queue("large");
+  large.work(() => {}, { onError() {} }).closed.catch(() => {});
+}
 
 const startedAt = performance.now();
 const elapsedMs = (): number => performance.now() - startedAt;
 const problems: string[] = [];
-const [count] = await Promise.all([produce(), injectFaults()]);
+await using silent = lab && new SilentFaults({
+  lab,
+  voters: fleet.voters,
+  databases: database ? [database] : [],
+  probes: { jobs: runLargeJob, schedules: awaitTick, expiry: awaitExpiry },
+  lockMs: LOCK_MS,
+  backends: BACKENDS,
+  seconds,
+});
+let isOver = false;
+const faults = (silent?.inflict() ?? injectFaults()).finally(() => isOver = true);
+const [count] = await Promise.all([produce(), faults]);
 await verify(count);
+await silent?.checkReleased();
+
+/** Enqueues a job through one member, and waits until a consumer on any member has run it. */
+async function runLargeJob(_member: string, client: ClusterClient): Promise<void> {
+  const large = client.queue("large");
+  await large.result((await large.put(LARGE_BODY)).id);
+}
+
+/** Waits until the schedule fires again. */
+async function awaitTick(_member: string, client: ClusterClient): Promise<void> {
+  const fired = async (): Promise<number> => (await client.queue(ticks.name).show()).totals.put;
+  for (const before = await fired(); await fired() === before;) await delay(TICK_MS / 4);
+}
+
+/** Waits until housekeeping has expired a job that nobody takes. */
+async function awaitExpiry(_member: string, client: ClusterClient): Promise<void> {
+  const unserved = client.queue("unserved");
+  const { id } = await unserved.put(null, { ttlMs: 100 });
+  while ((await unserved.job(id)).state !== "dead") await delay(TICK_MS / 4);
+}
 
 /** Enqueues a job until that is acknowledged, and checks how it ends. */
 async function follow(queue: Queue, number: number): Promise<void> {
@@ -65,11 +118,11 @@ async function produce(): Promise<number> {
     void job.then(() => jobs.delete(job));
   };
   let number = 0;
-  for (; elapsedMs() < durationMs; number++) {
+  for (; !isOver; number++) {
     add(follow(number % 2 === 0 ? pulled : served, number));
     const second = number / jobsPerSecond;
-    if (second === 1) add(follow(pulled, -number));
-    if (second % 60 === 2) add(follow(served, -number));
+    if (!lab && second === 1) add(follow(pulled, -number));
+    if (!lab && second % 60 === 2) add(follow(served, -number));
     while (jobs.size >= windowJobs) await Promise.race(jobs);
     await delay(Math.max(0, second * 1_000 - elapsedMs()));
   }
@@ -79,11 +132,11 @@ async function produce(): Promise<number> {
 
 async function injectFaults(): Promise<void> {
   const killed = { masters: 0, workers: 0, everything: 0 };
-  while (elapsedMs() < durationMs || killed.everything === 0) {
+  while (elapsedMs() < seconds * 1_000 || killed.everything === 0) {
     await delay(FAULT_PAUSE_MS);
     killed.workers += await fleet.killWorkers(1 / 6);
     await delay(Math.random() * FAULT_PAUSE_MS);
-    const isTotal = killed.everything === 0 && elapsedMs() > durationMs / 2;
+    const isTotal = killed.everything === 0 && elapsedMs() > seconds * 500;
     await (isTotal ? fleet.killEverything() : fleet.killMaster());
     killed[isTotal ? "everything" : "masters"]++;
     console.log(`${Math.round(elapsedMs() / 1_000)} s: killed`, killed);
@@ -124,7 +177,7 @@ async function verify(count: number): Promise<void> {
   );
   const times = (await waitingJobs(ticks)).map((job) => job.schedule?.at);
   assertEquals(times, times.map((_, n) => Number(times[0]) + n * TICK_MS), "occurrences");
-  assert(times.length * TICK_MS >= durationMs, "The schedule stopped");
+  assert(times.length * TICK_MS >= seconds * 1_000, "The schedule stopped");
   console.log(
     `ok: ${count} jobs done and ${
       done.size - count

@@ -118,6 +118,19 @@ export class DatabaseServer implements AsyncDisposable {
     return (await this.query(text, this.adminUrl)).map(({ gid, data }) => String(gid ?? data));
   }
 
+  /** Restarts it to accept `app` at an address of a test's own namespace. Returns that URL. */
+  async expose(host: string): Promise<string> {
+    if (this.kind === "postgres") {
+      const rule = "host all app all scram-sha-256\n";
+      await Deno.writeTextFile(`${this.directory}/pg_hba.conf`, rule, { append: true });
+    }
+    const hosts = `127.0.0.1,${host}`;
+    await this.restart(
+      this.kind === "postgres" ? { listen_addresses: hosts } : { bind_address: hosts },
+    );
+    return this.url.replace("127.0.0.1", host);
+  }
+
   /** Crashes the server: the next start runs recovery. */
   async kill(): Promise<void> {
     const running = this.#process;

@@ -165,6 +165,8 @@ class ProcessLog {
 export class ProcessCluster implements AsyncDisposable {
   /** How long a node may take to start. */
   readyMs = 60_000;
+  /** By node name, the words that its command starts with, such as `ip netns exec NAME`. */
+  readonly prefixes = new Map<string, readonly string[]>();
   readonly #main: string;
   readonly #nodes = new Set<ProcessNode>();
   readonly #children = new Map<Deno.ChildProcess, ProcessLog>();
@@ -194,7 +196,8 @@ export class ProcessCluster implements AsyncDisposable {
       : ["--clusterip", through.address];
     const port = flags.includes("--myport") ? [] : ["--myport", "0"];
     const named = [...port, "--name", name, "--log", "json"];
-    const child = command(this.#main, ...named, ...where, ...flags).spawn();
+    const child = command(this.#main, [...named, ...where, ...flags], this.prefixes.get(name))
+      .spawn();
     const log = new ProcessLog(child);
     this.#children.set(child, log);
     const ready = await log.find(
@@ -243,15 +246,16 @@ export async function runProgram(
   ...flags: string[]
 ): Promise<{ code: number; out: string; err: string; ms: number }> {
   const startedAt = performance.now();
-  const { code, stdout, stderr } = await command(main, ...flags).output();
+  const { code, stdout, stderr } = await command(main, flags).output();
   const text = new TextDecoder();
   const ms = performance.now() - startedAt;
   return { code, out: text.decode(stdout), err: text.decode(stderr), ms };
 }
 
-function command(main: string, ...flags: string[]): Deno.Command {
-  return new Deno.Command(Deno.execPath(), {
-    args: ["run", "--quiet", "--allow-net", ...permissionsFor(flags), main, ...flags],
+function command(main: string, flags: string[], prefix: readonly string[] = []): Deno.Command {
+  const [program, ...args] = [...prefix, Deno.execPath()];
+  return new Deno.Command(program, {
+    args: [...args, "run", "--quiet", "--allow-net", ...permissionsFor(flags), main, ...flags],
     stdin: "null",
     stdout: "piped",
     stderr: "piped",

@@ -1,9 +1,9 @@
 import { assert } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
-import { type ClusterClient, connect, type ProgramView } from "../../../lib/mod.ts";
-import { freePorts } from "../../../tests/support/free_ports.ts";
+import type { ClusterClient, ProgramView } from "../../../lib/mod.ts";
 import { killProcess } from "../../../tests/support/kill_process.ts";
-import { ProcessCluster } from "../../../tests/support/process_cluster.ts";
+import type { NetworkLab } from "../network_lab.ts";
+import { SecuredVoters } from "../secured_voters.ts";
 
 const HERE = new URL("./", import.meta.url).pathname;
 const PYTHON = ["python3", "-B", `${HERE}worker.py`];
@@ -17,12 +17,15 @@ export class Fleet implements AsyncDisposable {
   /** Consumers that exited with an error instead of being killed. */
   failedConsumers = 0;
   readonly #env = { LEDGER: this.ledger, PYTHONPATH: `${HERE}../../clients/python` };
-  readonly #ports = freePorts(3);
-  readonly #addresses = this.#ports.map((port) => `127.0.0.1:${port}`);
-  readonly #members = new ProcessCluster();
+  readonly voters: SecuredVoters;
   readonly #consumers = new Set<Deno.ChildProcess>();
-  #admin!: ClusterClient;
   #isOver = false;
+
+  /** @param flags for every member. */
+  constructor(flags: readonly string[], lab?: NetworkLab) {
+    const services = ["--services", `${this.#directory}/services.json`];
+    this.voters = new SecuredVoters(this.#directory, [...flags, ...services], lab);
+  }
 
   /** Starts the members, and returns an admin's client. */
   async startMembers(): Promise<ClusterClient> {
@@ -32,13 +35,8 @@ export class Fleet implements AsyncDisposable {
       JSON.stringify({ programs: { run } }),
     );
     await Deno.writeTextFile(this.ledger, "");
-    await this.#startMember(0, "--secure", "--makeMasterOnError");
-    const token = (await Deno.readTextFile(`${this.#directory}/n0/admin.token`)).trim();
-    this.#admin = await connect({ clusterip: this.#addresses, token });
-    for (const index of [1, 2]) {
-      await this.#startMember(index, "--token", await this.#token("voter"));
-    }
-    return this.#admin;
+    await this.voters.startAll();
+    return this.voters.admin;
   }
 
   /** Starts consumers in Python, Go and TypeScript, and restarts each whenever it dies. */
@@ -51,8 +49,8 @@ export class Fleet implements AsyncDisposable {
     });
     assert((await build.spawn().status).success, "The Go worker does not build");
     const access = {
-      MUSTER_CLUSTERIP: this.#addresses.join(),
-      MUSTER_TOKEN: await this.#token("client"),
+      MUSTER_CLUSTERIP: this.voters.addresses.join(),
+      MUSTER_TOKEN: await this.voters.token("client"),
     };
     for (const command of [PYTHON, PYTHON, PYTHON, PYTHON, go, go, go, go, deno, deno]) {
       void this.#supervise(command, { ...this.#env, ...access });
@@ -61,12 +59,10 @@ export class Fleet implements AsyncDisposable {
 
   /** Kills the master once all three members vote, and restarts it. */
   async killMaster(): Promise<void> {
-    const master = await this.#master();
-    for (const node of this.#members.nodes) {
-      if (node.address === master) await this.#members.kill(node);
-    }
+    const master = await this.voters.master();
+    await this.voters.kill(master);
     await delay(Math.random() * 4_000);
-    await this.#startMember(this.#addresses.indexOf(master));
+    await this.voters.start(master);
   }
 
   /** Kills each worker with that probability, and returns how many it killed. */
@@ -87,28 +83,17 @@ export class Fleet implements AsyncDisposable {
 
   /** Kills every worker and member at once, and restarts them. */
   async killEverything(): Promise<void> {
-    await this.#master();
+    await this.voters.master();
     await this.killWorkers(1);
-    await Promise.all(this.#members.nodes.map((node) => this.#members.kill(node)));
-    await Promise.all([0, 1, 2].map((index) => this.#startMember(index)));
+    await this.voters.kill(0, 1, 2);
+    await Promise.all([0, 1, 2].map((index) => this.voters.start(index)));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isOver = true;
     for (const consumer of this.#consumers) killProcess(consumer);
-    await this.#members[Symbol.asyncDispose]();
+    await this.voters[Symbol.asyncDispose]();
     await Deno.remove(this.#directory, { recursive: true });
-  }
-
-  async #startMember(index: number, ...flags: string[]): Promise<void> {
-    flags.push("--myport", String(this.#ports[index]), "--data", `${this.#directory}/n${index}`);
-    flags.push("--services", `${this.#directory}/services.json`);
-    await this.#members.start(`n${index}`, { address: this.#addresses.join() }, ...flags);
-  }
-
-  async #token(kind: "voter" | "client"): Promise<string> {
-    const request = { op: "token-create", kind, ...kind === "client" && { roles: [kind] } };
-    return (await this.#admin.call("muster.security", request) as { token: string }).token;
   }
 
   async #supervise([program = "", ...args]: string[], env: Record<string, string>): Promise<void> {
@@ -121,26 +106,9 @@ export class Fleet implements AsyncDisposable {
     }
   }
 
-  async #master(): Promise<string> {
-    for (const end = performance.now() + 60_000; performance.now() < end; await delay(200)) {
-      const { members = [] } = await this.#admin.members().catch(() => undefined) ?? {};
-      const withRole = (wanted: string): string[] =>
-        members.filter(({ role, state }) => role === wanted && state === "alive").map((
-          { address },
-        ) => address);
-      const [master] = withRole("master");
-      if (master !== undefined && withRole("voter").length === 2) return master;
-    }
-    console.error(await this.#admin.members().catch((error) => error));
-    for (const { name, events } of this.#members.nodes) {
-      for (const { event } of events.slice(-10)) console.error(name, JSON.stringify(event));
-    }
-    throw new Error("The cluster did not return to three voters");
-  }
-
   async #serviceWorkers(): Promise<number[]> {
-    const pids = this.#members.nodes.map(async ({ name: node }) => {
-      const reply = await this.#admin.call("muster.serving", { op: "ps" }, { node }).catch(
+    const pids = this.voters.nodes.map(async ({ name: node }) => {
+      const reply = await this.voters.admin.call("muster.serving", { op: "ps" }, { node }).catch(
         () => ({}),
       );
       const { programs = [] } = reply as { programs?: ProgramView[] };

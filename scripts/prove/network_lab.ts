@@ -1,0 +1,79 @@
+/**
+ * Hosts in network namespaces, joined by a router that can drop their packets silently.
+ *
+ * @module
+ */
+
+/** The hosts of the three members. */
+export const MEMBER_HOSTS = ["10.77.0.1", "10.77.0.2", "10.77.0.3"] as const;
+/** The addresses of the databases. Both belong to the host of this process and its clients. */
+export const DATABASE_HOSTS = { postgres: "10.77.0.101", mariadb: "10.77.0.102" } as const;
+
+const CLIENT_HOST = "10.77.0.100";
+const GATEWAY = "10.77.0.254";
+const ROUTER = "router";
+const MARK = "MUSTER_PROVE_LAB";
+
+/** Runs a command with its own network, mounts and process ids, so that nothing outlives it. */
+const UNSHARE = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
+
+/** Restores the links that were cut. */
+export type Heal = () => void;
+
+/** The network. It needs root, and changes nothing outside its own namespaces. */
+export class NetworkLab {
+  private constructor() {}
+
+  /** Starts this script again inside a new lab, and exits with it. Only that copy returns. */
+  static async enter(): Promise<NetworkLab> {
+    if (!Deno.env.has(MARK)) {
+      const script = [Deno.execPath(), "run", "-A", Deno.mainModule, ...Deno.args];
+      // The shell is process 1, and reaps orphans.
+      const args = [...UNSHARE, "sh", "-c", '"$@"; exit', "sh", ...script];
+      const copy = new Deno.Command("unshare", { args, env: { [MARK]: "1" } }).spawn();
+      Deno.exit((await copy.status).code);
+    }
+    run(`mount -t tmpfs lab /run && ip netns add ${ROUTER} && ip link set lo up
+      ip netns exec ${ROUTER} sh -c 'echo 1 > /proc/sys/net/ipv4/ip_forward'`);
+    for (const [index, host] of MEMBER_HOSTS.entries()) {
+      run(`ip netns add ${host} && ip -n ${host} link set lo up`);
+      connect(`ip -n ${host}`, `member${index}`, [host]);
+    }
+    connect("ip", "clients", [CLIENT_HOST, ...Object.values(DATABASE_HOSTS)]);
+    return new NetworkLab();
+  }
+
+  /** The words that run a command on a host. */
+  on(host: string): string[] {
+    return ["ip", "netns", "exec", host];
+  }
+
+  /** Drops the packets between a host and others, in both directions. */
+  cut(host: string, others: readonly string[] = ["all"]): Heal {
+    const rules = others.flatMap((
+      other,
+    ) => [`from ${host} to ${other}`, `from ${other} to ${host}`]);
+    const change = (verb: string): void =>
+      run(rules.map((rule) => `ip -n ${ROUTER} rule ${verb} ${rule} blackhole`).join("\n"));
+    change("add");
+    return () => change("delete");
+  }
+}
+
+function connect(ip: string, port: string, addresses: readonly string[]): void {
+  run(`${ip} link add eth0 type veth peer name ${port} netns ${ROUTER}
+    ip -n ${ROUTER} address add ${GATEWAY}/32 dev ${port}
+    ip -n ${ROUTER} link set ${port} up
+    ${ip} link set eth0 up`);
+  for (const address of addresses) {
+    run(
+      `${ip} address add ${address}/32 dev eth0; ip -n ${ROUTER} route add ${address} dev ${port}`,
+    );
+  }
+  run(`${ip} route add default via ${GATEWAY} dev eth0 onlink`);
+}
+
+function run(script: string): void {
+  const { success, stderr } = new Deno.Command("sh", { args: ["-ec", script] }).outputSync();
+  if (!success) throw new Error(`${script}\n${new TextDecoder().decode(stderr)}`);
+}
