@@ -1,10 +1,8 @@
-import { type Json, onAbort } from "../core/mod.ts";
+import { type Clock, type Json, onAbort, type Timer } from "../core/mod.ts";
 import { readFed, type Stream } from "../streams/mod.ts";
 import { failureOf } from "../wire/mod.ts";
-import { answer } from "./answers.ts";
-
-/** Headers for a streamed body: compression and proxy buffers would hold chunks back. */
-export const UNBUFFERED = { "Cache-Control": "no-store, no-transform", "X-Accel-Buffering": "no" };
+import { KEEP_ALIVE_MS } from "./limits.ts";
+import { streamedAnswer } from "./streamed_answer.ts";
 
 type Format = (kind: "chunk" | "result" | "error", value: unknown) => string;
 
@@ -13,36 +11,47 @@ const asEvent: Format = (kind, value) => `event: ${kind}\ndata: ${JSON.stringify
 
 /**
  * Answers with a stream's chunks and then its result or error, as NDJSON or server-sent events. The
- * headers wait for the first chunk, so that an earlier error gets its HTTP status.
+ * headers wait for the first chunk or keep-alive, so that an earlier error gets its HTTP status.
  */
 export async function streamAnswer(
   { headers, signal }: Request,
   stream: Stream,
-  input: AsyncIterable<Json> | Iterable<Json>,
+  input: AsyncIterable<Json> | undefined,
+  clock: Clock,
 ): Promise<Response> {
-  const isEvents = headers.get("accept")?.includes("text/event-stream") === true;
-  const format = isEvents ? asEvent : asLine;
-  const chunks = readFed(stream, input);
+  const isSse = headers.get("accept")?.includes("text/event-stream") === true;
+  const format = isSse ? asEvent : asLine;
+  const overdue = Promise.withResolvers<boolean>();
+  let timer: Timer | undefined;
+  let isAnswered = false;
+  const startTimer = (): void => {
+    if (!isAnswered) timer = clock.setTimer(KEEP_ALIVE_MS, () => overdue.resolve(true));
+  };
+  // nginx stops passing a request's body on once the response has begun.
+  const chunks = readFed(stream, input === undefined ? [] : followedBy(input, startTimer));
+  if (input === undefined) startTimer();
   const stopListening = onAbort(signal, stream.cancel);
   if (signal.aborted) stream.cancel();
-  let first: IteratorResult<Json> | undefined = await chunks.next().finally(stopListening);
-  const nextRecord = async (): Promise<Parameters<Format>> => {
+  let first: Promise<IteratorResult<Json>> | undefined = chunks.next();
+  const isOverdue = await Promise.race([first.then(() => false), overdue.promise]).finally(() => {
+    isAnswered = true;
+    timer?.cancel();
+    stopListening();
+  });
+  const next = async (): Promise<{ text: string; isLast: boolean }> => {
     try {
-      const { done, value } = first ?? await chunks.next();
+      const { done, value } = await (first ?? chunks.next());
       first = undefined;
-      return done === true ? ["result", await stream.result] : ["chunk", value];
+      if (done === true) return { text: format("result", await stream.result), isLast: true };
+      return { text: format("chunk", value), isLast: false };
     } catch (error) {
-      return ["error", failureOf("The stream", error)];
+      return { text: format("error", failureOf("The stream", error)), isLast: true };
     }
   };
-  const encoder = new TextEncoder();
-  const body = new ReadableStream<Uint8Array>({
-    async pull(controller) {
-      const [kind, value] = await nextRecord();
-      controller.enqueue(encoder.encode(format(kind, value)));
-      if (kind !== "chunk") controller.close();
-    },
-    cancel: stream.cancel,
-  });
-  return answer(body, isEvents ? "text/event-stream" : "application/x-ndjson", 200, UNBUFFERED);
+  return streamedAnswer(clock, isSse, { isOverdue, next, cancel: stream.cancel });
+}
+
+async function* followedBy(input: AsyncIterable<Json>, ended: () => void): AsyncGenerator<Json> {
+  yield* input;
+  ended();
 }

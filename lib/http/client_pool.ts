@@ -1,6 +1,6 @@
 import type { Client } from "../client/mod.ts";
 import { CALL_TIMEOUT_MS, type Clock, ClusterError, type Millis, type Timer } from "../core/mod.ts";
-import { HTTP_TOKENS, TOKEN_IDLE_MS } from "./limits.ts";
+import { HTTP_SPARE_TOKENS, HTTP_TOKENS, TOKEN_IDLE_MS } from "./limits.ts";
 import type { SurveyAccess } from "../client/surveys/mod.ts";
 
 /** Connects to the node itself, with that token; `undefined`: without one. */
@@ -52,15 +52,18 @@ export class ClientPool {
   /**
    * Does something with the link of a token. The link stays open until that has ended.
    *
+   * @param mayWait whether the work may keep the link busy for long: it gets no spare link then.
    * @throws {ClusterError} why the node does not take the token; `OVERLOADED` when too many others
    * are in use.
    */
   async use<Result>(
     token: string | undefined,
     work: (client: Client) => Result | Promise<Result>,
+    mayWait = true,
   ): Promise<Result> {
     if (token !== undefined && !this.#clients.has(token)) await this.#check(token);
     if (this.#isStopped) throw new ClusterError("SHUTTING_DOWN", "The node has left the cluster");
+    this.#makeRoom(token, HTTP_TOKENS + (mayWait ? 0 : HTTP_SPARE_TOKENS));
     const pooled = this.#clients.get(token) ?? this.#open(token);
     this.#clients.delete(token);
     this.#clients.set(token, pooled);
@@ -89,7 +92,6 @@ export class ClientPool {
   }
 
   #open(token: string | undefined): PooledClient {
-    if (this.#clients.size >= HTTP_TOKENS) this.#makeRoom();
     const client = this.#connect(token);
     const usedAt = this.#clock.now();
     const pooled: PooledClient = { client, connected: undefined, requests: 0, usedAt };
@@ -104,13 +106,16 @@ export class ClientPool {
     return pooled;
   }
 
-  /** Closes the link that was not used for longest, and none that is in use. */
-  #makeRoom(): void {
-    const idle = [...this.#clients].find(([, pooled]) => !this.#isBusy(pooled));
-    if (idle === undefined) {
-      throw new ClusterError("OVERLOADED", `${HTTP_TOKENS} tokens are already in use`);
+  /** Lets a token become busy. A new one replaces the link that was idle for longest, if any. */
+  #makeRoom(token: string | undefined, mostBusy: number): void {
+    if (this.#clients.size < HTTP_TOKENS) return;
+    const own = this.#clients.get(token);
+    if (own !== undefined && this.#isBusy(own)) return;
+    const idle = [...this.#clients].filter(([, pooled]) => !this.#isBusy(pooled));
+    if (this.#clients.size - idle.length >= mostBusy) {
+      throw new ClusterError("OVERLOADED", `${mostBusy} tokens are already in use`);
     }
-    this.#close(idle[0]);
+    if (own === undefined && idle[0] !== undefined) this.#close(idle[0][0]);
   }
 
   #isBusy({ connected, requests }: PooledClient): boolean {

@@ -1,5 +1,6 @@
 import type { Context, Next } from "npm:hono@5.0.3";
 import { Hono } from "npm:hono@5.0.3/tiny";
+import type { Client } from "../client/mod.ts";
 import { type MembersDocument, membersDocument } from "../client/surveys/mod.ts";
 import { type Clock, ClusterError, messageOf, type TokenGrant, VERSION } from "../core/mod.ts";
 import type { EventSink } from "../wire/mod.ts";
@@ -9,13 +10,14 @@ import { answer, errorAnswer, jsonAnswer } from "./answers.ts";
 import { callerOf, type ClientPool } from "./client_pool.ts";
 import { addKeyRoutes, type WithCaller } from "./key_routes.ts";
 import { unroutedAnswer } from "./known_routes.ts";
-import { HTTP_REQUESTS, LIVE_LAG_MS } from "./limits.ts";
+import { LIVE_LAG_MS } from "./limits.ts";
 import { MetricsPages } from "./metrics_pages.ts";
 import { pageAnswer, pageFile } from "./page_files.ts";
 import { booleanField, durationIn, fieldsFault, taking } from "./query_fields.ts";
 import { addQueueRoutes } from "./queue_routes.ts";
 import type { Readiness } from "./readiness.ts";
 import type { RequestGuard } from "./request_guard.ts";
+import { laneOf, RequestLanes } from "./request_lanes.ts";
 import { addViewRoutes, type ViewSources } from "./view_routes.ts";
 import { jsonLinesOf, jsonOf, restOf } from "./request_body.ts";
 import { openStream, type Stream } from "../streams/mod.ts";
@@ -44,9 +46,6 @@ export interface GatewaySources extends ViewSources {
   metricsOf(answer: unknown): string;
 }
 
-/** What may be asked by anybody: whether the node lives, and is of use. */
-const FOR_ANYBODY = /^\/(?:livez|readyz|assets\/.*)?$/;
-
 /** What `/metrics` is asked by. */
 const METRICS_FIELDS = ["node"];
 
@@ -55,7 +54,7 @@ export class Gateway {
   readonly #sources: GatewaySources;
   readonly #app: Hono<WithCaller> = new Hono();
   readonly #pages: MetricsPages;
-  #underWay = 0;
+  readonly #lanes = new RequestLanes();
 
   /** Lays the routes. */
   constructor(sources: GatewaySources) {
@@ -106,7 +105,7 @@ export class Gateway {
     const fault = this.#sources.guard.hostFault(url.host, request.headers);
     if (fault !== undefined) return errorAnswer(fault);
     const kept = url.pathname === "/metrics" ? this.#keptPage(request, url) : undefined;
-    return kept ?? this.#route(request, url.pathname);
+    return kept ?? this.#app.fetch(request);
   }
 
   /**
@@ -123,22 +122,7 @@ export class Gateway {
     return client && this.#pages.kept(client, searchParams.get("node") ?? client.node.id);
   }
 
-  async #route(request: Request, pathname: string): Promise<Response> {
-    // A node that is asked too much lives, and says so.
-    if (FOR_ANYBODY.test(pathname)) return await this.#app.fetch(request);
-    if (this.#underWay >= HTTP_REQUESTS) {
-      const message = `${HTTP_REQUESTS} requests are already in flight`;
-      return errorAnswer(new ClusterError("OVERLOADED", message));
-    }
-    this.#underWay++;
-    try {
-      return await this.#app.fetch(request);
-    } finally {
-      this.#underWay--;
-    }
-  }
-
-  /** Finds out who asks: what that may do, the node judges. */
+  /** Admits a request to its lane, and finds out who sent it. The node checks its rights. */
   async #identify(
     context: Context<WithCaller>,
     next: Next,
@@ -148,10 +132,12 @@ export class Gateway {
     const fault = guard.siteFault(req.raw);
     if (fault !== undefined) throw fault;
     const token = isSecured ? tokenOf(req.raw.headers) : undefined;
-    await clients.use(token, async (client) => {
+    const lane = laneOf(req);
+    const serve = (client: Client): Promise<void> => {
       context.set("caller", callerOf(client, undefined, req.header("traceparent")));
-      await next();
-    });
+      return next();
+    };
+    await this.#lanes.run(lane, () => clients.use(token, serve, lane.mayWait));
   }
 
   /** The members, where everybody may see them and the node knows them. */
@@ -180,7 +166,7 @@ export class Gateway {
   /** Whether a request shows a token that the node takes. */
   async #isGood(headers: Headers): Promise<boolean> {
     try {
-      return await this.#sources.clients.use(tokenOf(headers), () => true);
+      return await this.#sources.clients.use(tokenOf(headers), () => true, false);
     } catch {
       return false;
     }
@@ -254,6 +240,6 @@ function addCallRoute(app: Hono<WithCaller>, clock: Clock): void {
     if (!isStream) return jsonAnswer(await client.call({ ...request, signal: req.raw.signal }));
     const idleMs = idle === undefined ? undefined : idle === "0" ? 0 : durationIn("idle", idle);
     const opened: Stream = openStream({ ...request, idleMs }, (all) => client.call(all));
-    return await streamAnswer(req.raw, opened, lines ?? []);
+    return await streamAnswer(req.raw, opened, lines, clock);
   });
 }

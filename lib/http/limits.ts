@@ -1,7 +1,13 @@
 /** The bounds of the HTTP gateway, with their units and why those numbers. */
 
-/** Requests that are answered at once; of more each is told to come again. */
+/** Requests in flight in one lane, other than that of long polls: each may hold a whole body. */
 export const HTTP_REQUESTS = 256;
+/** Long polls in flight: each costs a socket and a few kilobytes. */
+export const HTTP_POLLS = 1_024;
+/** Bytes of a long poll's body: a larger one counts as a call, of which fewer may wait. */
+export const POLL_BODY_BYTES = 65_536;
+/** Milliseconds of quiet before a keep-alive: proxies close a silent response after 30 to 60 s. */
+export const KEEP_ALIVE_MS = 15_000;
 /** Milliseconds for a body to come: the largest has them over a link of 1 Mbit/s. */
 export const HTTP_BODY_MS = 10_000;
 /** Streams of events at once: a page has one, and a cluster has fewer people than that. */
@@ -14,6 +20,8 @@ export const EVENTS_KEPT = 1_024;
 export const STREAM_WAITING_BYTES = 1_048_576;
 /** Tokens whose links to the node are kept open: more people seldom use one page at once. */
 export const HTTP_TOKENS = 64;
+/** Further tokens, for requests that do not wait: long polls must not lock out a scraper. */
+export const HTTP_SPARE_TOKENS = 32;
 /** Milliseconds without a request after which a token's link is closed: pages ask more often. */
 export const TOKEN_IDLE_MS = 60_000;
 /** Milliseconds from one set of numbers in a stream to the next: a person reads no faster. */

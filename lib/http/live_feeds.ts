@@ -4,6 +4,7 @@ import { type Clock, ClusterError, type JsonObject, type Timer } from "../core/m
 import { type Caller, callerOf } from "./client_pool.ts";
 import type { EventLog, KeptEvent } from "./event_log.ts";
 import { HTTP_STREAMS, MEMBERS_PAUSE_MS, NUMBERS_MS, STREAM_WAITING_BYTES } from "./limits.ts";
+import { SSE_KEEP_ALIVE } from "./streamed_answer.ts";
 
 /** All streams of events, by the link to the node that their token has. */
 export class LiveFeeds {
@@ -146,8 +147,10 @@ class LiveFeed {
   }
 
   #tell(event: string, data: object, id?: string): void {
-    if (this.size === 0) return;
-    const encoded = encodedEvent(event, data, id);
+    if (this.size > 0) this.#send(encodedEvent(event, data, id));
+  }
+
+  #send(encoded: Uint8Array<ArrayBuffer>): void {
     for (const stream of [...this.#streams]) stream.send(encoded);
   }
 
@@ -165,6 +168,7 @@ class LiveFeed {
     this.#nextNumbers = undefined;
     const numbers = await this.#numbers.look(this.#caller).catch(() => undefined);
     if (numbers !== undefined) this.#tell("numbers", numbers);
+    else this.#send(ENCODER.encode(SSE_KEEP_ALIVE));
     if (this.size === 0 || this.#nextNumbers !== undefined) return;
     this.#nextNumbers = this.#clock.setTimer(NUMBERS_MS, () => void this.#tellNumbers());
   }

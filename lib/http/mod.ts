@@ -29,7 +29,9 @@
  * | paths and methods that no route takes                   | `known_routes.ts`               |
  * | fields of a query that a route does not know            | `query_fields.ts`               |
  * | bodies, answers, errors and their statuses              | `request_body.ts`, `answers.ts` |
- * | a stream as NDJSON or server-sent events                | `call_stream.ts`                |
+ * | separate limits for requests that wait                  | `request_lanes.ts`              |
+ * | NDJSON, server-sent events and keep-alives              | `streamed_answer.ts`            |
+ * | streaming calls                                         | `call_stream.ts`                |
  * | publish and subscribe                                   | `topic_routes.ts`               |
  * | whether the node is of use                              | `readiness.ts`                  |
  * | metrics, asked for once for all who scrape              | `metrics_pages.ts`              |
