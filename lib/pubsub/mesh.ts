@@ -71,11 +71,13 @@ export class Mesh implements MeshContext, Receiver {
    * Sends events to their subscribers.
    *
    * @param waitUntil the deadline of a publisher that waits.
+   * @param signal aborted when it no longer does.
    * @returns how many deliveries that makes, and what such a publisher has to wait for.
    */
   send(
     all: readonly EncodedEvent[],
     waitUntil?: Millis,
+    signal?: AbortSignal,
   ): { deliveries: number; waits: Promise<void>[] } {
     const waits: Promise<void>[] = [];
     let deliveries = 0;
@@ -86,7 +88,7 @@ export class Mesh implements MeshContext, Receiver {
         const ship = (done?: Shipment["done"]): void =>
           receiver.ship({ targets, events, whole, done });
         if (waitUntil === undefined) ship();
-        else waits.push(this.#room(receiver.id, new Promise(ship), waitUntil));
+        else waits.push(this.#room(receiver.id, new Promise(ship), waitUntil, signal));
       }
     });
     return { deliveries, waits };
@@ -115,7 +117,12 @@ export class Mesh implements MeshContext, Receiver {
   }
 
   /** A call of its own: a receipt that was held back would stall the member's other subscribers. */
-  async #room(id: NodeId, shipped: Promise<Receipt | ClusterError>, until: Millis): Promise<void> {
+  async #room(
+    id: NodeId,
+    shipped: Promise<Receipt | ClusterError>,
+    until: Millis,
+    signal?: AbortSignal,
+  ): Promise<void> {
     const outcome = await shipped;
     if (outcome instanceof ClusterError) {
       const reason = `A subscriber may have lost the event: ${outcome.message}`;
@@ -127,7 +134,7 @@ export class Mesh implements MeshContext, Receiver {
     if (outcome.congested === undefined) return;
     const waitMs = Math.max(1, Math.ceil(until - this.node.ports.clock.now()));
     const body = { ids: outcome.congested, waitMs };
-    await this.calls.call(id, { service: ROOM_SERVICE, body, timeoutMs: waitMs });
+    await this.calls.call(id, { service: ROOM_SERVICE, body, timeoutMs: waitMs, signal });
   }
 
   /** An older member has no subscribers, because it refuses them. */

@@ -177,26 +177,29 @@ export class PubSub implements Part {
     }
   }
 
-  #servePublish(request: Json, { deadline, traceparent, principal }: ServedCall): Promise<Json> {
+  #servePublish(request: Json, call: ServedCall): Promise<Json> {
+    const { deadline, traceparent, principal } = call;
     const { runs, wait: isAwaited } = parsePublish(request);
     const encoder = new EventEncoder();
     const events = expand(runs).map(({ topic, body }) => encoder.encode(topic, body));
     const timeoutMs = Math.max(1, (deadline - this.#node.ports.clock.now()) * PASSED_TIME);
-    return this.#publish({ events, isAwaited, timeoutMs, traceparent, principal });
+    const publication = { events, isAwaited, timeoutMs, traceparent, principal };
+    return this.#publish(publication, isAwaited ? call.signal : undefined);
   }
 
-  async #publish(publication: Publication): Promise<Json> {
+  /** `signal` ends the wait for room, of a publisher that has gone. */
+  async #publish(publication: Publication, signal?: AbortSignal): Promise<Json> {
     // Every publication waits here alike, so none overtakes another.
     await this.#mesh.start();
     const { traceparent: given, events: [first] } = publication;
     const { tracer } = this.#rpc.registry;
     const run = (traceparent: string | undefined): Promise<Json> =>
-      this.#distribute({ ...publication, traceparent });
+      this.#distribute({ ...publication, traceparent }, signal);
     if (!isTraceparent(given) || first === undefined) return await run(undefined);
     return await (tracer?.job("publish", spanName(first.topic), given, run) ?? run(given));
   }
 
-  async #distribute(publication: Publication): Promise<Json> {
+  async #distribute(publication: Publication, signal?: AbortSignal): Promise<Json> {
     const { isAwaited, timeoutMs, traceparent } = publication;
     const { clock } = this.#node.ports;
     const events = traceparent === undefined
@@ -207,7 +210,8 @@ export class PubSub implements Part {
       this.store?.storeLater(publication);
       return { deliveries: this.#mesh.send(events).deliveries };
     }
-    const { deliveries, waits } = this.#mesh.send(events, clock.now() + timeoutMs / PASSED_TIME);
+    const until = clock.now() + timeoutMs / PASSED_TIME;
+    const { deliveries, waits } = this.#mesh.send(events, until, signal);
     const stored = this.store?.store({ ...publication, timeoutMs: timeoutMs * PASSED_TIME });
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const timer = clock.setTimer(timeoutMs, () => {

@@ -98,7 +98,7 @@ export class RemoteMember implements Receiver, SyncPartner {
     this.#name = name;
     this.#context = context;
     this.interest = new InterestSync(ports.clock, subscribers, this);
-    this.queue = new DeliveryQueue(async (text) => {
+    this.queue = new DeliveryQueue(subscribers.budget, async (text) => {
       if (!this.isLive) throw new ClusterError("UNREACHABLE", `${name} is gone`, OUTCOME_UNKNOWN);
       const body = new EncodedJson(text) as unknown as Json;
       return Object(await calls.call(id, { service: DELIVER_SERVICE, body, requires: "events" }));

@@ -2,10 +2,10 @@ import { ClusterError, onAbort, RateLimit, Signal, utf8Bytes } from "../core/mod
 import type { NodeContext } from "../part/mod.ts";
 import {
   Backlog,
-  type BacklogBudget,
   Batch,
   CLIENT_PREFIX,
   countOf,
+  EventBudget,
   type EventRun,
   expand,
   type Interest,
@@ -40,10 +40,10 @@ export class Subscriber {
   wake: (() => void) | undefined;
 
   /** Has no reader yet. */
-  constructor(interest: Interest, owner: string, budget: BacklogBudget) {
+  constructor(interest: Interest, owner: string, backlog: Backlog) {
     this.interest = interest;
     this.owner = owner;
-    this.backlog = new Backlog(budget);
+    this.backlog = backlog;
   }
 
   /** Its pattern, for people. The topic of an inbox is a secret. */
@@ -67,8 +67,8 @@ export class Subscribers {
   readonly onChange: Signal<[id: number]> = new Signal();
   /** Events that they were given, that they were too slow for, and that did not get here. */
   readonly counts = { delivered: 0, slow: 0, transit: 0 };
-  /** What their backlogs share. */
-  readonly budget: BacklogBudget = { backlogs: 0, characters: 0 };
+  /** What their backlogs share with the events that wait for other members. */
+  readonly budget: EventBudget = new EventBudget();
   /** The number of changes so far. */
   version = 0;
   readonly #node: NodeContext;
@@ -100,7 +100,8 @@ export class Subscribers {
     const own = principal === undefined ? undefined : this.#usageByPrincipal.get(principal);
     if (own !== undefined) checkRoom(own, TOKEN_PERCENT / 100, "on each node, one token can have");
     const id = ++this.version;
-    const subscriber = new Subscriber([id, pattern, group], owner, this.budget);
+    const backlog = new Backlog(this.budget, (count) => this.#tooSlow(subscriber, count));
+    const subscriber: Subscriber = new Subscriber([id, pattern, group], owner, backlog);
     this.all.set(id, subscriber);
     this.#addUsage(principal, 1, bytes);
     this.onChange.emit(id);
@@ -131,15 +132,18 @@ export class Subscribers {
     if (subscriber === undefined) return;
     if (subscriber.backlog.add(batch, isAwaited)) this.counts.delivered += batch.count;
     else {
-      this.counts.slow += batch.count;
+      this.#tooSlow(subscriber, batch.count);
       if (isAwaited) receipt.dropped = this.describe(subscriber);
-      if (subscriber.warnings.take(this.#node.ports.clock.now())) {
-        const message = `${this.describe(subscriber)} is too slow, and is losing events`;
-        this.#node.events.emit({ event: "warning", code: "OVERLOADED", message });
-      }
     }
     subscriber.wake?.();
     if (isAwaited && subscriber.backlog.isCongested) (receipt.congested ??= []).push(id);
+  }
+
+  #tooSlow(subscriber: Subscriber, lost: number): void {
+    this.counts.slow += lost;
+    if (!subscriber.warnings.take(this.#node.ports.clock.now())) return;
+    const message = `${this.describe(subscriber)} is too slow, and is losing events`;
+    this.#node.events.emit({ event: "warning", code: "OVERLOADED", message });
   }
 
   /** Takes events from another member. */

@@ -3,14 +3,17 @@ import fc from "fast-check";
 import { ClusterError } from "../../lib/mod.ts";
 import {
   Backlog,
+  BACKLOG_CHARACTERS,
   Batch,
   checkName,
+  EventBudget,
   matches,
   needToSubscribe,
   NODE_BACKLOG_CHARACTERS,
   PatternIndex,
   Sequences,
 } from "../../lib/pubsub/fanout/mod.ts";
+import { DeliveryQueue } from "../../lib/pubsub/delivery_queue.ts";
 import { RuleRights } from "../../lib/security/rules/mod.ts";
 
 const names = (...tokens: string[]) =>
@@ -68,15 +71,48 @@ Deno.test("an invalid topic or pattern is named in the error", () => {
   for (const name of ["größe.日本", "a/b:c", `${"a.".repeat(15)}a`]) checkName("topic", name);
 });
 
-Deno.test("many stopped subscribers share one budget, and leave room for one that reads", () => {
-  const budget = { backlogs: 0, characters: 0 };
-  const [reader, ...stopped] = Array.from({ length: 200 }, () => new Backlog(budget));
+Deno.test("stopped subscribers and silent members share one budget, and a reader loses nothing", () => {
+  const budget = new EventBudget();
   const batch = new Batch("[]", 1, 60_000);
-  for (const backlog of stopped) while (backlog.add(batch, false));
-  assert(budget.characters < 2.1 * NODE_BACKLOG_CHARACTERS);
-  assert(reader!.add(batch, false));
-  for (const backlog of [reader!, ...stopped]) backlog.release();
-  assertEquals(budget, { backlogs: 0, characters: 0 });
+  const text = "x".repeat(60_000);
+  const reader = new Backlog(budget);
+  const stopped: Backlog[] = [];
+  let failed = 0;
+  // One after another: each finds the memory taken by those before it.
+  for (let n = 0; n < 200; n++) {
+    const backlog = stopped[n] = new Backlog(budget);
+    const member = new DeliveryQueue(budget, () => new Promise(() => {}));
+    for (let sent = 0; sent < 300; sent++) {
+      backlog.add(batch, sent % 10 === 0);
+      if (member.hasRoom(false)) member.add(text, () => failed++);
+    }
+    assert(budget.sheddable < 1.2 * NODE_BACKLOG_CHARACTERS, `${budget.sheddable} with ${n}`);
+    assert(budget.awaited < 1.2 * NODE_BACKLOG_CHARACTERS);
+  }
+  assert(failed > 0, "the senders of dropped deliveries are told");
+  while (reader.characters < BACKLOG_CHARACTERS / 64) reader.add(batch, false);
+  assert(reader.add(batch, true));
+  assertEquals(reader.lost, 0);
+  for (const [n, backlog] of stopped.entries()) {
+    const positions: number[] = [];
+    let at = 0;
+    for (let item = backlog.take(); item !== undefined; item = backlog.take()) {
+      if (item instanceof Batch) positions.push(at++);
+      else at += item.lost as number;
+    }
+    assertEquals([at, positions.length], [300, backlog.accepted]);
+    if (n === 0) assertEquals(positions.filter((at) => at % 10 === 0).length, 30, "awaited stay");
+  }
+  assertEquals(budget.awaited, batch.weight);
+});
+
+Deno.test("stopped subscribers that were cut back leave a reader room for a long burst", () => {
+  const budget = new EventBudget();
+  const batch = new Batch("[]", 1, 1_000);
+  const [reader, ...stopped] = Array.from({ length: 1_000 }, () => new Backlog(budget));
+  for (let sent = 0; sent < 200; sent++) for (const each of stopped) each.add(batch, false);
+  while (reader!.characters < BACKLOG_CHARACTERS / 2) assert(reader!.add(batch, false));
+  assertEquals(reader!.lost, 0);
 });
 
 Deno.test("events that were reported as lost are dropped if they still arrive", () => {

@@ -1,43 +1,54 @@
 import { Batch, type Loss } from "./batch.ts";
+import type { EventBudget, EventHolder } from "./budget.ts";
 import { Fifo } from "./fifo.ts";
-import { BACKLOG_CHARACTERS, CONGESTED_CHARACTERS, NODE_BACKLOG_CHARACTERS } from "./limits.ts";
+import {
+  BACKLOG_CHARACTERS,
+  CONGESTED_CHARACTERS,
+  NODE_BACKLOG_CHARACTERS,
+  SUBSCRIPTIONS,
+} from "./limits.ts";
 
-/** What the backlogs of one node share. */
-export interface BacklogBudget {
-  /** How many there are. */
-  backlogs: number;
-  /** Their weight together. */
-  characters: number;
+/** A batch whose publisher waits for room, and so counts on its delivery. */
+interface Awaited {
+  readonly awaited: Batch;
 }
 
 /** The events that one subscriber has not read yet, with a count in place of those it lost. */
-export class Backlog {
+export class Backlog implements EventHolder {
   /** Events accepted. */
   accepted = 0;
   /** Events lost, here or on their way here. */
   lost = 0;
-  /** The weight of what waits. */
-  characters = 0;
-  readonly #budget: BacklogBudget;
-  readonly #items = new Fifo<Batch | Loss>();
+  sheddable = 0;
+  #awaited = 0;
+  #limit = BACKLOG_CHARACTERS;
+  readonly #budget: EventBudget;
+  readonly #onShed: (count: number) => void;
+  readonly #items = new Fifo<Batch | Awaited | Loss>();
   /** Events lost after the last item. */
   #gap = 0;
 
-  /** Counts against the budget until it is released. */
-  constructor(budget: BacklogBudget) {
+  /** Counts against the budget until it is released. `onShed` is told of events that it drops. */
+  constructor(budget: EventBudget, onShed: (count: number) => void = () => {}) {
     this.#budget = budget;
-    budget.backlogs++;
+    this.#onShed = onShed;
+    budget.holders.add(this);
+  }
+
+  /** The weight of what waits. */
+  get characters(): number {
+    return this.sheddable + this.#awaited;
   }
 
   /** Whether a publisher that can wait should. */
   get isCongested(): boolean {
-    return this.characters >= Math.min(CONGESTED_CHARACTERS, this.#limit);
+    return this.characters >= Math.min(CONGESTED_CHARACTERS, this.#reserve / 2);
   }
 
-  get #limit(): number {
-    const { characters, backlogs } = this.#budget;
-    if (characters < NODE_BACKLOG_CHARACTERS) return BACKLOG_CHARACTERS;
-    return Math.min(BACKLOG_CHARACTERS, NODE_BACKLOG_CHARACTERS / backlogs);
+  /** It shrinks with what is left of the node's, so that together they never exhaust that. */
+  get #reserve(): number {
+    const free = NODE_BACKLOG_CHARACTERS - this.#budget.awaited;
+    return Math.max(NODE_BACKLOG_CHARACTERS / SUBSCRIPTIONS, free / 4);
   }
 
   /**
@@ -47,15 +58,34 @@ export class Backlog {
    * which other publishers cannot fill.
    */
   add(batch: Batch, isAwaited: boolean): boolean {
-    if (this.characters >= this.#limit * (isAwaited ? 2 : 1)) {
+    if (isAwaited ? this.#awaited >= this.#reserve : this.characters >= this.#limit) {
       this.lose(batch.count);
       return false;
     }
-    if (this.#gap > 0) this.#items.push(this.#takeGap());
-    this.#items.push(batch);
+    this.#push(isAwaited ? { awaited: batch } : batch);
     this.accepted += batch.count;
-    this.#grow(batch.weight);
+    this.#grow(batch.weight, isAwaited);
     return true;
+  }
+
+  shed(level: number): void {
+    this.#limit = level;
+    const lastGap = this.#takeGap();
+    let [seen, freed, count] = [0, 0, 0];
+    for (const item of [...this.#items.takeAll(), lastGap]) {
+      if ("lost" in item) this.#gap += item.lost ?? 0;
+      else if (item instanceof Batch && seen >= level) {
+        this.lose(item.count);
+        count += item.count;
+        freed += item.weight;
+      } else {
+        if (item instanceof Batch) seen += item.weight;
+        this.#push(item);
+      }
+    }
+    this.accepted -= count;
+    this.#grow(-freed, false);
+    if (count > 0) this.#onShed(count);
   }
 
   /** Counts events that will never arrive. */
@@ -67,14 +97,23 @@ export class Backlog {
   /** Takes what the subscriber gets next, if there is anything. */
   take(): Batch | Loss | undefined {
     const item = this.#items.shift();
-    if (item instanceof Batch) this.#grow(-item.weight);
-    return item ?? (this.#gap > 0 ? this.#takeGap() : undefined);
+    if (item === undefined) return this.#gap > 0 ? this.#takeGap() : undefined;
+    if ("lost" in item) return item;
+    const batch = item instanceof Batch ? item : item.awaited;
+    this.#grow(-batch.weight, batch !== item);
+    if (this.characters === 0) this.#limit = BACKLOG_CHARACTERS;
+    return batch;
   }
 
-  /** Drops everything. Call it once. */
+  /** Drops everything. */
   release(): void {
     while (this.take() !== undefined);
-    this.#budget.backlogs--;
+    this.#budget.holders.delete(this);
+  }
+
+  #push(item: Batch | Awaited): void {
+    if (this.#gap > 0) this.#items.push(this.#takeGap());
+    this.#items.push(item);
   }
 
   #takeGap(): Loss {
@@ -83,8 +122,13 @@ export class Backlog {
     return { lost };
   }
 
-  #grow(characters: number): void {
-    this.characters += characters;
-    this.#budget.characters += characters;
+  #grow(characters: number, isAwaited: boolean): void {
+    if (isAwaited) {
+      this.#awaited += characters;
+      this.#budget.awaited += characters;
+    } else {
+      this.sheddable += characters;
+      this.#budget.grow(characters);
+    }
   }
 }

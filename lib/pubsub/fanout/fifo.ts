@@ -9,6 +9,13 @@ export class Fifo<Item> {
     this.#arriving.push(item);
   }
 
+  /** Takes all items, the oldest first. */
+  takeAll(): Item[] {
+    const all = this.#ready.reverse().concat(this.#arriving);
+    [this.#ready, this.#arriving] = [[], []];
+    return all;
+  }
+
   /** Takes the oldest item. */
   shift(): Item | undefined {
     if (this.#ready.length === 0) {

@@ -18,7 +18,7 @@ export const REQUEST_EVENTS = 1_000;
 export const BACKLOG_CHARACTERS = 16_777_216;
 /** Characters of backlog at which `publishAndWait` waits: far below where events are lost. */
 export const CONGESTED_CHARACTERS = 1_048_576;
-/** Characters of all backlogs on a node: past it, each subscriber gets only an equal share. */
+/** Characters that wait on a node for subscribers and members; awaited events get as many again. */
 export const NODE_BACKLOG_CHARACTERS = 134_217_728;
 /** Characters that a queued batch costs beside its text: about what its objects take. */
 export const BATCH_OVERHEAD_CHARACTERS = 128;
