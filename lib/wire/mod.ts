@@ -14,6 +14,7 @@ export * from "./error_message.ts";
 export * from "./foreign_speech.ts";
 export * from "./frame_decoder.ts";
 export * from "./frame_encoder.ts";
+export { isNestedDeeper } from "./json_text.ts";
 export * from "./locks_view.ts";
 export * from "./members_view.ts";
 export * from "./message_parser.ts";

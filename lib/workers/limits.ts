@@ -14,6 +14,10 @@ export const ABOUT_CHARACTERS = 200;
 export const CALLS_QUEUED = 65_536;
 /** Calls of a worker's own that are under way: it serves, it does not flood. */
 export const CALLS_OF_WORKER = 64;
+/** Levels of a worker's line: more than any message may have, and too few to overflow a stack. */
+export const LINE_DEPTH = 256;
+/** Milliseconds for the real reply to follow a line of other output that contains one. */
+export const STRAY_REPLY_MS = 1_000;
 /** Lines that are kept of one worker: a stack trace, twice. */
 export const WORKER_LOG_LINES = 200;
 /** Of these, the last that an error tells of a worker that failed: the end of a stack trace. */

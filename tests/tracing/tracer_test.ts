@@ -151,7 +151,7 @@ Deno.test("what a worker logs about a call is found by the trace of that", () =>
     log: (text: string, level?: string, trace?: string) => book.add("greet", 1, text, level, trace),
     heard: () => {},
   } as unknown as Listener;
-  const speech = new MessageSpeech({} as Greeting, () => {}, listener, own);
+  const speech = new MessageSpeech({} as Greeting, () => {}, listener, own, new ManualClock());
   for (const parent of [1, 2, "odd"]) {
     speech.line(JSON.stringify({ type: "log", message: "hi", parent }));
   }

@@ -1,6 +1,7 @@
 import {
   CAPABILITIES,
   type Capability,
+  type Clock,
   ClusterError,
   isInteger,
   isJsonObject,
@@ -10,27 +11,24 @@ import {
   messageOf,
   parseCapabilities,
   SERVICE_NAME_CHARACTERS,
+  type Timer,
 } from "../../core/mod.ts";
 import type { CallNumber } from "../supervision/mod.ts";
-import { ABOUT_CHARACTERS, CALLS_PER_WORKER } from "../limits.ts";
+import { ABOUT_CHARACTERS, CALLS_PER_WORKER, LINE_DEPTH, STRAY_REPLY_MS } from "../limits.ts";
+import { envelopeOf } from "./envelope.ts";
 import { type Listener, type Speech, valueFaultIn, type WorkerCall } from "./speech.ts";
 import type { WorkerCalls } from "./worker_calls.ts";
 import { CALLER_MESSAGES, HANDLER_MESSAGES, type Pipe } from "../../streams/mod.ts";
 import { Forward } from "../../rpc/mod.ts";
+import { isNestedDeeper } from "../../wire/mod.ts";
 
 /** The version of the protocol between a node and its workers. */
 const PROTOCOL = 1;
 /** Levels of a `log` message that people know. */
 const LEVELS: ReadonlySet<unknown> = new Set(["debug", "info", "warning", "error"]);
 
-/**
- * How a reply begins, with the number of its call. What follows may be no JSON: that of Python has
- * `NaN` and `Infinity`.
- */
-const BEGINNING_OF_REPLY = /^\{\s*"type"\s*:\s*"reply"\s*,\s*"id"\s*:\s*(\d{1,15})\s*,/;
-
-/** The same for a chunk, even behind stray output: a stream must not continue without it. */
-const BEGINNING_OF_CHUNK = /\{\s*"type"\s*:\s*"(chunk|input)"\s*,\s*"id"\s*:\s*(\d{1,15})\s*,/;
+/** How the libraries begin a message: if it agrees with what was parsed, no field was repeated. */
+const USUAL_BEGINNING = /^\{"type": ?"(\w+)", ?"id": ?(\d+)/;
 
 /** What a worker is told as it is started. */
 export interface Greeting {
@@ -62,6 +60,9 @@ export class MessageSpeech implements Speech {
   readonly #write: (line: string) => void;
   readonly #listener: Listener;
   readonly #own: WorkerCalls;
+  readonly #clock: Clock;
+  /** The calls that it has not answered, with a timer if their reply seems to have been garbled. */
+  readonly #open = new Map<CallNumber, Timer | undefined>();
   #isReady = false;
 
   /**
@@ -74,7 +75,9 @@ export class MessageSpeech implements Speech {
     write: (line: string) => void,
     listener: Listener,
     own: WorkerCalls,
+    clock: Clock,
   ) {
+    this.#clock = clock;
     this.#greeting = greeting;
     this.#write = write;
     this.#listener = listener;
@@ -87,6 +90,7 @@ export class MessageSpeech implements Speech {
   }
 
   call(call: CallNumber, { body, pipe, ...rest }: WorkerCall): void {
+    this.#open.set(call, undefined);
     rest.service = this.#plainNames.get(rest.service) ?? rest.service;
     const about = JSON.stringify({ type: "call", id: call, stream: pipe && true, ...rest });
     this.#write(`${about.slice(0, -1)},"body":${body}}`);
@@ -111,22 +115,28 @@ export class MessageSpeech implements Speech {
 
   line(text: string, isMalformed = false): void {
     const message = messageIn(text);
-    if (message === undefined) return this.#strayLine(text);
+    if (message === undefined) return this.#unreadable(text, undefined);
     const { id, type } = message;
-    if (this.#pipes.size > 0 && (type === "reply" || type === "error")) this.#pipes.delete(id);
-    const fault = valueFaultIn(text, isMalformed);
-    if (fault !== undefined && isInteger(id) && (type === "reply" || type === "error")) {
+    const isAnswer = type === "reply" || type === "error";
+    if (isAnswer && !isInteger(id)) return this.#unreadable(text, 'its "id" is not an integer');
+    if (this.#isMisaddressed(text, message)) {
+      return this.#unreadable(text, 'it repeats "type" or "id"');
+    }
+    if (isAnswer) this.#close(id as CallNumber);
+    const fault = valueFaultIn(text, isMalformed) ??
+      (isNestedDeeper(text, LINE_DEPTH)
+        ? `It is nested deeper than ${LINE_DEPTH} levels`
+        : undefined);
+    if (fault !== undefined && isAnswer) {
       const reason = `The worker's ${type} was refused: ${fault}`;
-      return this.#listener.failed(id, new ClusterError("HANDLER_FAILED", reason));
+      return this.#listener.failed(id as CallNumber, new ClusterError("HANDLER_FAILED", reason));
     }
     switch (type) {
       case "reply":
-        if (!isInteger(id)) return this.#listener.strayLine(text);
-        if (message["forward"] !== undefined) return this.#forward(id, message);
-        return this.#listener.answered(id, (message["body"] ?? null) as Json);
+        if (message["forward"] !== undefined) return this.#forward(id as CallNumber, message);
+        return this.#listener.answered(id as CallNumber, (message["body"] ?? null) as Json);
       case "error":
-        if (!isInteger(id)) return this.#listener.strayLine(text);
-        return this.#listener.failed(id, errorOf(message));
+        return this.#listener.failed(id as CallNumber, errorOf(message));
       case "ready":
         return this.#ready(message);
       case "log":
@@ -163,20 +173,57 @@ export class MessageSpeech implements Speech {
   }
 
   ended(): void {
+    for (const call of this.#open.keys()) this.#close(call);
     this.#own.end();
   }
 
+  /** A parser keeps the last of two fields, so a reply could go to another call, or to none. */
+  #isMisaddressed(text: string, { type, id }: JsonObject): boolean {
+    const usual = USUAL_BEGINNING.exec(text);
+    if (id === undefined || (usual?.[1] === type && Number(usual?.[2]) === id)) return false;
+    const first = envelopeOf(text);
+    return (first.type === "reply" || first.type === "error") &&
+      this.#open.has(first.id as CallNumber) && (first.type !== type || first.id !== id);
+  }
+
+  #close(call: CallNumber): void {
+    this.#open.get(call)?.cancel();
+    this.#open.delete(call);
+    if (this.#pipes.size > 0) this.#pipes.delete(call);
+  }
+
   /**
-   * A reply that is not JSON fails its call: its caller would wait in vain, and nobody know why.
+   * Fails the call or stream that a line was meant for. Otherwise its caller would wait in vain,
+   * and the worker's slot would stay taken.
+   *
+   * @param fault what is wrong with it; `undefined`: it is not JSON.
    */
-  #strayLine(text: string): void {
-    const [, type, stream] = BEGINNING_OF_CHUNK.exec(text) ?? [];
-    this.#pipeOf(type, Number(stream))?.receive({ refused: syntaxFaultOf(text) }, false);
-    const id = BEGINNING_OF_REPLY.exec(text)?.[1];
-    if (id === undefined) return this.#listener.strayLine(text);
-    const reason = `The worker's reply is not JSON: ${syntaxFaultOf(text)}`;
-    this.#listener.log(reason, "error");
-    this.#listener.failed(Number(id), new ClusterError("HANDLER_FAILED", reason));
+  #unreadable(text: string, fault: string | undefined): void {
+    const { type, id } = envelopeOf(text);
+    if (type === "chunk" || type === "input") {
+      this.#pipeOf(type, id)?.receive({ refused: fault ?? syntaxFaultOf(text) }, false);
+    }
+    // An "error" without an id may well be a logger's.
+    if (type !== "reply" && (type !== "error" || id === undefined)) {
+      return this.#listener.strayLine(text);
+    }
+    const what = fault === undefined
+      ? `is not JSON: ${syntaxFaultOf(text)}`
+      : `is invalid: ${fault}`;
+    const reason = `The worker's ${type} ${what}`;
+    const fail = (call: CallNumber): void => {
+      this.#close(call);
+      this.#listener.log(reason, "error");
+      this.#listener.failed(call, new ClusterError("HANDLER_FAILED", reason));
+    };
+    const isWhole = text.startsWith("{");
+    if (isWhole && id !== undefined) return fail(id);
+    this.#listener.strayLine(text);
+    if (isWhole && this.#open.size > 1) return this.#listener.faulty(`its ${type} ${what}`);
+    const call = id ?? (this.#open.size === 1 ? this.#open.keys().next().value : undefined);
+    if (call === undefined || !this.#open.has(call) || this.#open.get(call) !== undefined) return;
+    // It may only be a debugging print, with the real reply behind it.
+    this.#open.set(call, this.#clock.setTimer(STRAY_REPLY_MS, () => fail(call)));
   }
 
   /** A program with a handler `greet` can run unchanged as `greet@v2`. */

@@ -8,6 +8,7 @@
  * | its calls, each answered once                   | `program_calls.ts`                        |
  * | one process, and what it says                   | `worker.ts`, `speech.ts`                  |
  * | the protocols                                   | `message_speech.ts`, `plain_speech.ts`    |
+ * | which call an unreadable line was meant for     | `envelope.ts`                             |
  * | calls that a worker makes                       | `worker_calls.ts`                         |
  * | what workers wrote, and what became of them     | `log_book.ts`, `program_view.ts`          |
  * | programs that run on one member at a time       | `program_group.ts`                        |

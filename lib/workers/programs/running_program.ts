@@ -366,7 +366,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     const { name, services, supervision: { protocol, concurrency } } = this.plan;
     if (protocol === "none") return new SilentSpeech(worker);
     if (protocol === "plain") return new PlainSpeech(worker.write, worker, this.plan.command[0]);
-    const { node: { self }, call } = this.#world;
+    const { node: { self, ports }, call } = this.#world;
     const parentOf = (call: CallNumber) => this.#calls.servedBy(worker.worker, call);
     const greeting = {
       program: name,
@@ -377,7 +377,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
       ...(this.#held === undefined ? {} : { group: this.#held }),
     };
     const own = new WorkerCalls(parentOf, call, worker.write);
-    return new MessageSpeech(greeting, worker.write, worker, own);
+    return new MessageSpeech(greeting, worker.write, worker, own, ports.clock);
   }
 
   /** Offers exactly what its workers serve, while they do. */

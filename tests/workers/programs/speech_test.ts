@@ -5,6 +5,7 @@ import { MessageSpeech } from "../../../lib/workers/programs/message_speech.ts";
 import { PlainSpeech, SilentSpeech } from "../../../lib/workers/programs/plain_speech.ts";
 import type { Listener, WorkerCall } from "../../../lib/workers/programs/speech.ts";
 import { WorkerCalls } from "../../../lib/workers/programs/worker_calls.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
 
 /** What is heard of a worker, in words. */
 class Heard implements Listener {
@@ -65,7 +66,7 @@ function messages() {
   );
   const node = { id: "n1", name: "ada", address: "127.0.0.1:8001" };
   const greeting = { program: "greeter", services: ["greet", "bye"], worker: 1, concurrency: 4 };
-  const speech = new MessageSpeech({ ...greeting, node }, write, heard, own);
+  const speech = new MessageSpeech({ ...greeting, node }, write, heard, own, new ManualClock());
   return {
     speech,
     made,
@@ -123,7 +124,6 @@ Deno.test("a worker's answers, errors and lines for people are understood, whate
     [{ type: "reply", id: 3, body: [1] }, ["answered", 3, [1]]],
     [{ type: "reply", id: 3 }, ["answered", 3, null]],
     [{ type: "reply", body: 1 }, ["stray", '{"type":"reply","body":1}']],
-    [{ type: "reply", id: "3", body: 1 }, ["stray", '{"type":"reply","id":"3","body":1}']],
     [
       { type: "error", id: 3, code: "NO_SPACE", message: "Full", retryable: true },
       ["failed", 3, "NO_SPACE", "Full", true],
