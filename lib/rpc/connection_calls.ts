@@ -37,7 +37,9 @@ import {
 import { PendingCalls } from "./pending_calls.ts";
 import { QueuedCall } from "./queued_call.ts";
 import { Outbox, STREAM_TIMEOUT_MS } from "../streams/mod.ts";
+import { errorMessage } from "../wire/mod.ts";
 import { Forward } from "./forward.ts";
+import { allowanceOf } from "./waiting_calls.ts";
 
 /** The calls that this side makes over one connection. */
 export class OutgoingCalls implements SlotState, Swept {
@@ -163,7 +165,7 @@ export class ConnectionCalls implements MessageHandler {
   /** Why a call is not sent over that connection, if it is not. */
   #objectionTo(
     { connection, sent }: OutgoingCalls,
-    { service, signal, parent, requires, pipe, tx }: OutgoingRequest,
+    { service, body, signal, parent, requires, pipe, tx }: OutgoingRequest,
   ): ClusterError | undefined {
     if (connection.isOver || connection.isClosing) {
       return new ClusterError(
@@ -178,7 +180,7 @@ export class ConnectionCalls implements MessageHandler {
       return connection.refusalOf("streams");
     }
     if (tx && !connection.supports("transactions")) return connection.refusalOf("transactions");
-    if (sent.size >= CALLS_PER_LINK) {
+    if (sent.size >= CALLS_PER_LINK * allowanceOf(service, body, pipe !== undefined)) {
       return new ClusterError(
         "OVERLOADED",
         `${CALLS_PER_LINK} calls are outstanding on one connection`,
@@ -200,7 +202,7 @@ export class ConnectionCalls implements MessageHandler {
   receive(connection: Connection, message: Message): void {
     const calls = connection.slot(OutgoingCalls);
     const call = calls.sent.take(message["id"] as number);
-    if (call === undefined) return;
+    if (call === undefined) return refuseUnasked(calls, message);
     call.release?.();
     if (message.type === "reply") {
       call.followed?.follower.answered(call.deadline - call.timeoutMs);
@@ -320,4 +322,14 @@ function callMessage(id: number, request: OutgoingRequest, timeoutMs: Millis): M
   if (request.key !== undefined) message["key"] = request.key;
   if (request.idempotent !== undefined) message["idempotent"] = request.idempotent;
   return message;
+}
+
+/** Closes the connection of an offering client that garbles ids: its call would wait in vain. */
+function refuseUnasked({ connection, sent }: OutgoingCalls, { type, id }: Message): void {
+  const { role, isDialled } = connection.peer;
+  if (type !== "reply" || role !== "client" || isDialled === true) return;
+  if (sent.size === 0 || sent.wasDrawn(id)) return;
+  const reason = 'A reply needs the integer "id" of its call';
+  connection.send(errorMessage(new ClusterError("BAD_MESSAGE", reason), {}));
+  connection.close(reason);
 }

@@ -1,4 +1,4 @@
-import { type Millis, RenewedMap } from "../core/mod.ts";
+import { isInteger, type Millis, RenewedMap } from "../core/mod.ts";
 
 /** A call that waits: its deadline, and whatever its owner keeps with it. */
 export interface PendingCall {
@@ -30,6 +30,11 @@ export class PendingCalls<T extends PendingCall> {
   /** A number that nothing else that is asked over this link has. */
   draw(): number {
     return ++this.#lastId;
+  }
+
+  /** Whether a call or request ever had that number. */
+  wasDrawn(id: unknown): boolean {
+    return isInteger(id, 1, this.#lastId);
   }
 
   /** Keeps a call and gives it a number of its own. */

@@ -12,6 +12,7 @@ import type { OutgoingRequest } from "./outgoing_call.ts";
 import type { MemberCalls } from "./rpc_client.ts";
 import { ServedCall } from "./served_call.ts";
 import type { ServiceRegistry, SystemServices } from "./service_registry.ts";
+import { isLongPoll } from "./waiting_calls.ts";
 
 /** The first hop, from the caller to the relay. `node` is the destination. */
 const RELAY = "muster.relay";
@@ -72,8 +73,7 @@ export function relayServices(
 
 function wrap({ node, service, body }: Envelope): Json {
   // A draining node recognizes a long poll by its `op`, and does not wait for it.
-  const isWatch = isJsonObject(body) && body["op"] === "watch";
-  return { node, service, body, ...isWatch && { op: "watch" } };
+  return { node, service, body, ...isLongPoll(service, body) && { op: "watch" } };
 }
 
 function unwrap(envelope: Json): Envelope {

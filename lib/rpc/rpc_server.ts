@@ -55,6 +55,7 @@ import {
 } from "../streams/mod.ts";
 import { Forward } from "./forward.ts";
 import { TX_CHARACTERS } from "./participation.ts";
+import { allowanceOf } from "./waiting_calls.ts";
 
 /** The calls of the other side of one connection. */
 export class IncomingCalls implements SlotState, Swept {
@@ -160,8 +161,9 @@ export class RpcServer implements MessageHandler {
     const calls = connection.slot(IncomingCalls);
     const call = new IncomingCall(id, service, characters, timeoutMs);
     const tx = message["tx"] ?? undefined;
+    const allowance = allowanceOf(service, message["body"], isStream);
     // Before anything is started: an overloaded call may be tried elsewhere.
-    const objection = objectionTo(calls, id, characters) ??
+    const objection = objectionTo(calls, id, characters, allowance) ??
       objectionToText("trace", trace, TRACE_CHARACTERS) ?? objectionToText("tx", tx, TX_CHARACTERS);
     if (objection !== undefined) return this.#fail(calls, call, objection);
     const body = (message["body"] ?? null) as Json;
@@ -423,15 +425,16 @@ function objectionTo(
   calls: IncomingCalls,
   id: number,
   characters: number,
+  allowance: number,
 ): ClusterError | undefined {
   if (calls.waitedFor.has(id)) {
     return new ClusterError("BAD_REQUEST", `Call ${id} is already being served`);
   }
   const most = calls.connection.peer.role === "client" ? CALLS_PER_CLIENT : CALLS_PER_LINK;
-  if (calls.running >= most) {
+  if (calls.running >= most * allowance) {
     return new ClusterError("OVERLOADED", `${most} calls are in flight on one connection`);
   }
-  if (calls.characters + characters > CALL_CHARACTERS_PER_LINK) {
+  if (calls.characters + characters > CALL_CHARACTERS_PER_LINK * allowance) {
     const reason =
       `Calls totaling ${CALL_CHARACTERS_PER_LINK} characters are in flight on one connection`;
     return new ClusterError("OVERLOADED", reason);

@@ -2,8 +2,6 @@ import {
   type Address,
   ClusterError,
   invariant,
-  isInteger,
-  isJsonObject,
   type Json,
   type Millis,
   type Need,
@@ -16,7 +14,6 @@ import {
   type CallFate,
   type CallOptions,
   type ClientWish,
-  isClusterService,
   PUBLISH_SERVICE,
   type ServiceHandler,
   type StreamOptions,
@@ -25,6 +22,7 @@ import {
 import { ChunkReader, openStream, type Pipe, type Stream } from "../streams/mod.ts";
 import { Forward } from "./forward.ts";
 import type { CallTracker } from "./call_tracker.ts";
+import { isLongPoll } from "./waiting_calls.ts";
 
 /** Chooses who serves calls that name no member; set by the part that does. */
 export interface ServiceChooser {
@@ -109,8 +107,7 @@ export class ServedCall implements CallContext {
     this.deadline = deadline;
     this.trace = trace;
     this.#chooser = chooser;
-    this.isWatch = isClusterService(service) && isJsonObject(body) &&
-      (service === SUBSCRIBE_SERVICE || body["op"] === "watch" || isInteger(body["waitMs"], 1));
+    this.isWatch = service === SUBSCRIBE_SERVICE || isLongPoll(service, body);
   }
 
   get signal(): AbortSignal {

@@ -92,6 +92,10 @@ Deno.test("a link takes so many calls at once and no more, and takes more when s
   const call = calls.call(connection, { service: "s", body: 1 });
   link.receive({ type: "reply", id: CALLS_PER_LINK + 1, body: "in" });
   assertEquals(await call, "in");
+  ignored(calls.call(connection, { service: "s", body: 1 }));
+  const heartbeat = calls.call(connection, { service: "muster.queue", body: { op: "heartbeat" } });
+  link.receive({ type: "reply", id: CALLS_PER_LINK + 3, body: "in the reserve" });
+  assertEquals(await heartbeat, "in the reserve");
   link.end({ kind: "closed", message: "over" });
 });
 
