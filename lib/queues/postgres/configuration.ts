@@ -6,10 +6,11 @@ import {
   type OpenSqlPool,
 } from "../../core/mod.ts";
 import type { HostNode, Part } from "../../part/mod.ts";
-import type { Queues } from "../queues_part.ts";
+import type { QueueDependencies, Queues } from "../queues_part.ts";
 import { type DatabaseAddress, parseDatabaseAddress } from "./address.ts";
 import { Database } from "./database.ts";
 import { PostgresQueues } from "./postgres_queues.ts";
+import { Relay } from "./relay.ts";
 
 /**
  * Makes the part that stores a node's queues in PostgreSQL. A database that refuses the node stops
@@ -23,7 +24,7 @@ export async function postgresQueuesPart(
   readSecret: (variable: string) => string | undefined,
   open: OpenSqlPool,
   clock: Clock,
-): Promise<(below: { queues: Queues }, node: HostNode) => Part> {
+): Promise<(below: QueueDependencies & { queues: Queues }, node: HostNode) => Part> {
   let address: DatabaseAddress;
   try {
     address = parseDatabaseAddress(databaseUrlOf(given, readSecret));
@@ -37,9 +38,11 @@ export async function postgresQueuesPart(
   if (failure?.retryable === false) throw failure;
   // Strangers can read a handshake, so it does not name the servers.
   const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(address.endpoint));
-  return ({ queues }, node) => {
+  return ({ queues, membership, rpc }, node) => {
     const database = new Database(address, open, node.ports.clock);
     database.id = probe.id;
+    const relay = new Relay(database, node, membership, rpc.client);
+    database.relay = (operation, failure) => relay.call(operation, failure);
     node.local.queues = {
       address: new DataView(digest).getBigUint64(0).toString(36),
       get id(): string | undefined {
@@ -49,7 +52,12 @@ export async function postgresQueuesPart(
     queues.storeIn((context) => new PostgresQueues(database, context));
     return {
       name: "postgres",
-      status: () => ({ endpoint: database.endpoint, ...database.status }),
+      services: relay.services,
+      status() {
+        const { endpoint, status } = database;
+        const through = "error" in status && relay.member && membership.member(relay.member);
+        return { endpoint, ...status, ...through && { relay: through.name } };
+      },
       joined() {
         database.connect().catch(({ code, message }: ClusterError) => {
           if (node.phase === "member") node.events.emit({ event: "warning", code, message });

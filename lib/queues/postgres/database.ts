@@ -9,11 +9,9 @@ import {
   OUTCOME_UNKNOWN,
   Signal,
   sleep,
-  type SqlConnection,
-  type SqlPool,
 } from "../../core/mod.ts";
 import type { DatabaseAddress } from "./address.ts";
-import { alterTables, prepareSchema } from "./schema.ts";
+import { type Operation, Session } from "./session.ts";
 
 /** Connections for puts. They can wait for applications' locks, and must not starve heartbeats. */
 const PUT_CONNECTIONS = 3;
@@ -21,21 +19,13 @@ const PUT_CONNECTIONS = 3;
 const OTHER_CONNECTIONS = 6;
 /** Operations that may wait for a connection: one for each consumer that there can be. */
 const MAX_WAITING = 10_000;
-/** The time between two health checks of the primary. */
-const CHECK_MS = 1_000;
-/** The silence after which the primary is given up. */
-const SILENCE_MS = 5_000;
-/** The time to check or upgrade the schema, which includes waiting for other nodes to do so. */
-const SETUP_MS = 30_000;
-/** Health checks between two attempts to alter a table that is in use. */
-const ALTER_CHECKS = 5;
 /** How long a failure to connect is reported before the servers are tried again. */
 const RECONNECT_MS = 250;
 
 /** The operations that use the connections for puts. */
 const ENQUEUES = /^(put|publish|complete)$/;
 /** SQLSTATEs of a rolled-back transaction that may succeed when repeated. */
-const TRANSIENT = /^(40|53|55P03|57014|23505)/;
+const TRANSIENT = /^(40|55P03|23505)/;
 /** SQLSTATEs that leave the connection usable, and that waiting does not cure. */
 const PERMANENT = /^(0A|2[123]|3F|42|54|P0|XX)\w+$/;
 
@@ -45,6 +35,8 @@ export interface CallOptions {
   readonly lines?: readonly string[];
   /** The time after which it must not be sent any more. */
   readonly giveUpAt?: Millis;
+  /** Whether it comes from another member. */
+  readonly isRelayed?: boolean;
 }
 
 /** Admits a bounded number of operations at once, in order. */
@@ -70,13 +62,7 @@ class Slots {
   }
 }
 
-/**
- * The connections to whichever server is the primary.
- *
- * Statements are never cancelled: a commit that is cancelled while it waits for a synchronous
- * standby reports success. Nor are slow connections replaced, since their backends would pile up.
- * Instead, all are closed when the server fails its health check.
- */
+/** Executes operations on whichever server is the primary. */
 export class Database {
   /** Its address without credentials. */
   readonly endpoint: string;
@@ -84,16 +70,19 @@ export class Database {
   readonly onNotification: Signal<[payload: string]> = new Signal();
   /** The id of its schema, once it is known. Another one is refused from then on. */
   id: string | undefined;
-  /** The host of the primary, or why there is none. */
-  status: { readonly primary: string } | { readonly error: string } = { error: "not connected" };
+  /** Executes an operation by another way while this node has no connection. */
+  relay: ((operation: Operation, failure: ClusterError) => Promise<unknown>) | undefined;
   readonly #address: DatabaseAddress;
   readonly #open: OpenSqlPool;
   readonly #clock: Clock;
   readonly #puts = new Slots(PUT_CONNECTIONS);
   readonly #others = new Slots(OTHER_CONNECTIONS);
   readonly #closed = new AbortController();
-  readonly #sessions = new Set<Promise<void>>();
-  #primary: Promise<SqlPool> | undefined;
+  readonly #pending = new Set<Promise<void>>();
+  #connecting: Promise<void> | undefined;
+  #primary: { readonly host: string; readonly session: Session } | undefined;
+  /** Why the last connection, or attempt to connect, failed. */
+  #failure: ClusterError | undefined;
 
   /** Connects on first use. */
   constructor(address: DatabaseAddress, open: OpenSqlPool, clock: Clock) {
@@ -103,36 +92,44 @@ export class Database {
     this.#clock = clock;
   }
 
+  /** The host of the primary, or why there is none. */
+  get status(): { readonly primary: string } | { readonly error: string } {
+    if (this.#primary !== undefined) return { primary: this.#primary.host };
+    return { error: this.#failure?.message ?? "not connected" };
+  }
+
   /** Finds the primary and prepares its schema, unless that is done. */
-  connect(): Promise<SqlPool> {
-    return this.#primary ??= this.#findPrimary();
+  connect(): Promise<void> {
+    return this.#connecting ??= this.#findPrimary();
   }
 
   /** Executes one operation of `dispatch.sql`, once. */
   async call<Reply>(op: string, fields: object = {}, options: CallOptions = {}): Promise<Reply> {
-    const { lines = [], giveUpAt = Infinity } = options;
-    let isSent = false;
-    try {
-      return await (ENQUEUES.test(op) ? this.#puts : this.#others).run(async () => {
-        const connection = await (await this.connect()).connect();
-        try {
-          if (this.#clock.now() >= giveUpAt) throw this.error("UNAVAILABLE", "no answer in time");
-          isSent = true;
-          const { rows } = await connection.query<{ reply: string }>(
-            "select muster.dispatch($1, $2::text::jsonb, $3) as reply",
-            [op, JSON.stringify(fields), lines.join("\n")],
-          );
-          return JSON.parse(rows[0]?.reply as string);
-        } finally {
-          connection.release(false);
-        }
-      });
-    } catch (thrown) {
-      const error = this.#translate(thrown, isSent);
-      if (isSent || error.retryable) throw error;
-      // Even a refused login can be fixed on the server, and consumers must outlast that.
-      throw new ClusterError("UNAVAILABLE", error.message, { details: { ...error.details } });
+    const { lines = [], giveUpAt = Infinity, isRelayed = false } = options;
+    const operation = { op, fields, lines, giveUpAt };
+    if (this.#primary === undefined) {
+      // Once a server has failed, nothing waits for the attempts to reach it again.
+      const connecting = this.connect().catch(() => {});
+      if (this.#failure === undefined) await connecting;
+      // Two members must not wait for each other's slots.
+      if (isRelayed && this.#primary === undefined) throw this.#unavailable(this.#failure);
     }
+    return await (ENQUEUES.test(op) ? this.#puts : this.#others).run(async () => {
+      const session = this.#primary?.session;
+      if (session === undefined) {
+        const failure = this.#unavailable(this.#failure);
+        const isOutdated = /^(ENGINE_MISMATCH|NEWER_CLUSTER)$/.test(this.#failure?.code ?? "");
+        if (isRelayed || isOutdated || this.#closed.signal.aborted || !this.relay) throw failure;
+        return await this.relay(operation, failure);
+      }
+      let isSent = false;
+      try {
+        return JSON.parse(await session.run(operation, () => isSent = true));
+      } catch (thrown) {
+        const error = this.#translate(thrown, isSent);
+        throw isSent ? error : this.#unavailable(error);
+      }
+    });
   }
 
   /** An error that names the database. */
@@ -146,80 +143,69 @@ export class Database {
   /** Closes all connections, which fails the operations in flight. */
   async close(): Promise<void> {
     this.#closed.abort();
-    await Promise.all(this.#sessions);
+    while (this.#pending.size > 0) await Promise.all(this.#pending);
   }
 
-  async #findPrimary(): Promise<SqlPool> {
+  #findPrimary(): Promise<void> {
     const { servers } = this.#address;
-    const found = Promise.withResolvers<SqlPool>();
+    const found = Promise.withResolvers<void>();
     const failures: ClusterError[] = [];
     let chosen: string | undefined;
     const fail = async (error: ClusterError): Promise<void> => {
-      this.status = { error: error.message };
-      found.reject(error);
-      (this.#primary = Promise.reject(error)).catch(() => {});
+      this.#primary = undefined;
+      found.reject(this.#failure = error);
+      (this.#connecting = Promise.reject(error)).catch(() => {});
       await sleep(this.#clock, RECONNECT_MS, this.#closed.signal);
-      if (!this.#closed.signal.aborted) this.#primary = undefined;
+      if (!this.#closed.signal.aborted) this.#connecting = undefined;
     };
     // All at once, so that a silent server delays nothing.
     for (const { host, url } of servers) {
-      const session = this.#runSession(url, (pool) => {
+      const running = this.#runSession(url, (session) => {
         if (chosen !== undefined) return false;
-        this.status = { primary: chosen = host };
-        found.resolve(pool);
+        this.#primary = { host: chosen = host, session };
+        found.resolve();
         return true;
       }).catch((thrown) => {
         const error = this.#translate(thrown, false);
         if (chosen === host) return fail(error);
         if (failures.push(error) < servers.length) return;
         return fail(failures.find(({ retryable }) => !retryable) ?? failures[0] ?? error);
-      }).finally(() => this.#sessions.delete(session));
-      this.#sessions.add(session);
+      });
+      this.#track(running);
     }
-    return await found.promise;
+    return found.promise;
   }
 
-  /** Offers a server's pool if it is the primary. If that is accepted, runs until it fails. */
-  async #runSession(url: string, offer: (pool: SqlPool) => boolean): Promise<void> {
+  /** Offers a server's session if it is the primary. If that is accepted, runs until it fails. */
+  async #runSession(url: string, offer: (session: Session) => boolean): Promise<void> {
     const { signal } = this.#closed;
     const pool = await this.#open(url, (payload) => this.onNotification.emit(payload));
-    const stopListening = onAbort(signal, () => void pool.close());
-    const setup = this.#clock.setTimer(SETUP_MS, () => void pool.close());
+    const session = new Session(pool, url, this.#clock);
+    const stopListening = onAbort(signal, () => void session.close());
     try {
       if (signal.aborted) throw new ClusterError("SHUTTING_DOWN", "this node has stopped");
-      const monitor = await pool.connect();
-      await this.#checkPrimary(monitor);
-      const id = await prepareSchema(monitor);
+      const id = await session.open();
       if (id !== (this.id ??= id)) {
         const reason = "this is not the database that the node started with; restart the node";
         throw new ClusterError("ENGINE_MISMATCH", reason);
       }
-      // Some poolers refuse it. Polling then finds the jobs.
-      await monitor.query("listen muster").catch(() => {});
-      setup.cancel();
-      if (!offer(pool)) return;
-      for (let checks = 0, isAltered = false;; checks++) {
-        if (checks % ALTER_CHECKS === 0) isAltered ||= await this.#ask(monitor, alterTables);
-        await sleep(this.#clock, CHECK_MS, signal);
-        await this.#checkPrimary(monitor);
-      }
+      if (offer(session)) await session.watch();
     } finally {
-      setup.cancel();
       stopListening();
-      await pool.close();
+      // This can take as long as a connection attempt, so the failure is reported first.
+      this.#track(session.close());
     }
   }
 
-  async #checkPrimary(monitor: SqlConnection): Promise<void> {
-    const { rows } = await this.#ask(monitor, () => monitor.query("show transaction_read_only"));
-    if (rows[0]?.["transaction_read_only"] === "off") return;
-    throw new ClusterError("UNAVAILABLE", "no server accepts writes");
+  #track(work: Promise<void>): void {
+    this.#pending.add(work);
+    void work.then(() => this.#pending.delete(work));
   }
 
-  /** Closes the monitor if the server is silent. */
-  #ask<T>(monitor: SqlConnection, work: (monitor: SqlConnection) => Promise<T>): Promise<T> {
-    const timer = this.#clock.setTimer(SILENCE_MS, () => monitor.release(true));
-    return work(monitor).finally(() => timer.cancel());
+  /** Even a refused login can be fixed on the server, and consumers must outlast that. */
+  #unavailable(error = this.error("UNAVAILABLE", "not connected")): ClusterError {
+    if (error.retryable) return error;
+    return new ClusterError("UNAVAILABLE", error.message, { details: { ...error.details } });
   }
 
   #translate(error: unknown, isSent: boolean): ClusterError {

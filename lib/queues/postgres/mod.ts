@@ -1,12 +1,14 @@
 /**
  * The queue engine on PostgreSQL. Every member talks to the database itself, and each operation is
- * one call of a stored function, so no lock is held across a network round trip.
+ * one call of a stored procedure, so no lock is held while data crosses the network.
  *
  * | owns                                            | file                 |
  * |-------------------------------------------------|----------------------|
  * | the option, checked before the node starts      | `configuration.ts`   |
  * | the URL                                         | `address.ts`         |
- * | connections, failover and errors                | `database.ts`        |
+ * | failover, admission and errors                  | `database.ts`        |
+ * | one server's connections and health             | `session.ts`         |
+ * | reaching the database through another member    | `relay.ts`           |
  * | schema versions, built from the SQL files       | `schema.ts`          |
  * | the engine: retries, and requests as SQL calls  | `postgres_queues.ts` |
  * | puts, grouped into transactions                 | `puts.ts`            |

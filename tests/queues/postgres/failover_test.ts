@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import postgres from "postgres";
 import { connect } from "../../../lib/mod.ts";
 import { QUEUE_SERVICE, type QueueReply } from "../../../lib/queues/protocol/mod.ts";
 import { DATABASE_PASSWORD, DatabaseServer, needing } from "../../support/database_server.ts";
@@ -68,6 +69,16 @@ Deno.test(needing(["postgres"], "no job is lost or doubled when PostgreSQL fails
       await put;
     });
     assertEquals((await lost.show()).totals.put, 1);
+  });
+
+  await t.step("statement_timeout does not acknowledge what no standby has", async () => {
+    await using sql = postgres(primary.url, { max: 1, onnotice: () => {} });
+    await waitFor("absent");
+    const write = () => sql`call muster.run('alter', '{"queue":"load"}', '', null, null)`;
+    await sql`set statement_timeout = 300`;
+    // The server applies a new configuration with a delay.
+    await until(() => write().then(() => false, ({ code }) => code === "57014"));
+    await waitFor("*");
   });
 
   await t.step("a repeated complete waits for the standby too", async () => {

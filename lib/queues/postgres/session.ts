@@ -1,0 +1,171 @@
+import {
+  type Clock,
+  ClusterError,
+  type Millis,
+  onAbort,
+  sleep,
+  type SqlConnection,
+  type SqlPool,
+} from "../../core/mod.ts";
+import { alterTables, prepareSchema } from "./schema.ts";
+
+/** The time between two health checks. */
+const CHECK_MS = 1_000;
+/** The silence after which a server is given up, and the longest that a request may travel. */
+export const SILENCE_MS = 5_000;
+/** A gap this long between two health checks, or housekeeping this slow, counts as an outage. */
+export const STALL_MS = 2_000;
+/** The time to check or upgrade the schema, which includes waiting for other nodes to do so. */
+const SETUP_MS = 30_000;
+/** Health checks between two attempts to alter a table that is in use. */
+const ALTER_CHECKS = 5;
+
+/** Has the server close the connection of a host that has been silent for 10 s. */
+const KEEPALIVE = "set tcp_keepalives_idle = 4; set tcp_keepalives_interval = 2; " +
+  "set tcp_keepalives_count = 3; set tcp_user_timeout = 10000";
+/** The name in the backend's startup packet. A pooler sends its own, or none. */
+const STARTUP_NAME =
+  "select setting from pg_settings where name = 'application_name' and source = 'client'";
+const HEALTH = "select current_setting('transaction_read_only') = 'off' as writable, " +
+  "date_part('epoch', clock_timestamp()) * 1000 as now";
+
+/** One operation of `dispatch.sql`. */
+export interface Operation {
+  readonly op: string;
+  readonly fields: object;
+  /** Job payloads, as JSON. */
+  readonly lines: readonly string[];
+  /** The time after which it must not be started any more. */
+  readonly giveUpAt: Millis;
+}
+
+/**
+ * The connections to one server, for as long as it is a healthy primary.
+ *
+ * Statements are never cancelled: a commit that is cancelled while it waits for a synchronous
+ * standby reports success. Nor are slow connections replaced, since their backends would pile up.
+ * Instead, all are closed when the server fails its health check.
+ */
+export class Session {
+  readonly #pool: SqlPool;
+  readonly #options: URLSearchParams;
+  readonly #clock: Clock;
+  readonly #closed = new AbortController();
+  #monitor!: SqlConnection;
+  /** Whether no pooler is in between. Otherwise, settings would reach other applications. */
+  #isDirect = false;
+  /** At least the database's clock minus this node's. */
+  #offset: Millis = 0;
+  #checkedAt: Millis = -Infinity;
+  /** Since when consumers have been able to renew their leases. */
+  #availableSince: Millis = Infinity;
+
+  /** Takes over the pool of that URL. */
+  constructor(pool: SqlPool, url: string, clock: Clock) {
+    this.#pool = pool;
+    this.#options = new URL(url).searchParams;
+    this.#clock = clock;
+  }
+
+  /** Checks that the server is the primary, prepares the schema and returns its id. */
+  async open(): Promise<string> {
+    const monitor = this.#monitor = await this.#pool.connect();
+    await this.#ask(async () => {
+      const { rows: [startup] } = await monitor.query<{ setting: string }>(STARTUP_NAME);
+      this.#isDirect = ["muster", ...this.#options.values()].includes(startup?.setting as string);
+      if (this.#isDirect) await monitor.query(KEEPALIVE);
+    });
+    await this.#check();
+    return await this.#ask(async () => {
+      const id = await prepareSchema(monitor);
+      // Without notifications, polling finds the jobs.
+      if (this.#isDirect || this.#options.get("pool_mode") === "session") {
+        await monitor.query("listen muster").catch(() => {});
+      }
+      return id;
+    }, SETUP_MS);
+  }
+
+  /** Throws once the server fails a health check, or the session is closed. */
+  async watch(): Promise<never> {
+    for (let checks = 0, isAltered = false;; checks++) {
+      if (checks % ALTER_CHECKS === 0) isAltered ||= await this.#ask(alterTables);
+      await sleep(this.#clock, CHECK_MS, this.#closed.signal);
+      await this.#check();
+    }
+  }
+
+  /** Executes an operation once, and returns its reply as JSON. */
+  async run(operation: Operation, onSent: () => void): Promise<string> {
+    if (operation.op !== "review" && operation.op !== "maintain") {
+      return await this.#run(operation, onSent);
+    }
+    // Leases expire only by what the member that reaches the database has seen of it.
+    const startedAt = this.#clock.now();
+    const { availableMs = 0 } = operation.fields as { availableMs?: Millis };
+    const seenMs = startedAt - this.#checkedAt > STALL_MS ? 0 : startedAt - this.#availableSince;
+    const fields = { ...operation.fields, availableMs: Math.min(availableMs, seenMs) };
+    let reply: string | undefined;
+    try {
+      return reply = await this.#run({ ...operation, fields }, onSent);
+    } finally {
+      const now = this.#clock.now();
+      if (reply === undefined || now - startedAt > STALL_MS) this.#availableSince = now;
+    }
+  }
+
+  /** Closes all connections, which fails the operations in flight. */
+  close(): Promise<void> {
+    this.#closed.abort();
+    return this.#pool.close();
+  }
+
+  async #run({ op, fields, lines, giveUpAt }: Operation, onSent: () => void): Promise<string> {
+    const connection = await this.#connect();
+    try {
+      if (connection.isNew && this.#isDirect) await connection.query(KEEPALIVE);
+      const now = this.#clock.now();
+      if (now < giveUpAt) {
+        // TCP delivers a request when a link heals, even if its connection was closed long ago.
+        const notAfter = Math.min(giveUpAt, now + SILENCE_MS) + this.#offset;
+        onSent();
+        const { rows: [row] } = await connection.query<{ reply: string | null }>(
+          "call muster.run($1, $2::text::jsonb, $3, $4, null)",
+          [op, JSON.stringify(fields), lines.join("\n"), notAfter],
+        );
+        if (typeof row?.reply === "string") return row.reply;
+      }
+      throw new ClusterError("UNAVAILABLE", "no answer in time");
+    } finally {
+      connection.release(false);
+    }
+  }
+
+  /** Unlike the pool, it stops waiting for a silent server as soon as that is given up. */
+  #connect(): Promise<SqlConnection> {
+    return new Promise((resolve, reject) => {
+      const stopListening = onAbort(this.#closed.signal, () => {
+        reject(new ClusterError("UNAVAILABLE", "the database connection is closed"));
+      });
+      this.#pool.connect().then(resolve, reject).finally(stopListening);
+    });
+  }
+
+  async #check(): Promise<void> {
+    const askedAt = this.#clock.now();
+    const { rows: [row] } = await this.#ask((monitor) =>
+      monitor.query<{ writable: boolean; now: Millis }>(HEALTH)
+    );
+    if (!row?.writable) throw new ClusterError("UNAVAILABLE", "no server accepts writes");
+    const now = this.#clock.now();
+    if (now - this.#checkedAt > STALL_MS) this.#availableSince = now;
+    this.#checkedAt = now;
+    this.#offset = row.now - askedAt;
+  }
+
+  /** Closes the monitor if the server takes longer. */
+  #ask<T>(work: (monitor: SqlConnection) => Promise<T>, ms = SILENCE_MS): Promise<T> {
+    const timer = this.#clock.setTimer(ms, () => this.#monitor.release(true));
+    return work(this.#monitor).finally(() => timer.cancel());
+  }
+}
