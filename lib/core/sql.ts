@@ -32,6 +32,8 @@ export interface SqlConnection extends SqlSession {
 export interface SqlPool {
   /** What the server speaks. */
   readonly dialect: SqlDialect;
+  /** The unknown options of its URL, which have no effect, such as `option "colour"`. */
+  readonly ignoredOptions?: readonly string[];
   /**
    * Takes an idle connection or opens one.
    *
@@ -48,7 +50,7 @@ export interface SqlPool {
  * Makes a pool, without connecting yet.
  *
  * @param onNotification hears of PostgreSQL's `NOTIFY`, on connections that have run `LISTEN`.
- * @throws {TypeError} if the URL is malformed.
+ * @throws {TypeError} if the URL is malformed, or asks for security that cannot be given.
  */
 export type OpenSqlPool = (
   url: string,

@@ -1,4 +1,5 @@
 import type { SqlSession } from "../../core/mod.ts";
+import type { DatabaseUrl } from "./url.ts";
 
 /** Milliseconds to open a connection: a node's start waits this long for a silent server. */
 export const CONNECT_MS = 5_000;
@@ -10,4 +11,4 @@ export interface DriverConnection extends SqlSession {
 }
 
 /** Opens a connection. `onClosed` reports that the server has closed it. */
-export type Connect = (url: string, onClosed: () => void) => Promise<DriverConnection>;
+export type Connect = (url: DatabaseUrl, onClosed: () => void) => Promise<DriverConnection>;

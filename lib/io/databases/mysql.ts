@@ -1,15 +1,20 @@
-import mysql from "npm:mysql2@3.27.0/promise";
+import mysql from "npm:mysql2@3.27.0";
+import type { TLSSocket } from "node:tls";
 import { CONNECT_MS, type DriverConnection } from "./driver.ts";
+import { secureOptionsOf } from "./tls.ts";
+import type { DatabaseUrl } from "./url.ts";
+
+/** What the driver's types omit. */
+interface Internals {
+  readonly config: { readonly host: string };
+  readonly stream: TLSSocket;
+  startTLS(onSecure: (error?: Error) => void): void;
+  _handleNetworkError(error: { code?: string }): void;
+}
 
 /** Opens a connection to MySQL or MariaDB. */
-export async function connect(uri: string, onClosed: () => void): Promise<DriverConnection> {
-  const connection = await mysql.createConnection({
-    uri,
-    connectTimeout: CONNECT_MS,
-    supportBigNumbers: true,
-    maxPreparedStatements: 64,
-    trace: false,
-  });
+export async function connect(url: DatabaseUrl, onClosed: () => void): Promise<DriverConnection> {
+  const connection = (await logIn(url)).promise();
   connection.on("error", onClosed);
   connection.on("end", onClosed);
   return {
@@ -23,4 +28,52 @@ export async function connect(uri: string, onClosed: () => void): Promise<Driver
     },
     close: () => Promise.resolve(connection.destroy()),
   };
+}
+
+function logIn({ base, options, tls }: DatabaseUrl): Promise<mysql.Connection> {
+  const secure = secureOptionsOf(tls.trustsRds ? { ca: { text: rdsBundle() }, ...tls } : tls);
+  const { username, password } = new URL(base);
+  const connection = mysql.createConnection({
+    uri: `${base}?${new URLSearchParams([...options])}`,
+    ...username === "" && { user: options.get("user") ?? "" },
+    ...password === "" && { password: options.get("password") ?? "" },
+    ...secure && { ssl: secure },
+    connectTimeout: CONNECT_MS,
+    supportBigNumbers: true,
+    maxPreparedStatements: 64,
+    trace: false,
+  });
+  // The driver takes no check of ours, and its own takes an IP address for "localhost". This runs
+  // between the TLS handshake and the password.
+  const internals = connection as unknown as Internals;
+  const startTls = internals.startTLS.bind(internals);
+  internals.startTLS = (onSecure) =>
+    startTls((error) => {
+      const { config, stream } = internals;
+      onSecure(error ?? secure?.checkServerIdentity(config.host, stream.getPeerCertificate(true)));
+    });
+  // When a server refuses a login and closes, a cancelled TLS write can overtake its reason.
+  const fail = internals._handleNetworkError.bind(internals);
+  let isLoggedIn = false;
+  internals._handleNetworkError = (error) => {
+    if (isLoggedIn || error.code !== "ECANCELED") fail(error);
+  };
+  return new Promise((resolve, reject) => {
+    connection.once("connect", () => {
+      isLoggedIn = true;
+      resolve(connection);
+    });
+    connection.on("error", (error) => {
+      if (isLoggedIn) return;
+      internals.stream.destroy();
+      reject(error);
+    });
+  });
+}
+
+function rdsBundle(): string {
+  const { ConnectionConfig } = mysql as unknown as {
+    ConnectionConfig: { getSSLProfile(name: string): { ca: string[] } };
+  };
+  return ConnectionConfig.getSSLProfile("Amazon RDS").ca.join("\n");
 }

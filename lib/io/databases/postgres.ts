@@ -1,14 +1,46 @@
 import postgres from "npm:postgres@4.3.0";
 import { CONNECT_MS, type DriverConnection } from "./driver.ts";
+import { refusal } from "./failures.ts";
+import { secureOptionsOf } from "./tls.ts";
+import type { DatabaseUrl } from "./url.ts";
 
 /** Opens a connection to PostgreSQL. */
 export async function connect(
-  url: string,
+  url: DatabaseUrl,
   onClosed: () => void,
   onNotification?: (payload: string) => void,
 ): Promise<DriverConnection> {
+  const options = new Map(url.options);
+  const schema = options.get("schema");
+  options.delete("schema");
+  if (!schema) return await open({ ...url, options }, onClosed, onNotification);
+  const path = url.options.get("search_path") ?? searchPathOf(schema);
+  const withPath = { ...url, options: new Map(options).set("search_path", path) };
+  const connection = await open(withPath, onClosed, onNotification).catch((error) => {
+    if (!/^unsupported startup parameter.*search_path/.test(error.message)) throw error;
+    return open({ ...url, options }, onClosed, onNotification);
+  });
+  // A pooler refuses the setting or drops it, and PostgreSQL skips a schema that does not exist.
+  if (schema.split(",").some((name) => name.trim() === connection.schema)) return connection;
+  await connection.close();
+  throw refusal(
+    "the schema in its URL is not in use: create it, grant USAGE on it, and behind a pooler " +
+      "run ALTER ROLE … SET search_path",
+  );
+}
+
+function searchPathOf(schemas: string): string {
+  return schemas.split(",").map((name) => `"${name.trim().replaceAll('"', '""')}"`).join();
+}
+
+async function open(
+  { base, options, tls }: DatabaseUrl,
+  onClosed: () => void,
+  onNotification?: (payload: string) => void,
+): Promise<DriverConnection & { readonly schema: unknown }> {
   const sql = withoutPrompt(() =>
-    postgres(url, {
+    postgres(`${base}?${new URLSearchParams([...options])}`, {
+      ssl: secureOptionsOf(tls) ?? false,
       max: 1,
       max_lifetime: null,
       connect_timeout: CONNECT_MS / 1_000,
@@ -23,9 +55,18 @@ export async function connect(
   try {
     // Unlike the driver's pool, a reserved connection is not replaced when it breaks.
     const reserved = await sql.reserve();
+    const timer = setTimeout(close, CONNECT_MS);
+    const session = await reserved.unsafe(
+      "select pg_backend_pid() as pid, current_schema() as schema",
+    ).finally(() => clearTimeout(timer));
+    // A pooler announces a process id of its own, and the next transaction may run on a backend
+    // that lacks our prepared statements.
+    const canPrepare = session[0]?.["pid"] === session.state.pid ||
+      options.get("prepare") === "true";
     return {
+      schema: session[0]?.["schema"],
       async query(text, parameters = []) {
-        const prepare = parameters.length > 0;
+        const prepare = canPrepare && parameters.length > 0;
         const result = await reserved.unsafe(text, parameters as never[], { prepare });
         return { rows: [...result] as never[], rowCount: result.count ?? 0 };
       },

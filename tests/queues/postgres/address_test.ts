@@ -9,7 +9,7 @@ Deno.test("a database URL gives each host its own", () => {
       { host, url: `postgresql://u:p%40@${host}/jobs?sslmode=verify-full` }
     )),
   });
-  for (const rest of ["a/db", "u@a", "u@a,/db", "u@a:x/db", "u@a/db?sslmode=verify"]) {
+  for (const rest of ["a/db", "u@a", "u@a,/db", "u@a:x/db"]) {
     assertThrows(() => parseDatabaseAddress(`postgres://${rest}`), TypeError);
   }
 });
