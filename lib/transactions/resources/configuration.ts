@@ -37,13 +37,23 @@ export async function resourcesPart(
       }
     }),
   );
-  return ({ transactions }, { ports: { clock } }) => {
+  return ({ transactions }, { ports: { clock }, events }) => {
     const resources = new Map<string, Resource>();
     for (const { name, own, handlers } of pools) {
       const Kind = own.dialect === "postgres" ? PostgresResource : MysqlResource;
       resources.set(name, new Kind(name, clock, own, handlers));
     }
     transactions.configure(resources, allowsVolatile);
-    return { name: "resources" };
+    return {
+      name: "resources",
+      start(): void {
+        for (const { name, own: { ignoredOptions = [] } } of pools) {
+          for (const option of ignoredOptions) {
+            const message = `Resource "${name}": ${option} of its URL is unknown, and is ignored`;
+            events.emit({ event: "warning", code: "BAD_REQUEST", message });
+          }
+        }
+      },
+    };
   };
 }
