@@ -1,7 +1,7 @@
 import { type Clock, type Json, onAbort, type Timer } from "../core/mod.ts";
 import { readFed, type Stream } from "../streams/mod.ts";
 import { failureOf } from "../wire/mod.ts";
-import { KEEP_ALIVE_MS } from "./limits.ts";
+import { STREAM_QUIET_MS } from "./limits.ts";
 import { streamedAnswer } from "./streamed_answer.ts";
 
 type Format = (kind: "chunk" | "result" | "error", value: unknown) => string;
@@ -25,7 +25,7 @@ export async function streamAnswer(
   let timer: Timer | undefined;
   let isAnswered = false;
   const startTimer = (): void => {
-    if (!isAnswered) timer = clock.setTimer(KEEP_ALIVE_MS, () => overdue.resolve(true));
+    if (!isAnswered) timer = clock.setTimer(STREAM_QUIET_MS, () => overdue.resolve(true));
   };
   // nginx stops passing a request's body on once the response has begun.
   const chunks = readFed(stream, input === undefined ? [] : followedBy(input, startTimer));

@@ -7,7 +7,7 @@ export const HTTP_POLLS = 1_024;
 /** Bytes of a long poll's body: a larger one counts as a call, of which fewer may wait. */
 export const POLL_BODY_BYTES = 65_536;
 /** Milliseconds of quiet before a keep-alive: proxies close a silent response after 30 to 60 s. */
-export const KEEP_ALIVE_MS = 15_000;
+export const STREAM_QUIET_MS = 15_000;
 /** Milliseconds for a body to come: the largest has them over a link of 1 Mbit/s. */
 export const HTTP_BODY_MS = 10_000;
 /** Streams of events at once: a page has one, and a cluster has fewer people than that. */

@@ -1,6 +1,6 @@
 import type { Clock, Millis, Timer } from "../core/mod.ts";
 import { answer } from "./answers.ts";
-import { KEEP_ALIVE_MS } from "./limits.ts";
+import { STREAM_QUIET_MS } from "./limits.ts";
 
 /** Headers for a streamed body: compression and proxy buffers would hold chunks back. */
 const UNBUFFERED = { "Cache-Control": "no-store, no-transform", "X-Accel-Buffering": "no" };
@@ -34,11 +34,11 @@ export function streamedAnswer(clock: Clock, isSse: boolean, source: RecordSourc
   const check = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
     timer = undefined;
     if (quietSince === undefined) return;
-    if (clock.now() >= quietSince + KEEP_ALIVE_MS) {
+    if (clock.now() >= quietSince + STREAM_QUIET_MS) {
       quietSince = clock.now();
       if ((controller.desiredSize ?? 0) > 0) controller.enqueue(encoder.encode(keepAlive));
     }
-    timer = clock.setTimer(quietSince + KEEP_ALIVE_MS - clock.now(), () => check(controller));
+    timer = clock.setTimer(quietSince + STREAM_QUIET_MS - clock.now(), () => check(controller));
   };
   const body = new ReadableStream<Uint8Array>({
     start(controller) {

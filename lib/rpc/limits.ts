@@ -13,10 +13,10 @@ export const CALLS_PER_CLIENT = 16_384;
 /** Characters of the calls of one link that are under way: 64 of the largest. */
 export const CALL_CHARACTERS_PER_LINK = 67_108_864;
 /**
- * The share by which the cluster's own short requests may exceed those three limits: long polls and
+ * Percent by which the cluster's own short requests may exceed those three limits: long polls and
  * slow calls must not starve the heartbeats on their connection.
  */
-export const RESERVED_SHARE = 1 / 8;
+export const RESERVED_PERCENT = 12;
 /**
  * Calls that one sweep of the deadlines looks at per millisecond until the next: a tenth of the
  * time at most.

@@ -1,6 +1,6 @@
 import { isInteger, isJsonObject } from "../core/mod.ts";
 import { isClusterService } from "./call_context.ts";
-import { RESERVED_SHARE } from "./limits.ts";
+import { RESERVED_PERCENT } from "./limits.ts";
 
 /** Whether a call asks the cluster for news that may never come. */
 export function isLongPoll(service: string, body: unknown): boolean {
@@ -12,5 +12,5 @@ export function isLongPoll(service: string, body: unknown): boolean {
 export function allowanceOf(service: string, body: unknown, isStream: boolean): number {
   const mayWait = isStream || !isClusterService(service) || isLongPoll(service, body) ||
     (isJsonObject(body) && body["wait"] === true);
-  return mayWait ? 1 : 1 + RESERVED_SHARE;
+  return mayWait ? 1 : 1 + RESERVED_PERCENT / 100;
 }

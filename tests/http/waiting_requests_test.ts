@@ -3,7 +3,7 @@ import type { Client } from "../../lib/client/mod.ts";
 import { ClusterError, type Json } from "../../lib/core/mod.ts";
 import { ClientPool } from "../../lib/http/client_pool.ts";
 import { Gateway } from "../../lib/http/gateway.ts";
-import { HTTP_POLLS, HTTP_REQUESTS, HTTP_TOKENS, KEEP_ALIVE_MS } from "../../lib/http/limits.ts";
+import { HTTP_POLLS, HTTP_REQUESTS, HTTP_TOKENS, STREAM_QUIET_MS } from "../../lib/http/limits.ts";
 import type { OutgoingRequest } from "../../lib/rpc/mod.ts";
 import { chunkOf } from "../../lib/streams/mod.ts";
 import { eventually } from "../support/eventually.ts";
@@ -104,7 +104,7 @@ Deno.test("a quiet stream gets keep-alives that its format's readers ignore", as
       const { pipe } = await called.promise;
       const passQuietTime = async () => {
         await eventually("a timer is set", () => clock.due.length > 0);
-        clock.advance(clock.time + KEEP_ALIVE_MS);
+        clock.advance(clock.time + STREAM_QUIET_MS);
       };
       if (method === "GET") pipe?.output.push(chunkOf({ subscribed: "a" }));
       else await passQuietTime();

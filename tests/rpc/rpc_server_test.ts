@@ -296,12 +296,14 @@ Deno.test("a trace that is malformed is counted and dropped, and the call is ser
 Deno.test("calls that wait leave room for heartbeats, by number and by weight", () => {
   const poll = { service: "muster.queue", body: { op: "take", waitMs: 20_000 } };
   for (const count of [CALLS_PER_CLIENT, 64]) {
-    const { link, receive } = serverFor("client");
+    const { link, registry, receive } = serverFor("client");
+    const serve = (body: Json) => body === poll.body ? never() : null;
+    Object.assign(registry, { chooser: { serve }, checkClient() {} });
     const characters = CALL_CHARACTERS_PER_LINK / count;
     for (let id = 1; id <= count + 1; id++) {
       receive({ type: "call", id, ...poll }, never, characters);
     }
-    receive({ type: "call", id: 0, service: "muster.queue", body: { op: "heartbeat" } }, () => 1);
+    receive({ type: "call", id: 0, service: "muster.queue", body: { op: "heartbeat" } }, never);
     const answers = link.take().map(({ id, code }) => [id, code]);
     assertEquals(answers, [[count + 1, "OVERLOADED"], [0, undefined]]);
     link.end({ kind: "closed", message: "over" });
