@@ -1,12 +1,13 @@
 import {
   CALL_TIMEOUT_MAX_MS,
   ClusterError,
+  DRAIN_MS,
   isInteger,
   type Millis,
   onAbort,
   OUTCOME_UNKNOWN,
 } from "../core/mod.ts";
-import { DRAIN_REST_MS, LAST_ANSWER_MS } from "./limits.ts";
+import { DRAIN_REST_MS, JOB_RELEASE_MS, LAST_ANSWER_MS, PROGRAMS_END_MS } from "./limits.ts";
 import type { Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext, Part } from "../part/mod.ts";
@@ -73,7 +74,10 @@ export class Leave {
   readonly #over: AbortSignal;
   readonly #boundMs: Millis;
   readonly #isRestart: boolean;
-  readonly #startedAt: Millis;
+  /** Whether nobody set the bound: jobs and programs may exceed it then, as on a reload. */
+  readonly #isLenient: boolean;
+  /** Moves on by the time that they exceed it. */
+  #startedAt: Millis;
   readonly #isForced = () => this.#force;
   #force = false;
   #drained: Promise<void> | undefined;
@@ -82,7 +86,7 @@ export class Leave {
    * Has not begun yet; its time runs.
    *
    * @param over aborted when the node is no longer a member, however that came.
-   * @param boundMs how long all of it may take.
+   * @param boundMs how long all of it may take; `undefined`: the defaults.
    * @param isRestart whether the node will be started again: see `Leadership.restart`.
    */
   constructor(
@@ -90,7 +94,7 @@ export class Leave {
     below: LeaveParts,
     over: AbortSignal,
     reason: string,
-    boundMs: Millis,
+    boundMs: Millis | undefined,
     isRestart = false,
   ) {
     this.#isRestart = isRestart;
@@ -98,7 +102,8 @@ export class Leave {
     this.#context = context;
     this.#below = below;
     this.#over = over;
-    this.#boundMs = boundMs;
+    this.#boundMs = boundMs ?? DRAIN_MS;
+    this.#isLenient = boundMs === undefined;
     this.#startedAt = context.ports.clock.now();
   }
 
@@ -131,7 +136,10 @@ export class Leave {
       const draining = part.drain?.(this.#over);
       if (draining !== undefined) await this.#until(boundAt, draining);
     }
-    const jobs = this.#below.queues?.finishJobs(this.#boundMs / 2);
+    const { jobsMs, jobsEndMs, programsEndMs } = this.#isLenient
+      ? { jobsMs: DRAIN_MS, jobsEndMs: DRAIN_MS + JOB_RELEASE_MS, programsEndMs: PROGRAMS_END_MS }
+      : { jobsMs: this.#boundMs / 2, jobsEndMs: this.#boundMs, programsEndMs: 0.9 * this.#boundMs };
+    const jobs = this.#below.queues?.finishJobs(jobsMs);
     const branches = this.#below.transactions?.drain();
     if (branches !== undefined) await this.#until(this.#startedAt + this.#boundMs / 2, branches);
     const underWay = rpc.withdraw();
@@ -139,14 +147,15 @@ export class Leave {
     connections.sendBye(this.reason, true);
     this.#below.pubsub?.dismiss();
     await this.#finishCalls(underWay);
-    if (jobs !== undefined) await this.#until(boundAt, jobs.then(() => {}));
+    if (jobs !== undefined) await this.#until(this.#startedAt + jobsEndMs, jobs.then(() => {}));
     if (hasCalls && !restart?.keepsVote) await departures.mayLeave(this.#isForced);
     const draining = workers.drain();
     if (draining !== undefined) {
-      await this.#until(this.#startedAt + 0.9 * this.#boundMs, draining);
+      await this.#until(this.#startedAt + programsEndMs, draining);
       // What a lock lets only one do must be over before another may have it.
       await workers.stop();
     }
+    if (this.#isLenient) this.#startedAt = Math.max(this.#startedAt, this.#now() - 0.8 * DRAIN_MS);
     const sending = this.#below.pubsub?.drain();
     if (sending !== undefined) await this.#until(this.#startedAt + 0.9 * this.#boundMs, sending);
     const restUntil = Math.max(this.#startedAt + this.#boundMs, this.#now() + DRAIN_REST_MS);

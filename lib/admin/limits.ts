@@ -19,6 +19,13 @@ export const WHY_MASTER_MS = 1_000;
  */
 export const DRAIN_REST_MS = 3_000;
 /**
+ * Milliseconds after which a leave without a drain timeout kills its programs: its jobs have had
+ * `DRAIN_MS` and its daemons their stop timeout, and the service files' 45 s leave time for the rest.
+ */
+export const PROGRAMS_END_MS = 28_000;
+/** Milliseconds beyond `DRAIN_MS` that it waits for jobs: aborted handlers get one to stop. */
+export const JOB_RELEASE_MS = 2_000;
+/**
  * Milliseconds after its last answer for which a leaving node lets the callers close their links:
  * a part of what a leave may take.
  */

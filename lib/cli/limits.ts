@@ -5,6 +5,10 @@
  * profile.
  */
 export const DEPARTURE_MS = 20_000;
+/** Milliseconds that `leave` waits for its node to stop: a voter's departure, and a whole drain. */
+export const LEAVE_WAIT_MS = 60_000;
+/** Milliseconds between two looks whether a node has stopped: a restart takes longer. */
+export const STOPPED_POLL_MS = 100;
 /**
  * Characters that a command which tells what happens has waiting for a reader; past that it asks
  * for nothing more: some ten thousand lines, which a person who stopped the terminal comes back to.

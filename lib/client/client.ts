@@ -74,6 +74,8 @@ export class Client implements AsyncDisposable {
   readonly closed: Promise<void>;
   /** Sees each message of the member first, and returns whether it has handled it. */
   intercept: ((message: Message) => boolean) | undefined;
+  /** Whether it gave the member up as silent, rather than seeing the connection close. */
+  wasSilent = false;
   readonly #clock: Clock;
   readonly #connection: Connection;
   readonly #silence: SilenceWatch;
@@ -330,6 +332,7 @@ export class Client implements AsyncDisposable {
 
   /** The member is silent: nobody waits for it, nor for its link to be over in order. */
   #giveUp(seconds: number): void {
+    this.wasSilent = true;
     this.#failure ??= new ClusterError(
       "UNREACHABLE",
       `${this.node.name} (${this.node.address}) has been silent for ${seconds} s: it is hung or ` +

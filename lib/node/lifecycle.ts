@@ -124,7 +124,7 @@ export class Lifecycle implements HostNode {
   /** Leaves the cluster in order, within `boundMs`; if it has to stay, it is a member as before. */
   async leave(
     reason: string,
-    boundMs: Millis,
+    boundMs: Millis | undefined,
     isForced: boolean,
     isRestart = false,
   ): Promise<void> {

@@ -29,7 +29,7 @@ export interface LeaveOptions {
   /**
    * Milliseconds that leaving may take. Handlers that still run then see their `signal` aborted,
    * and their callers get an error with an unknown outcome. Default: what the node was started
-   * with, 10,000.
+   * with; without that, 10,000 for calls and jobs, and about 30,000 with supervised programs.
    */
   drainTimeoutMs?: Millis | undefined;
   /**

@@ -60,7 +60,8 @@ export interface NodeOptions {
   /** Allows an open cluster beyond loopback. Default false. */
   insecure?: boolean;
   /**
-   * Milliseconds that leaving may take: it waits for the calls that are under way. Default 10,000.
+   * Milliseconds that leaving may take in all. By default, calls and jobs in flight get 10,000, and
+   * supervised programs then get their stop timeouts, up to about 30,000 in all.
    */
   drainTimeoutMs?: Millis;
   /** The identity in its certificate, in a secured cluster. Default: the cluster is plain. */

@@ -279,8 +279,8 @@ export class RunningNode implements Node {
   }
 
   async leave(reason = "left", options: LeaveOptions = {}): Promise<void> {
-    const { drainTimeoutMs = this.life.options.drainTimeoutMs, isForced = false } = options;
-    checkDrainTimeout(drainTimeoutMs);
+    const { drainTimeoutMs = this.life.given.drainTimeoutMs, isForced = false } = options;
+    if (drainTimeoutMs !== undefined) checkDrainTimeout(drainTimeoutMs);
     if (options.leaves !== undefined) checkCallback("leaves", options.leaves);
     const { isRestart = false } = options;
     const { departures, restart } = this.parts.consensus;

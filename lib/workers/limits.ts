@@ -28,6 +28,13 @@ export const LAST_WORDS_CHARACTERS = 200;
 export const WORKER_LINES_PER_SECOND = 1_000;
 /** Milliseconds that any phase of a worker's life may be given: an hour, as any call. */
 export const PHASE_MAX_MS = 3_600_000;
+/** Milliseconds from SIGTERM to SIGKILL by default, for a worker: its calls are answered by then. */
+export const WORKER_STOP_MS = 5_000;
+/**
+ * Milliseconds likewise for a daemon, which only hears of its end by that signal: a queue consumer
+ * drains for `DRAIN_MS`, and then has to stop its handlers and release their jobs.
+ */
+export const DAEMON_STOP_MS = 15_000;
 /** Characters of the lines in one answer to `logs`: in whatever script they fit a frame. */
 export const LOG_PAGE_CHARACTERS = 131_072;
 /** Milliseconds that a question for lines waits for news: rare enough to cost nothing. */

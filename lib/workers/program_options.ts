@@ -32,7 +32,7 @@ export interface ProgramOptions extends ServiceFeatures {
   startTimeoutMs?: Millis;
   /** Milliseconds that calls have which are under way in a worker that ends. Default 30,000. */
   drainTimeoutMs?: Millis;
-  /** Milliseconds between asking a worker to end and killing it. Default 5,000. */
+  /** Milliseconds between asking a worker to end and killing it. Default 5,000; a daemon 15,000. */
   stopTimeoutMs?: Millis;
   /** Milliseconds behind a call's deadline after which its worker is hung. Default 30,000. */
   hungAfterMs?: Millis;

@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError, DRAIN_MS, sleep } from "../../lib/core/mod.ts";
 import { DRAIN_REST_MS, LAST_ANSWER_MS } from "../../lib/admin/limits.ts";
 import { Leave, type LeaveParts } from "../../lib/admin/leave.ts";
 import { Events } from "../../lib/admin/mod.ts";
@@ -7,6 +7,7 @@ import type { NodeEvent } from "../../lib/wire/mod.ts";
 import type { NodeContext } from "../../lib/part/mod.ts";
 import { CallsUnderWay } from "../../lib/rpc/mod.ts";
 import { Connections } from "../../lib/transport/mod.ts";
+import { DAEMON_STOP_MS } from "../../lib/workers/limits.ts";
 import { FakeLink } from "../support/fake_link.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 
@@ -34,10 +35,13 @@ class LeavingStage {
   /** Whether it goes whatever that costs, as the vote is told. */
   isForced = () => false;
 
+  /** Ends its jobs; `undefined`: it has none. */
+  finishJobs = (_timeoutMs: number): Promise<void> | undefined => undefined;
+
   /** Resolves when its programs have ended; `undefined`: it has none. */
   programs: Promise<void> | undefined;
 
-  constructor(calls: readonly object[] = [], boundMs = BOUND_MS) {
+  constructor(calls: readonly object[] = [], boundMs: number | "default" = BOUND_MS) {
     this.connections = new Connections(this.clock, { message: () => {}, closed: () => {} });
     const events = new Events();
     events.listen((event) => this.events.push(event));
@@ -58,6 +62,7 @@ class LeavingStage {
         close: () => note("close the desk"),
       }),
       more: this.more,
+      queues: { finishJobs: (timeoutMs: number) => this.finishJobs(timeoutMs) },
       workers: {
         drain: () => this.programs,
         stop: () => note("kill programs"),
@@ -79,7 +84,13 @@ class LeavingStage {
     };
     const context = { ports: { clock: this.clock }, events } as unknown as NodeContext;
     const parts = below as unknown as LeaveParts;
-    this.leaving = new Leave(context, parts, this.over.signal, "done", boundMs);
+    this.leaving = new Leave(
+      context,
+      parts,
+      this.over.signal,
+      "done",
+      boundMs === "default" ? undefined : boundMs,
+    );
   }
 
   /** Closes the last links, as a node does before it ends. */
@@ -291,4 +302,24 @@ Deno.test("a leave that goes on can still be forced", async () => {
     await stage.at(0);
     assertEquals(stage.isForced(), isForced);
   }
+});
+
+Deno.test("by default, jobs and then daemons get as long as on a reload", async () => {
+  const stage = new LeavingStage([], "default");
+  const released = DRAIN_MS + 1_000;
+  stage.finishJobs = (timeoutMs) => {
+    stage.done.push(`jobs get ${timeoutMs} ms`);
+    return sleep(stage.clock, released);
+  };
+  stage.programs = new Promise(() => {});
+  stage.released.resolve();
+  void stage.leaving.run(false);
+  assertEquals(await stage.at(0), [`jobs get ${DRAIN_MS} ms`]);
+  assertEquals(await stage.at(released), []);
+  assertEquals(await stage.at(released + DAEMON_STOP_MS), []);
+  assertEquals(await stage.at(30_000), [
+    "kill programs",
+    `leave within ${DRAIN_REST_MS} ms`,
+    "step: leave",
+  ]);
 });

@@ -118,6 +118,17 @@ const ORDERS: readonly [why: string, ...values: number[]][] = [
     L.CALL_TIMEOUT_MS,
     L.CALL_TIMEOUT_MAX_MS,
   ]],
+  ["a daemon outlasts a consumer's drain", L.DRAIN_MS + L.JOB_RELEASE_MS, L.DAEMON_STOP_MS],
+  [
+    "a leave outlasts its jobs, then its daemons",
+    L.DRAIN_MS + L.JOB_RELEASE_MS + L.DAEMON_STOP_MS,
+    L.PROGRAMS_END_MS,
+  ],
+  [
+    "`leave` waits for a whole leave",
+    L.DEPARTURE_MS + L.PROGRAMS_END_MS + L.DRAIN_REST_MS,
+    L.LEAVE_WAIT_MS,
+  ],
   ["a leave keeps time for leases and vote", L.DRAIN_REST_MS, L.DRAIN_MS],
   ["handing the master's part over fits a leave", L.HANDOVER_MS, L.DRAIN_MS],
   ["a second's last answers fit a leave", L.LAST_ANSWER_MS, L.DRAIN_REST_MS],

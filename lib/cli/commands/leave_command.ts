@@ -1,5 +1,5 @@
 import type { Command } from "../command.ts";
-import { DEPARTURE_MS } from "../limits.ts";
+import { LEAVE_WAIT_MS, STOPPED_POLL_MS } from "../limits.ts";
 import { nameAndAddress } from "../../client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
 import {
@@ -11,7 +11,17 @@ import {
 } from "../arguments/flag_values.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { askedNodeOf, type ClusterAccess, withClient } from "../access/with_client.ts";
-import { type JsonObject, LEAVING_SAY_MS, type Message } from "../../core/mod.ts";
+import { Client } from "../../client/mod.ts";
+import {
+  type Address,
+  ClusterError,
+  type JsonObject,
+  LEAVING_SAY_MS,
+  type Message,
+  OUTCOME_UNKNOWN,
+  REDIAL_MS,
+  sleep,
+} from "../../core/mod.ts";
 import type { CommandContext } from "../context.ts";
 
 /** `muster leave`: the asked node leaves its cluster. */
@@ -26,10 +36,12 @@ export const leaveCommand: Command = {
     },
     { name: "restart", summary: "it will be started again: a voter with --data keeps its vote" },
     JSON_FLAG,
-    { ...TIMEOUT_FLAG, summary: "how long to wait, like 500ms, 5s or 1m30s (20s)" },
+    { ...TIMEOUT_FLAG, summary: "how long to wait, like 500ms, 5s or 1m30s (1m)" },
     FORCE_FLAG,
   ],
   details:
+    "It returns when the node has stopped and can be started again. If that takes longer than " +
+    "--timeout, the exit code is 1, and the node goes on stopping.\n" +
     "A voter leaves once the others have a quorum without it. If some do not respond, it waits " +
     "until they do or are removed as dead. If that takes too long, it stays and names them. " +
     "With --force it leaves anyway, and writes fail until they return.\n" +
@@ -46,12 +58,30 @@ export const leaveCommand: Command = {
     const force = args.isOn("force");
     const restart = args.isOn("restart");
     const request = { type: "leave", ...force && { force }, ...restart && { restart } };
-    const leave = async ({ client, ask }: ClusterAccess) => {
-      await sayingWhy(context, ask, ask(request));
+    const asked = askedNodeOf(args);
+    const waitMs = timeoutOf(args) ?? LEAVE_WAIT_MS;
+    const leave = async (access: ClusterAccess) => {
+      const { client, ask } = access;
+      const over = new AbortController();
+      let hasBegun = false;
+      const stopped = client.target === client.node
+        ? leaveDirectly(client, request, () => hasBegun = true)
+        : ask(request).then(() => {
+          hasBegun = true;
+          return untilRefused(context, asked, over.signal);
+        });
+      const late = sleep(context.ports().clock, access.timeoutMs, over.signal).then(() => {
+        const why = hasBegun
+          ? "it is still finishing its calls, jobs and programs"
+          : "it has not confirmed that it leaves";
+        const message = `${nameAndAddress(client.target)} has not stopped within ${
+          waitMs / 1_000
+        } s`;
+        throw new ClusterError("TIMEOUT", `${message}: ${why}`, OUTCOME_UNKNOWN);
+      });
+      await sayingWhy(context, ask, Promise.race([stopped, late])).finally(() => over.abort());
       return client.target;
     };
-    const asked = askedNodeOf(args);
-    const waitMs = timeoutOf(args) ?? DEPARTURE_MS;
     const { id, name, address } = await withClient(
       args,
       context,
@@ -67,6 +97,39 @@ export const leaveCommand: Command = {
     return EXIT.done;
   },
 };
+
+/**
+ * A node answers as it begins to leave, follows that with an error if it has to stay after all, and
+ * closes the connection when it has stopped.
+ */
+async function leaveDirectly(client: Client, request: Message, begun: () => void): Promise<void> {
+  const answers = client.stream(request);
+  await answers.next();
+  begun();
+  try {
+    await answers.next();
+  } catch (error) {
+    if (ClusterError.from(error).code !== "UNREACHABLE" || client.wasSilent) throw error;
+  }
+}
+
+/** Behind a relay there is no such connection, so the node's port has to show that it stopped. */
+async function untilRefused(
+  context: CommandContext,
+  node: readonly Address[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock, network } = context.ports();
+  while (!signal.aborted) {
+    try {
+      await (await Client.connect({ clock, network }, node, REDIAL_MS, { signal })).close();
+    } catch (error) {
+      const tried = ClusterError.from(error).details?.["tried"] as { kind: string }[] | undefined;
+      if (tried?.[0]?.kind === "refused") return;
+    }
+    await sleep(clock, STOPPED_POLL_MS, signal);
+  }
+}
 
 /**
  * Waits for an answer; when it does not come soon, says what the asked node has to say of itself.

@@ -102,7 +102,7 @@ export const NODE_FLAGS: readonly Flag[] = [
   {
     name: "drain-timeout",
     value: "DURATION",
-    summary: "how long shutdown waits for calls in flight (10s)",
+    summary: "limit for a whole shutdown (10s for calls and jobs, 30s with programs)",
   },
   ...STATE_FLAGS,
   {

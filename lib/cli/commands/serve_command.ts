@@ -52,7 +52,11 @@ const PROGRAM_FLAGS: readonly Flag[] = [
   { name: "cwd", value: "DIR", summary: "working directory of CMD (the current one)" },
   { name: "env", value: "K=V", isRepeatable: true, summary: "environment variable for CMD" },
   { name: "start-timeout", value: "DURATION", summary: "time for a worker to become ready (10s)" },
-  { name: "stop-timeout", value: "DURATION", summary: "from SIGTERM to SIGKILL (5s)" },
+  {
+    name: "stop-timeout",
+    value: "DURATION",
+    summary: "from SIGTERM to SIGKILL (5s; a daemon 15s)",
+  },
 ];
 /** The fields of a program that flags stand for, and these. */
 const FLAG_OF: Readonly<Record<string, string>> = {

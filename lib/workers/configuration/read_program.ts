@@ -10,8 +10,10 @@ import { isSystemService, type ServiceFeatures } from "../../rpc/mod.ts";
 import {
   CALLS_PER_WORKER,
   CALLS_QUEUED,
+  DAEMON_STOP_MS,
   PHASE_MAX_MS,
   WORKER_LEAST_BYTES,
+  WORKER_STOP_MS,
   WORKERS_PER_PROGRAM,
 } from "../limits.ts";
 import type { ProgramOptions, ProgramPlan } from "../program_options.ts";
@@ -101,7 +103,7 @@ function readSupervision(fields: FieldReader): SupervisionOptions {
     queue: fields.integer("queue", 0, CALLS_QUEUED, "the calls that may wait for a worker", 256),
     startTimeoutMs: time("startTimeoutMs", 10_000),
     drainTimeoutMs: time("drainTimeoutMs", 30_000),
-    stopTimeoutMs: time("stopTimeoutMs", 5_000),
+    stopTimeoutMs: time("stopTimeoutMs", protocol === "none" ? DAEMON_STOP_MS : WORKER_STOP_MS),
     hungAfterMs: time("hungAfterMs", 30_000),
     ...protocol === "plain" && fields.value("hungAfterMs") === undefined
       ? { maySkipCalls: true }

@@ -18,15 +18,18 @@ Deno.test("rtt says how far apart two members are, as far as that is known", asy
 });
 
 Deno.test("leave is for the asked node, and only who says so does it by force", async () => {
-  const plain = await runWith(["leave"], () => ({}));
+  const stops: Answer = (_, { link }) => [{}, () => link.end({ kind: "closed", message: "over" })];
+  const plain = await runWith(["leave"], stops);
   assertEquals([plain.code, plain.out], [0, "node0 (10.0.0.0:8001) leaves"]);
   assertEquals(plain.asked, [{ type: "leave" }]);
-  const forced = await runWith(["leave", "--force", "--json"], () => ({}));
+  const forced = await runWith(["leave", "--force", "--json"], stops);
   assertEquals(forced.asked, [{ type: "leave", force: true }]);
   const node = { id: idOf(0), name: "node0", address: "10.0.0.0:8001" };
   assertEquals(JSON.parse(forced.out), node);
   const late = await runWith(["leave", "--timeout", "100ms"], () => undefined);
   assertEquals([late.code, late.out], [1, ""]);
+  const stays = await runWith(["leave"], () => [{}, refusal("NO_QUORUM", "It has to stay")]);
+  assertEquals([stays.code, stays.out, stays.err.includes("It has to stay")], [1, "", true]);
 });
 
 Deno.test("remove says what became of the member, and who has not heard of it", async () => {

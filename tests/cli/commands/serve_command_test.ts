@@ -59,7 +59,8 @@ Deno.test("what flags say of a program is how it is run", async () => {
     const worker = machines.start(2, ["serve", "repeat", ...more, ...OPEN, "--", ...command]);
     await machines.until(worker.line(/^ready/));
     await machines.pass(500);
-    const defaults = { env: {}, isDaemon: flags.includes("--daemon"), stopTimeoutMs: 5_000 };
+    const isDaemon = flags.includes("--daemon");
+    const defaults = { env: {}, isDaemon, stopTimeoutMs: isDaemon ? 15_000 : 5_000 };
     assertEquals(machines.served, Array(count).fill({ command, ...defaults, ...start }), flags);
     const { programs } = JSON.parse((await machines.run(["ps", "--json", ...AT])).out);
     const [{ workers, ...program }] = programs;
