@@ -315,6 +315,7 @@ function callMessage(id: number, request: OutgoingRequest, timeoutMs: Millis): M
   if (request.tracestate !== undefined) message["tracestate"] = request.tracestate;
   if (typeof request.tx === "string") message["tx"] = request.tx;
   if (request.branch !== undefined) message["branch"] = request.branch;
+  if (request.branchTimeoutMs !== undefined) message["branchTimeoutMs"] = request.branchTimeoutMs;
   if (principal !== undefined) message["principal"] = principal;
   if (request.inbox !== undefined) message["inbox"] = request.inbox;
   // The follower of a call has already chosen its member by these.

@@ -99,6 +99,8 @@ export interface OutgoingRequest {
   tx?: string | null | undefined;
   /** To a participant: its branch in that transaction. */
   branch?: string | undefined;
+  /** To a participant: the time until that transaction times out. */
+  branchTimeoutMs?: Millis | undefined;
   /** Which try of the call it is. Default: the first. */
   attempt?: number | undefined;
   /** For whom a member passes it on: see {@linkcode CallContext}. */

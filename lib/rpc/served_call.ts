@@ -83,6 +83,8 @@ export class ServedCall implements CallContext {
   /** The token of the transaction that it is in. */
   tx: string | undefined;
   declare branch?: string | undefined;
+  /** The time until that transaction times out, as of the start of the call. */
+  declare branchTimeoutMs?: Millis;
   /** Follows the calls that its handler makes in that transaction. */
   declare nestedCalls?: CallTracker;
   #incoming: ChunkReader | undefined;

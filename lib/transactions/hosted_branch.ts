@@ -154,6 +154,7 @@ export class HostedBranch {
     }
     context.tx = `${context.tx}/${this.#number}`;
     context.branch = this.id;
+    context.branchTimeoutMs = Math.max(1, Math.ceil(this.#timeoutAt - this.#clock.now()));
     context.nestedCalls = this.#calls;
     const reply = await this.slot.call(body, context, fate);
     if (context.isAbandoned) throw context.signal.reason;

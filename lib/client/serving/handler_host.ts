@@ -66,6 +66,7 @@ interface CallMessage extends Message {
   inbox?: string;
   tx?: string;
   branch?: string;
+  branchTimeoutMs?: Millis;
   /** Workers get the principal as `client`. */
   client?: string;
   principal?: string;
@@ -132,6 +133,7 @@ export class HandlerHost {
     context.principal = message.client ?? message.principal;
     context.tx = message.tx;
     context.branch = message.branch;
+    if (message.branchTimeoutMs) context.branchTimeoutMs = message.branchTimeoutMs;
     // Handlers may destructure it.
     context.enlist = context.enlist.bind(context);
     context.call = context.call.bind(context);

@@ -25,11 +25,11 @@ class Branch {
   /** Settles when the handlers and the vote that have started are over. */
   idle: Promise<unknown> = Promise.resolve();
   isOpen = true;
-  /** When its transaction times out. */
-  readonly timeoutAt: Millis;
+  /** The time that its transaction had left at the first call. */
+  readonly timeoutMs: Millis;
 
-  constructor(timeoutAt: Millis) {
-    this.timeoutAt = timeoutAt;
+  constructor(timeoutMs: Millis = TX_TIMEOUT_MAX_MS) {
+    this.timeoutMs = timeoutMs;
   }
 
   run<T>(what: string, work: () => T | Promise<T>): Promise<T> {
@@ -75,7 +75,7 @@ export class Participant {
   run(context: ServedCall, handler: () => unknown): Promise<unknown> {
     const id = context.branch as string;
     const branch = this.#branches.get(id) ??
-      new Branch(this.#clock.now() + TX_TIMEOUT_MAX_MS);
+      new Branch(context.branchTimeoutMs);
     this.#branches.set(id, branch);
     context.nestedCalls = branch.calls;
     context.enlist = (resource: string, connect?: () => unknown) => {
@@ -152,7 +152,7 @@ export class Participant {
     }
     const database = new SqlBranch(this.#clock, gid, connection);
     branch.databases.set(resource, database);
-    await database.begin(Math.max(0, branch.timeoutAt - this.#clock.now()));
+    await database.begin(branch.timeoutMs);
     return driver ?? {
       query: (text, parameters) =>
         branch.isOpen ? connection.query(text, parameters) : Promise.reject(ended()),

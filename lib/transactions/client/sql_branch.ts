@@ -33,8 +33,8 @@ const FENCE = `begin; select pg_advisory_xact_lock_shared(${SESSION_FENCE}); com
 /** In MySQL a named lock tells finishers which connection has the branch. */
 const LOCK = "set @muster = get_lock(GID, 0), " +
   "@muster_idle = @@wait_timeout, @muster_wait = @@innodb_lock_wait_timeout, " +
-  "wait_timeout = least(@@wait_timeout, SECONDS), " +
-  "innodb_lock_wait_timeout = least(@@innodb_lock_wait_timeout, SECONDS)";
+  "wait_timeout = cast(least(@@wait_timeout, SECONDS) as unsigned), " +
+  "innodb_lock_wait_timeout = cast(least(@@innodb_lock_wait_timeout, SECONDS) as unsigned)";
 /** A finisher holds the second lock while it kills, so it cannot hit the connection's next user. */
 const UNLOCK = "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @muster_wait, " +
   "@muster = get_lock(concat(GID, '!'), 5), @muster = release_lock(GID), " +

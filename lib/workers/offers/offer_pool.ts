@@ -199,6 +199,7 @@ export class OfferPool implements Swept {
         pipe,
         tx: context.tx,
         branch: context.branch,
+        branchTimeoutMs: context.branchTimeoutMs,
       });
     } catch (error) {
       if (!connection.isOver) throw error;

@@ -148,7 +148,7 @@ export class ProgramCalls {
     fate.isUnstarted = false;
     this.#lookForWaiting();
     const timeoutMs = this.#leftMs(context.deadline);
-    const { tx, branch } = context;
+    const { tx, branch, branchTimeoutMs } = context;
     return {
       service,
       body,
@@ -160,7 +160,7 @@ export class ProgramCalls {
       traceparent,
       tracestate,
       pipe,
-      ...tx && { tx, branch },
+      ...tx && { tx, branch, branchTimeoutMs },
     };
   }
 

@@ -8,6 +8,8 @@ export interface WorkerCall {
   readonly tx?: string | undefined;
   /** The worker's branch in that transaction. */
   readonly branch?: string | undefined;
+  /** Milliseconds until that transaction times out. */
+  readonly branchTimeoutMs?: number | undefined;
   /** What is called. */
   readonly service: string;
   /** What it is given, as JSON. */
