@@ -7,9 +7,8 @@ if (import.meta.main) {
 }
 
 /**
- * Listens for signals while the program is loaded, which takes longer than it takes to change one's
- * mind. To the first process of a container a signal without a listener is lost; to any other it is
- * an end without a word. Hence nothing is imported before.
+ * Records signals that arrive while the rest of the program loads. Without a listener, PID 1 of a
+ * container ignores a signal and any other process dies silently, so this runs before any import.
  */
 function listen(): EarlySignals {
   const heard: string[] = [];

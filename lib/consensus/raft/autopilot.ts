@@ -6,52 +6,46 @@ import { PROMOTE_LAG } from "./limits.ts";
 import { majority } from "./quorum.ts";
 import type { ConsensusStatus } from "./status.ts";
 
-/** What membership says of one member; times are on the clock of the `now` that is handed in. */
+/** A member as the membership protocol sees it. Times use the same clock as `now`. */
 export interface AutopilotMember {
-  /** Who it is. */
+  /** The member's id. */
   id: NodeId;
   /**
-   * `dead` also stands for "unknown to membership"; `leaving`: alive, and wants to go; `left`: it
-   * went in order or was removed, and nobody waits for it.
+   * `dead` includes members unknown to membership. `leaving` is alive and has asked to leave.
+   * `left` has left gracefully or was removed, and is not waited for.
    */
   state: "alive" | "leaving" | "dead" | "left";
-  /** Since when it is in that state. */
+  /** When it entered that state. */
   since: Millis;
   /**
-   * Whether it keeps nothing; `undefined`: it is of a version that does not say, and is not a
-   * folder to count on: as one that keeps nothing it is dealt with as that version does.
+   * Whether it has no data directory. `undefined` for older versions that do not report it: they
+   * are treated as in-memory, which matches how those versions handle voters.
    */
   memory?: boolean | undefined;
 }
 
-/** How patient the autopilot is. */
+/** The autopilot's delays. */
 export interface AutopilotTiming {
-  /** How long a member is alive before it may become a voter, ms. */
+  /** How long a member must be alive before it may become a voter. */
   stableMs: Millis;
-  /**
-   * How long a voter is dead before it may be removed, ms: long enough for a restart to be cheaper.
-   */
+  /** How long a voter must be dead before it may be removed. Long enough to allow a restart. */
   deadMs: Millis;
-  /** How long a leaving voter waits for its replacement, ms. */
+  /** How long a leaving voter waits for its replacement. */
   leaveMs: Millis;
 }
 
-/** How many voters a cluster has at most: two may fail at once, and more would only slow writes. */
+/** The maximum number of voters. Five tolerate two failures; more would only slow writes. */
 export const MOST_VOTERS = 5;
 
-/**
- * Up to so many voters, a dead one with a folder is waited for: two of the last three are a
- * majority.
- */
+/** With at most this many voters, a dead durable voter is kept until it has a replacement. */
 export const FLOOR_VOTERS = 3;
 
-/** What the leader should do next about its voters. */
+/** The leader's next action on the configuration. */
 export type AutopilotStep = Change | { type: "transfer"; node: NodeId };
 
 /**
- * The number of voters that suits a number of members: odd, at most {@linkcode MOST_VOTERS}.
- *
- * An even set tolerates no more failures than the odd one below it, and has one more that can fail.
+ * The target number of voters for a cluster size: odd, and at most {@linkcode MOST_VOTERS}. An even
+ * set tolerates no more failures than the odd one below it, and has one more node that can fail.
  */
 export function suitableVoters(members: number): number {
   const most = Math.min(MOST_VOTERS, members);
@@ -59,31 +53,28 @@ export function suitableVoters(members: number): number {
 }
 
 /**
- * The next single step towards a healthy set of voters, or `undefined` when there is nothing to do.
+ * The next step towards a healthy set of voters, or `undefined` if there is nothing to do.
  *
- * With v voters of which a are alive, a − majority(v) more may fail. The order never lowers that
- * number, except that a voter which wants to leave and cannot be replaced takes its part with it:
- * 1. what the configuration has wrong of who keeps nothing is put right;
- * 2. a dead voter is removed (never lowers it: majority(v − 1) ≤ majority(v)). **The floor**: one
- *    with a folder stays in a set of up to {@linkcode FLOOR_VOTERS} until a spare with a folder has
- *    caught up as a learner; then it goes, and the spare is promoted by the next entry. One without
- *    a folder never comes back under its id, and goes whatever the set;
- * 3. a leaving voter is replaced, hands over when it leads, and is removed, once a majority of
- *    those that remain has acknowledged something since it asked, and lately; if they do not, dead
- *    ones go first;
- * 4. missing voters are added as learners, those with a folder first, and promoted once they have
- *    caught up; from an odd set two at a time, so that the even set between (as tolerant, but with
- *    one more to fail) is brief. A single voter that stays alone gets a learner with a folder: the
- *    second copy;
- * 5. surplus voters are removed, those without a folder first: from an even set that cannot grow
- * one leaves, at no cost. The second of two is demoted, and stays the second copy;
- * 6. learners without a purpose are removed, but not a single voter's last one with a folder.
+ * With v voters of which a are alive, a − majority(v) more may fail. No step lowers that number,
+ * except the removal of a leaving voter that has no replacement. In order of priority:
+ * 1. Correct the configuration's list of in-memory nodes.
+ * 2. Remove a dead voter (majority(v − 1) ≤ majority(v)). **The floor**: with at most
+ *    {@linkcode FLOOR_VOTERS} voters, a durable one stays until a durable spare has caught up as a
+ *    learner. Then it is removed, and the next entry promotes the spare. An in-memory voter never
+ *    returns under its id, so it is removed at any size.
+ * 3. Replace a leaving voter, transfer its leadership if it leads, and remove it. Removal needs a
+ *    majority of the remaining voters to have acknowledged an append both recently and since it
+ *    asked to leave. Failing that, dead voters are removed first.
+ * 4. Add missing voters as learners, durable nodes first, and promote them once they have caught
+ *    up. An odd set grows by two, so that the even set in between is brief. A single voter that
+ *    stays alone gets a durable learner, the second copy.
+ * 5. Remove surplus voters, in-memory nodes first. An even set that cannot grow loses one. The
+ *    second of two voters is demoted and becomes the second copy.
+ * 6. Remove unneeded learners, except a single voter's last durable one.
  *
- * So five of which one died, and no spare: 5 → 4 (removed) → 3 (even, so one more: it becomes a
- * spare, for the next that dies). Two members have one voter. Each step is a committed entry; a
- * partitioned leader commits none, whatever it believes.
- *
- * @param status the leader's own view: its configuration and progress.
+ * For example, five voters with one dead and no spare go 5 → 4 → 3, and the live node that was
+ * removed becomes a spare. Two members have one voter. Each step is a committed entry, so a
+ * partitioned leader can complete none.
  */
 export function nextStep(
   status: ConsensusStatus,
@@ -101,8 +92,8 @@ export function nextStep(
 }
 
 /**
- * Which voters a leaving one waits for: those that would remain and have not acknowledged anything
- * since it asked; none when the others can do without it.
+ * The voters that block a leaving voter: those that would remain and have not acknowledged an
+ * append recently and since it asked to leave. Empty if the others form a majority.
  */
 export function awaitedVoters(
   status: ConsensusStatus,
@@ -119,8 +110,8 @@ export function awaitedVoters(
 }
 
 /**
- * Which voters one that would like to leave had to wait for: those that would remain and have not
- * acknowledged anything since it asked, without the dead ones that can be removed first.
+ * The voters that would block `leaver`: those that would remain and have not acknowledged an append
+ * recently and since `since`, excluding dead voters that can be removed first.
  */
 export function missedVoters(
   status: ConsensusStatus,
@@ -133,7 +124,7 @@ export function missedVoters(
   return new View(status, members, now, timing, AUTOPILOT_RULES).missed(leaver, since);
 }
 
-/** One look at the cluster. */
+/** The cluster at one moment, with one method for each kind of step. */
 class View {
   readonly #status: ConsensusStatus;
   readonly #members: Map<NodeId, AutopilotMember>;
@@ -141,14 +132,13 @@ class View {
   readonly #timing: AutopilotTiming;
   readonly #rules: AutopilotRules;
   readonly #voters: readonly NodeId[];
-  /** Voters that are there and stay. */
+  /** Voters that are alive and not leaving. */
   readonly #staying: readonly NodeId[];
-  /** Voters that are there and want to go. */
   readonly #leaving: readonly NodeId[];
-  /** Stable members without a vote, those with a folder first. */
+  /** Stable non-voters, durable nodes first. */
   readonly #spares: readonly NodeId[];
   readonly #suitable: number;
-  /** The number that suits once those are stable who have just come. */
+  /** The target number of voters once the newest members are stable. */
   readonly #soonSuitable: number;
 
   constructor(
@@ -178,7 +168,7 @@ class View {
 
   mark(): AutopilotStep | undefined {
     const { config } = this.#status;
-    // Nothing comes between a removal and the promotion that it is for.
+    // No step may come between a removal and the promotion that fills the vacancy.
     if (config.vacant === true) return undefined;
     for (const node of [...config.voters, ...config.learners]) {
       const member = this.#members.get(node);
@@ -192,13 +182,13 @@ class View {
   removeDead(): AutopilotStep | undefined {
     const gone = this.#voters.filter((id) => this.#isGone(id));
     for (const node of gone.toSorted((a, b) => this.#byFolder(b, a))) {
-      // What cannot be committed would only block everything else.
+      // A change that cannot be committed would block all other changes.
       if (!this.#canDoWithout(node, -Infinity)) continue;
       const hasLeft = this.#stateOf(node) === "left";
       const isAwaited = this.#voters.length <= FLOOR_VOTERS &&
         this.#rules.isAwaited(this.#hasFolder(node));
       if (hasLeft || !isAwaited) return { type: "remove", node };
-      // One place at a time: the spare that it is for comes first.
+      // One vacancy at a time: fill the existing one first.
       if (this.#status.config.vacant === true) continue;
       const heir = this.#readySpares().find((id) => this.#hasFolder(id));
       if (heir === undefined) continue;
@@ -238,12 +228,12 @@ class View {
 
   grow(): AutopilotStep | undefined {
     const staying = this.#staying.length;
-    // A voter that seems dead, but not for long, is neither counted in nor replaced yet.
+    // A voter that died only recently is not counted, and not replaced yet.
     const isUnsure = this.#voters.some((id) => this.#isDead(id) && !this.#isGone(id));
     if (staying >= this.#suitable || isUnsure) return undefined;
     const { learners } = this.#status.config;
-    // A dead one that is waited for gives its place to a folder only, and gives it before that has
-    // a vote.
+    // A dead voter kept by the floor is replaced only by a durable node, and is removed before that
+    // node is promoted.
     const isPlaceTaken = this.#status.config.vacant !== true &&
       this.#voters.some((id) => this.#isGone(id));
     const spares = isPlaceTaken ? this.#spares.filter((id) => this.#hasFolder(id)) : this.#spares;
@@ -256,7 +246,7 @@ class View {
     return joining.length < needed && spare !== undefined ? this.#add(spare) : undefined;
   }
 
-  /** A single voter gets a second copy. */
+  /** Adds a durable learner as a single voter's second copy. */
   addSecond(): AutopilotStep | undefined {
     if (this.#voters.length !== 1 || this.#staying.length === 0) return undefined;
     const { learners } = this.#status.config;
@@ -270,8 +260,7 @@ class View {
     const isUnsure = this.#staying.length < count;
     if (isUnsure || count <= this.#soonSuitable || count === 1) return undefined;
     const { id: self, config } = this.#status;
-    // The cheapest to remove is the one with the least of the log, those without a folder first,
-    // and the leader last.
+    // Remove in-memory nodes first, then followers before the leader, then the shortest log.
     const least = this.#voters.toSorted((a, b) =>
       this.#byFolder(b, a) || Number(a === self) - Number(b === self) ||
       this.#matchOf(a) - this.#matchOf(b) || compare(b, a)
@@ -281,7 +270,7 @@ class View {
       return undefined;
     }
     if (least !== self) return { type: isKept && count === 2 ? "demote" : "remove", node: least };
-    // It alone keeps nothing, or another would be less: any heir has a folder.
+    // The leader sorts first only if it is the sole in-memory voter, so any successor is durable.
     return { type: "transfer", node: this.#mostAdvanced(this.#voters) as NodeId };
   }
 
@@ -303,7 +292,7 @@ class View {
     return { type: "add-learner", node, ...(memory ? { memory } : {}) };
   }
 
-  /** The learner with a folder that a single voter keeps. */
+  /** The durable learner that a single voter keeps. */
   #bestSecond(): NodeId | undefined {
     const isAlive = (id: NodeId) => Number(this.#stateOf(id) === "alive");
     const isInStep = (id: NodeId) => Number(this.#status.progress[id]?.isInStep === true);
@@ -315,8 +304,8 @@ class View {
   }
 
   /**
-   * Spares that are learners and have caught up, those with a folder first, then by what they have.
-   * Under steady writes each lacks what is on its way to it.
+   * Spares that are learners and have caught up: durable nodes first, then by match index. Some lag
+   * is allowed, since under steady writes entries are always in flight.
    */
   #readySpares(): NodeId[] {
     const { config: { learners }, progress, lastIndex } = this.#status;
@@ -330,7 +319,7 @@ class View {
   }
 
   #stateOf(id: NodeId): AutopilotMember["state"] {
-    // The leader lives, whatever others say.
+    // The leader is running this code, so it is alive whatever membership reports.
     const state = this.#members.get(id)?.state ?? "dead";
     return id === this.#status.id && (state === "dead" || state === "left") ? "alive" : state;
   }
@@ -340,7 +329,7 @@ class View {
     return state === "dead" || state === "left";
   }
 
-  /** Left, or dead for so long that it may be removed. */
+  /** Whether a node has left, or has been dead long enough to be removed. */
   #isGone(id: NodeId): boolean {
     if (!this.#isDead(id)) return false;
     const { state, since = -Infinity } = this.#members.get(id) ?? {};
@@ -353,20 +342,20 @@ class View {
     return isPart ? hasFolder(config, id) : this.#members.get(id)?.memory === false;
   }
 
-  /** Those with a folder first. */
+  /** Sorts durable nodes first. */
   #byFolder(a: NodeId, b: NodeId): number {
     return Number(this.#hasFolder(b)) - Number(this.#hasFolder(a));
   }
 
-  /** Whether a majority of the other voters acknowledges, and has since then. */
+  /** Whether a majority of the other voters has acknowledged recently, and since `since`. */
   #canDoWithout(node: NodeId, since: Millis): boolean {
     const rest = this.#voters.filter((id) => id !== node);
     return rest.filter((id) => this.#hasAnswered(id, since)).length >= majority(rest.length);
   }
 
   /**
-   * Whether a node has acknowledged what was sent since then, and lately; the leader itself always
-   * has.
+   * Whether a node acknowledged an append sent after `since` and within the last election timeout.
+   * Always true for the leader.
    */
   #hasAnswered(id: NodeId, since: Millis): boolean {
     if (id === this.#status.id) return true;
@@ -384,7 +373,7 @@ class View {
   }
 }
 
-/** The order of two nodes: no two have the same id. */
+/** Orders distinct node ids. */
 function compare(a: NodeId, b: NodeId): number {
   return a < b ? -1 : 1;
 }

@@ -3,17 +3,15 @@ import { CONFIG_NODES } from "./limits.ts";
 import { type Config, configOf, type Entry, type Index, NO_CONFIG } from "./entry.ts";
 import type { Change } from "./input.ts";
 
-/** A configuration and where it stands in the log. */
+/** A configuration and its log index. */
 export interface PlacedConfig {
   index: Index;
   config: Config;
 }
 
 /**
- * The configurations that the log holds, the base's first.
- *
- * A configuration is in force from the moment it is appended, committed or not (D §4.1), and is
- * undone when its entry is truncated.
+ * The configurations in the log, starting with the snapshot's. A configuration takes effect when it
+ * is appended, committed or not (D §4.1), and is undone if its entry is truncated.
  */
 export class ConfigHistory {
   /** Invariant: never empty, indexes increase. */
@@ -23,7 +21,6 @@ export class ConfigHistory {
     this.#placed = [base];
   }
 
-  /** The configuration in force. */
   get latest(): PlacedConfig {
     return this.#placed.at(-1) as PlacedConfig;
   }
@@ -36,7 +33,7 @@ export class ConfigHistory {
       this.#placed[0] as PlacedConfig;
   }
 
-  /** Takes note of the configurations among entries that were appended. */
+  /** Records the configurations among newly appended entries. */
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       if (entry.type === "config") {
@@ -45,29 +42,25 @@ export class ConfigHistory {
     }
   }
 
-  /** Forgets the configurations from `index` on. */
+  /** Drops the configurations at and after `index`. */
   truncateFrom(index: Index): void {
     while (this.#placed.length > 1 && this.latest.index >= index) this.#placed.pop();
   }
 
-  /** Forgets what was before the configuration in force at `index`. */
+  /** Drops the configurations before the one in force at `index`. */
   compactThrough(index: Index): void {
     this.#placed.splice(0, this.#placed.indexOf(this.at(index)));
   }
 }
 
-/**
- * The configuration one step on.
- *
- * @returns why it makes no sense, when it does not.
- */
+/** Returns the configuration after a change, or the reason why the change is invalid. */
 export function changeConfig(config: Config, change: Change): Config | string {
   const { type, node, memory = false } = change;
   const isVoter = config.voters.includes(node);
   const isLearner = config.learners.includes(node);
   const voters = without(config.voters, node);
   const learners = without(config.learners, node);
-  // A place stays free until a voter is added, or another goes of its own will.
+  // A vacancy lasts until the set of voters next changes.
   const { vacant } = config;
   switch (type) {
     case "add-learner":
@@ -98,7 +91,7 @@ export function changeConfig(config: Config, change: Change): Config | string {
   }
 }
 
-/** A configuration in its shortest form: what says nothing is left out. */
+/** Builds a configuration, omitting empty optional fields. */
 function of(
   voters: NodeId[],
   learners: NodeId[],

@@ -13,14 +13,14 @@ import type { ConsensusStatus } from "./status.ts";
 
 type SingleInput = Exclude<ConsensusInput, { type: "batch" }>;
 
-/** One node's Raft: see the folder's door for the whole picture. */
+/** One node's Raft state machine. See `mod.ts` for an overview. */
 export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
   readonly #replica: Replica;
   readonly #election: Election;
   readonly #followerReads: FollowerReads;
   #leadership: Leader | undefined;
 
-  /** Begins as a follower, with what was kept. */
+  /** Starts as a follower, from the restored state if there is one. */
   constructor(options: ConsensusOptions) {
     this.#replica = new Replica(options);
     this.#election = new Election(this.#replica);
@@ -44,7 +44,7 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     return deadline === Infinity ? undefined : deadline;
   }
 
-  /** What this node knows, now. */
+  /** This node's current Raft state. */
   status(): ConsensusStatus {
     const replica = this.#replica;
     const { log, commitIndex } = replica;
@@ -75,24 +75,22 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     };
   }
 
-  /**
-   * The further tables of the state that this node knows, by name: set before it hears anything.
-   */
+  /** Sets the newer tables that this node supports. Call before the first message. */
   set tables(names: readonly string[]) {
     this.#replica.tables = names;
   }
 
-  /** On the leader: the replicas that have not said that they know a table. */
+  /** On the leader: the replicas that have not reported support for a table. */
   nodesWithout(table: string): string[] {
     return this.#leadership?.nodesWithout(table) ?? [];
   }
 
-  /** Whether this node leads. */
+  /** Whether this node is the leader. */
   get isLeader(): boolean {
     return this.#replica.role === "leader";
   }
 
-  /** What was applied since the latest snapshot: how many entries, and their bytes, about. */
+  /** The entries applied since the latest snapshot, and their approximate size. */
   get sinceSnapshot(): { entries: number; bytes: number } {
     const { commitIndex, snapshot, appliedBytes } = this.#replica;
     return { entries: commitIndex - (snapshot?.index ?? 0), bytes: appliedBytes };
@@ -207,7 +205,7 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     }
   }
 
-  /** Begins or ends a leadership as the role says. */
+  /** Creates or ends the `Leader` to match the current role and term. */
   #followRole(): void {
     const replica = this.#replica;
     const leadership = this.#leadership;

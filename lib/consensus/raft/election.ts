@@ -5,36 +5,31 @@ import type { TimeoutNow, Vote, VoteRequest } from "./messages.ts";
 import { majority } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
 
-/** How a node that does not lead comes to lead, and how it votes. */
+/** Runs this node's election campaigns and answers other nodes' vote requests. */
 export class Election {
   readonly #replica: Replica;
-  /** The answers of this campaign, by voter. */
+  /** The votes of the current campaign. */
   #votes = new Map<NodeId, boolean>();
-  /** When each voter answered last: who is missing when there is no quorum. */
+  /** When each voter last replied. Identifies the missing voters when there is no quorum. */
   #heard = new Map<NodeId, Millis>();
-  /** The voters that this node missed when it led. */
+  /** The voters that were unresponsive when this node last stepped down. */
   #lost: NodeId[] = [];
   /** The latest pre-vote that this node refused. */
   #refused: { from: NodeId; request: VoteRequest; at: Millis } | undefined;
-  /** When this node first asked for votes after it had a leader. */
+  /** When this node first requested votes after losing its leader. */
   #leaderlessSince: Millis = -Infinity;
-  /**
-   * When the requests of this campaign were sent: the first moment a quorum is known to be there.
-   */
+  /** When the current campaign's requests were sent. A winner counts its quorum from then. */
   startedAt: Millis = -Infinity;
-  /** How the last leader was lost that did not just fall silent. */
+  /** How the leader was last lost, other than by timeout. */
   #lostBy: RoleCause = "the link to the leader broke";
-  /** Why this node stands for it. */
+  /** Why the current campaign started. */
   #cause: RoleCause = "started";
 
   constructor(replica: Replica) {
     this.#replica = replica;
   }
 
-  /**
-   * The other voters that do not answer, as far as this node has found out since it lost its
-   * leader.
-   */
+  /** The other voters found to be unresponsive since this node lost its leader. */
   missingVoters(): NodeId[] {
     const { role, now, heartbeatMs, electionTimeoutMs } = this.#replica;
     const hasAsked = role !== "follower" && now - this.#leaderlessSince >= heartbeatMs;
@@ -45,12 +40,12 @@ export class Election {
     );
   }
 
-  /** Leadership ended because these voters did not answer. */
+  /** Records the unresponsive voters that made this node step down. */
   lost(voters: NodeId[]): void {
     this.#lost = voters;
   }
 
-  /** Acts when no leader was heard for too long. */
+  /** Handles the election timeout. */
   tick(): void {
     const replica = this.#replica;
     if (replica.role === "leader" || replica.now < replica.electionDeadline) return;
@@ -63,9 +58,9 @@ export class Election {
   }
 
   /**
-   * A node cannot lead any more: when it is the leader, the first of the other voters asks for a
-   * pre-vote at once, the next a little later, and so on. With random delays they would sometimes
-   * collide, and a split vote costs more than all that.
+   * Handles the known loss of the leader. The other voters start pre-votes in id order, the first
+   * at once and each next one a little later. Random delays would sometimes split the vote, which
+   * costs more.
    */
   leaderLost(node: NodeId, how: RoleCause): void {
     const replica = this.#replica;
@@ -76,31 +71,31 @@ export class Election {
     const successors = replica.config.voters.filter((voter) => voter !== node).toSorted();
     const stepMs = replica.electionTimeoutMs / CANDIDATES_A_TIMEOUT;
     replica.resetElectionTimer(successors.indexOf(replica.id) * stepMs);
-    // The first to see it was refused, since this node still heard the leader.
+    // A voter that noticed the loss earlier was refused by this node. Reconsider its request.
     const refused = this.#refused;
     this.#refused = undefined;
     if (refused === undefined || replica.now - refused.at > successors.length * stepMs) return;
     this.voteRequest(refused.from, refused.request);
   }
 
-  /** Starts an election without waiting: the leader itself hands over. */
+  /** Starts an election at once, because the leader is transferring leadership to this node. */
   timeoutNow(from: NodeId, { term }: TimeoutNow): void {
     const replica = this.#replica;
     if (term !== replica.term || replica.leader !== from || !replica.isVoter) return;
     this.#campaign(true, "the leader hands over");
   }
 
-  /** Votes, or tells whether it would. */
+  /** Answers a vote or pre-vote request. */
   voteRequest(from: NodeId, request: VoteRequest): void {
     const replica = this.#replica;
     const isGranted = this.#judge(from, request);
     if (request.pre && !isGranted) this.#refused = { from, request, at: replica.now };
     if (isGranted && !request.pre) {
-      // The same answer to the same candidate is not a second vote: its first one may be lost.
+      // Granting the same candidate again is not a second vote: the first reply may have been lost.
       if (replica.votedFor === null) replica.voteFor(from);
       replica.resetElectionTimer();
     } else if (isGranted && replica.isLeaderBroken) {
-      // Somebody else was first: stay out of its way.
+      // Another voter started first, so give it time to win.
       this.#delayRetry(20, 10);
     }
     const term = isGranted ? request.term : replica.term;
@@ -112,7 +107,7 @@ export class Election {
     const { rules, now, leaderHeardAt, electionTimeoutMs, log } = replica;
     const goesBy = replica.leader !== undefined && replica.leaderBrokenAt === undefined;
     const sinceHeardMs = replica.role === "leader" ? 0 : goesBy ? now - leaderHeardAt : Infinity;
-    // A server that cannot hear a healthy leader must not depose it, whatever its term (D §4.2.3).
+    // A node that cannot reach a healthy leader must not depose it, whatever its term (D §4.2.3).
     if (!request.transfer && rules.isSticky(sinceHeardMs, electionTimeoutMs)) return false;
     const isUpToDate = rules.isUpToDate(request, {
       lastIndex: log.lastIndex,
@@ -126,7 +121,6 @@ export class Election {
     return isUpToDate && replica.role !== "leader" && rules.mayVote(replica.votedFor, from);
   }
 
-  /** Counts an answer. */
   vote(from: NodeId, vote: Vote): void {
     const replica = this.#replica;
     if (!replica.config.voters.includes(from)) return;
@@ -140,8 +134,7 @@ export class Election {
       : replica.role === "candidate" && vote.term === replica.term;
     if (!isOurs) return;
     if (this.#votes.get(from) !== true) this.#votes.set(from, vote.granted);
-    // A candidate was told before that nobody hears a leader: a node that refuses it now is a
-    // candidate, too.
+    // The pre-vote showed that there is no leader, so a refusal now indicates a split vote.
     if (!vote.granted && !vote.pre && replica.rules.needsPreVote()) this.#delayRetry(10, 4);
     this.#count();
   }
@@ -202,9 +195,9 @@ export class Election {
   }
 
   /**
-   * Tries again soon, between two parts of the election timeout: the leader is gone, only the
-   * voters have not all noticed or have collided. Waiting a whole timeout again is what would make
-   * a split vote cost seconds.
+   * Retries after a random delay between 1/`soonest` and 1/`latest` of the election timeout. The
+   * leader is gone, but some voters have not noticed yet or the vote was split; waiting a full
+   * timeout would cost seconds.
    */
   #delayRetry(soonest: number, latest: number): void {
     const { random, electionTimeoutMs } = this.#replica;

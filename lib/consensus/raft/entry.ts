@@ -3,49 +3,48 @@ import type { Json, NodeId } from "../../core/mod.ts";
 /** A period with at most one leader, counted from 1; 0 before the first election. */
 export type Term = number;
 
-/** A place in the log, counted from 1; 0 stands for "before the first entry". */
+/** A position in the log, counted from 1; 0 means "before the first entry". */
 export type Index = number;
 
-/** Who takes part: voters decide, learners only receive the log. The two never overlap. */
+/** The nodes that take part in Raft. Voters and learners never overlap. */
 export interface Config {
-  /** Who votes and counts for the majority. */
+  /** Nodes that vote and count towards a majority. */
   voters: NodeId[];
-  /** Who gets the log, and has no vote. */
+  /** Nodes that receive the log but do not vote. */
   learners: NodeId[];
   /**
-   * Those of them that keep nothing: once dead, they never come back under their id. A node that is
-   * not named here has a folder; without the field (as versions before it write it) all have one.
+   * Nodes without a data directory, which never return under the same id. All others are durable.
+   * Older versions omit the field, which means that all are durable.
    */
   memory?: NodeId[];
   /**
-   * A dead voter was taken out for a learner that is promoted next: until some node is, no other
-   * voter is taken out as surplus.
+   * Set when a dead voter was removed to make room for a learner. Until that learner or another is
+   * promoted, no durable voter is removed as surplus.
    */
   vacant?: true;
 }
 
-/** What a log entry is for: the first of a term, a command of the state, or a new configuration. */
+/** An entry is the no-op that starts a term, a state command, or a new configuration. */
 export type EntryType = "noop" | "command" | "config";
 
 /** One entry of the log. */
 export interface Entry {
-  /** Its place in the log, from 1. */
+  /** Its position in the log, from 1. */
   index: Index;
   /** The term of the leader that appended it. */
   term: Term;
-  /** What it does. */
+  /** The kind of entry. */
   type: EntryType;
-  /** The command; for `config` a {@linkcode Config}; for `noop` the leader's life, or `null`. */
+  /** The command; for `config` a {@linkcode Config}; for `noop` the leader's `life`, or `null`. */
   data: Json;
   /**
-   * The table of the state that the command is of, unless it is one that every node of protocol 1
-   * knows. It stands here because no client can write it: what an earlier version let through as a
-   * command it never had.
+   * The command's state table, if it is newer than protocol 1. It is kept outside `data` so that
+   * clients cannot set it: a command that an older version accepted never has it.
    */
   table?: string;
 }
 
-/** What a snapshot of the state stands for: all entries up to and including `index`. */
+/** Describes a snapshot, which covers all entries up to and including `index`. */
 export interface SnapshotMeta {
   /** The last entry that it covers. */
   index: Index;
@@ -55,21 +54,21 @@ export interface SnapshotMeta {
   config: Config;
 }
 
-/** What a node must find again after a restart, exactly as the `persist` effects left it. */
+/** The durable state that a node loads at restart, exactly as the `persist` effects left it. */
 export interface Restored {
   /** The newest term that this node has seen. */
   term: Term;
-  /** Whom it voted for in that term; `null`: nobody. */
+  /** The candidate that it voted for in that term, or `null`. */
   votedFor: NodeId | null;
-  /** The latest snapshot (also the one of index 0 that a bootstrap persists). */
+  /** The latest snapshot, which may be the initial one at index 0. */
   snapshot?: SnapshotMeta;
-  /** How far the log is known to be committed, if that is known. */
+  /** The last known commit index, if any. */
   commit?: Index;
   /** Consecutive entries in order; those that the snapshot covers are ignored. */
   entries: Entry[];
 }
 
-/** A configuration without anybody: what a node that has not been told yet goes by. */
+/** The empty configuration of a node that has not received one yet. */
 export const NO_CONFIG: Config = Object.freeze({ voters: [], learners: [] });
 
 /** The configuration that a `config` entry carries. */
@@ -77,7 +76,7 @@ export function configOf(entry: Entry): Config {
   return entry.data as unknown as Config;
 }
 
-/** Whether a node of a configuration finds its log again after a restart. */
+/** Whether a node has a data directory, and so keeps its log across restarts. */
 export function hasFolder(config: Config, node: NodeId): boolean {
   return config.memory?.includes(node) !== true;
 }

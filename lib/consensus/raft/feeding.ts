@@ -5,11 +5,11 @@ import type { Appended } from "./messages.ts";
 import type { Progress } from "./progress.ts";
 import type { Replica } from "./replica.ts";
 
-/** How a leader feeds the others, and when they hear what was committed. */
+/** Sends the leader's entries and commit index to the other nodes. */
 export class Feeding {
   readonly #replica: Replica;
   readonly #progress: ReadonlyMap<NodeId, Progress>;
-  /** When those hear of the commit index whom no entries have told it by then. */
+  /** When to send the commit index to followers that have not received it with entries by then. */
   newsAt: Millis = Infinity;
 
   constructor(replica: Replica, progress: ReadonlyMap<NodeId, Progress>) {
@@ -18,11 +18,11 @@ export class Feeding {
   }
 
   /**
-   * Sends everybody what is lacking, as far as the windows have room.
+   * Sends every follower its missing entries, as far as its in-flight window allows.
    *
-   * @param round the confirmation round that is under way.
-   * @param isRound whether answers are wanted, entries or not.
-   * @param isNewsDue whether they hear of the commit index, entries or not.
+   * @param round the current confirmation round.
+   * @param isRound whether to request a reply even from followers that need no entries.
+   * @param isNewsDue whether to send a new commit index even without entries.
    */
   feedAll(round: number, isRound: boolean, isNewsDue = this.#replica.now >= this.newsAt): void {
     const { now } = this.#replica;
@@ -36,7 +36,7 @@ export class Feeding {
   }
 }
 
-/** @returns whether there is news that the node has not been told. */
+/** Returns whether the node still needs a commit index update. */
 function feed(
   replica: Replica,
   node: NodeId,
@@ -65,22 +65,22 @@ function feed(
   return hasNews(progress, commitIndex);
 }
 
-/** A node can take no news of entries that it was not sent. */
+/** A follower can only commit entries that were sent to it. */
 function hasNews({ state, toldCommit, next }: Progress, commitIndex: Index): boolean {
   return state === "replicate" && toldCommit < Math.min(commitIndex, next - 1);
 }
 
-/** Looks for where the logs agree, after a node said that they do not where it was asked. */
+/** Moves `next` back to search for the last matching entry, after a rejected append. */
 export function backtrack(
   { log }: Replica,
   progress: Progress,
   { index, hintIndex, hintTerm }: Appended,
 ): void {
-  // An old answer; or a node that lost what it had acknowledged, which nothing here can mend:
-  // answering it at once would only be a loop without end.
+  // The reply is stale, or the node lost acknowledged entries. That cannot be repaired here, and
+  // retrying at once would loop forever.
   if (index <= progress.match) return;
   if (progress.state === "replicate") {
-    // Something was lost on the way; what agreed before still does.
+    // An append was lost in transit. The log still matches up to `match`.
     progress.probe();
   } else if (progress.state === "probe" && index === progress.next - 1) {
     const agreeing = log.findAtMost(Math.min(hintIndex, index - 1), hintTerm);
@@ -89,7 +89,7 @@ export function backtrack(
 }
 
 function maySend(progress: Progress, firstIndex: Index): boolean {
-  // What it would be sent next is gone, whatever comes of what is under way: it needs a snapshot.
+  // If the next entry is compacted, the node needs a snapshot even when its window is full.
   if (progress.state === "replicate") return progress.hasRoom || progress.next < firstIndex;
   return progress.state === "probe" && !progress.isProbing;
 }
@@ -102,7 +102,7 @@ function send(
   round: number,
 ): void {
   const { log, commitIndex, now, term, life } = replica;
-  // A node that waits for a snapshot is told that this leader lives, on grounds that always agree.
+  // A node that awaits a snapshot gets heartbeats with `previousIndex` 0, which always matches.
   const known = log.termAt(progress.next - 1);
   const previousIndex = known === undefined ? 0 : progress.next - 1;
   const commit: Index = known === undefined

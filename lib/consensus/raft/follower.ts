@@ -4,16 +4,15 @@ import type { Append, Appended } from "./messages.ts";
 import type { Replica } from "./replica.ts";
 
 /**
- * Takes a leader's append: checks it against the log, adds what is new, answers (D §3.5).
- *
- * @returns why the message contradicts what no correct node would say, if it does.
+ * Handles an append: checks it against the log, adds new entries and replies (D §3.5). Returns a
+ * reason if no correct node could have sent it.
  */
 export function takeAppend(replica: Replica, from: NodeId, append: Append): string | undefined {
   const { log } = replica;
   const { previousIndex, previousTerm, entries, held = 0, round, sentAt } = append;
   const echo = { round, sentAt };
   if (append.term < replica.term) {
-    // The answer's term is the point: a leader of the past learns that it is one.
+    // The term in the reply makes a stale leader step down.
     respond(replica, from, echo, { ok: false, index: previousIndex, hintIndex: 0, hintTerm: 0 });
     return undefined;
   }
@@ -55,11 +54,7 @@ export function takeAppend(replica: Replica, from: NodeId, append: Append): stri
   return undefined;
 }
 
-/**
- * Takes a snapshot that the shell received whole.
- *
- * @returns why it is refused, if it contradicts what no correct node would send.
- */
+/** Handles a fully received snapshot. Returns a reason if no correct node could have sent it. */
 export function takeSnapshot(
   replica: Replica,
   from: NodeId,
@@ -79,7 +74,7 @@ export function takeSnapshot(
   }
   const isKnown = snapshot.index <= replica.commitIndex || termThere === snapshot.term;
   if (isKnown) {
-    // The log reaches it by itself.
+    // The log already covers the snapshot.
     replica.commitTo(snapshot.index);
     replica.emit({ type: "discard-snapshot", snapshot });
   } else {
@@ -98,9 +93,7 @@ function contradicted(
   replica.emit({ type: "contradicted", by, index, how });
 }
 
-/**
- * Where the leader's term begins here, if it was begun by another life than the one that sends now.
- */
+/** The first local index of the leader's term, if a different process of the leader began it. */
 function findOtherLife({ tenure }: Replica, { term, life }: Append): Index | undefined {
   if (life === undefined || tenure?.term !== term || tenure.life === life) return undefined;
   return tenure.index;

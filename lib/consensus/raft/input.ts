@@ -1,70 +1,65 @@
 import type { Json, Message, NodeId } from "../../core/mod.ts";
 import type { Index, SnapshotMeta, Term } from "./entry.ts";
 
-/** The shell's number for something that it wants an answer to; never used twice by one process. */
+/** Identifies a request from the driver. Unique within a process. */
 export type RequestId = number;
 
-/** One command that wants to be in the log. */
+/** A command to append to the log. */
 export interface Proposal {
-  /** The number by which the outcome is told. */
+  /** The id under which the outcome is reported. */
   request: RequestId;
-  /** What the machine is to apply. */
+  /** The command for the state machine. */
   data: Json;
-  /** Of a command of a further table of the state: which one. */
+  /** The command's table, if it is newer than protocol 1. */
   table?: string | undefined;
   /**
-   * Whether a command of that table was applied here: then every node has to know it anyway.
-   * Default: none was.
+   * Whether a command of that table was already applied, so that every node must support it anyway.
+   * Default: false.
    */
   isTableUsed?: boolean;
 }
 
-/** One step from a configuration to the next (dissertation §4.1). */
+/** A single-node configuration change (dissertation §4.1). */
 export interface Change {
   /**
-   * - `add-learner`: the node receives the log from now on;
-   * - `promote`: a learner that has caught up becomes a voter;
-   * - `demote`: a voter becomes a learner;
-   * - `remove`: the node is out;
-   * - `mark`: the configuration did not know rightly whether the node keeps anything.
+   * - `add-learner`: the node starts to receive the log.
+   * - `promote`: a learner that has caught up becomes a voter.
+   * - `demote`: a voter becomes a learner.
+   * - `remove`: the node leaves the configuration.
+   * - `mark`: corrects whether the node is listed as in-memory.
    */
   type: "add-learner" | "promote" | "demote" | "remove" | "mark";
-  /** Whom it is about. */
+  /** The node to change. */
   node: NodeId;
-  /** Of `add-learner` and `mark`: whether the node keeps nothing (default: it has a folder). */
+  /** For `add-learner` and `mark`: whether the node has no data directory. Default: false. */
   memory?: boolean;
-  /** Of `remove`: the place of this voter is for a learner that is promoted next. */
+  /** For `remove`: reserves the voter's place for the learner that is promoted next. */
   vacates?: boolean;
 }
 
-/** What the shell tells the machine. */
+/** An event that the driver passes to the state machine. */
 export type ConsensusInput =
-  /** The time of `nextDeadline()` has come (harmless at any other time). */
+  /** `nextDeadline()` has been reached. Harmless at any other time. */
   | { type: "tick" }
-  /** A message of the wire, not validated yet; `from` is who the link belongs to. */
+  /** An unvalidated message. `from` is the peer of the connection. */
   | { type: "message"; from: NodeId; message: Message }
-  /** The link to a node ended by itself: a crash, most likely. */
+  /** The connection to a node closed unexpectedly, most likely because it crashed. */
   | { type: "link-broken"; node: NodeId }
-  /**
-   * A node says that it led this term, and does not any more: no majority answered it. To wait for
-   * it would have no point.
-   */
+  /** The leader of `term` announced that it lost its quorum and stepped down. */
   | { type: "leader-resigned"; node: NodeId; term: Term }
-  /** Membership holds a node for dead, or it has left: nobody waits for it. */
+  /** Membership reports that a node is dead or has left. */
   | { type: "node-gone"; node: NodeId }
-  /** There is a (new) link to a node. */
+  /** A connection to a node was established. */
   | { type: "link-made"; node: NodeId }
-  /** Commands for the log; all of them go out in one append per follower. */
+  /** Commands for the log. They are sent together, in one append per follower. */
   | { type: "propose"; proposals: Proposal[] }
-  /** A step of configuration, from an operator or the autopilot. */
+  /** A configuration change, from an operator or the autopilot. */
   | { type: "change"; request: RequestId; change: Change }
-  /** Wants to read state that is at least as new as now (linearizable). */
+  /** Requests a linearizable read. */
   | { type: "read"; request: RequestId }
-  /** Hands leadership over; without `to`, to the voter that has most of the log. */
+  /** Transfers leadership, by default to the voter with the longest matching log. */
   | { type: "transfer"; request: RequestId; to?: NodeId }
-  /**
-   * The shell has made (durable) a snapshot of the state as of `index`, applied now or a while ago.
-   */
+  /** The driver has stored a snapshot at `index`. Later entries may have been applied since. */
   | {
     type: "snapshot-taken";
     index: Index;
@@ -72,17 +67,16 @@ export type ConsensusInput =
     sending?: readonly Index[];
   }
   /**
-   * Frees applied entries that no follower needs from memory, but for the last `keepBytes`. The
-   * disk keeps them. The log may then start after the snapshot, which is of no use to a follower:
-   * the shell takes a newer one to answer `send-snapshot`. `taking` is the index of a snapshot in
-   * progress, and `sending` is as above. A disconnected follower holds twice `keepBytes` at most.
+   * Frees applied entries that no follower needs from memory, except the last `keepBytes`. They
+   * stay on disk. The log may then start after the snapshot, so the driver must take a newer one
+   * for `send-snapshot`. `taking` is the index of a snapshot in progress, and `sending` is as
+   * above. At most twice `keepBytes` is kept for a disconnected follower.
    */
   | { type: "trim-log"; keepBytes: number; taking?: Index | undefined; sending?: readonly Index[] }
-  /** The whole snapshot that `send-snapshot` asked for, or a later one, is over there. */
+  /** The snapshot requested by `send-snapshot`, or a later one, was delivered. */
   | { type: "snapshot-sent"; to: NodeId; index: Index }
-  /** It could not be sent. */
   | { type: "snapshot-failed"; to: NodeId }
-  /** A leader's whole snapshot is here, held beside the state, not yet in its place. */
+  /** A leader's snapshot was fully received, but is not installed yet. */
   | { type: "snapshot-received"; from: NodeId; term: Term; snapshot: SnapshotMeta }
-  /** Many inputs of one turn; their effects share one persist and one append per follower. */
+  /** Several inputs whose effects share one persist and one append per follower. */
   | { type: "batch"; inputs: Exclude<ConsensusInput, { type: "batch" }>[] };

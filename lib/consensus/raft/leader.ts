@@ -15,19 +15,19 @@ import { type Counts, SecondCopy } from "./second_copy.ts";
 import type { ProgressStatus } from "./status.ts";
 import { mostAdvancedVoter, Transfer } from "./transfer.ts";
 
-/** The part of the election timeout for which a majority's answer lets a leader serve. */
+/** The fraction of the election timeout for which a majority's reply lets the leader serve. */
 const SERVING_PART = 0.9;
 
-/** One term of leading: it begins with a no-op and ends with the role. */
+/** The leader's state for one term, from its initial no-op until it steps down. */
 export class Leader {
   readonly term: Term;
   readonly reads: LeaderReads;
   readonly #replica: Replica;
   readonly #progress = new Map<NodeId, Progress>();
   readonly #feeding: Feeding;
-  /** Nodes that were removed: they are fed until they can know it. */
+  /** Removed nodes, with the index that removed them. They get appends until they commit it. */
   readonly #departing = new Map<NodeId, Index>();
-  /** The entry that began this term. */
+  /** The index of this term's no-op. */
   readonly #firstIndex: Index;
   #round = 0;
   readonly #pace: Pace;
@@ -35,7 +35,7 @@ export class Leader {
   #uncommittedBytes = 0;
   #transfer: Transfer | undefined;
   readonly #second: SecondCopy;
-  /** What was told of copies and disks. */
+  /** The counts last reported in a `copies` effect. */
   #told: Counts | undefined;
 
   constructor(replica: Replica, electedSince: Millis) {
@@ -45,10 +45,10 @@ export class Leader {
     this.#feeding = new Feeding(replica, this.#progress);
     this.#heartbeatAt = replica.now;
     const next = replica.log.lastIndex + 1;
-    // Its voters took so long to answer, and may take as long to answer again.
+    // The duration of the election is the first round-trip estimate.
     this.#pace = new Pace(replica);
     this.#pace.follow(replica.now - electedSince, 0);
-    // Its voters have answered what was sent at `electedSince`.
+    // The election confirmed a quorum as of `electedSince`.
     this.#trackConfig(next, electedSince);
     this.#second = new SecondCopy(replica, this.#progress);
     this.#firstIndex = this.#append("noop", replica.life ?? null);
@@ -65,12 +65,11 @@ export class Leader {
     return rules.mayChangeConfig(commitIndex >= this.#firstIndex, isPending);
   }
 
-  /** In how many places every acknowledged entry is. */
+  /** The replication level of every acknowledged entry. */
   get counts(): Counts {
     return this.#second.counts(this.#replica.commitIndex >= this.#firstIndex);
   }
 
-  /** When something has to happen without an input. */
   get deadline(): Millis {
     return Math.min(
       this.#heartbeatAt,
@@ -99,7 +98,7 @@ export class Leader {
     );
   }
 
-  /** The voters that did not answer anything sent within the time that lets a leader serve. */
+  /** The voters that have not acknowledged an append recent enough to count towards the quorum. */
   missingVoters(): NodeId[] {
     return this.#replica.otherVoters().filter((voter) => {
       const progress = this.#progress.get(voter);
@@ -107,7 +106,7 @@ export class Leader {
     });
   }
 
-  /** Steps down when no majority has answered lately: first of all, whatever the input. */
+  /** Steps down if no majority has replied recently. Runs before every input. */
   checkQuorum(): void {
     const replica = this.#replica;
     if (replica.now < this.#servesUntil()) return;
@@ -121,7 +120,6 @@ export class Leader {
     this.#transfer = undefined;
   }
 
-  /** Puts commands into the log, or says why not. */
   propose(proposals: readonly Proposal[]): void {
     for (const { request, data, table, isTableUsed = false } of proposals) {
       const older = table === undefined || isTableUsed ? [] : this.nodesWithout(table);
@@ -138,7 +136,6 @@ export class Leader {
     }
   }
 
-  /** Takes a step of configuration, or says why not. */
   change(request: RequestId, change: Change): void {
     const replica = this.#replica;
     if (this.#transfer !== undefined) {
@@ -157,7 +154,8 @@ export class Leader {
     const config = changeConfig(before, change);
     if (typeof config === "string") return this.refuse(request, "BAD_REQUEST", config);
     if (config.voters.length === 1 && config.voters[0] !== replica.id) {
-      // Should that never be agreed on, the last voter would need this one's vote: it has more log.
+      // If this change never committed, the remaining voter would need this node's vote, and be
+      // refused because its log is shorter.
       const reason = "With two voters, the leader must transfer leadership before it leaves";
       return this.refuse(request, "BAD_REQUEST", reason);
     }
@@ -172,7 +170,7 @@ export class Leader {
     this.#second.follow(before);
   }
 
-  /** Hands leadership to another voter: brings it up to date, then tells it to start. */
+  /** Transfers leadership: brings the target up to date, then sends it `timeout-now`. */
   transfer(request: RequestId, to?: NodeId): void {
     const replica = this.#replica;
     if (this.#transfer !== undefined) {
@@ -189,12 +187,12 @@ export class Leader {
     this.#transfer.advance(this.#progress.get(target));
   }
 
-  /** Whether a node is one that this leader feeds; others' messages do not count. */
+  /** Whether this leader replicates to a node. Replies from other nodes are ignored. */
   tracks(node: NodeId): boolean {
     return this.#progress.has(node);
   }
 
-  /** Takes an answer to an append. */
+  /** Handles the reply to an append. */
   appended(from: NodeId, answer: Appended): void {
     const replica = this.#replica;
     const progress = this.#progress.get(from);
@@ -210,7 +208,7 @@ export class Leader {
     }
     if (!answer.ok) return backtrack(replica, progress, answer);
     if (answer.index > replica.log.lastIndex) {
-      // It has nothing of this leader beyond that: it has committed what this leader has not.
+      // This leader never sent that index, so the follower committed entries that it lacks.
       const { index } = answer;
       return replica.emit({ type: "contradicted", by: from, index, how: "leader-behind" });
     }
@@ -220,25 +218,25 @@ export class Leader {
     if (from === this.#transfer?.to) this.#transfer.advance(progress);
   }
 
-  /** What was under way to this node is probably lost. */
+  /** Appends in flight to this node are probably lost. */
   linkBroken(node: NodeId): void {
     const progress = this.#progress.get(node);
     if (progress === undefined) return;
     if (progress.state === "replicate") progress.probe();
     progress.confirmedAt = -Infinity;
     progress.answeredAt = -Infinity;
-    // It may come back with another version.
+    // It may reconnect with a different version.
     progress.tables = [];
     this.#second.interrupt(node);
     this.checkQuorum();
   }
 
-  /** Nobody waits for a node that is dead, or has left. */
+  /** Stops waiting for a node that is dead or has left. */
   nodeGone(node: NodeId): void {
     this.#second.interrupt(node);
   }
 
-  /** There was no link before: what was under way to this node is lost. */
+  /** Appends sent before this connection existed are lost. */
   linkMade(node: NodeId): void {
     const progress = this.#progress.get(node);
     if (progress === undefined) return;
@@ -246,7 +244,7 @@ export class Leader {
     this.#heartbeatAt = this.#replica.now;
   }
 
-  /** Where the logs of responsive followers end, as far as is known. */
+  /** The last known log positions of responsive followers. */
   followerPositions(): Index[] {
     const since = this.#replica.now - this.#replica.longestTimeoutMs;
     return [...this.#progress.values()]
@@ -274,25 +272,24 @@ export class Leader {
     const progress = this.#progress.get(node);
     if (progress?.state !== "snapshot") return;
     progress.probe();
-    // Not again before the next heartbeat.
+    // Do not retry before the next heartbeat.
     progress.isProbing = true;
   }
 
-  /** A follower wants to read. */
   readRequest(from: NodeId, read: number): void {
     if (this.#progress.has(from)) this.reads.add({ node: from, read });
   }
 
-  /** The end of a turn: commits what a majority has, and sends what there is to send. */
+  /** Ends a turn: commits what a majority has stored, and sends pending appends. */
   settle(): void {
     const replica = this.#replica;
     this.#second.look();
-    // Nothing is acknowledged before it is told that from here on it is in fewer places.
+    // Report a lower replication level before acknowledging anything at that level.
     this.#tellCounts(true);
     this.#advanceCommit();
     this.#tellCounts(false);
     if (this.#handOverWhenRemoved()) return;
-    // Reads that missed the round that has just ended begin theirs now.
+    // Finish the current round first, so that reads which missed it can start theirs now.
     this.#confirmReads();
     const isHeartbeat = replica.now >= this.#heartbeatAt;
     const canRead = replica.rules.mayRead(replica.commitIndex >= this.#firstIndex);
@@ -315,7 +312,7 @@ export class Leader {
     if (this.reads.isConfirming) this.reads.confirm(this.#ofMajority(({ round }) => round));
   }
 
-  /** Each heartbeat brings the election timeout in line with the nearest majority's round trips. */
+  /** Schedules the next heartbeat and adapts the election timeout to the nearest majority. */
   #beat(): void {
     const replica = this.#replica;
     this.#heartbeatAt = replica.now + replica.heartbeatMs;
@@ -324,7 +321,7 @@ export class Leader {
     if (roundTripMs !== Infinity) this.#pace.follow(roundTripMs, waitedMs);
   }
 
-  /** The role was lost: those that wait are told. */
+  /** Ends pending reads and any transfer after this node has stepped down. */
   end(code: RefusalCode, missing: NodeId[]): void {
     this.reads.end(code, missing);
     const transfer = this.#transfer;
@@ -332,7 +329,7 @@ export class Leader {
     transfer.end(transfer.isSent && code !== "NO_QUORUM");
   }
 
-  /** Says that a request did not enter the log. */
+  /** Reports that a request did not enter the log. */
   refuse(
     request: RequestId,
     code: RefusalCode,
@@ -343,7 +340,7 @@ export class Leader {
     this.#replica.emit({ type: "refused", request, code, reason, leader, missing });
   }
 
-  /** The other nodes of the configuration that have not said that they know a table. */
+  /** The other voters and learners that have not reported support for a table. */
   nodesWithout(table: string): NodeId[] {
     const { config: { voters, learners }, id } = this.#replica;
     return [...voters, ...learners].filter((node) =>
@@ -367,7 +364,7 @@ export class Leader {
     }
   }
 
-  /** The value that a majority of voters has reached; this node itself has reached any. */
+  /** The highest value that a majority of voters has reached. This node counts as infinite. */
   #ofMajority(valueOf: (progress: Progress) => number): number {
     const { config, id } = this.#replica;
     return majorityValue(config.voters.map((voter) => {
@@ -380,7 +377,7 @@ export class Leader {
     return this.#ofMajority((progress) => this.#isFollowedUntil(progress));
   }
 
-  /** Until when a voter certainly helps no other leader: it may know of no longer timeout yet. */
+  /** Until when a voter will not support another leader, given the shortest timeout it may use. */
   #isFollowedUntil({ confirmedAt }: Progress): Millis {
     return confirmedAt + SERVING_PART * this.#pace.shortestSince(confirmedAt);
   }
@@ -394,12 +391,12 @@ export class Leader {
     const index = isAlone ? this.#second.limit(agreed) : agreed;
     if (!rules.mayCommit(log.termAt(index) ?? 0, this.term)) return;
     this.#uncommittedBytes -= log.bytesBetween(commitIndex + 1, index);
-    // What an earlier term left over was never counted in.
+    // Entries from earlier terms were never counted.
     this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes);
     replica.commitTo(index);
   }
 
-  /** Says in how many places acknowledged entries are, when that changed; or became fewer. */
+  /** Emits `copies` when the counts change, or with `isFewerOnly` only when they decrease. */
   #tellCounts(isFewerOnly: boolean): void {
     const { copies, disks } = this.counts;
     const told = this.#told;
@@ -417,7 +414,7 @@ export class Leader {
     const { index } = replica.configs.latest;
     if (replica.isVoter || index > replica.commitIndex) return false;
     this.#feeding.feedAll(this.#round, false, true);
-    // The last voter has to stay: there is another.
+    // A configuration always has a voter, and this node is not one.
     const heir = mostAdvancedVoter(replica, this.#progress) as NodeId;
     replica.send(heir, { type: "timeout-now", term: this.term });
     replica.follow(replica.term, undefined, "it is no longer a voter");

@@ -1,44 +1,43 @@
-/** The bounds of consensus itself, each with its unit and why that number. */
+/** Raft's limits, each with its unit and rationale. */
 
 /**
- * Voters that would ask for votes within one election timeout, one after the other, once their link
- * to the leader broke: an election takes two round trips and a sync, which fit in between.
+ * After losing the connection to the leader, voters start campaigns at intervals of the election
+ * timeout divided by this. An interval fits one election: two round trips and a sync.
  */
 export const CANDIDATES_A_TIMEOUT = 25;
 /**
- * Milliseconds after which the others are told that something was committed, unless an append says
- * so before: a client that writes one thing after the other has sent the next one by then, and the
- * news goes with it, which costs each member half of its messages.
+ * Milliseconds before a new commit index is sent in an append of its own. A client that writes
+ * sequentially has sent its next write by then, which carries the index and halves the messages.
  */
 export const COMMIT_NEWS_MS = 2;
-/** Entries of one append: bounds the work of one message. */
+/** Entries per append. Bounds the work caused by one message. */
 export const APPEND_ENTRIES = 1_024;
-/** Bytes of one append's entries, unless one entry alone is larger: a quarter of a frame. */
+/** Bytes of entries per append, unless a single entry is larger: a quarter of a frame. */
 export const APPEND_BYTES = 262_144;
-/** Appends sent to one follower without an answer: enough to fill a wide-area link. */
+/** Unacknowledged appends per follower: enough to fill a wide-area connection. */
 export const APPENDS_IN_FLIGHT = 64;
-/** Bytes sent to one follower without an answer: sixteen of the largest appends. */
+/** Unacknowledged bytes per follower: sixteen of the largest appends. */
 export const APPEND_BYTES_IN_FLIGHT = 4_194_304;
 /** Bytes of proposals that are not committed yet; further ones are refused as overloaded. */
 export const UNCOMMITTED_BYTES = 67_108_864;
-/** Reads of one node that wait for a confirmation; further ones are refused as overloaded. */
+/** Local reads awaiting confirmation; further ones are refused as overloaded. */
 export const READS_PENDING = 65_536;
-/** Read batches that other nodes wait for at a leader: each is remembered until it is confirmed. */
+/** Followers' read batches awaiting confirmation at the leader. Bounds memory. */
 export const REMOTE_READS_PENDING = 4_096;
-/** Bytes of entries kept behind a snapshot at most: a quarter of what comes between two. */
+/** Bytes of entries kept before a snapshot's index: a quarter of the interval between snapshots. */
 export const TRAILING_BYTES = 16_777_216;
 /**
- * Milliseconds for which a learner keeps up before a single voter's commit waits for it: past the
- * longest election timeout's stall a slow one would cost a stall each second at most.
+ * Milliseconds for which a learner must keep up before a single voter's commits wait for it. A slow
+ * learner then causes at most one stall after each such period.
  */
 export const STEADY_MS = 1_000;
-/** Entries that a learner may lack and still become a voter: less than one append. */
+/** Entries that a learner may lag and still be promoted: less than one append. */
 export const PROMOTE_LAG = 1_000;
-/** Nodes of one configuration, learners included. */
+/** Nodes per configuration, including learners. */
 export const CONFIG_NODES = 64;
-/** Entries kept behind a snapshot, so that a slow follower rarely needs the snapshot itself. */
+/** Entries kept before a snapshot's index, so that a slow follower rarely needs the snapshot. */
 export const TRAILING_ENTRIES = 4_096;
-/** Bytes of entries kept behind a snapshot for a follower that is catching up: a full state. */
+/** Bytes of such entries kept for a follower that is catching up: the size of a full state. */
 export const CATCH_UP_BYTES = 268_435_456;
-/** Entries kept for such a follower: the smallest take about as much memory. */
+/** Entries kept for such a follower. This many minimal entries use about the same memory. */
 export const CATCH_UP_ENTRIES = 400_000;

@@ -1,19 +1,19 @@
 import { invariant } from "../../core/mod.ts";
 import type { Entry, Index, Term } from "./entry.ts";
 
-/** Bytes that an entry takes on the wire beside its data. */
+/** Bytes that an entry takes on the wire in addition to its data. */
 const ENTRY_OVERHEAD_BYTES = 56;
 
 /**
- * The log behind a base: entries up to the base are gone, only the base's own term is still known.
+ * The in-memory log. Entries up to the base index are compacted; only the base's term is kept.
  *
- * Invariant: indexes are consecutive from `baseIndex + 1`, terms never decrease.
+ * Invariant: indexes are consecutive from `baseIndex + 1`, and terms never decrease.
  */
 export class RaftLog {
   #baseIndex: Index;
   #baseTerm: Term;
   #entries: Entry[] = [];
-  /** The bytes of each entry of `#entries`, beside it. */
+  /** The size of each entry, parallel to `#entries`. */
   #bytes: number[] = [];
 
   constructor(baseIndex: Index = 0, baseTerm: Term = 0, entries: readonly Entry[] = []) {
@@ -22,7 +22,7 @@ export class RaftLog {
     this.append(entries);
   }
 
-  /** The first entry that is still here (or will be). */
+  /** The first index that is not compacted. The entry may not exist yet. */
   get firstIndex(): Index {
     return this.#baseIndex + 1;
   }
@@ -41,19 +41,18 @@ export class RaftLog {
     return this.#entries[index - this.#baseIndex - 1]?.term;
   }
 
-  /** The bytes of an entry on the wire, about; 0 when it is not here. */
+  /** The approximate wire size of an entry; 0 if it is not in the log. */
   bytesAt(index: Index): number {
     return this.#bytes[index - this.#baseIndex - 1] ?? 0;
   }
 
-  /** The bytes of the entries from one index through another, about; what is not here counts 0. */
+  /** The sum of `bytesAt` over an inclusive range. */
   bytesBetween(from: Index, through: Index): number {
     let bytes = 0;
     for (let index = from; index <= through; index++) bytes += this.bytesAt(index);
     return bytes;
   }
 
-  /** Adds entries at the end. */
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       invariant(entry.index === this.lastIndex + 1, "a log has no gaps");
@@ -63,7 +62,7 @@ export class RaftLog {
     }
   }
 
-  /** Removes the entry at `index` and all behind it. */
+  /** Removes the entry at `index` and all later ones. */
   truncateFrom(index: Index): void {
     invariant(index > this.#baseIndex, "what is compacted cannot be truncated");
     this.#entries.length = Math.min(this.#entries.length, index - this.#baseIndex - 1);
@@ -81,7 +80,7 @@ export class RaftLog {
     this.#baseTerm = term;
   }
 
-  /** Forgets everything: the log starts behind a snapshot. */
+  /** Drops all entries and restarts the log after a snapshot. */
   reset(baseIndex: Index, baseTerm: Term): void {
     this.#baseIndex = baseIndex;
     this.#baseTerm = baseTerm;
@@ -89,11 +88,7 @@ export class RaftLog {
     this.#bytes = [];
   }
 
-  /**
-   * Entries from `from` on.
-   *
-   * @param bounds the last index, and how many entries and bytes at most (but one entry always).
-   */
+  /** Entries starting at `from`, within `bounds`. The first entry may exceed `bounds.bytes`. */
   slice(from: Index, bounds: { through?: Index; entries?: number; bytes?: number } = {}): Entry[] {
     const start = from - this.#baseIndex - 1;
     invariant(start >= 0, "what is compacted cannot be read");
@@ -109,9 +104,7 @@ export class RaftLog {
     return this.#entries.slice(start, end);
   }
 
-  /**
-   * Where a tail of the entries up to `index` begins that has at most so many of them, and bytes.
-   */
+  /** The first index of the longest run of entries that ends at `index` and fits `bounds`. */
   startOfTail(index: Index, bounds: { entries: number; bytes: number }): Index {
     const first = Math.max(this.firstIndex, index - bounds.entries + 1);
     let start = index + 1;
@@ -123,8 +116,8 @@ export class RaftLog {
   }
 
   /**
-   * The last index up to `index` whose term is at most `term`: where two logs can agree at the
-   * latest, given that one of them has `term` at `index` (skips a whole term at a time, D §3.5).
+   * The last index up to `index` whose term is at most `term`. A log that has `term` at `index`
+   * cannot match this one any later, so the search can skip whole terms (D §3.5).
    */
   findAtMost(index: Index, term: Term): Index {
     let low = this.#baseIndex;

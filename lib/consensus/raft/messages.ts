@@ -1,90 +1,84 @@
 import type { Entry, Index, Term } from "./entry.ts";
 
-/** Asks for a vote, or (`pre`) whether one would be given (dissertation §3.4, §9.6). */
+/** Requests a vote or a pre-vote (dissertation §3.4, §9.6). */
 export interface VoteRequest {
-  /** Which message it is: asks for a vote (§5.2). */
+  /** RequestVote in the Raft paper (§5.2). */
   type: "vote-request";
-  /** The term to lead; for a pre-vote the one that the sender has not entered yet. */
+  /** The candidate's term. For a pre-vote, the term that it would enter. */
   term: Term;
-  /** Whether it only asks who would vote, with no new term (§9.6). */
+  /** Whether this is a pre-vote, which changes no term (§9.6). */
   pre: boolean;
   /** The last index of the candidate's log. */
   lastIndex: Index;
   /** The term of that entry (§5.4.1). */
   lastTerm: Term;
-  /** The leader itself asked for this election (§3.10): a healthy leader is no reason to refuse. */
+  /** The leader requested this election (§3.10), so leader stickiness does not apply. */
   transfer: boolean;
 }
 
 /** Answers a {@linkcode VoteRequest}. */
 export interface Vote {
-  /** Which message it is: the answer to `vote-request`. */
+  /** The message type. */
   type: "vote";
   /** The request's term when granted, else the voter's own. */
   term: Term;
-  /** Whether it answers a question that counts for nothing yet. */
+  /** Whether it answers a pre-vote. */
   pre: boolean;
-  /** Whether the vote is given. */
+  /** Whether the vote is granted. */
   granted: boolean;
 }
 
-/** Replicates entries; without entries a heartbeat, or news of the commit index (§3.5). */
+/** Replicates entries. Without entries it is a heartbeat or a commit index update (§3.5). */
 export interface Append {
-  /** Which message it is: entries, or a sign of life (§5.3). */
+  /** AppendEntries in the Raft paper (§5.3). */
   type: "append";
   /** The leader's term. */
   term: Term;
   /** The index before the first entry. */
   previousIndex: Index;
-  /** The term of that entry: the follower has it, or refuses. */
+  /** The term of that entry. The follower rejects the append unless it matches. */
   previousTerm: Term;
-  /** What follows it; none in a sign of life. */
+  /** The entries after it; empty in a heartbeat. */
   entries: Entry[];
-  /** Up to where the leader has committed. */
+  /** The leader's commit index, capped at the last index that this append covers. */
   commit: Index;
-  /** The leader's life, which the no-op that began its term has too. */
+  /** Identifies the leader's process. The no-op that began its term has the same value. */
   life?: string;
-  /** What the leader knows that the receiver has acknowledged to it. */
+  /** The last index that the receiver has acknowledged to this leader. */
   held?: Index;
-  /** Which confirmation round this belongs to; 0: no answer is wanted when it fits. */
+  /** The confirmation round. With 0 and no entries, the follower replies only to reject. */
   round: number;
-  /**
-   * The leader's own clock when it sent this: it comes back with the answer, and means nothing
-   * here.
-   */
+  /** The send time on the leader's clock. The follower only echoes it. */
   sentAt: number;
-  /** The leader's election timeout, when it is another than usual: see {@linkcode Pace}. */
+  /** The leader's election timeout, if it differs from the default. See {@linkcode Pace}. */
   electionTimeoutMs?: number;
 }
 
-/** Answers an {@linkcode Append}, and a snapshot that arrived. */
+/** Answers an {@linkcode Append} or a received snapshot. */
 export interface Appended {
-  /** Which message it is: the answer to `append`. */
+  /** The message type. */
   type: "appended";
   /** The follower's term. */
   term: Term;
-  /** Whether the log agreed at `previousIndex`. */
+  /** Whether the log matched at `previousIndex`. */
   ok: boolean;
-  /** When ok, the last index known to agree; else the `previousIndex` that did not. */
+  /** If ok, the last index known to match; otherwise the rejected `previousIndex`. */
   index: Index;
-  /** When not ok: the best place to try next, and this node's term there (0 when ok). */
+  /** If not ok, the index to try next; otherwise 0. */
   hintIndex: Index;
-  /** The term of the entry at the hint. */
+  /** The follower's term at `hintIndex`. */
   hintTerm: Term;
-  /** The number of the round that it answers. */
+  /** The append's `round`. */
   round: number;
-  /** When that was sent, on the leader's clock. */
+  /** The append's `sentAt`. */
   sentAt: number;
-  /**
-   * The further tables of the state that this node knows, beyond those of protocol 1: said once a
-   * round, and not at all when there is none.
-   */
+  /** The tables newer than protocol 1 that this node supports, if any. Sent once per round. */
   tables?: readonly string[];
 }
 
 /** Tells the target of a leadership transfer to start its election now (§3.10). */
 export interface TimeoutNow {
-  /** Which message it is: the receiver is to stand for election at once (§3.10). */
+  /** The message type. */
   type: "timeout-now";
   /** The leader's term. */
   term: Term;
@@ -92,29 +86,29 @@ export interface TimeoutNow {
 
 /** A follower asks its leader for a read index (§6.4). */
 export interface ReadRequest {
-  /** Which message it is: asks the leader from which index on a read is linearizable (§6.4). */
+  /** The message type. */
   type: "read-request";
-  /** The asker's term. */
+  /** The sender's term. */
   term: Term;
-  /** The asker's number for this batch of reads. */
+  /** The sender's id for this batch of reads. */
   read: number;
 }
 
 /** Answers a {@linkcode ReadRequest}. */
 export interface ReadReply {
-  /** Which message it is: the answer to `read-request`. */
+  /** The message type. */
   type: "read-reply";
   /** The leader's term. */
   term: Term;
-  /** The number of the question. */
+  /** The request's `read`. */
   read: number;
   /** Whether leadership was confirmed. */
   ok: boolean;
-  /** State at least as new as this entry may be read; 0 when not ok. */
+  /** The state may be read once this index is applied; 0 if not ok. */
   index: Index;
 }
 
-/** Everything that consensus says on the wire. */
+/** Any Raft message. */
 export type ConsensusMessage =
   | VoteRequest
   | Vote

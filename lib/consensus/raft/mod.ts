@@ -1,161 +1,133 @@
 /**
- * Who leads, and what is agreed: Raft (Ongaro's dissertation, "D" below) as a pure machine.
+ * Leader election and log replication: Raft as a pure state machine. "D" cites Ongaro's
+ * dissertation. The *driver* (`../raft_node.ts`) does all I/O. A *durable* node has a data
+ * directory; an *in-memory* node has none.
  *
  * ```text
- *            shell: ticks, messages, links, proposals, reads
+ *            driver: ticks, messages, connections, proposals, reads
  *                             │ ConsensusInput
  *   ┌─────────────────────────▼──────────────────────────┐
  *   │ Consensus    routes inputs, answers queries        │
  *   │   ├─ Replica      term, vote, log, config, commit; │
  *   │   │               gathers effects, one persist     │
- *   │   ├─ Election     every role but leader            │
- *   │   ├─ Follower     append, snapshot                 │
- *   │   └─ Leadership   one per term led: Progress per   │
+ *   │   ├─ Election     campaigns and votes              │
+ *   │   ├─ follower.ts  append, snapshot                 │
+ *   │   └─ Leader       one per term led: Progress per   │
  *   │                   node, reads, changes, transfer   │
  *   └─────────────────────────┬──────────────────────────┘
  *                             │ ConsensusEffect, in order
- *            shell: disk, links, state, snapshots
+ *            driver: disk, connections, state, snapshots
  *
- *   autopilot: (committed config, progress, members) → next Change | transfer | nothing
+ *   autopilot: (config, progress, members) → next Change | transfer | nothing
  * ```
  *
  * ### Roles
  * ```text
- *   learner ──promoted──▶ follower ──timeout, broken link──▶ pre-candidate ──majority──▶ candidate
+ *   learner ──promoted──▶ follower ──timeout, disconnect───▶ pre-candidate ──majority──▶ candidate
  *                            ▲  ▲                                 │   ▲                      │
- *                            │  └────── hears from a leader ──────┘   └─── split vote ───────┤
- *                            └── higher term, no majority heard ◀── leader ◀──majority───────┘
+ *                            │  └───── append from a leader ──────┘   └─── split vote ───────┤
+ *                            └── higher term, or quorum lost ◀───── leader ◀──majority───────┘
  * ```
- * While the leader is known as broken, a (pre-)candidate tries again every E/20 to E/10.
- * `timeout-now` makes a follower a candidate at once. A node that is not a voter of its own log's
- * latest configuration never campaigns, but it votes when asked: it may be a voter and not know
- * yet.
+ * `timeout-now` makes a follower a candidate at once. A node that is not a voter in its latest
+ * configuration never campaigns, but it votes when asked, since it may be a voter without knowing.
  *
  * ### Messages
- * | type | from → to | answer |
+ * | type | from → to | reply |
  * |---|---|---|
  * | `vote-request` (`pre`) | (pre-)candidate → voters | `vote` |
- * | `append` | leader → everyone in the configuration | `appended` (none for commit news that fits) |
+ * | `append` | leader → voters and learners | `appended` (none for a matching commit update) |
  * | `timeout-now` | leader → transfer target | an election |
  * | `read-request` | follower → leader | `read-reply` |
  *
- * What was committed the others hear with the next entries, or 2 ms later in an `append` of its
- * own: no answer waits for that.
+ * Followers get a new commit index with the next entries, or 2 ms later in an empty `append`.
+ * Replies to clients do not wait for that. The driver carries snapshots over the data connection
+ * (`send-snapshot`, `snapshot-received`), and the receiver replies with `appended`.
  *
- * Snapshots travel outside: `send-snapshot` asks the shell to move the state over the data link;
- * the receiving shell hands over `snapshot-received`; the answer is an `appended`.
+ * ### The driver's obligations
+ * - Finish each effect before the next, and all of them before the next input. `persist`, `install`
+ *   and `compact` are finished when on disk. A failed `persist` must stop the node.
+ * - Group the inputs of one turn in a `batch`: one `persist`, one `append` per follower.
+ * - Flush connections before syncing. A leader's appends precede its `persist` when that is safe (D
+ *   §10.2.1): the term is durable, this write commits nothing, and no entry is a configuration.
+ * - Flush connections before `apply`, which may be slow and would delay replies to the leader.
  *
- * ### What the shell owes
- * - Effects are performed in order, each finished before the next; `persist`, `install` and
- *   `compact` are on disk when finished. A `persist` that fails ends the node: the machine already
- *   counts on it.
- * - Nothing is handed in between an input and the end of its effects.
- * - A `batch` groups what one turn brought: one `persist`, one `append` per follower.
- * - A leader's own `append`s stand *before* its `persist` where that is safe (D §10.2.1: the term
- *   is durable, nothing in them is committed by this write, and none is a configuration): flush
- *   links before syncing to overlap both.
- * - Messages stand before `apply`, which may take long: flush links before it, or the leader waits
- *   for so long for an answer.
+ * ### Timing
+ * With `E = electionTimeoutMs`, `J = electionJitterMs` (default E) and `H = heartbeatMs`:
+ * - A follower campaigns `E + random·J` after the leader's last message. While the leader is known
+ *   to be lost, it retries every E/20 to E/10.
+ * - A voter refuses votes and pre-votes for `E` after the leader's last message (D §4.2.3), unless
+ *   the leader requested the election, announced that it stepped down, or was disconnected from it.
+ * - Replies echo an append's `sentAt`. A leader serves while a majority has acknowledged an append
+ *   sent in the last `0.9·E`, and otherwise steps down. It checks this before every input.
  *
- * ### Time
- * With `E = electionTimeoutMs`, `J = electionJitterMs` (default E), `H = heartbeatMs`:
- * - a follower waits `E + random·J` since it last heard from a leader;
- * - a voter refuses (pre-)votes for `E` since it last heard from a leader (D §4.2.3), unless that
- *   leader asked for the election or said that it stepped down, or this voter's own link to it
- *   broke;
- * - every `append` carries the leader's clock (`sentAt`) and the answer brings it back. A leader
- *   serves while a majority has answered something sent in the last `0.9·E`, and steps down at that
- *   moment.
+ * So the old leader stops before a new one is elected. A voter that acknowledged an append sent at
+ * `s` neither campaigns nor votes before `s + E`. Every majority includes such a voter, and the old
+ * leader refuses writes from `s + 0.9·E`; the margin covers clock drift and late timers. When
+ * connections *break*, voters do not wait, but the old leader also sees the breaks and steps down
+ * once it has lost a majority. Safety never depends on this timing: reads are confirmed by a round
+ * of messages, and writes by a majority's logs.
  *
- * So the old leader stops first: a voter that answered an `append` sent at `s` heard it at some
- * `h ≥ s`, and neither campaigns nor lets others before `h + E ≥ s + E`. Every majority that could
- * elect another leader holds one of the voters that the old leader counts on, so no election ends
- * before `s + E`, while the old one refused writes from `s + 0.9·E` (the tenth pays for clocks that
- * run at different rates and for timers that fire late; whatever the timers do, each input is
- * judged by this rule first). Where links *break*, voters do not wait; the old leader's links broke
- * too, and it steps down when it is told so of a majority. This is a promise about refusing early;
- * safety never rests on it: reads are confirmed by a round of messages, writes by a majority's
- * logs.
+ * *Distant voters.* A leader's first replies arrive two round trips after its campaign began, so no
+ * leader would last if a round trip took over E/3. The leader therefore raises E to three round
+ * trips of its nearest majority (the median of recent heartbeats; at first, its election), up to
+ * `electionTimeoutMostMs`. Appends carry a non-default E, and followers adopt it. While E changes,
+ * the leader assumes the shortest value that a voter may still use.
  *
- * *Far voters.* A leader's first answers come two round trips after its campaign began. Where a
- * round trip takes more than E/3 no leader lasts, so E grows: a leader takes three round trips of
- * its nearest majority (the median of their last heartbeats; of its own election at first), up to
- * `electionTimeoutMostMs`, and says so in each `append` (`electionTimeoutMs`, there only when it is
- * not the usual one); its followers wait, and refuse votes, for as long. While E changes, a leader
- * counts on the shortest one that its voters may know of.
+ * *Stable latency.* After a majority has acknowledged every heartbeat on time for 20 s, the leader
+ * lowers E to `electionTimeoutLeastMs`, and J is E/5. The first late reply ends that.
  *
- * *Even voters.* While a majority answered every heartbeat in time for 20 s, a leader takes
- * `electionTimeoutLeastMs` for E, and J is a fifth of that: silence means more where nothing is
- * ever late. The first late answer ends it.
+ * With the `lan` profile (H 150, E 500 to 700), a silent partition costs 0.4 to 0.6 s plus two
+ * round trips at stable latency, and otherwise 0.7 to 1.4 s, usually under 1 s (see `FIGURES.md`).
+ * A crash that closes connections costs two round trips, plus E/{@linkcode CANDIDATES_A_TIMEOUT}
+ * for each dead voter that is earlier in the campaign order.
  *
- * For `lan` (H 150, E 500 to 700): a silent cut costs 0.4 to 0.6 s plus two round trips where the
- * voters were even, and 0.7 to 1.4 s else, usually under 1 s (`FIGURES.md` has both tables); a
- * crash (broken link) two round trips, and a part of E more (see
- * {@linkcode CANDIDATES_A_TIMEOUT}) for each voter before this one that died.
+ * ### Rolled-back data directories
+ * Raft assumes that disks keep their data. If a data directory is rolled back, two nodes may commit
+ * different entries at one index. A node emits `contradicted` and stops when:
+ * - a leader's append or snapshot has a different term at an index that is committed here. A
+ *   rolled-back single voter can repeat a term, so each no-op and append carries the leader's
+ *   `life` (its process), and the same term from another life counts as different;
+ * - an append's `held` shows that this node acknowledged more than its log has;
+ * - a reply shows that a follower committed more than the leader's log has.
  *
- * ### Folders that were put back
- * Raft counts on disks that keep what they were given. Where one was put back to what it was
- * before, two nodes may hold different entries for committed; then `contradicted` ends one of them,
- * whatever it is doing:
- * - a leader's append, or snapshot, has another term where an entry is committed here;
- * - an only voter leads terms again that it has led: the no-op that begins a term, and each
- *   `append`, carry the leader's `life`, the process, so that an equal term of another life counts
- *   as another term;
- * - an `append` says how much of it the receiver has acknowledged (`held`), and the log here ends
- *   before;
- * - an answer to a leader shows more committed than its log has.
+ * The commit index is stored after each `apply`, without a sync. Otherwise a restarted node would
+ * silently truncate contradicting entries, and could read nothing until it found a leader. Not
+ * detected: conflicts inside both nodes' snapshots, or past a commit index lost in a power failure.
+ * A rolled-back follower that returns under a new leader just catches up. What it had acknowledged
+ * is then lost if the rest of that majority is gone, which shows only if one of them returns.
  *
- * How far the log is committed is noted behind each `apply`, without a sync, and restored: without
- * it a restart would drop in silence what contradicts its leader, and could read nothing before it
- * hears of one. Not found is a contradiction between entries that are in snapshots on both sides,
- * or that a loss of power made unknown; and a follower that comes back under another leader just
- * catches up: what it had acknowledged to the one before is lost where the others of that majority
- * are gone, and shows only if one of them comes back.
+ * ### Newer tables
+ * An entry whose command belongs to a state table newer than protocol 1 names it in `table`.
+ * Clients cannot set that field, so data accepted by an older leader is never taken for such a
+ * command. Nodes list the newer tables that they support in `appended`, once per round. The leader
+ * appends such a command only if every voter and learner has reported support on its current
+ * connection, or if one was applied before. The driver stops a node that must apply a command of an
+ * unknown table.
  *
- * ### Tables that not every version knows
- * A command of a further table of the state names that table in its entry, beside the data: no
- * client can write it there, so that what an earlier leader let through as data is never taken for
- * one. A node says in its answers to appends, once a round, which further tables it knows
- * (`tables`; nothing where there is none). A leader puts such a command into its log only when
- * every node of the configuration in force has said so since its link was made, or when one was
- * applied before: every node that takes part has to know the table by then. A node that does not,
- * and is handed a committed one all the same, stops: that is the shell's part.
+ * ### The voter floor and the second copy
+ * A configuration lists its in-memory nodes (`memory`). A durable voter can return with its log, so
+ * a dead one of three is kept until another durable node has caught up. Two consecutive entries
+ * then remove it (`vacant`) and promote the other. In the opposite order there would be four voters
+ * that need all three live ones. `autopilot.ts` has the full rules.
  *
- * ### The voters' floor and the second copy
- * A configuration names those of its nodes that keep nothing (`memory`); the others find their log
- * again after a restart, and so a dead one of three is waited for until another with a folder has
- * caught up. Then two consecutive entries take the one out (`vacant`) and put the other in: the
- * other way round four voters, one of them dead, would need all three that live. (`autopilot.ts`
- * has the whole order.)
+ * A single voter's **commit index** waits for a durable learner that is in sync (`second_copy.ts`):
+ * `commit = min(own last index, highest match of such learners)`. A new leader treats existing
+ * durable learners as in sync, since earlier acknowledgements may have relied on them. The second
+ * of two voters is demoted and stays in sync. A leader of two voters does not remove itself.
  *
- * While there is one voter, its **commit index** waits for a learner with a folder that is in step
- * (`second_copy.ts`): `commit = min(own last index, the greatest match of such learners)`. It falls
- * out at once when its link breaks, it is dead or has left, and when for E it has answered nothing
- * or lacks what the log ended with E ago; it comes in when it has kept up for a second. A new
- * leader counts those that it finds as in step until they fall out: it cannot know what was
- * acknowledged because they had it. Of two voters the second is demoted, and stays in step; a
- * leader of two does not take itself out.
+ * The `copies` effect reports in how many logs and on how many disks an acknowledged entry is (see
+ * `countsOf`).
  *
- * `copies` says in how many logs, and folders, an acknowledged entry is: before anything is
- * acknowledged that is in fewer, and when all is in more. copies = majority(v), disks = majority(v)
- * − voters without a folder, and one more of each beside a single voter with a learner in step (a
- * single voter without a folder: 0 disks).
- *
- * ### Where we depart from the dissertation
- * - Heartbeats are appends (as D §3.5 has it, unlike etcd): one path finds lost messages and lost
- *   links.
- * - A broken link to the leader starts a pre-vote at once; a voter whose link is whole still
- *   refuses.
- * - The configuration a cluster starts from is a snapshot of index 0, not an entry.
- * - Check-quorum counts from the time of *sending*, so that the promise above needs no bound on
- *   delay.
- * - A candidate that is refused tries again after a tenth to a quarter of `E`: it was told in the
- *   pre-vote that nobody hears a leader, so the vote was split, and with two voters left a whole
- *   timeout more would be common.
- * - A voter is added only as a learner that has caught up (D §4.2.1 counts rounds; we look at the
- *   lag).
- * - A leader that removes itself goes on until that is committed, then hands over rather than falls
- *   silent.
+ * ### Departures from the dissertation
+ * - Heartbeats are appends (as in D §3.5, unlike etcd), so one path detects lost messages and lost
+ *   connections.
+ * - A broken connection to the leader starts a pre-vote at once. Connected voters still refuse.
+ * - The initial configuration is a snapshot at index 0, not an entry.
+ * - Check-quorum counts from the *send* time, so it needs no bound on message delay.
+ * - A refused candidate retries after E/10 to E/4. Its pre-vote showed that there is no leader, so
+ *   the vote was split, which is common with two voters left.
+ * - A learner is promoted when its lag is small (D §4.2.1 counts rounds).
+ * - A leader that removes itself serves until that commits, and then transfers leadership.
  *
  * @module
  */

@@ -2,54 +2,48 @@ import type { Millis, NodeId, Random } from "../../core/mod.ts";
 import type { Restored } from "./entry.ts";
 import type { Rules } from "./rules.ts";
 
-/** How fast consensus moves; all nodes of a cluster use the same. */
+/** Raft's timeouts. All nodes of a cluster use the same values. */
 export interface ConsensusTiming {
-  /** The shortest time without a leader before an election, ms, unless the leader takes another. */
+  /** The default election timeout. The leader may adapt it within the bounds below. */
   electionTimeoutMs: Millis;
-  /**
-   * The election timeout that a leader takes while its voters answer evenly, ms (default: the one
-   * above).
-   */
+  /** The election timeout while latency is stable. Default: `electionTimeoutMs`. */
   electionTimeoutLeastMs?: Millis;
-  /**
-   * The longest election timeout that a leader may take for voters that are far apart, ms (default:
-   * none but the shortest).
-   */
+  /** The longest election timeout, for distant voters. Default: `electionTimeoutMs`. */
   electionTimeoutMostMs?: Millis;
-  /** What is added to the usual one at random, ms (default: as much again). */
+  /** The most that is added to the election timeout at random. Default: `electionTimeoutMs`. */
   electionJitterMs?: Millis;
-  /** How often a leader is heard at least, ms: a quarter of the election timeout or less. */
+  /** The heartbeat interval: at most a quarter of the election timeout. */
   heartbeatMs: Millis;
 }
 
-/** What a {@linkcode Consensus} is made of. */
+/** Options for {@linkcode Consensus}. */
 export interface ConsensusOptions {
-  /** Who this node is. */
+  /** This node's id. */
   id: NodeId;
-  /** Draws election timeouts. */
+  /** The source of election jitter. */
   random: Random;
-  /** How long it waits for what. */
+  /** The timeouts. */
   timing: ConsensusTiming;
   /** The time of construction, on the clock that `handle` gets (default 0). */
   now?: Millis;
   /**
-   * What tells this process from every other, also of the same node: a leader whose disk was put
-   * back would lead terms again that it has led. Without it such terms are not told apart.
+   * Identifies this process among all runs of the node. Without it, a term that a rolled-back
+   * leader repeats cannot be told from the original.
    */
   life?: string | undefined;
-  /** What the disk held; without it the node is new. */
+  /** The state loaded from disk. Omitted for a new node. */
   restored?: Restored | undefined;
   /**
-   * Founds a cluster: all its first voters give the same lists; `memory` are those that keep
-   * nothing. Ignored by a node with `restored`.
+   * Creates a cluster. All initial voters must pass the same lists; `memory` names those without a
+   * data directory. Ignored if `restored` is set.
    */
   bootstrap?: { voters: NodeId[]; memory?: NodeId[] } | undefined;
-  /** Entries kept behind a snapshot for slow followers (default {@linkcode TRAILING_ENTRIES}). */
+  /** Compacted entries kept for slow followers (default {@linkcode TRAILING_ENTRIES}). */
   trailingEntries?: number;
-  /** Entries of one append at most (default {@linkcode APPEND_ENTRIES}). */
+  /** Maximum entries per append (default {@linkcode APPEND_ENTRIES}). */
   appendEntries?: number;
   /** Bytes of proposals that may wait for a majority (default {@linkcode UNCOMMITTED_BYTES}). */
   uncommittedBytes?: number;
-  /** Replaces single decisions: for tests that inject bugs. */
+  /** Overrides individual rules, for tests that inject bugs. */
   rules?: Partial<Rules>;
 }

@@ -1,36 +1,27 @@
 import type { Millis } from "../../core/mod.ts";
 import type { Replica } from "./replica.ts";
 
-/**
- * Round trips of one node whose median counts: a second of heartbeats, so that one stall does not.
- */
+/** Round trips per median: about a second of heartbeats, so that one stall has no effect. */
 const SAMPLES = 8;
-/** Election timeouts follow in steps, so that they rest when nothing but chance changes. */
+/** Election timeouts are rounded up to this step, so that noise does not change them. */
 const STEP_MS = 50;
-/**
- * An election timeout is so many round trips: time for a heartbeat to be answered, and as much
- * again to spare.
- */
+/** Round trips per election timeout: enough to acknowledge a heartbeat, with a wide margin. */
 const ROUND_TRIPS = 3;
 
-/**
- * Heartbeats for which a majority may answer nothing newer, and still be even: the one under way,
- * and half of one to spare.
- */
+/** Heartbeat intervals without a majority's reply before it is late: one in flight, plus half. */
 const EVEN_HEARTBEATS = 1.5;
 /**
- * Milliseconds for which all answers were even before a leader counts on that: on a machine that is
- * busy now and then, most stalls fall into them.
+ * Milliseconds without a late reply before latency counts as stable. Long enough to see most stalls
+ * of an intermittently busy machine.
  */
 export const EVEN_MS = 20_000;
 /** Bytes appended between two heartbeats that count as heavy writing: about 2 MB/s on a LAN. */
 export const HEAVY_BYTES = 262_144;
 
-/** How long one node's answers took lately. */
+/** One node's recent round-trip times. */
 export class RoundTrips {
   readonly #samples: Millis[] = [];
 
-  /** Takes the time from a heartbeat to its answer. */
   add(roundTripMs: Millis): void {
     this.#samples.push(roundTripMs);
     if (this.#samples.length > SAMPLES) this.#samples.shift();
@@ -43,30 +34,30 @@ export class RoundTrips {
   }
 }
 
-/** The election timeout that round trips ask for; 0 when any will do. */
+/** The election timeout that a round-trip time requires; 0 if it is unknown. */
 export function timeoutFor(roundTripMs: Millis): Millis {
   if (roundTripMs === Infinity) return 0;
   return Math.max(0, Math.ceil(ROUND_TRIPS * roundTripMs / STEP_MS) * STEP_MS);
 }
 
 /**
- * Takes the election timeout by how fast and how evenly a leader's voters answer.
+ * Adapts the leader's election timeout to its voters' latency.
  *
- * Where nothing was late for a while, silence means more: voters wait for `electionTimeoutLeastMs`
- * only. The first late answer ends that, so that whatever delays messages again and again causes no
- * election that there would not have been anyway.
+ * When no reply has been late for a while, silence is stronger evidence of failure, and the timeout
+ * drops to `electionTimeoutLeastMs`. The first late reply ends that, so recurring delays cause no
+ * extra elections.
  *
- * Heavy writing doubles the timeout for as long: a saturated disk can block a sync, and with it a
- * whole node, for half a second without warning.
+ * Heavy writing doubles the timeout for the same period: a saturated disk can block a sync, and
+ * with it the whole node, for half a second without warning.
  */
 export class Pace {
   readonly #replica: Replica;
-  /** When a majority's answer was last late, or this node began to lead. */
+  /** When a majority's reply was last late, or this node became leader. */
   #unevenAt: Millis;
   #heavyAt: Millis = -Infinity;
   /** Bytes appended since the last heartbeat. */
   appendedBytes = 0;
-  /** The election timeouts that voters were told, each with when it was first; the latest last. */
+  /** The election timeouts sent to voters, each with the time it was first sent, oldest first. */
   #told: { at: Millis; timeoutMs: Millis }[] = [];
 
   constructor(replica: Replica) {
@@ -75,10 +66,10 @@ export class Pace {
   }
 
   /**
-   * Takes the election timeout that the nearest majority asks for.
+   * Updates the election timeout.
    *
-   * @param roundTripMs how long its answers take; `-Infinity` when there is no other voter.
-   * @param waitedMs since when it has answered nothing newer: a heartbeat, where answers are even.
+   * @param roundTripMs the nearest majority's round-trip time; `-Infinity` for a single voter.
+   * @param waitedMs the age of the latest append that a majority acknowledged.
    */
   follow(roundTripMs: Millis, waitedMs: Millis): void {
     const replica = this.#replica;
@@ -95,15 +86,12 @@ export class Pace {
     const timeoutMs = replica.electionTimeoutMs;
     if (timeoutMs === this.#told.at(-1)?.timeoutMs) return;
     const { now, longestTimeoutMs } = replica;
-    // Nobody asks for what was told before the last one that is older than any timeout.
+    // Drop values that were replaced longer ago than the longest timeout.
     const first = this.#told.findLastIndex(({ at }) => at <= now - longestTimeoutMs);
     this.#told = [...this.#told.slice(Math.max(0, first)), { at: now, timeoutMs }];
   }
 
-  /**
-   * The shortest election timeout that a voter may go by which has answered what was sent at a
-   * moment: it was told that one then, or another since.
-   */
+  /** The shortest timeout that a voter may use if it acknowledged an append sent at `at`. */
   shortestSince(at: Millis): Millis {
     let shortestMs = Infinity;
     for (let last = this.#told.length - 1; last >= 0; last--) {

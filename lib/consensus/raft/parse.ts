@@ -3,16 +3,16 @@ import { APPEND_ENTRIES, CONFIG_NODES } from "./limits.ts";
 import type { Entry, SnapshotMeta } from "./entry.ts";
 import type { ConsensusMessage } from "./messages.ts";
 
-/** A message that is what it should be, or why it is not. */
+/** A validated value, or the reason why it is invalid. */
 export type Parsed<T> = { ok: true; value: T } | { ok: false; reason: string };
 
-/** Further tables of the state that a node may know, and the characters of a name. */
+/** The most table names in a reply, and the longest name. */
 const TABLES = 64;
 const TABLE_CHARACTERS = 64;
-/** Characters of a node's id: a UUID has 36, and here ids are only compared. */
+/** The longest node id. A UUID has 36 characters; here ids are only compared. */
 const ID_CHARACTERS = 64;
 
-/** Reads a consensus message of the wire; never throws. */
+/** Validates a Raft message. Never throws. */
 export function parseConsensusMessage(given: unknown): Parsed<ConsensusMessage> {
   if (!isJsonObject(given)) return refuse("not an object");
   if (!isInteger(given["term"])) return refuse("term is not an integer");
@@ -41,7 +41,7 @@ export function parseConsensusMessage(given: unknown): Parsed<ConsensusMessage> 
   }
 }
 
-/** Reads what stands for a snapshot, as it comes with one from another node; never throws. */
+/** Validates the metadata of a received snapshot. Never throws. */
 export function parseSnapshotMeta(given: unknown): Parsed<SnapshotMeta> {
   if (!isJsonObject(given)) return refuse("snapshot is not an object");
   if (!isInteger(given["index"]) || !isInteger(given["term"])) {

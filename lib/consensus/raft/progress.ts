@@ -4,42 +4,39 @@ import type { Index } from "./entry.ts";
 import { RoundTrips } from "./pace.ts";
 
 /**
- * What a leader knows of one other node, and how it feeds it.
+ * The leader's replication state for one other node.
  *
  * ```text
- *            agreed                    too far behind
+ *            matched                   too far behind
  *   replicate ◀───── probe ─────────────────────▶ snapshot
- *       └─ refused, ─▶ ▲ ◀── sent, failed, arrived ───┘
- *          link broke
+ *       └─ rejected, ▶ ▲ ◀── sent, failed, arrived ───┘
+ *          disconnected
  * ```
  * Invariant: `match < next`, and in `replicate` everything in (match, next) is in flight.
  */
 export class Progress {
   state: "probe" | "replicate" | "snapshot" = "probe";
-  /** The last index known to agree. */
+  /** The last index known to match the leader's log. */
   match: Index = 0;
   /** The next index to send. */
   next: Index;
-  /** In `probe`: one append is under way, no other goes out before an answer or a heartbeat. */
+  /** In `probe`: an append is in flight, and no more entries are sent until it is answered. */
   isProbing = false;
-  /** In `snapshot`: what it will have then. */
+  /** In `snapshot`: the index of the snapshot being sent. */
   pendingSnapshot: Index = 0;
-  /** The commit index that it was last told. */
+  /** The highest commit index sent to the node. */
   toldCommit: Index = 0;
-  /** The latest round that it answered. */
+  /** The latest round that it acknowledged. */
   round = 0;
-  /**
-   * When the latest thing that it answered was *sent*: the leader's right to serve counts from it.
-   */
+  /** The *send* time of the latest message that it acknowledged. Check-quorum counts from it. */
   confirmedAt: Millis;
-  /** The same of answers alone: the voters that elected this leader have not answered it yet. */
+  /** Like `confirmedAt`, but counts only replies to appends, not the election. */
   answeredAt: Millis = -Infinity;
   lastHeard: Millis | undefined = undefined;
-  /** The further tables of the state that it said it knows, since there is a link to it. */
+  /** The newer tables that it has reported on the current connection. */
   tables: readonly string[] = [];
-  /** How long its answers took. */
   readonly roundTrips: RoundTrips = new RoundTrips();
-  /** Appends under way: their last index and bytes, in order. */
+  /** The last index and size of each append in flight, in order. */
   #inFlight: { last: Index; bytes: number }[] = [];
   #bytesInFlight = 0;
 
@@ -54,14 +51,14 @@ export class Progress {
       this.#bytesInFlight < APPEND_BYTES_IN_FLIGHT;
   }
 
-  /** Notes entries up to `last` as sent, hoping for the best. */
+  /** Records entries up to `last` as sent, and advances `next` optimistically. */
   sent(last: Index, bytes: number): void {
     this.next = last + 1;
     this.#inFlight.push({ last, bytes });
     this.#bytesInFlight += bytes;
   }
 
-  /** Notes that the logs agree up to `index`. */
+  /** Records that the logs match up to `index`. */
   agreed(index: Index): void {
     this.match = Math.max(this.match, index);
     this.next = Math.max(this.next, this.match + 1);
@@ -75,19 +72,18 @@ export class Progress {
     this.#inFlight.splice(0, freed);
   }
 
-  /** Goes back to look for where the logs agree. */
+  /** Starts searching for the last matching entry. */
   probe(next: Index = this.match + 1): void {
     this.#enter("probe");
     this.next = Math.max(next, this.match + 1);
   }
 
-  /** Streams from what is known to agree. */
+  /** Starts streaming from the last matching entry. */
   replicate(): void {
     this.#enter("replicate");
     this.next = this.match + 1;
   }
 
-  /** Waits for a snapshot to arrive. */
   awaitSnapshot(index: Index): void {
     this.#enter("snapshot");
     this.pendingSnapshot = index;

@@ -1,22 +1,19 @@
 import type { Index } from "./entry.ts";
 
-/** How many of `voters` voters decide: more than half. */
+/** The size of a quorum: more than half of `voters`. */
 export function majority(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
 /**
- * The greatest value that a majority of the voters has reached: the commit index of their match
- * indexes, the round that is confirmed, the moment since which a quorum has answered.
- *
- * @param values one for each voter.
- * @returns `-Infinity` for no voters: nobody can decide anything.
+ * The highest value that a majority has reached, given one value per voter (a match index, a round
+ * or a time). Returns `-Infinity` if there are no voters.
  */
 export function majorityValue(values: readonly Index[]): number {
   const needed = majority(values.length);
   let greatest = -Infinity;
-  // A leader asks this several times for each message, and voters are few: counting takes less than
-  // sorting, and leaves nothing to be collected.
+  // This runs several times per message, and voters are few. Counting is faster than sorting, and
+  // allocates nothing.
   for (const value of values) {
     if (value <= greatest) continue;
     let reached = 0;

@@ -6,15 +6,15 @@ import type { RequestId } from "./input.ts";
 import type { ReadReply, ReadRequest } from "./messages.ts";
 import type { Replica } from "./replica.ts";
 
-/** Who waits for a read index: a request of this node, or another node. */
+/** A local request or a follower that waits for a read index. */
 type Reader = { request: RequestId } | { node: NodeId; read: number };
 
-/** A leader's reads: each waits for a round of messages that began after it came (D §6.4). */
+/** The leader's reads. Each waits for a round of appends that began after it arrived (D §6.4). */
 export class LeaderReads {
   readonly #replica: Replica;
   /** Reads that wait for the next round. */
   #waiting: Reader[] = [];
-  /** Reads whose round is under way; one at a time, so that many share one. */
+  /** The round in flight and its reads. Only one runs at a time, so that many reads share it. */
   #confirming: { round: number; index: Index; readers: Reader[] } | undefined;
   #remoteCount = 0;
 
@@ -22,12 +22,10 @@ export class LeaderReads {
     this.#replica = replica;
   }
 
-  /** Whether a round should begin now. */
   get wantsRound(): boolean {
     return this.#waiting.length > 0 && this.#confirming === undefined;
   }
 
-  /** Whether a round is under way that reads wait for. */
   get isConfirming(): boolean {
     return this.#confirming !== undefined;
   }
@@ -42,13 +40,13 @@ export class LeaderReads {
     this.#waiting.push(reader);
   }
 
-  /** The round begins: all that wait are in it. */
+  /** Starts a round for all waiting reads. */
   begin(round: number): void {
     this.#confirming = { round, index: this.#replica.commitIndex, readers: this.#waiting };
     this.#waiting = [];
   }
 
-  /** A majority has answered everything up to `majorityRound`. */
+  /** Completes the reads in flight if a majority has acknowledged their round. */
   confirm(majorityRound: number): void {
     const batch = this.#confirming;
     if (batch === undefined) return;
@@ -64,7 +62,7 @@ export class LeaderReads {
     }
   }
 
-  /** Leadership is over. */
+  /** Fails all reads when leadership ends. */
   end(code: RefusalCode, missing: NodeId[]): void {
     for (const reader of [...this.#confirming?.readers ?? [], ...this.#waiting]) {
       this.#fail(reader, code, missing);
@@ -86,15 +84,12 @@ function reply(
   replica.send(node, { type: "read-reply", term: replica.term, read, ...outcome });
 }
 
-/** A follower's reads: it asks its leader for an index, and waits until it has applied it. */
+/** A follower's reads. It requests a read index from the leader and waits until it is applied. */
 export class FollowerReads {
   readonly #replica: Replica;
-  /**
-   * Starts anywhere, so that an answer to an earlier life of this node is not taken for one to
-   * this.
-   */
+  /** Starts at random, so that a reply meant for an earlier process of this node does not match. */
   #lastRead: number;
-  /** Requests that go out with the next question. */
+  /** Reads for the next `read-request`. */
   #waiting: RequestId[] = [];
   #asked = new Map<
     number,
@@ -107,7 +102,7 @@ export class FollowerReads {
     this.#lastRead = randomBelow(replica.random, 2 ** 48);
   }
 
-  /** When the oldest question is given up. */
+  /** When the oldest request times out. */
   get deadline(): Millis {
     const oldest = this.#asked.values().next();
     return oldest.done ? Infinity : oldest.value.deadline;
@@ -131,7 +126,7 @@ export class FollowerReads {
     else this.#drop(read);
   }
 
-  /** Asks for what came this turn, gives what is ready, gives up what is too late. */
+  /** Sends this turn's reads, completes those that are ready, and fails those that timed out. */
   settle(): void {
     const { leader, now, commitIndex, term, electionTimeoutMs: timeout, id } = this.#replica;
     if (this.#waiting.length > 0) {

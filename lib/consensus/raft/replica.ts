@@ -24,12 +24,12 @@ import type { ConsensusOptions } from "./options.ts";
 import { RULES, type Rules } from "./rules.ts";
 
 /**
- * The part of an election timeout that chance adds where voters answer evenly: two that hear their
- * leader in the same moment still ask one after the other.
+ * The jitter at stable latency, as a fraction of the election timeout. Enough to separate two
+ * voters that received the same heartbeat at the same moment.
  */
 const EVEN_JITTER = 0.2;
 
-/** Where a snapshot stands in the log, and how much of `appliedBytes` it covers. */
+/** A snapshot's log position, and how much of `appliedBytes` it covers. */
 interface SnapshotPoint {
   readonly index: Index;
   readonly term: Term | undefined;
@@ -39,61 +39,52 @@ interface SnapshotPoint {
 const NO_ENTRIES: Entry[] = [];
 
 /**
- * What every role shares: term, vote, log, configuration, commit index; and the outbox, which sees
- * to it that one `persist` stands before everything that rests on it.
+ * The state that all roles share: term, vote, log, configuration and commit index. Also orders a
+ * turn's effects so that one `persist` precedes everything that depends on it.
  */
 export class Replica {
   readonly id: NodeId;
   readonly random: Random;
   readonly rules: Rules;
-  /**
-   * The present one: the leader adapts it to the distance of the voters, within what `timing`
-   * allows.
-   */
+  /** The current election timeout, which the leader adapts (see `Pace`). */
   electionTimeoutMs: Millis;
-  /** The election timeout that holds unless a leader takes another. */
+  /** The default election timeout. */
   readonly usualTimeoutMs: Millis;
-  /** The one that it takes while its voters answer evenly. */
+  /** The election timeout at stable latency. */
   readonly evenTimeoutMs: Millis;
-  /** The longest that it ever is. */
   readonly longestTimeoutMs: Millis;
   readonly heartbeatMs: Millis;
   readonly appendEntries: number;
   readonly uncommittedBytes: number;
-  /** The further tables of the state that this node knows. */
+  /** The newer tables that this node supports. */
   tables: readonly string[] = [];
   readonly log: RaftLog;
   readonly #jitterMs: Millis;
   readonly #trailingEntries: number;
   configs: ConfigHistory;
 
-  /** The time of the input at hand. */
+  /** The time of the current input. */
   now: Millis;
   /** Invariant: never decreases, and is durable before anything that mentions it is sent. */
   term: Term;
   /** Invariant: within a term it changes once, from `null`. */
   votedFor: NodeId | null;
-  /** `learner` is told apart only outside: see {@linkcode Replica.shownRole}. */
+  /** A learner is a follower here. See {@linkcode Replica.shownRole}. */
   role: Exclude<Role, "learner"> = "follower";
   leader: NodeId | undefined;
   /** Invariant: `appliedIndex === commitIndex <= log.lastIndex`, and neither decreases. */
   commitIndex: Index;
   snapshot: SnapshotMeta | undefined;
-  /** This process, among all that are or were this node. */
+  /** Identifies this process among all runs of the node. */
   readonly life: string | undefined;
-  /**
-   * The no-op that stands last in the log, where it says which life of a leader began that term.
-   */
+  /** The last no-op in the log, if it names the leader process that began its term. */
   tenure: { term: Term; index: Index; life: string } | undefined;
-  /**
-   * Bytes of the entries that were applied since the latest snapshot, as far as this process has.
-   */
+  /** Bytes of the entries that this process has applied since the latest snapshot. */
   appliedBytes = 0;
-  /** When the leader was last heard. */
   leaderHeardAt: Millis = -Infinity;
-  /** When this node's own link to its leader broke; `undefined` while it is whole. */
+  /** When the connection to the leader broke; `undefined` while it is up. */
   leaderBrokenAt: Millis | undefined;
-  /** The last round in which the leader of now was told of `tables`. */
+  /** The last round in which `tables` was sent to the current leader. */
   toldTablesIn = 0;
   electionDeadline: Millis = Infinity;
   /** Why role, term or leader changed last. */
@@ -101,21 +92,21 @@ export class Replica {
 
   /** Accepted requests that are not committed, by index. */
   #pending = new Map<Index, { term: Term; request: RequestId }>();
-  /** Effects of this turn that are sealed: a new `persist` may only come behind them. */
+  /** This turn's effects whose order is final. A further `persist` goes after them. */
   #sealed: ConsensusEffect[] = [];
-  /** Appends of a leader, which may overtake its `persist`. */
+  /** A leader's appends, which may precede its `persist`. */
   #early: ConsensusEffect[] = [];
-  /** Messages that only wait for this turn's `persist`: what is applied may take long. */
+  /** Messages to send after this turn's `persist` but before `apply`, which may be slow. */
   #sends: ConsensusEffect[] = [];
   #effects: ConsensusEffect[] = [];
   #isVoteDirty = false;
   #isBaseDirty = false;
-  /** The last entry that the disk has as the log has it, counting the effects of earlier turns. */
+  /** The last index at which the disk matches the log, once earlier effects are done. */
   #durableIndex: Index;
-  /** What the snapshot in progress needs to know of entries that may be trimmed meanwhile. */
+  /** The snapshot in progress, recorded because its entries may be trimmed before it completes. */
   #taking: SnapshotPoint | undefined;
   #truncateFrom: Index | undefined;
-  /** What was told of the role last. */
+  /** The last `role` effect. */
   #shown: { role: Role; term: Term; leader: NodeId | undefined } | undefined;
 
   constructor(options: ConsensusOptions) {
@@ -168,38 +159,36 @@ export class Replica {
     return this.role === "follower" && !this.isVoter ? "learner" : this.role;
   }
 
-  /** Whether the link to the leader broke so lately that waiting has no point. */
+  /** Whether the connection to the leader broke recently, so that elections should be quick. */
   get isLeaderBroken(): boolean {
     return this.leaderBrokenAt !== undefined &&
       this.now - this.leaderBrokenAt < 2 * this.electionTimeoutMs;
   }
 
-  /** Voters other than this node. */
   otherVoters(): NodeId[] {
     return this.config.voters.filter((voter) => voter !== this.id);
   }
 
-  /** Takes an election timeout, as far as that is within what `timing` allows. */
+  /** Sets the election timeout, clamped to the configured bounds. */
   pace(timeoutMs: Millis = this.usualTimeoutMs): void {
     const longest = Math.min(timeoutMs, this.longestTimeoutMs);
     this.electionTimeoutMs = Math.max(this.evenTimeoutMs, longest);
   }
 
-  /** The election timeout where it is another than the usual. */
+  /** The append field that carries a non-default election timeout. */
   get pacedTimeout(): { electionTimeoutMs?: Millis } {
     const { electionTimeoutMs } = this;
     return electionTimeoutMs === this.usualTimeoutMs ? {} : { electionTimeoutMs };
   }
 
-  /** Starts the wait for a leader anew, or for `delay`. */
   resetElectionTimer(delay: Millis = this.#drawTimeout()): void {
     const isOnlyVoter = this.isVoter && this.config.voters.length === 1;
-    // Without a vote there is only a leader to be given up, and no one to be waited for when alone.
+    // A non-voter needs the timer only to give up on its leader. A single voter need not wait.
     if (!this.isVoter && this.leader === undefined) this.electionDeadline = Infinity;
     else this.electionDeadline = this.now + (isOnlyVoter ? 0 : delay);
   }
 
-  /** Where answers are even, so is what voters hear: chance is to keep them apart, and no more. */
+  /** Picks a randomized election timeout, with less jitter at stable latency. */
   #drawTimeout(): Millis {
     const { electionTimeoutMs, usualTimeoutMs } = this;
     const jitter = electionTimeoutMs < usualTimeoutMs
@@ -208,7 +197,7 @@ export class Replica {
     return randomBetween(this.random, electionTimeoutMs, electionTimeoutMs * (1 + jitter));
   }
 
-  /** Enters a term (with no vote given yet) unless it is in it already. */
+  /** Advances to `term` and clears the vote, unless it is the current term. */
   enterTerm(term: Term): void {
     invariant(term >= this.term, "a term never decreases");
     if (term === this.term) return;
@@ -222,7 +211,7 @@ export class Replica {
     this.#isVoteDirty = true;
   }
 
-  /** Follows: a leader of this term, or nobody yet. */
+  /** Becomes a follower in `term`. The leader may be unknown. */
   follow(term: Term, leader: NodeId | undefined, reason: RoleCause): void {
     const isNews = this.role !== "follower" || this.leader !== leader || this.term !== term;
     this.enterTerm(term);
@@ -236,14 +225,13 @@ export class Replica {
     }
   }
 
-  /** Notes a sign of life of the leader. */
   heardLeader(): void {
     this.leaderHeardAt = this.now;
     this.leaderBrokenAt = undefined;
     this.resetElectionTimer();
   }
 
-  /** Adds an entry of this term. */
+  /** Appends a new entry in the current term. */
   appendNew(type: EntryType, data: Json, table?: string): Entry {
     const entry: Entry = { index: this.log.lastIndex + 1, term: this.term, type, data };
     if (table !== undefined) entry.table = table;
@@ -257,7 +245,7 @@ export class Replica {
     this.#changeConfigs(() => this.configs.append(entries));
   }
 
-  /** Removes the entries from `index` on: a leader has others there. */
+  /** Removes the entries from `index` on, because they conflict with the leader's. */
   truncateFrom(index: Index): void {
     invariant(index > this.commitIndex, "a committed entry is never removed");
     this.log.truncateFrom(index);
@@ -277,7 +265,7 @@ export class Replica {
     this.tenure = typeof data === "string" ? { term, index, life: data } : undefined;
   }
 
-  /** Remembers who waits for the entry at `index`. */
+  /** Accepts a request and tracks it until the entry at `index` is committed or replaced. */
   expect(index: Index, request: RequestId): void {
     this.#pending.set(index, { term: this.term, request });
     this.emit({ type: "accepted", request, index, term: this.term });
@@ -297,12 +285,11 @@ export class Replica {
   }
 
   /**
-   * The shell has a durable snapshot at `index`: lets go of what it covers, but for a tail. More
-   * may have been applied while it was made; of no use any more is one that an installed snapshot
-   * overtook.
+   * Compacts the log after the driver has stored a snapshot at `index`, keeping a tail of entries.
+   * Ignores a snapshot that an installed one has superseded.
    *
-   * @param positions where followers that are catching up continue. The tail reaches back to them
-   * within bounds, or under load they would need one snapshot after another.
+   * @param positions the log positions of followers that are catching up. The tail reaches back to
+   * them, within limits; otherwise, under load, they would need one snapshot after another.
    */
   compact(index: Index, positions: readonly Index[] = []): void {
     const { term, bytes } = this.#snapshotPoint(index);
@@ -337,7 +324,7 @@ export class Replica {
     return { index, term: this.log.termAt(index), bytes };
   }
 
-  /** Starts again behind a leader's snapshot. */
+  /** Replaces the log with a leader's snapshot. */
   install(snapshot: SnapshotMeta): void {
     this.#seal();
     this.#sealed.push({ type: "install", snapshot });
@@ -355,7 +342,7 @@ export class Replica {
     this.#sends.push({ type: "send", to, message });
   }
 
-  /** Sends what does not rest on this turn's `persist`. */
+  /** Sends a message that may precede this turn's `persist`. */
   sendEarly(to: NodeId, message: ConsensusMessage): void {
     this.#early.push({ type: "send", to, message });
   }
@@ -383,10 +370,10 @@ export class Replica {
     const entries = first > this.log.lastIndex ? NO_ENTRIES : this.log.slice(first);
     const isDirty = this.#isVoteDirty || this.#isBaseDirty || entries.length > 0 ||
       this.#truncateFrom !== undefined;
-    // An append may go out first only when it names nothing that is not durable elsewhere: neither
-    // a new term, nor a commit index that counts on what is about to be written here. Nor may a
-    // configuration: of two voters the other would know that it has no vote any more, and refuse
-    // the first, which has lost that in a crash and needs its vote.
+    // Appends may precede the persist only if they carry no new term and no commit index that
+    // depends on this write. They must not carry a configuration either: with two voters, the
+    // follower could learn that it lost its vote while the leader crashes, forgets the change, and
+    // still needs that vote.
     const mayOvertake = !this.#isVoteDirty && !this.#isBaseDirty &&
       this.commitIndex <= this.#durableIndex && !entries.some(({ type }) => type === "config");
     if (mayOvertake) this.#sealed.push(...this.#early);
@@ -410,7 +397,7 @@ export class Replica {
     this.#durableIndex = this.log.lastIndex;
   }
 
-  /** Who waits for an entry from `first` on is told that others have taken their places. */
+  /** Fails the pending requests at and after `first`, whose entries were replaced. */
   #failFrom(first: Index): void {
     for (const [index, { request, term }] of this.#pending) {
       if (index < first) continue;

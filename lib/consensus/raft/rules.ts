@@ -3,51 +3,52 @@ import { type Config, type Entry, hasFolder, type Index, type Term } from "./ent
 
 /** Where a log ends. */
 export interface LogEnd {
-  /** The last index of its log. */
+  /** The last index. */
   lastIndex: Index;
   /** The term of that entry. */
   lastTerm: Term;
 }
 
 /**
- * The small decisions on which safety rests, apart from the machinery, so that each can be read
- * beside its section of the dissertation, and injected bugs can prove that the simulator would see
- * it broken.
+ * The decisions on which safety depends. They are kept separate so that each can be compared with
+ * its section of the dissertation, and so that tests can inject a bug into each.
  */
 export interface Rules {
   /** Whether a candidate's log is at least as up to date as ours (§3.6.1). */
   isUpToDate(candidate: LogEnd, own: LogEnd): boolean;
   /** Whether the one vote of a term is still free for this candidate (§3.4). */
   mayVote(votedFor: NodeId | null, candidate: NodeId): boolean;
-  /** Whether a voter still goes by its leader, and so refuses others (§4.2.3). */
+  /** Whether a voter still supports its leader, and so refuses candidates (§4.2.3). */
   isSticky(sinceHeardMs: Millis, electionTimeoutMs: Millis): boolean;
   /** Whether an election needs a pre-vote first (§9.6). */
   needsPreVote(): boolean;
   /** Whether an entry may be committed by counting: only one of the leader's own term (§3.6.2). */
   mayCommit(entryTerm: Term, currentTerm: Term): boolean;
-  /** Where an append's entries first contradict the log, or `undefined` (§3.5). */
+  /** The first index at which an append conflicts with the log, or `undefined` (§3.5). */
   findConflict(entries: readonly Entry[], termAt: (index: Index) => Term | undefined):
     | Index
     | undefined;
   /** Whether a leader may append a configuration (§4.1 and the correction of 2015). */
   mayChangeConfig(hasCommittedInTerm: boolean, isPending: boolean): boolean;
-  /** Whether a read is confirmed: a majority answered a round that began after it came (§6.4). */
+  /** Whether a majority acknowledged a round that began after the read arrived (§6.4). */
   isReadConfirmed(readRound: number, majorityRound: number): boolean;
-  /** Whether a leader's no-op has been committed, so that its commit index is not behind (§6.4). */
+  /**
+   * Whether a leader may serve reads. Its commit index is current once its no-op commits (§6.4).
+   */
   mayRead(hasCommittedInTerm: boolean): boolean;
-  /** Whether a single voter's commit index waits for a learner in step. */
+  /** Whether a single voter's commit index waits for an in-sync learner. */
   waitsForSecond(): boolean;
-  /** Whether a leader that takes office counts the learners that it finds as in step. */
+  /** Whether a new leader treats existing durable learners as in sync. */
   isFoundInStep(): boolean;
-  /** Whether a learner that is out of step keeps up. */
+  /** Whether an out-of-sync learner is keeping up. */
   isSteady(state: "probe" | "replicate" | "snapshot", match: Index, needed: Index): boolean;
-  /** Whether a learner has all that it must have. */
+  /** Whether a learner's log reaches the needed index. */
   hasAll(match: Index, needed: Index): boolean;
-  /** How many voters add nothing to the disks that an entry is on. */
+  /** The number of voters without a data directory. */
   memoryVoters(config: Config): number;
 }
 
-/** Raft as it is meant. */
+/** The correct rules. */
 export const RULES: Rules = {
   isUpToDate: (candidate, own) =>
     candidate.lastTerm > own.lastTerm ||
@@ -57,7 +58,7 @@ export const RULES: Rules = {
   needsPreVote: () => true,
   mayCommit: (entryTerm, currentTerm) => entryTerm === currentTerm,
   findConflict(entries, termAt) {
-    // Entries that are here already stay, with whatever follows them: the append may be an old one.
+    // Keep matching entries and everything after them: the append may be stale.
     for (const entry of entries) {
       const term = termAt(entry.index);
       if (term !== undefined && term !== entry.term) return entry.index;
@@ -74,26 +75,20 @@ export const RULES: Rules = {
   memoryVoters: (config) => config.voters.filter((voter) => !hasFolder(config, voter)).length,
 };
 
-/**
- * The small decisions on which the voters' floor rests, apart, so that injected bugs can replace
- * each.
- */
+/** The decisions behind the voter floor, kept separate so that tests can inject bugs. */
 export interface AutopilotRules {
-  /**
-   * Whether a dead voter of a small set is waited for: only who has a folder comes back under its
-   * id.
-   */
+  /** Whether a dead voter of a small set is kept. Only a durable node returns under its id. */
   isAwaited(hasFolder: boolean): boolean;
   /**
-   * Whether a dead voter goes before another gets its vote: four of which one is dead need all
-   * others.
+   * Whether a dead voter is removed before its replacement is promoted. Four voters with one dead
+   * would tolerate no further failure.
    */
   vacatesFirst(): boolean;
-  /** Whether a voter acknowledges: membership's word counts for nothing. */
+  /** Whether a voter has acknowledged an append recently. Its membership state does not count. */
   hasAnswered(answeredAt: Millis | undefined, notBefore: Millis): boolean;
 }
 
-/** The autopilot as it is meant. */
+/** The correct autopilot rules. */
 export const AUTOPILOT_RULES: AutopilotRules = {
   isAwaited: (hasFolder) => hasFolder,
   vacatesFirst: () => true,

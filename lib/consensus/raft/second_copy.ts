@@ -5,47 +5,40 @@ import type { Progress } from "./progress.ts";
 import { majority } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
 
-/** In how many places every acknowledged entry is. */
+/** The replication level of every acknowledged entry. */
 export interface Counts {
-  /** In the logs of so many members, in memory or in a folder. */
+  /** Members that have it in their log, in memory or on disk. */
   copies: number;
-  /** In the folders of so many members. */
+  /** Members that have it on disk. */
   disks: number;
 }
 
-/** How a learner with a folder follows. */
+/** The sync state of a durable learner. */
 interface Step {
-  /** Whether the commit index of a single voter waits for it. */
+  /** Whether it is in sync, so that a single voter's commit index waits for it. */
   isIn: boolean;
-  /** Out of step: since when it has kept up without a break. */
+  /** While out of sync: since when it has kept up without interruption. */
   steadySince: Millis | undefined;
-  /** When this leader began to feed it: before that it can have answered nothing. */
+  /** When this leader began to replicate to it. Silence is counted from then at the earliest. */
   readonly since: Millis;
 }
 
 /**
- * Which learners are in step: while there is one voter, its commit index waits for one of them, so
- * that nothing which is on one disk alone is acknowledged, read, watched or applied.
+ * Tracks which durable learners are in sync ("in step"). A single voter's commit index waits for
+ * one of them, so that an entry on only one disk is not acknowledged, read, watched or applied.
  *
- * ```text
- *             keeps up for STEADY_MS without a break
- *      out ──────────────────────────────────────────▶ in ◀── found by a new leader, demoted from voter
- *       ▲  link broke · dead or left                    │
- *       └───────────────────────────────────────────────┘
- *          for E it answered nothing, or lacks what the log ended with E ago
- * ```
- * A learner that falls out costs one stall of at most E, and then the voter goes on alone.
+ * A learner is in sync after it has kept up for `STEADY_MS`, or when a new leader finds it in the
+ * configuration, or when it is demoted from voter. It falls out of sync when it disconnects, dies
+ * or leaves, or is silent or behind for one election timeout. That costs one stall of at most that
+ * timeout, and then the voter continues alone.
  */
 export class SecondCopy {
   readonly #replica: Replica;
   readonly #progress: ReadonlyMap<NodeId, Progress>;
-  /** Of every learner with a folder. */
   readonly #steps = new Map<NodeId, Step>();
   readonly #ends: LogEnds;
 
-  /**
-   * A leader takes office: what it finds may have been acknowledged because these learners had it.
-   */
+  /** Existing learners start in sync: earlier acknowledgements may have relied on them. */
   constructor(replica: Replica, progress: ReadonlyMap<NodeId, Progress>) {
     this.#replica = replica;
     this.#progress = progress;
@@ -55,7 +48,7 @@ export class SecondCopy {
     }
   }
 
-  /** When somebody falls out of step unless it answers. */
+  /** When the next learner falls out of sync unless it replies. */
   get deadline(): Millis {
     const { config, electionTimeoutMs } = this.#replica;
     if (config.voters.length !== 1) return Infinity;
@@ -69,12 +62,12 @@ export class SecondCopy {
     return earliest + electionTimeoutMs;
   }
 
-  /** Whether a learner has a folder and is in step: what it holds counts as a second copy. */
+  /** Whether a learner is durable and in sync, and so counts as a second copy. */
   isInStep(node: NodeId): boolean {
     return this.#steps.get(node)?.isIn === true;
   }
 
-  /** The configuration has changed: a voter that was demoted has all that is committed. */
+  /** Handles a configuration change. A demoted voter starts in sync. */
   follow(before: Config): void {
     const learners = learnersWithFolder(this.#replica.config);
     for (const node of this.#steps.keys()) if (!learners.includes(node)) this.#steps.delete(node);
@@ -83,7 +76,7 @@ export class SecondCopy {
     }
   }
 
-  /** Its link broke, it is dead, or it has left. */
+  /** Marks a learner as out of sync because it disconnected, died or left. */
   interrupt(node: NodeId): void {
     const step = this.#steps.get(node);
     if (step === undefined) return;
@@ -91,7 +84,7 @@ export class SecondCopy {
     step.steadySince = undefined;
   }
 
-  /** Looks who came into step, and who fell out of it. */
+  /** Updates which learners are in sync. */
   look(): void {
     const { now, log, electionTimeoutMs, rules } = this.#replica;
     this.#ends.note(now, log.lastIndex);
@@ -104,7 +97,7 @@ export class SecondCopy {
         if (isSilent || !rules.hasAll(match, needed)) step.isIn = false;
         continue;
       }
-      // What is younger may be on its way: a round trip takes up to a third of that time.
+      // Newer entries may still be in flight: a round trip takes up to a third of the timeout.
       const needed = this.#ends.endBefore(now, electionTimeoutMs / 2);
       if (isSilent || !rules.isSteady(state, match, needed)) step.steadySince = undefined;
       else {
@@ -115,7 +108,7 @@ export class SecondCopy {
     }
   }
 
-  /** How far a single voter may commit whose log ends at `own`. */
+  /** The highest index that a single voter may commit when its own log ends at `own`. */
   limit(own: Index): Index {
     const inStep = [...this.#steps].filter(([, { isIn }]) => isIn);
     if (inStep.length === 0 || !this.#replica.rules.waitsForSecond()) return own;
@@ -123,11 +116,10 @@ export class SecondCopy {
   }
 
   /**
-   * In how many places every acknowledged entry is: as many as the committed configuration and the
-   * latest both see to.
+   * The replication level that both the committed and the latest configuration guarantee.
    *
-   * @param hasCommitted whether this leader has committed an entry of its term: before that it does
-   * not know what has been acknowledged.
+   * @param hasCommitted whether this leader has committed an entry of its term. Until then it does
+   * not know what was acknowledged.
    */
   counts(hasCommitted: boolean): Counts {
     const { configs, commitIndex } = this.#replica;
@@ -159,13 +151,11 @@ export class SecondCopy {
 }
 
 /**
- * In how many places an entry is that the voters of a configuration have committed.
+ * The replication level of an entry committed under a configuration.
  *
- * With v voters of which m keep nothing: copies = majority(v), disks = max(0, majority(v) − m); a
- * second copy beside a single voter is one more of each, but a single voter without a folder has 0
- * disks.
- *
- * @param hasSecond whether there is one voter, and a learner in step.
+ * With v voters of which m are in-memory: copies = majority(v), disks = max(0, majority(v) − m). A
+ * single voter's in-sync learner (`hasSecond`) adds one to each, but a single in-memory voter
+ * always has 0 disks.
  */
 export function countsOf(config: Config, hasSecond: boolean, memoryVoters: number): Counts {
   const { voters } = config;
@@ -186,24 +176,23 @@ function heardAt(step: Step, progress: Progress | undefined): Millis {
   return Math.max(step.since, progress?.lastHeard ?? -Infinity);
 }
 
-/** Into how many parts the time is cut for which the ends of a log are remembered. */
+/** The number of intervals into which `LogEnds` divides its window. */
 const PARTS = 16;
 
 /**
- * Where a log ended, for a while back. What was added within a sixteenth of that while counts as
- * added at its beginning: at most so much early.
+ * The recent history of the log's last index. An entry counts as appended at the start of its
+ * interval, so at most a sixteenth of the window early.
  */
 class LogEnds {
   readonly #forMs: Millis;
-  /** Where the log ended from that moment on; both increase. */
+  /** The last index from each time on. Both fields increase. */
   readonly #marks: { at: Millis; index: Index }[] = [];
 
-  /** @param forMs how far back it is asked. */
+  /** @param forMs how much history to keep. */
   constructor(forMs: Millis) {
     this.#forMs = forMs;
   }
 
-  /** The log ends there now. */
   note(now: Millis, index: Index): void {
     const last = this.#marks.at(-1);
     if (last !== undefined && last.index >= index) return;
@@ -212,7 +201,7 @@ class LogEnds {
     this.#marks.splice(0, this.#marks.findLastIndex(({ at }) => at + this.#forMs <= now));
   }
 
-  /** Where the log ended so long ago; 0 when that is not known. */
+  /** The last index `agoMs` ago; 0 if unknown. */
   endBefore(now: Millis, agoMs: Millis): Index {
     return this.#marks.findLast(({ at }) => at + agoMs <= now)?.index ?? 0;
   }

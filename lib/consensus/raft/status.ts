@@ -3,37 +3,35 @@ import type { Counts } from "./second_copy.ts";
 import type { Role } from "./effect.ts";
 import type { Config, Index, SnapshotMeta, Term } from "./entry.ts";
 
-/** How a leader feeds one other node. */
+/** The leader's replication state for one other node. */
 export interface ProgressStatus {
-  /**
-   * `probe`: looking for where the logs agree; `replicate`: streaming; `snapshot`: too far behind.
-   */
+  /** `probe`: searching for the last match; `replicate`: streaming; `snapshot`: too far behind. */
   state: "probe" | "replicate" | "snapshot";
-  /** The last index known to agree. */
+  /** The last index known to match the leader's log. */
   match: Index;
   /** The next index to send. */
   next: Index;
   /** Entries that the node does not have yet, as far as known. */
   lag: number;
-  /** When its last answer came, on this node's monotonic clock; `undefined`: not in this term. */
+  /** When its last reply arrived, on this node's monotonic clock; `undefined` if not this term. */
   lastHeard: Millis | undefined;
-  /** When the latest thing that it answered in this term was *sent*; `undefined`: none yet. */
+  /** The *send* time of the latest append that it acknowledged in this term, if any. */
   answeredAt: Millis | undefined;
-  /** Of a learner with a folder: whether the commit index of a single voter waits for it. */
+  /** For a durable learner: whether a single voter's commit index waits for it. */
   isInStep: boolean;
 }
 
-/** What a node knows of the consensus, at one moment. */
+/** A node's Raft state at one moment. */
 export interface ConsensusStatus {
-  /** Who it is. */
+  /** The node's id. */
   id: NodeId;
-  /** What it is in its term. */
+  /** Its role. */
   role: Role;
   /** The newest term that it has seen. */
   term: Term;
-  /** Whom it follows, perhaps itself; `undefined`: nobody. */
+  /** The leader, possibly this node; `undefined` if none is known. */
   leader: NodeId | undefined;
-  /** Whom it voted for in that term; `null`: nobody. */
+  /** The candidate that it voted for in this term, or `null`. */
   votedFor: NodeId | null;
   /** The first index of its log that it still holds. */
   firstIndex: Index;
@@ -41,28 +39,28 @@ export interface ConsensusStatus {
   lastIndex: Index;
   /** The term of that entry. */
   lastTerm: Term;
-  /** Up to where it knows that a majority has it. */
+  /** The last index known to be committed. */
   commitIndex: Index;
-  /** Up to where its machine has come. */
+  /** The last index applied to the state machine. */
   appliedIndex: Index;
-  /** What its log begins behind; `undefined`: with the first entry. */
+  /** The latest snapshot, if any. */
   snapshot: SnapshotMeta | undefined;
-  /** The configuration in force: the latest of the log. */
+  /** The configuration in force: the latest in the log. */
   config: Config;
   /** The latest configuration known to be committed. */
   committedConfig: Config;
   /** Whether a leader may propose a configuration change now. */
   canChange: boolean;
-  /** Whether this node leads or follows a leader that it hears. */
+  /** Whether this node is the leader or has a live one. */
   hasQuorum: boolean;
-  /** The voters that did not answer lately, when there is no quorum (a leader: always). */
+  /** Voters that have not replied recently. A follower with a leader reports none. */
   missingVoters: NodeId[];
   /** Only at the leader: every other node of the configuration. */
   progress: Record<NodeId, ProgressStatus>;
-  /** The election timeout of now: longer than usual when the voters are far apart. */
+  /** The current election timeout, which adapts to latency and write load. */
   electionTimeoutMs: Millis;
-  /** Only at the leader: in how many places, and on how many disks, an acknowledged entry is. */
+  /** Only at the leader: the replication level of acknowledged entries. */
   counts: Counts | undefined;
-  /** The node that leadership is being handed to. */
+  /** The target of a leadership transfer in progress. */
   transferTarget: NodeId | undefined;
 }

@@ -3,9 +3,7 @@ import type { RequestId } from "./input.ts";
 import type { Progress } from "./progress.ts";
 import type { Replica } from "./replica.ts";
 
-/**
- * Leadership on its way to another voter (D §3.10): brought up to date first, then told to start.
- */
+/** A leadership transfer in progress (D §3.10). */
 export class Transfer {
   readonly request: RequestId;
   readonly to: NodeId;
@@ -20,12 +18,12 @@ export class Transfer {
     this.deadline = replica.now + replica.electionTimeoutMs;
   }
 
-  /** Whether the other was told to start. */
+  /** Whether `timeout-now` was sent. */
   get isSent(): boolean {
     return this.#isSent;
   }
 
-  /** Tells the other to start, once it has the whole log. */
+  /** Sends `timeout-now` once the target has the whole log. */
   advance(progress: Progress | undefined): void {
     if (this.#isSent || progress === undefined) return;
     if (progress.match < this.#replica.log.lastIndex) return;
@@ -33,14 +31,13 @@ export class Transfer {
     this.#replica.send(this.to, { type: "timeout-now", term: this.#replica.term });
   }
 
-  /** It is over, one way or the other. */
   end(ok: boolean): void {
     const { request, to, isSent } = this;
     this.#replica.emit({ type: "transferred", request, to, ok, isSent });
   }
 }
 
-/** The other voter that has most of the log: the heir of a leader that names none. */
+/** The other voter with the highest match index: the default target of a transfer. */
 export function mostAdvancedVoter(
   replica: Replica,
   progress: ReadonlyMap<NodeId, Progress>,
