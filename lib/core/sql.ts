@@ -22,6 +22,8 @@ export interface SqlSession {
 export interface SqlConnection extends SqlSession {
   /** What the server speaks. */
   readonly dialect: SqlDialect;
+  /** Whether no pooler shares its session with other clients. Known only for PostgreSQL. */
+  readonly isDirect?: boolean | undefined;
   /** Whether its pool has just opened it. */
   readonly isNew?: boolean;
   /** Returns the connection to its pool, or closes it. It takes no more statements. */

@@ -6,6 +6,8 @@ export const CONNECT_MS = 5_000;
 
 /** One connection of a driver. */
 export interface DriverConnection extends SqlSession {
+  /** See `SqlConnection`. */
+  readonly isDirect?: boolean;
   /** Closes it without waiting for statements. */
   close(): Promise<void>;
 }

@@ -4,6 +4,14 @@ import { refusal } from "./failures.ts";
 import { secureOptionsOf } from "./tls.ts";
 import type { DatabaseUrl } from "./url.ts";
 
+/** Has the server close the connection of a host that has been silent for 10 s. */
+const KEEPALIVE = Object.entries({
+  tcp_keepalives_idle: 4,
+  tcp_keepalives_interval: 2,
+  tcp_keepalives_count: 3,
+  tcp_user_timeout: 10_000,
+});
+
 /** Opens a connection to PostgreSQL. */
 export async function connect(
   url: DatabaseUrl,
@@ -52,18 +60,23 @@ async function open(
     })
   );
   const close = (): Promise<void> => sql.end({ timeout: 0 });
+  let timer: ReturnType<typeof setTimeout> | undefined;
   try {
     // Unlike the driver's pool, a reserved connection is not replaced when it breaks.
     const reserved = await sql.reserve();
-    const timer = setTimeout(close, CONNECT_MS);
+    timer = setTimeout(close, CONNECT_MS);
     const session = await reserved.unsafe(
       "select pg_backend_pid() as pid, current_schema() as schema",
-    ).finally(() => clearTimeout(timer));
-    // A pooler announces a process id of its own, and the next transaction may run on a backend
-    // that lacks our prepared statements.
-    const canPrepare = session[0]?.["pid"] === session.state.pid ||
-      options.get("prepare") === "true";
+    );
+    // A pooler announces a process id of its own. Its next transaction may run on a backend that
+    // lacks our prepared statements, and our settings would reach other clients.
+    const isDirect = session[0]?.["pid"] === session.state.pid;
+    const canPrepare = isDirect || options.get("prepare") === "true";
+    const settings = KEEPALIVE.filter(([name]) => isDirect && !options.has(name))
+      .map(([name, value]) => `set ${name} = ${value}`);
+    if (settings.length > 0) await reserved.unsafe(settings.join(";"));
     return {
+      isDirect,
       schema: session[0]?.["schema"],
       async query(text, parameters = []) {
         const prepare = canPrepare && parameters.length > 0;
@@ -75,6 +88,8 @@ async function open(
   } catch (error) {
     await close();
     throw error;
+  } finally {
+    clearTimeout(timer);
   }
 }
 

@@ -23,7 +23,7 @@ const PROBE_MS = 1_000;
 const REST_MS = 250;
 /** The operations that need no right to operate. */
 const UNPRIVILEGED: ReadonlySet<unknown> = new Set(
-  `now notify put locked-ids bindings publish open heartbeat close take settle complete save job
+  `now notify put bindings publish open heartbeat close take settle complete save job
   result ended peek cancel retry show list queue-names schedule-list`.split(/\s+/),
 );
 
@@ -71,8 +71,9 @@ export class Relay {
     const body = { op, fields, lines } as unknown as Json;
     const answer = await this.#rpc.call(member, { service: RELAY_SERVICE, body, timeoutMs })
       .catch(({ code }: ClusterError) => {
-        if (code === "FORBIDDEN") throw failure;
-        if (code !== "TOO_LARGE" && this.member === member) this.member = undefined;
+        // A client can still try another member.
+        if (code === "FORBIDDEN" || code === "TOO_LARGE") throw failure;
+        if (this.member === member) this.member = undefined;
         const details = { ...failure.details, ...OUTCOME_UNKNOWN.details };
         throw new ClusterError("UNAVAILABLE", failure.message, { details });
       }) as { reply: Json; error?: Json };

@@ -20,12 +20,6 @@ const SETUP_MS = 30_000;
 /** Health checks between two attempts to alter a table that is in use. */
 const ALTER_CHECKS = 5;
 
-/** Has the server close the connection of a host that has been silent for 10 s. */
-const KEEPALIVE = "set tcp_keepalives_idle = 4; set tcp_keepalives_interval = 2; " +
-  "set tcp_keepalives_count = 3; set tcp_user_timeout = 10000";
-/** The name in the backend's startup packet. A pooler sends its own, or none. */
-const STARTUP_NAME =
-  "select setting from pg_settings where name = 'application_name' and source = 'client'";
 const HEALTH = "select current_setting('transaction_read_only') = 'off' as writable, " +
   "date_part('epoch', clock_timestamp()) * 1000 as now";
 
@@ -48,12 +42,11 @@ export interface Operation {
  */
 export class Session {
   readonly #pool: SqlPool;
-  readonly #options: URLSearchParams;
+  /** Whether the URL says that a pooler, if any, gives each connection a backend of its own. */
+  readonly #hasSessions: boolean;
   readonly #clock: Clock;
   readonly #closed = new AbortController();
   #monitor!: SqlConnection;
-  /** Whether no pooler is in between. Otherwise, settings would reach other applications. */
-  #isDirect = false;
   /** At least the database's clock minus this node's. */
   #offset: Millis = 0;
   #checkedAt: Millis = -Infinity;
@@ -63,23 +56,18 @@ export class Session {
   /** Takes over the pool of that URL. */
   constructor(pool: SqlPool, url: string, clock: Clock) {
     this.#pool = pool;
-    this.#options = new URL(url).searchParams;
+    this.#hasSessions = new URL(url).searchParams.get("pool_mode") === "session";
     this.#clock = clock;
   }
 
   /** Checks that the server is the primary, prepares the schema and returns its id. */
   async open(): Promise<string> {
     const monitor = this.#monitor = await this.#pool.connect();
-    await this.#ask(async () => {
-      const { rows: [startup] } = await monitor.query<{ setting: string }>(STARTUP_NAME);
-      this.#isDirect = ["muster", ...this.#options.values()].includes(startup?.setting as string);
-      if (this.#isDirect) await monitor.query(KEEPALIVE);
-    });
     await this.#check();
     return await this.#ask(async () => {
       const id = await prepareSchema(monitor);
-      // Without notifications, polling finds the jobs.
-      if (this.#isDirect || this.#options.get("pool_mode") === "session") {
+      // On a shared backend, other applications would get the notifications. Polling replaces them.
+      if (monitor.isDirect || this.#hasSessions) {
         await monitor.query("listen muster").catch(() => {});
       }
       return id;
@@ -123,7 +111,6 @@ export class Session {
   async #run({ op, fields, lines, giveUpAt }: Operation, onSent: () => void): Promise<string> {
     const connection = await this.#connect();
     try {
-      if (connection.isNew && this.#isDirect) await connection.query(KEEPALIVE);
       const now = this.#clock.now();
       if (now < giveUpAt) {
         // TCP delivers a request when a link heals, even if its connection was closed long ago.
