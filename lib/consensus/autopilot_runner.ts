@@ -20,20 +20,19 @@ import { isLive, isObserver, type Member } from "../membership/swim/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { RaftNode } from "./raft_node.ts";
 
-/** What membership says of one member, for the choice of voters. */
+/** A member's state, as input to the choice of voters. */
 export interface Candidate extends AutopilotMember {
-  /** Whether it cannot be dialled, by this node or by anybody: then it gets no vote. */
+  /** Whether this node, or every node, cannot dial it. Such a member is not made a voter. */
   isApart: boolean;
-  /** Whether nobody can dial it. */
+  /** Whether no node can dial it. */
   isUndialable: boolean;
 }
 
 /**
- * Reads what membership says of one member.
+ * Converts a membership record for the autopilot.
  *
- * @param mayVote whether the cluster lets it vote; a plain one lets every member.
- * @param isLeftBelieved whether a voter has gone for good when members say that it left. Otherwise
- * it is dead, and may still say that it is not. Default: true.
+ * @param mayVote whether the cluster allows it to vote. An unsecured cluster allows every member.
+ * @param isLeftBelieved whether `left` is final. Otherwise it counts as dead, and may return.
  */
 export function candidate(member: Member, mayVote: boolean, isLeftBelieved = true): Candidate {
   const { id, state, since, tags, isUndialable, isOutOfReach } = member;
@@ -43,40 +42,33 @@ export function candidate(member: Member, mayVote: boolean, isLeftBelieved = tru
     const hasLeft = state === "left" && (isLeftBelieved || !mayVote);
     return { ...known, state: hasLeft ? "left" : "dead" };
   }
-  // An observer gets no vote; one that has one, from a life before, gives it up.
+  // An observer must not vote, so it gives up any vote that it kept from an earlier run.
   return { ...known, state: isObserver(member) || !mayVote ? "leaving" : "alive" };
 }
 
-/** Who may have a vote, and with it a copy of all that is agreed on. */
+/** Decides which members may vote, and so hold a copy of the state. */
 export interface Electorate {
-  /** Whether that member may. */
+  /** Whether a member may vote. */
   mayVote: (node: NodeId) => boolean;
-  /** Whether members are believed that say of a voter that it left the cluster. */
+  /** Whether to trust gossip that a voter has left the cluster. */
   isLeftBelieved: boolean;
 }
 
-/** Keeps the set of voters healthy while this node leads: one committed step after another. */
+/** Runs the autopilot while this node leads, one committed change at a time. */
 export class AutopilotRunner {
   readonly #clock: Clock;
   readonly #membership: Pick<MembershipService, "members">;
   readonly #electorate: Electorate;
   readonly #raft: RaftNode;
   readonly #patience: AutopilotTiming;
-  /**
-   * Voters that want to go, since when, and when they said so last: one that changes its mind is
-   * silent.
-   */
+  /** Voters that asked to leave, with their first and latest request. Requests expire. */
   readonly #leaving = new Map<NodeId, { since: Millis; toldAt: Millis }>();
-  /** Members that nobody can dial, and since when this node knows. */
+  /** Members that no node can dial, and when this node learned that. */
   readonly #undialable = new Map<NodeId, Millis>();
   #timer: Timer | undefined;
   #isStopped = false;
 
-  /**
-   * Steers nobody before this node leads.
-   *
-   * @param electorate who may have a vote.
-   */
+  /** Creates the runner, which is idle until this node leads. */
   constructor(
     clock: Clock,
     membership: Pick<MembershipService, "members">,
@@ -90,11 +82,11 @@ export class AutopilotRunner {
     this.#raft = raft;
     this.#patience = patience;
     raft.onReconfigured.subscribe(() => this.look());
-    // A voter that wants to leave tells the next leader, too.
+    // A leaving voter repeats its request to the next leader.
     raft.onLeading.subscribe((isLeading) => isLeading || this.#leaving.clear());
   }
 
-  /** Looks at the voters from now on, again and again. */
+  /** Starts the periodic check of the voters. */
   start(): void {
     this.#timer?.cancel();
     const pauseMs = this.#leaving.size === 0 ? AUTOPILOT_MS : LEAVING_LOOK_MS;
@@ -104,15 +96,14 @@ export class AutopilotRunner {
     });
   }
 
-  /** Stops looking. */
+  /** Stops the periodic check. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
   }
 
   /**
-   * A voter wants to go: its replacement begins at once. Says which voters would remain and are
-   * silent.
+   * Starts to replace a voter that asked to leave. Returns the unresponsive voters that block it.
    */
   leaves(node: NodeId): NodeId[] {
     if (this.#isStopped || !this.#raft.isLeader) return [];
@@ -123,23 +114,20 @@ export class AutopilotRunner {
     if (since !== undefined) {
       return awaitedVoters(this.#raft.status(), node, since, now);
     }
-    // Only what is acknowledged from now on tells who will be there without it.
+    // Only acknowledgements from now on count, so force a round of them with a read.
     void this.#raft.read().then(() => this.look(), () => {});
     this.start();
     return [];
   }
 
-  /**
-   * Says for which voters one that would like to go had to wait, by what they acknowledged since
-   * then.
-   */
+  /** The voters that would block `node` from leaving, judged by acknowledgements since `since`. */
   missedBy(node: NodeId, since: Millis): NodeId[] {
     const status = this.#raft.status();
     const now = this.#clock.now();
     return missedVoters(status, this.#candidates(), node, since, now, this.#patience);
   }
 
-  /** Takes the next step, when there is one to take. */
+  /** Takes the next step, if any. */
   look(): void {
     if (this.#isStopped || !this.#raft.isLeader) return;
     const now = this.#clock.now();
@@ -153,7 +141,7 @@ export class AutopilotRunner {
     else if (step !== undefined) this.#raft.change(step);
   }
 
-  /** The next step, if there is one to take. */
+  /** Chooses the next step, if any. */
   choose(
     status: ConsensusStatus,
     members: readonly AutopilotMember[],
@@ -166,7 +154,7 @@ export class AutopilotRunner {
     const { mayVote, isLeftBelieved } = this.#electorate;
     const { voters } = this.#raft.status().config;
     return this.#membership.members().map((member) => {
-      // A voter that leaves for good gives up its vote first. One that still has it only stopped.
+      // A voter that leaves permanently gives up its vote first, so this one has only stopped.
       const mayReturn = voters.includes(member.id) && keepsNothing(member.tags) === false &&
         !member.removed;
       return candidate(member, mayVote(member.id), isLeftBelieved && !mayReturn);
@@ -174,9 +162,8 @@ export class AutopilotRunner {
   }
 
   /**
-   * A voter that nobody can dial counts as a dead one once that has lasted: its vote goes when
-   * another can have it, and stays where the others could not do without. One that leads hands
-   * over.
+   * After `UNDIALABLE_MS`, treats a voter that no node can dial as dead, so that it is replaced
+   * when possible. An undialable leader is treated as leaving, and transfers leadership.
    */
   #asDialled(member: Candidate, now: Millis): AutopilotMember {
     const { id, state, isUndialable } = member;
@@ -194,20 +181,19 @@ export class AutopilotRunner {
     const isMeant = member.state === "alive" && member.since <= told.since &&
       now - told.toldAt < LEAVING_FORGOTTEN_MS;
     if (isMeant) return { ...member, state: "leaving", since: told.since };
-    // It has gone, or thought better of it. Should it be here again, it stays, unless it says once
-    // more that it does not.
+    // The voter is gone, has restarted, or has stopped asking. To leave, it must ask again.
     this.#leaving.delete(member.id);
     return member;
   }
 }
 
 /**
- * The tag by which a member says whether it has a folder. A tag, and no field of its own in the
- * record: older members pass tags on, and drop the fields that they do not know.
+ * The tag that says whether a member has a data directory. It is a tag because older members
+ * forward tags but drop unknown record fields.
  */
 const FOLDER_TAG = `${RESERVED_TAG_PREFIX}folder`;
 
-/** The tags of a member whose person gave it `tags`. */
+/** Adds the data directory tag to a member's tags. */
 export function withFolderTag(
   tags: Readonly<Record<string, string>>,
   isDurable: boolean,
@@ -215,13 +201,13 @@ export function withFolderTag(
   return { ...tags, [FOLDER_TAG]: isDurable ? "yes" : "no" };
 }
 
-/** Whether a member keeps nothing; `undefined`: it is of a version that does not say. */
+/** Whether a member has no data directory; `undefined` for versions that do not report it. */
 export function keepsNothing(tags: Readonly<Record<string, string>>): boolean | undefined {
   const said = tags[FOLDER_TAG];
   return said === undefined ? undefined : said !== "yes";
 }
 
-/** The tags of a member that a person gave it, or may want to see. */
+/** A member's tags without the internal ones that users need not see. */
 export function shownTags(tags: Readonly<Record<string, string>>): Record<string, string> {
   const { [FOLDER_TAG]: _folder, [CAPABILITIES_TAG]: _capabilities, ...shown } = tags;
   return shown;

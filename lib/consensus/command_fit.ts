@@ -1,14 +1,12 @@
 import { ClusterError, type Json, MESSAGE_DEPTH, nestingFault, utf8Bytes } from "../core/mod.ts";
 import { COMMAND_BYTES } from "./limits.ts";
 
-/** Levels of a command: an `append` holds it in an entry, in a list, in the message. */
+/** A command's maximum depth. An `append` adds three levels: message, array and entry. */
 const COMMAND_LEVELS = MESSAGE_DEPTH - 3;
 
 /**
- * Checks that a command can travel to the followers, alone if need be.
- *
- * One that could not would be in the log for good, in the way of all behind it: the state refuses
- * what makes no sense, but only once it is committed, and it looks at no more than it understands.
+ * Checks that a command fits in an `append`. One that did not would block the log forever, and the
+ * state machine validates commands only after they are committed.
  *
  * @throws {ClusterError} `TOO_LARGE` or `BAD_REQUEST`.
  */
@@ -21,7 +19,7 @@ export function checkCommandFits(command: Json): void {
     throw new ClusterError("BAD_REQUEST", `The command ${how}`);
   }
   const text = JSON.stringify(command) ?? "null";
-  // No text has more bytes than three times its units.
+  // A UTF-16 code unit takes at most three bytes in UTF-8.
   if (text.length * 3 <= COMMAND_BYTES) return;
   const bytes = utf8Bytes(text);
   if (bytes <= COMMAND_BYTES) return;

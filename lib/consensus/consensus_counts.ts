@@ -7,35 +7,35 @@ import {
   type Store,
 } from "../core/mod.ts";
 
-/** What a node counts of its part in consensus. */
+/** This node's consensus metrics. */
 export class ConsensusCounts {
-  /** Proposals made here, by what came of them. */
+  /** Proposals made on this node, by outcome. */
   readonly proposals = { committed: 0, refused: 0, unknown: 0 };
   readonly #clock: Clock;
-  /** From a proposal to its being applied. */
+  /** Latency from proposal to apply. */
   readonly #commits = new LatencyHistogram();
-  /** Of changes of the log that a disk keeps. */
+  /** Latency of durable log writes. */
   readonly #syncs = new LatencyHistogram();
   #changes = 0;
   #latestTerm = 0;
 
-  /** Nothing has happened yet. */
+  /** Starts all counts at zero. */
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** When a proposal is made. */
+  /** The current time, for timing a proposal. */
   now(): Millis {
     return this.#clock.now();
   }
 
-  /** What was proposed then is agreed on, and applied here. */
+  /** Records that a proposal was committed and applied. */
   committed(proposedAt: Millis): void {
     this.proposals.committed++;
     this.#commits.add(this.#clock.now() - proposedAt);
   }
 
-  /** Persists a change in a store, and measures how long its disk takes, if it has one. */
+  /** Persists a change, and times the write if the store is durable. */
   persist(store: Store, change: LogChange): void {
     if (!store.isDurable) return store.persist(change);
     const begunAt = this.#clock.now();
@@ -43,14 +43,14 @@ export class ConsensusCounts {
     this.#syncs.add(this.#clock.now() - begunAt);
   }
 
-  /** Somebody leads that term. */
+  /** Counts a master change the first time that a term has a leader. */
   leads(term: number): void {
     if (term <= this.#latestTerm) return;
     this.#latestTerm = term;
     this.#changes++;
   }
 
-  /** All of it. */
+  /** The metrics. */
   *metrics(): Iterable<Metric> {
     yield ["muster_master_changes_total", this.#changes];
     for (const [outcome, count] of Object.entries(this.proposals)) {

@@ -35,21 +35,21 @@ import { VoterDrain } from "./voter_drain.ts";
 import type { VoterName, VoterNames } from "./voter_names.ts";
 import { VoterRestart } from "./voter_restart.ts";
 
-/** Who leads the cluster, and what it agrees on, where the members themselves decide that. */
+/** The {@linkcode Leadership} of the embedded backend: the members run Raft themselves. */
 export class ConsensusService implements Leadership {
   /** Its section of `status`. */
   readonly name = "consensus";
-  /** Who leads, or votes, is another one than before, and why. */
+  /** Emitted when the master, the voters or the replication level changes. */
   readonly onChange: Signal<[view: LeaderInfo, previous: LeaderInfo, reason: string]>;
-  /** This node has begun or ceased to lead. */
+  /** Emitted when this node gains or loses leadership. */
   readonly onLeading: Signal<[isLeading: boolean]>;
-  /** What is committed has been applied here. */
+  /** Emitted after committed entries are applied. */
   readonly onApplied: Signal;
-  /** How voters go. */
+  /** Takes away a voter's vote before it leaves or is removed. */
   readonly departures: Departures;
-  /** How this voter stops for a restart. */
+  /** Prepares this voter for a restart. */
   readonly restart: NonNullable<Leadership["restart"]>;
-  /** Who may vote. A secured cluster changes it before the node enters. Default: every member. */
+  /** Which members may vote: all by default. A secured cluster sets it before the node joins. */
   readonly electorate: Electorate = { mayVote: () => true, isLeftBelieved: true };
   readonly #context: NodeContext;
   readonly #names: VoterNames;
@@ -64,11 +64,7 @@ export class ConsensusService implements Leadership {
   readonly #space: SpaceWatch;
   readonly #pace: PaceWatch;
 
-  /**
-   * Knows of nobody who leads yet.
-   *
-   * @param names what voters are called that membership does not know.
-   */
+  /** Creates the service. `names` covers voters that membership does not know. */
   constructor(
     context: NodeContext,
     profile: ProfileName,
@@ -122,26 +118,26 @@ export class ConsensusService implements Leadership {
     leaders.onChange.subscribe(({ leader, term }) => {
       if (leader !== undefined) raft.counts.leads(term);
     });
-    // A voter that waits to go looks again at once when any of these changes.
+    // A leaving voter rechecks at once whether it may go.
     membership.onChange.subscribe(() => drain.changed());
     raft.onReconfigured.subscribe(() => drain.changed());
     leaders.onChange.subscribe(() => drain.changed());
   }
 
-  /** Sets the machine that applies what is committed; once, before the node starts. */
+  /** Sets the replicated state machine. Call once, before the node starts. */
   attach(machine: ReplicatedMachine): void {
     this.#raft.attach(machine);
   }
 
-  /** Takes over what the member that let this node in said of who leads. */
+  /** Adopts the leader information from the reply to this node's join. */
   expect(told: LeaderInfo): void {
     this.#leaders.expect(told);
   }
 
   /**
-   * Takes part from now on: a founder leads when this returns.
+   * Starts Raft. A founder is the leader when this returns.
    *
-   * @throws {ClusterError} `BAD_MESSAGE` when the stored snapshot is not whole.
+   * @throws {ClusterError} `BAD_MESSAGE` if the stored snapshot is incomplete.
    */
   joined({ isFounder }: ClusterIdentity): void {
     this.#raft.start(isFounder);
@@ -151,7 +147,7 @@ export class ConsensusService implements Leadership {
     this.#folder.start();
   }
 
-  /** Ends: whatever waits for agreement fails. */
+  /** Stops Raft and fails all pending requests. */
   stop(): void {
     this.#folder.stop();
     this.#space.stop();
@@ -163,26 +159,26 @@ export class ConsensusService implements Leadership {
   }
 
   /**
-   * This node's part in consensus itself.
+   * This node's Raft instance.
    *
-   * @throws {ClusterError} `NOT_A_MEMBER` while the node joins.
+   * @throws {ClusterError} `NOT_A_MEMBER` while the node is joining.
    */
   get raft(): RaftNode {
     this.#raft.checkStarted();
     return this.#raft;
   }
 
-  /** Whether this node leads, by what it knows at this very moment. */
+  /** Whether this node is the leader right now. */
   get isLeading(): boolean {
     return this.#raft.isLeader;
   }
 
-  /** Whether this node keeps a copy of what is committed. */
+  /** Whether this node is a voter or learner, and so has a copy of the state. */
   get hasCopyHere(): boolean {
     return this.#raft.hasState;
   }
 
-  /** Who leads, as far as this node knows. */
+  /** The master and voters, as far as this node knows. */
   get view(): LeaderInfo {
     return this.#leaders.view;
   }
@@ -199,7 +195,7 @@ export class ConsensusService implements Leadership {
     return { lastIndex, lastTerm };
   }
 
-  /** In how many places acknowledged writes are, as the master told last, if there is one. */
+  /** The replication level that the current master last reported. */
   get counts(): Counts | undefined {
     return this.#leaders.counts;
   }
@@ -214,17 +210,17 @@ export class ConsensusService implements Leadership {
     this.#space.check(bytes, [...voters, ...learners]);
   }
 
-  /** What a member is in the agreement. */
+  /** A member's role in consensus. */
   roleOf(node: NodeId): MemberRole {
     return this.#leaders.roleOf(node);
   }
 
-  /** What a member is called, or was. */
+  /** A member's current or last known name. */
   nameOf(node: NodeId): string {
     return this.#leaders.nameOf(node);
   }
 
-  /** Whether so many voters are dead, as membership sees it, that the rest is not a majority. */
+  /** Whether the live voters, according to membership, are fewer than a majority. */
   isMajorityDead(): boolean {
     return this.#leaders.isMajorityDead;
   }
@@ -242,17 +238,14 @@ export class ConsensusService implements Leadership {
     });
   }
 
-  /**
-   * The voters that have not answered this node since then, if it leads and has no majority without
-   * them.
-   */
+  /** On the leader: the voters silent since `since`, if there is no majority without them. */
   silentSince(since: Millis): VoterName[] {
     if (!this.hasCopyHere) return [];
     const silent = silentSince(this.#raft.status(), since, this.#context.ports.clock.now());
     return silent.map((id) => this.#names.of(id, this.#membership.member(id)));
   }
 
-  /** The members that keep a copy of what is committed, this node first when it does. */
+  /** The live voters and learners, with this node first if it is one. */
   replicas(): NodeId[] {
     const { id } = this.#context;
     const all = [...this.view.voters, ...this.view.learners];
@@ -260,14 +253,12 @@ export class ConsensusService implements Leadership {
     return this.hasCopyHere ? [id, ...live.filter((node) => node !== id)] : live;
   }
 
-  /** Whether a member that is here, perhaps this one, has a copy of the state. */
+  /** Whether a live member, possibly this one, has a readable copy of the state. */
   hasCopy(): boolean {
     return this.replicas().some((node) => node !== this.#context.id || this.raft.readiness.isReady);
   }
 
-  /**
-   * What this node has as the second copy beside a single voter; `undefined` when it is not one.
-   */
+  /** Describes this node's second copy, if it is the durable learner of a single voter. */
   secondCopy(): SecondCopyView | undefined {
     const { id, store } = this.#context;
     const isDurable = store.isDurable && store.isRemoved !== true;
@@ -276,12 +267,12 @@ export class ConsensusService implements Leadership {
     return secondCopyOf({ id, isDurable, status, told, nameOf: (node) => this.nameOf(node) });
   }
 
-  /** Whether this node votes, or is to, and the voters are too far from it for its profile. */
+  /** Advice for a replica whose round trips to the voters are too long for its profile. */
   paceAdvice(): PaceAdvice | undefined {
     return this.#pace.advice();
   }
 
-  /** What a person should know of who votes. */
+  /** Warnings for `status` about quorum, departures, storage and latency. */
   notes(): string[] {
     const { leader, view: { voters, learners }, counts, departures } = this;
     const pace = this.paceAdvice();
@@ -303,14 +294,14 @@ export class ConsensusService implements Leadership {
     ];
   }
 
-  /** How far this node and the others are; `null` while it joins. */
+  /** This node's log position and the followers' lag; `null` while joining. */
   status(): JsonObject | null {
     if (this.#membership.cluster === undefined) return null;
     if (!this.hasCopyHere) return { role: "member", term: this.view.term };
     return viewStatus(this.raft.status(), this.view, (node) => this.nameOf(node));
   }
 
-  /** Who leads, how far this node is, and how long agreement takes. */
+  /** Metrics for leadership, log position and commit latency. */
   *metrics(): Iterable<Metric> {
     const { view, leader } = this;
     const isLeader = leader === this.#context.id;
@@ -329,25 +320,25 @@ export class ConsensusService implements Leadership {
     }
   }
 
-  /** A link to a member was made, or broke; over a new one, two leaders hear of each other. */
+  /** Handles a connection change. A leader announces itself, which exposes a second leader. */
   link(node: NodeId, what: "link-made" | "link-broken"): void {
     this.#raft.step({ type: what, node });
     if (what === "link-made") this.#leaders.tell(node);
   }
 
-  /** The master did not answer, or even said that it does not lead (`isDenied`). */
+  /** Reports that the master did not reply, or denied being the master (`isDenied`). */
   reportFailure(leader: NodeId, isDenied: boolean): void {
     this.#discovery.reportFailure(leader, isDenied);
   }
 
-  /** Takes what another member says of who leads; the word of a stranger counts for nothing. */
+  /** Handles a `master` message. Messages from non-members are ignored. */
   leaderTold(from: NodeId, message: JsonObject): void {
     const told = parseLeadership(message);
     if (told === undefined || !isOfCluster(this.#membership.member(from))) return;
     if (!this.#divergence.met(told, this.view)) this.#leaders.receive(from, told);
   }
 
-  /** What members say of who leads, and of what they agree on. */
+  /** The handlers of Raft, leader discovery and departure messages. */
   get messages(): Messages {
     return {
       ...oneHandler(CONSENSUS_MESSAGE_TYPES, {
@@ -363,7 +354,7 @@ export class ConsensusService implements Leadership {
     };
   }
 
-  /** The services by which the members use each other's part in consensus. */
+  /** The snapshot, release and transfer services. */
   get services(): SystemServices {
     return memberServices(this.#raft, this.#release, (error) => this.#context.fail(error));
   }

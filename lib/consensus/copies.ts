@@ -2,49 +2,44 @@ import { type ConsensusStatus, type Counts, hasFolder } from "./raft/mod.ts";
 import type { NodeId } from "../core/mod.ts";
 import type { LeaderInfo } from "./leader_info.ts";
 
-/** What a node has that is the second copy beside a single voter. */
+/** The state of a node that holds the second copy for a single voter. */
 export interface SecondCopyView {
   /** The voter's name. */
   readonly voter: string;
-  /** The last entry that its folder has. */
+  /** The last entry in this node's data directory. */
   readonly lastIndex: number;
-  /**
-   * Whether the voter said last, as far as it was heard, that all that it acknowledges is here,
-   * too.
-   */
+  /** Whether the voter last reported that every write it acknowledges is also stored here. */
   readonly isWhole: boolean;
-  /** The names of others that may have a second copy. */
+  /** The names of other nodes that may have a second copy. */
   readonly others: readonly string[];
 }
 
-/** What the second copy is seen by: a node's own consensus, and what it was told. */
+/** The inputs of {@linkcode secondCopyOf}. */
 export interface SecondCopySeen {
   readonly id: NodeId;
-  /** Whether this node has a folder. */
   readonly isDurable: boolean;
   readonly status: Pick<ConsensusStatus, "config" | "lastIndex">;
   readonly told: ToldCounts;
   nameOf(node: NodeId): string;
 }
 
-/** What this node has as the second copy beside a single voter; `undefined` when it is not one. */
+/** Describes this node's second copy, if it is the durable learner of a single voter. */
 export function secondCopyOf(seen: SecondCopySeen): SecondCopyView | undefined {
   const { id, isDurable, status: { config, lastIndex }, told } = seen;
   const [voter] = config.voters;
   const isSecond = isDurable && config.learners.includes(id);
   if (!isSecond || voter === undefined || config.voters.length > 1) return undefined;
   const others = config.learners.filter((node) => node !== id && hasFolder(config, node));
-  // Where several have a copy, the voter speaks of only one of them.
+  // With several learners, the voter's count does not say which one is in sync.
   const isWhole = others.length === 0 && told.isTwice(voter);
   return { voter: seen.nameOf(voter), lastIndex, isWhole, others: others.map(seen.nameOf) };
 }
 
 /**
- * What this node's folder has, for a person whose only voter is lost; `undefined`: it is not a
- * second copy.
+ * Advice on recovering from this node's second copy when the only voter is lost.
  *
- * A voter that lost touch with the second copy goes on alone, and cannot tell it so: what it
- * acknowledged after it was heard last nobody here can know.
+ * A voter that loses contact with its learner continues alone and cannot notify it, so this node
+ * cannot know what was acknowledged after that.
  */
 export function keptHere(second: SecondCopyView | undefined): string | undefined {
   if (second === undefined) return undefined;
@@ -61,22 +56,21 @@ export function keptHere(second: SecondCopyView | undefined): string | undefined
 }
 
 /**
- * What masters said last of the copies of acknowledged writes: it comes by their word alone, before
- * or after consensus names them.
+ * The latest replication level that a master reported. It comes in `master` messages, which may
+ * arrive before or after Raft identifies that master.
  */
 export class ToldCounts {
   #latest: LeaderInfo | undefined;
 
-  /** A master says so itself. */
+  /** Records a report received directly from a master. */
   receive(told: LeaderInfo): void {
     if (told.counts === undefined || told.term < (this.#latest?.term ?? 0)) return;
     this.#latest = told;
   }
 
   /**
-   * The master of that view says so itself.
-   *
-   * @returns the view with what it says; `undefined` when that is nothing new.
+   * Records a master's report. Returns `view` with the new counts, or `undefined` if the report
+   * changes nothing or is from another master or term.
    */
   countedAnew(told: LeaderInfo, view: LeaderInfo): LeaderInfo | undefined {
     this.receive(told);
@@ -87,13 +81,13 @@ export class ToldCounts {
     return { ...view, counts: told.counts };
   }
 
-  /** What the master of that view said. */
+  /** The counts reported by that master in that term. */
   of({ leader, term }: LeaderInfo): Counts | undefined {
     const latest = this.#latest;
     return latest?.leader === leader && latest?.term === term ? latest.counts : undefined;
   }
 
-  /** Whether that node, alone in voting, said last that another has all that it acknowledges. */
+  /** Whether a single voter last reported two copies. */
   isTwice(voter: NodeId): boolean {
     return this.#latest?.leader === voter && this.#latest.counts?.copies === 2;
   }

@@ -8,12 +8,9 @@ import type { LeaderTracker } from "./leader_tracker.ts";
 import type { Release } from "./release.ts";
 import type { HandedOver, VoterDrain } from "./voter_drain.ts";
 
-/**
- * How voters go, of their own will or an operator's: the others learn to do without their votes
- * first.
- */
+/** Takes away a voter's vote before it leaves or is removed, so that a quorum remains. */
 export class Departures implements MemberDepartures {
-  /** What a voter says that leaves, and what the master answers while it has to wait. */
+  /** `leaving` comes from a leaving voter; the master replies `awaits` while it has to wait. */
   readonly messages: Messages = {
     "leaving": {
       from: "voter",
@@ -35,12 +32,7 @@ export class Departures implements MemberDepartures {
   readonly #release: Release;
   #note: string | undefined;
 
-  /**
-   * Nobody goes yet.
-   *
-   * @param drain how this node's own vote goes.
-   * @param release how that of another goes.
-   */
+  /** `drain` gives up this node's vote, and `release` asks the master to release a voter. */
   constructor(
     context: Pick<NodeContext, "id" | "events">,
     membership: Pick<MembershipService, "member">,
@@ -55,16 +47,16 @@ export class Departures implements MemberDepartures {
     this.#release = release;
   }
 
-  /** What a person should know while this node waits to leave. */
+  /** A note for `status` while this node waits to leave. */
   get notes(): string[] {
     return this.#note === undefined ? [] : [this.#note];
   }
 
   /**
-   * Waits until the others could do without this node's vote, which it keeps for now.
+   * Waits until a quorum would remain without this node, which keeps its vote for now.
    *
-   * @param isForced whether it goes also when they cannot: then nothing is waited for.
-   * @throws {ClusterError} `NO_QUORUM` when they cannot for too long: this node stays.
+   * @param isForced whether to leave regardless, without waiting.
+   * @throws {ClusterError} `NO_QUORUM` on timeout. This node stays.
    */
   async mayLeave(isForced: () => boolean): Promise<void> {
     const isNeeded = () => !isForced() && this.#drain.isNeeded();
@@ -73,12 +65,11 @@ export class Departures implements MemberDepartures {
   }
 
   /**
-   * Gives this node's vote up, before it leaves.
+   * Gives up this node's vote before it leaves.
    *
-   * @param isForced whether it goes also when the others cannot do without it in time: that is
-   * told.
-   * @param withinMs how long one that is forced waits at most.
-   * @throws {ClusterError} `NO_QUORUM` when they cannot: this node stays.
+   * @param isForced whether to leave with a warning even if no quorum would remain.
+   * @param withinMs the longest wait when forced.
+   * @throws {ClusterError} `NO_QUORUM` on timeout, unless forced. This node stays.
    */
   async leave(isForced: () => boolean, withinMs: Millis): Promise<void> {
     const { patienceMs } = this.#release;
@@ -108,22 +99,22 @@ export class Departures implements MemberDepartures {
   }
 
   /**
-   * Takes the vote of a member that is to be removed, so that the others can do without it.
+   * Takes away the vote of a member that is about to be removed.
    *
-   * @throws {ClusterError} `NO_QUORUM` as for `leave`: it stays.
+   * @throws {ClusterError} `NO_QUORUM` as for `leave`. The member stays.
    */
   async remove(node: NodeId, isForced: boolean): Promise<void> {
     const released = await this.#release.run(node);
     if (!released.ok) this.#refuse(released.silent, "remove", isForced);
   }
 
-  /** The node is no longer a member. */
+  /** Ends all waits. */
   stop(): void {
     this.#drain.stop();
     this.#release.stop();
   }
 
-  /** Says what it would cost: the end, unless somebody said that it is wanted all the same. */
+  /** Throws `NO_QUORUM`, or only warns if the departure is forced. */
   #refuse(silent: readonly NodeId[], how: "leave" | "remove", isForced: boolean): void {
     const missing = this.#missing(silent).map((id) => this.#leaders.nameOf(id));
     const names = missing.join(", ");
@@ -148,7 +139,7 @@ export class Departures implements MemberDepartures {
     );
   }
 
-  /** Whom the master waits for; where there is no master, the voters that are not there. */
+  /** The voters that the master waits for or, without a master, those that are not alive. */
   #missing(silent: readonly NodeId[]): readonly NodeId[] {
     const { leader, view: { voters } } = this.#leaders;
     if (silent.length > 0 || leader !== undefined) return silent;

@@ -6,16 +6,15 @@ import type { Contradiction } from "./raft/mod.ts";
 import type { RaftNode } from "./raft_node.ts";
 
 /**
- * Ends a node whose log and its cluster's cannot both be right: the folder of one of the two was
- * put back to what it was some time ago. Going on would undo, here or there, what was agreed on;
- * which of the two is right only a person can tell.
+ * Stops a node whose log contradicts its cluster's, which means that a data directory was rolled
+ * back. Continuing would undo committed writes on one side, and only an operator can tell which
+ * side is right.
  */
 export class Divergence {
   readonly #context: Pick<NodeContext, "id" | "fail">;
   readonly #membership: Pick<MembershipService, "member">;
   readonly #raft: Pick<RaftNode, "isLeader" | "stop" | "onRejected">;
 
-  /** @param raft this node's part in consensus, which ends with it at once. */
   constructor(
     context: Pick<NodeContext, "id" | "fail">,
     membership: Pick<MembershipService, "member">,
@@ -26,10 +25,10 @@ export class Divergence {
     this.#raft = raft;
   }
 
-  /** Consensus found a contradiction. */
+  /** Handles a contradiction that Raft found. */
   contradicted(contradiction: Contradiction): void {
     const by = this.#membership.member(contradiction.by);
-    // Only a member's word ends a node.
+    // A non-member must not be able to stop this node.
     if (by === undefined || !isOfCluster(by)) {
       return this.#raft.onRejected.emit(
         contradiction.by,
@@ -40,11 +39,9 @@ export class Divergence {
   }
 
   /**
-   * A member tells of a master while this node leads. An only voter hands its part over itself, and
-   * knows of every later term: unless its folder was put back, or the other's.
-   *
-   * @param own who leads as this node knows it.
-   * @returns whether that ends this node.
+   * Checks a reported master against this node's own leadership. A single voter takes part in every
+   * later term, so another master in this term or a later one proves a rollback. Returns whether
+   * this node was stopped.
    */
   met({ leader, term }: LeaderInfo, own: LeaderInfo): boolean {
     const { id } = this.#context;

@@ -4,25 +4,23 @@ import type { NodeContext } from "../part/mod.ts";
 import { withFolderTag } from "./autopilot_runner.ts";
 import { FOLDER_LOOK_MS } from "./limits.ts";
 
-/** What a person is told whose node writes into files that nobody finds again. */
 const REMOVED =
   "The data directory was removed while this node was running: its data will be lost when it " +
   "exits. If no other member has a copy, take a backup first (muster backup). Then restart " +
   "this node: it joins as a new member";
 
 /**
- * Looks whether the data folder is still there. The system lets a process go on writing into files
- * that were removed, so nothing fails, and what is acknowledged as durable is not.
+ * Detects that the data directory was deleted. Writes to deleted files still succeed, so data
+ * acknowledged as durable would be lost without any error.
  *
- * The node does not end by itself: it may have the last copy that there is. But it says that it has
- * no folder any more, by which the master counts the disks that have what is acknowledged.
+ * The node keeps running, since it may hold the last copy. It announces that it has no data
+ * directory, so that the master stops counting its disk.
  */
 export class FolderWatch {
   readonly #context: Pick<NodeContext, "id" | "ports" | "events" | "store">;
   readonly #membership: Pick<MembershipService, "member" | "step">;
   #timer: Timer | undefined;
 
-  /** Does not look yet. */
   constructor(
     context: Pick<NodeContext, "id" | "ports" | "events" | "store">,
     membership: Pick<MembershipService, "member" | "step">,
@@ -31,7 +29,7 @@ export class FolderWatch {
     this.#membership = membership;
   }
 
-  /** Looks from now on, until it has found the folder removed and said so. */
+  /** Checks periodically, until the removal is detected and reported. */
   start(): void {
     const { id, ports, events, store } = this.#context;
     if (store.isRemoved === undefined) return;
@@ -44,7 +42,6 @@ export class FolderWatch {
     });
   }
 
-  /** Stops looking. */
   stop(): void {
     this.#timer?.cancel();
   }

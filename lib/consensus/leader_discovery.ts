@@ -5,22 +5,22 @@ import { leaderQuery } from "./leader_info.ts";
 import type { LeaderTracker } from "./leader_tracker.ts";
 import type { RaftNode } from "./raft_node.ts";
 
-/** Between two questions of who leads, by a member that does not know. */
+/** The interval between queries while the master is unknown. */
 const QUERY_MS = 1_000;
-/** Between two questions to the master whether it still is, and how many copies there are. */
+/** The interval between checks that the master still leads, and of its replication level. */
 const RECHECK_MS = 5_000;
-/** At least so much for each member: all together ask twenty times a second at most. */
+/** The minimum of that interval per member, so that the master gets at most 20 checks a second. */
 const RECHECK_MS_A_MEMBER = 50;
-/** Between two questions of who leads, by a member that got no answer from the master. */
+/** The minimum interval between queries caused by failed calls to the master. */
 const DOUBT_MS = 100;
 
 /**
- * Asks who leads, for a node that takes no part in consensus, and for all in how many places
- * acknowledged writes are, which consensus does not say.
+ * Queries other members for the master, which nodes outside Raft need, and for the replication
+ * level, which Raft does not carry.
  *
- * What a master tells is told once and may be lost with a link: one that knows no master asks
- * anybody each second, one that knows one asks that now and then, and one that got no answer asks a
- * voter at once.
+ * A master's announcement is sent once and may be lost. So a node that knows no master asks a
+ * random member every second, a node that knows one rechecks it periodically, and a node whose call
+ * to the master failed asks at once.
  */
 export class LeaderDiscovery {
   readonly #context: Pick<NodeContext, "id" | "ports">;
@@ -32,7 +32,6 @@ export class LeaderDiscovery {
   #doubtAgainAt: Millis = 0;
   #isStopped = false;
 
-  /** Asks nobody yet. */
   constructor(
     context: Pick<NodeContext, "id" | "ports">,
     membership: Pick<MembershipService, "members" | "send">,
@@ -45,7 +44,6 @@ export class LeaderDiscovery {
     this.#raft = raft;
   }
 
-  /** Asks from now on. */
   start(): void {
     this.#timer = this.#context.ports.clock.setTimer(QUERY_MS, () => {
       if (this.#isStopped) return;
@@ -56,20 +54,19 @@ export class LeaderDiscovery {
     });
   }
 
-  /** Stops asking. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
   }
 
   /**
-   * The master did not do as one: it is asked who leads when it says that it does not, else another
+   * After a failed call, asks the master if it denied being the master, and otherwise another
    * voter.
    */
   reportFailure(leader: NodeId, isDenied: boolean): void {
     const { id, ports } = this.#context;
     const now = ports.clock.now();
-    // A member that takes part in consensus hears of a master without asking.
+    // Voters and learners learn the master through Raft.
     if (this.#raft.hasState || now < this.#doubtAgainAt) return;
     this.#doubtAgainAt = now + DOUBT_MS;
     const others = this.#leaders.view.voters.filter((voter) => voter !== leader && voter !== id);
@@ -82,7 +79,7 @@ export class LeaderDiscovery {
       !isSelf && state === "alive"
     );
     const asked = this.#oneOf(others);
-    // A replica may be cut off from a leader that the other voters still hear.
+    // A replica may be cut off from a leader that the other voters can still reach.
     const voters = this.#raft.hasState ? this.#leaders.view.voters : [];
     for (const { id } of others) if (id === asked?.id || voters.includes(id)) this.#ask(id);
   }
@@ -95,7 +92,7 @@ export class LeaderDiscovery {
     this.#ask(leader);
   }
 
-  /** Asks a member who leads; one that knows answers with a `master` message. */
+  /** Sends a `master-query`. A member that knows the master replies with `master`. */
   #ask(member: NodeId): void {
     this.#membership.send(member, leaderQuery(this.#leaders.view));
   }

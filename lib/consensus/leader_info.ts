@@ -3,61 +3,53 @@ import { isId, isInteger, type Message, type NodeId } from "../core/mod.ts";
 import { isObserver, type Member } from "../membership/swim/mod.ts";
 import type { MemberRole } from "../wire/mod.ts";
 
-/** Who leads, as far as a node knows. */
+/** The master and the Raft configuration, as far as a node knows. */
 export interface LeaderInfo {
   /** The master; `undefined` while there is none. */
   leader: NodeId | undefined;
   /** The newest term that is known. */
   term: number;
-  /** Who votes. */
+  /** The voters. */
   voters: readonly NodeId[];
-  /** Who gets the log, and has no vote yet. */
+  /** Nodes that receive the log but do not vote. */
   learners: readonly NodeId[];
-  /**
-   * In how many places its master says that acknowledged writes are; `undefined`: it has not said.
-   */
+  /** The replication level of acknowledged writes, if the master has reported it. */
   counts?: Counts | undefined;
 }
 
-/**
- * Whether somebody is a member: what a stranger, or a removed one, says of who governs counts for
- * nothing.
- */
+/** Whether a node is a known member that was not removed. Only those are trusted on leadership. */
 export function isOfCluster(member: Pick<Member, "removed"> | undefined): boolean {
   return member !== undefined && !member.removed;
 }
 
-/** What a member that does not lead is, by that view. */
+/** The role of a member that is not the master. */
 export function roleIn(view: LeaderInfo, node: NodeId, member: Member | undefined): MemberRole {
   if (view.voters.includes(node)) return "voter";
   if (view.learners.includes(node)) return "learner";
   return member !== undefined && isObserver(member) ? "observer" : "member";
 }
 
-/** What a member that takes no part in consensus is told of who leads. */
+/** The `master` message, which announces a view to other members. */
 export function leadershipMessage(view: LeaderInfo): Message {
   return { type: "master", ...leadershipData(view) };
 }
 
-/** The same as fields of another message. */
+/** The fields of a `master` message, for embedding in another message. */
 export function leadershipData(view: LeaderInfo): Record<string, unknown> {
   const { leader, term, voters, learners, counts } = view;
   return { master: leader ?? null, term, voters, learners, ...counts };
 }
 
-/**
- * Asks a member who leads, and says whom its asker takes for the master: a member that no longer
- * leads denies it.
- */
+/** A `master-query`. It names the presumed master, so that this node can deny it if asked. */
 export function leaderQuery({ leader, term }: LeaderInfo): Message {
   return { type: "master-query", ...(leader === undefined ? {} : { master: leader, term }) };
 }
 
 /**
- * What a member answers that is asked who leads; `undefined`: it does not know.
+ * The reply to a `master-query`; `undefined` if this node does not know the master.
  *
- * One that is taken for the master and is not, because no majority answered or it was started anew,
- * says so in the term that its asker named: it led in that term, and no longer does.
+ * If the query names this node, which has since lost its quorum or restarted, the reply says that
+ * the query's term no longer has a leader.
  */
 export function answerQuery(
   query: Record<string, unknown>,
@@ -71,7 +63,7 @@ export function answerQuery(
   return leadershipMessage({ ...view, leader: undefined, term, counts: undefined });
 }
 
-/** Reads what another member says of who leads; `undefined` when it is malformed. */
+/** Parses the fields of a `master` message; `undefined` if they are malformed. */
 export function parseLeadership(message: Record<string, unknown>): LeaderInfo | undefined {
   const { master, term, voters, learners, copies, disks } = message;
   if ((master !== null && !isId(master)) || !isInteger(term)) return undefined;
@@ -80,25 +72,18 @@ export function parseLeadership(message: Record<string, unknown>): LeaderInfo | 
   return { leader: master ?? undefined, term, voters, learners, ...counts };
 }
 
-/**
- * Whether what is told is news to a node that hears no leader by consensus: newer than what it
- * knows, and told by somebody who can know.
- */
+/** Whether a node with no Raft leader should adopt a report: it must be newer and credible. */
 export function isNews(told: LeaderInfo, known: LeaderInfo, from: NodeId, self: NodeId): boolean {
-  // Only consensus tells this node that it leads: a member that says so has not heard that it
-  // stepped down.
+  // Only Raft can make this node the leader. The sender has missed that it stepped down.
   if (!isNewer(told, known, from) || told.leader === self) return false;
-  // Others may know less than this node about the voters of a term: only its master's word counts.
+  // Within a term, trust only the master: other members may have an older list of voters.
   const isHearsay = told.term === known.term && from !== told.leader && from !== known.leader;
   return !isHearsay || known.leader === undefined;
 }
 
 /**
- * Whether what is told is newer than what is known: a later term, or of the same term a word on who
- * leads it (only its leader can have told that), or its leader's later word: on the voters, or that
- * it no longer leads.
- *
- * @param from who tells it.
+ * Whether a report is newer than the known view: it has a later term, or in the same term it names
+ * a leader or comes from the known leader, which may have stepped down.
  */
 function isNewer(told: LeaderInfo, known: LeaderInfo, from: NodeId): boolean {
   if (told.term !== known.term) return told.term > known.term;
@@ -109,7 +94,7 @@ function isIdList(value: unknown): value is NodeId[] {
   return Array.isArray(value) && value.length <= 16 && value.every(isId);
 }
 
-/** What `status` shows of who takes part: how far it is, and by how much the others lag. */
+/** The consensus section of `status`: log position and follower lag. */
 export function viewStatus(
   status: ConsensusStatus,
   view: LeaderInfo,
@@ -120,17 +105,17 @@ export function viewStatus(
   return { role, term, commitIndex, appliedIndex, lastIndex, lag };
 }
 
-/** Why what is known of who leads, and votes, is not as before. */
+/** Why a {@linkcode LeaderInfo} changed. */
 export type LeaderReason = RoleReason | "the voters changed" | "the copies changed";
 
-/** How many entries a leader has that the others lack, each by its name. */
+/** Each follower's lag in entries, by name. */
 export function* lagsOf(
   { progress }: Pick<ConsensusStatus, "progress">,
   { voters, learners }: LeaderInfo,
   nameOf: (node: NodeId) => string,
 ): Iterable<[name: string, lag: number]> {
-  // Removed members stay in `progress` until they have the entry that removes them, and dead ones
-  // for good.
+  // Removed members stay in `progress` until they have the entry that removes them, which dead ones
+  // never do.
   for (const id of [...voters, ...learners]) {
     const fed = progress[id];
     if (fed !== undefined) yield [nameOf(id), fed.lag];

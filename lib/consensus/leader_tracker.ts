@@ -19,18 +19,15 @@ import { ToldCounts } from "./copies.ts";
 import type { VoterNames } from "./voter_names.ts";
 
 /**
- * Who leads and who votes, as far as this node knows.
- *
- * Voters and learners know it from consensus itself; everybody else is told by the master
- * (`master`) when something changes, and asks (`master-query`) when it knows of no living one.
+ * Tracks the master and the voters. Voters and learners learn them through Raft. Other members get
+ * a `master` message on each change, and send `master-query` when they know no live master.
  */
 export class LeaderTracker {
-  /** Who leads, or votes, is another one than before, and why. */
+  /** Emitted when the view changes. */
   readonly onChange: Signal<[view: LeaderInfo, previous: LeaderInfo, reason: string]> =
     new Signal();
-  /** What masters said last of the copies of acknowledged writes. */
   readonly told: ToldCounts = new ToldCounts();
-  /** The first moments of this node, until it knows a master. */
+  /** The startup grace period, which ends once a master is known. */
   readonly youth: Youth;
   readonly #id: NodeId;
   readonly #names: VoterNames;
@@ -38,12 +35,6 @@ export class LeaderTracker {
   readonly #raft: RaftNode;
   #view: LeaderInfo = { leader: undefined, term: 0, voters: [], learners: [] };
 
-  /**
-   * Knows of nobody who leads yet.
-   *
-   * @param names what voters are called that membership does not know.
-   * @param raft this node's part in consensus.
-   */
   constructor(
     { id, ports }: Pick<NodeContext, "id" | "ports">,
     names: VoterNames,
@@ -58,7 +49,7 @@ export class LeaderTracker {
     raft.onChange.subscribe((view, reason) => this.#heard(view, reason));
   }
 
-  /** All that is known; the master in it may be dead. */
+  /** The last known view. Its master may be dead. */
   get view(): LeaderInfo {
     return this.#view;
   }
@@ -70,17 +61,16 @@ export class LeaderTracker {
     return record !== undefined && isLive(record.state) ? leader : undefined;
   }
 
-  /** In how many places acknowledged writes are, as the master told last, if there is one. */
+  /** The replication level that the current master last reported. */
   get counts(): Counts | undefined {
     return this.leader === undefined ? undefined : this.#view.counts;
   }
 
-  /** Whether so many voters are dead, as membership sees it, that the rest is not a majority. */
+  /** Whether the live voters, according to membership, are fewer than a majority. */
   get isMajorityDead(): boolean {
     return isMajorityDead(this.#view.voters, (voter) => this.#membership.member(voter));
   }
 
-  /** What a member is in the agreement. */
   roleOf(node: NodeId): MemberRole {
     return node === this.leader
       ? "master"
@@ -88,78 +78,76 @@ export class LeaderTracker {
   }
 
   /**
-   * Whether a node has a vote, or may have: by what is committed, or by what may be.
+   * Whether a node is a voter in the committed or the latest configuration.
    *
-   * @throws {ClusterError} `NOT_A_MEMBER` while this node joins.
+   * @throws {ClusterError} `NOT_A_MEMBER` while this node is joining.
    */
   hasVote(node: NodeId): boolean {
     const { committedConfig, config, leader } = this.#raft.status();
     const { voters } = this.#view;
-    // A member that was away while it lost its vote hears of no leader, but others have told it.
+    // A node that lost its vote while offline has no Raft leader, and learns that from others.
     const isTold = leader === undefined && !voters.includes(node);
     if (config.voters.includes(node)) return !isTold;
-    // The message that this is committed may be lost; but only after that the voters change again.
+    // The commit notice may be lost, but a later change of voters proves that it committed.
     const isOver = isTold && voters.join() !== config.voters.join();
     return committedConfig.voters.includes(node) && !isOver;
   }
 
-  /** What a member is called, or was. */
+  /** A member's current or last known name. */
   nameOf(node: NodeId): string {
     return this.#names.of(node, this.#membership.member(node)).name;
   }
 
-  /** Takes over what the member that let this node in said: nobody has to be told. */
+  /** Adopts the view from the reply to this node's join, without emitting a change. */
   expect(told: LeaderInfo): void {
     this.#view = told;
   }
 
-  /** Another member says who leads. */
+  /** Handles a `master` message. */
   receive(from: NodeId, told: LeaderInfo): void {
     if (told.leader === from && from !== this.#id) {
-      // What a master says of copies is news also to who hears it by consensus.
+      // Raft does not carry the replication level, so replicas take it from this message too.
       const counted = this.told.countedAnew(told, this.#view);
       if (counted !== undefined) this.#adopt(counted, "announced by the master");
     }
     if (told.leader === undefined) {
       this.#raft.step({ type: "leader-resigned", node: from, term: told.term });
     }
-    // A member that hears a leader knows better than others can tell it. One that hears none may
-    // have lost its vote while it was away: then nobody but a member that knows the master can
-    // tell.
+    // A node with a Raft leader ignores reports. One without may have lost its vote while offline,
+    // and can learn the master only from other members.
     const isHearing = this.#raft.hasState && this.#raft.status().leader !== undefined;
     if (isHearing || !isNews(told, this.#view, from, this.#id)) return;
     this.#adopt(told, "announced by the master");
   }
 
-  /** Another member asks who leads. */
+  /** Handles a `master-query`. */
   answer(from: NodeId, query: Message): void {
     if (!isOfCluster(this.#membership.member(from))) return;
-    // One that is made to leave may lead to the end: voters that heard otherwise would elect
-    // another while it still answers reads.
+    // A leader that is being removed may lead until the end. If it denied that, voters would elect
+    // another while it still serves reads.
     const isKnown = this.leader !== undefined || this.#raft.isLeader;
     const answer = answerQuery(query, this.#id, this.#view, isKnown);
     if (answer !== undefined) this.#membership.send(from, answer);
   }
 
   /**
-   * The leader says once more that it leads: the message may be lost with a link, and nobody tells
-   * a member that seems dead.
+   * If this node leads, announces that to a member that may have missed the broadcast because it
+   * was disconnected or considered dead.
    */
   tell(node: NodeId): void {
     if (this.#raft.isLeader) this.#membership.send(node, leadershipMessage(this.#view));
   }
 
-  /** This node's own part in consensus says who leads. */
+  /** Handles a change reported by the local Raft instance. */
   #heard(view: LeaderInfo, reason: LeaderReason): void {
-    // A log that is still empty names nobody: what this node was told of the voters is better.
+    // An empty log has no configuration, so keep the voters that others reported.
     if (view.voters.length === 0) return;
     if (!takesPart(view, this.#id) && !takesPart(this.#view, this.#id)) return;
     if (view.leader === undefined && view.term < this.#view.term) return;
     const counts = view.counts ?? this.told.of(view);
     const { leader, term } = this.#view;
     this.#adopt({ ...view, counts }, reasonText(reason));
-    // Members outside consensus would otherwise go on believing in a leader that has lost its
-    // majority.
+    // Also announce stepping down, or members outside Raft would keep using this node.
     const resigns = leader === this.#id && view.leader === undefined && view.term === term;
     if (view.leader === this.#id || resigns) this.#membership.broadcast(leadershipMessage(view));
   }
@@ -176,7 +164,7 @@ function takesPart({ voters, learners }: LeaderInfo, node: NodeId): boolean {
   return voters.includes(node) || learners.includes(node);
 }
 
-/** Each reason for people: they know the master, whom consensus calls leader as the field does. */
+/** User-facing text for each reason. Users see "master" where Raft says "leader". */
 const TEXTS: Readonly<Record<Extract<LeaderReason, string>, string>> = {
   "started": "this node has just started",
   "the leader was heard": "the master made contact",
@@ -194,7 +182,7 @@ const TEXTS: Readonly<Record<Extract<LeaderReason, string>, string>> = {
   "the copies changed": "the copies changed",
 };
 
-/** Why the master changed, or what is known of it, for people. */
+/** Explains a change of the view to users. */
 export function reasonText(reason: LeaderReason): string {
   if (typeof reason === "string") return TEXTS[reason];
   const { granted, voters, cause } = reason;

@@ -6,106 +6,101 @@ import type { LeaderInfo } from "./leader_info.ts";
 import type { MissingVoters } from "./missing_voters.ts";
 import type { Counts, LogEnd } from "./raft/mod.ts";
 
-/** How members go, of their own will or an operator's, where others may need them. */
+/** Lets members leave or be removed without costing the cluster its quorum. */
 export interface MemberDepartures {
   /**
-   * Waits until the others could do without this node.
+   * Waits until the cluster could continue without this node.
    *
-   * @param isForced whether it goes also when they cannot: then nothing is waited for.
-   * @throws {ClusterError} `NO_QUORUM` when they cannot for too long: this node stays.
+   * @param isForced whether to leave regardless, without waiting.
+   * @throws {ClusterError} `NO_QUORUM` on timeout. This node stays.
    */
   mayLeave(isForced: () => boolean): Promise<void>;
   /**
-   * Gives up this node's vote and leadership for good.
+   * Permanently gives up this node's vote and leadership.
    *
-   * @param withinMs how long that may take.
+   * @param withinMs the longest wait when forced.
    * @throws {ClusterError} `NO_QUORUM` as for `mayLeave`.
    */
   leave(isForced: () => boolean, withinMs: number): Promise<void>;
   /**
-   * Prepares the others to do without a member that is to be removed.
+   * Prepares the cluster for the removal of a member.
    *
-   * @throws {ClusterError} `NO_QUORUM` as for `mayLeave`: it stays.
+   * @throws {ClusterError} `NO_QUORUM` as for `mayLeave`. The member stays.
    */
   remove(node: NodeId, isForced: boolean): Promise<void>;
 }
 
-/** Whose a state is that is kept elsewhere. */
+/** The cluster that owns the state in an external backend. */
 export interface StateOwner {
-  /** Which cluster. */
+  /** The owning cluster. */
   readonly cluster: ClusterId;
-  /** What the state is in, for people. */
+  /** Where the state is stored, for messages. */
   readonly where: string;
-  /** Who leads that cluster, or did a moment ago. */
+  /** That cluster's current or most recent master. */
   readonly master?: { readonly name: string; readonly address: string } | undefined;
 }
 
 /**
- * Who leads the cluster, as the other parts of a node need it, whoever decides that: the voters
- * among the members (`ConsensusService`), or a program that keeps the state for them.
+ * The cluster's leadership as other parts see it, whether it is decided by Raft among the members
+ * (`ConsensusService`) or by an external backend such as etcd.
  */
 export interface Leadership extends Part {
-  /** Who leads, or votes, is another one than before, and why. */
+  /** Emitted when the master, the voters or the replication level changes. */
   readonly onChange: Signal<[view: LeaderInfo, previous: LeaderInfo, reason: string]>;
-  /** This node has begun or ceased to lead. */
+  /** Emitted when this node gains or loses leadership. */
   readonly onLeading: Signal<[isLeading: boolean]>;
-  /** What the members agreed on last is in this node's copy of it. */
+  /** Emitted after committed changes are applied to this node's copy. */
   readonly onApplied: Signal;
-  /** What decides it and has the state, such as `etcd`; absent: the voters among the members. */
+  /** The external backend, such as `etcd`. Absent with the embedded backend. */
   readonly stateIn?: string;
-  /** How members go. */
+  /** Handles members that leave or are removed. */
   readonly departures: MemberDepartures;
-  /** How a voter stops for a restart; absent where members do not vote. */
+  /** Prepares a voter for a restart. Absent with an external backend. */
   readonly restart?: {
     /** Whether this node stays a voter while it is down. Otherwise it has to leave. */
     readonly keepsVote: boolean;
     /** Transfers leadership if this node has it. */
     handOver(): Promise<void>;
   };
-  /** Who may vote, where members do. */
+  /** Which members may vote, with the embedded backend. */
   readonly electorate: Electorate;
-  /** Who leads, as far as this node knows; the master in it may be dead. */
+  /** The last known master and voters. That master may be dead. */
   readonly view: LeaderInfo;
   /** The master, unless it is dead. */
   readonly leader: NodeId | undefined;
-  /** Whether this node leads, by what it knows at this very moment. */
+  /** Whether this node is the leader right now. */
   readonly isLeading: boolean;
-  /** Whether this node has a copy of what is agreed on, or reads it as well as if it had one. */
+  /** Whether this node has a copy of the state, or equivalent direct access to it. */
   readonly hasCopyHere: boolean;
-  /** Where this node's log ends, where members have logs and this one does. */
+  /** Where this node's Raft log ends, if it has one. */
   readonly logEnd?: LogEnd | undefined;
-  /** In how many places acknowledged writes are, where the members keep them. */
+  /** The replication level of acknowledged writes, with the embedded backend. */
   readonly counts: Counts | undefined;
-  /** What a member is in the agreement. */
+  /** A member's role in consensus. */
   roleOf(node: NodeId): MemberRole;
-  /** What a member is called, or was. */
+  /** A member's current or last known name. */
   nameOf(node: NodeId): string;
-  /** Whether so many voters are dead that nobody can lead. */
+  /** Whether too many voters are dead to elect a master. */
   isMajorityDead(): boolean;
   /** The voters that cannot be reached. */
   missingVoters(): MissingVoters;
-  /** What a person should know of who leads and votes. */
+  /** Warnings for `status` about the master and voters. */
   notes(): string[];
   /**
-   * Makes the state this cluster's, if it is nobody's. Only where the state is kept elsewhere, and
-   * may outlive the members.
-   *
-   * @returns whose it is, which may be another cluster.
+   * External backends only: claims the state for this cluster if it has no owner. Returns the
+   * owner, which may be another cluster.
    */
   claim?(cluster: ClusterId): Promise<StateOwner>;
-  /**
-   * Finds out how the store is that has the state, for `status` to tell. Only where it is kept
-   * elsewhere: what members keep themselves they know.
-   */
+  /** External backends only: checks the backend's health, for `status`. */
   look?(): Promise<void>;
-  /** Takes over what the member that let this node in said of who leads. */
+  /** Adopts the leader information from the reply to this node's join. */
   expect(told: LeaderInfo): void;
-  /** Takes what another member says of who leads. */
+  /** Handles a `master` message from another member. */
   leaderTold(from: NodeId, message: Record<string, unknown>): void;
-  /** A link to a member was made, or broke. */
+  /** Handles a connection to a member being established or broken. */
   link(node: NodeId, what: "link-made" | "link-broken"): void;
-  /** The master did not answer, or even said that it does not lead (`isDenied`). */
+  /** Reports that the master did not reply, or denied being the master (`isDenied`). */
   reportFailure(leader: NodeId, isDenied: boolean): void;
-  /** Who leads, in numbers. */
+  /** The leadership metrics. */
   metrics(): Iterable<Metric>;
 }

@@ -1,72 +1,46 @@
-/** The bounds of what runs consensus, each with its unit and why that number. */
+/** The limits of the Raft driver, each with its unit and rationale. */
 
 /** Chunks of one snapshot, without its blobs: 16 GiB, more than fits in memory. */
 export const SNAPSHOT_CHUNKS = 65_536;
-/**
- * Bytes of entries applied since the last snapshot at which the next is taken, however few entries
- * they are, and however large the state is: the log is in memory, too.
- */
+/** Bytes applied since the last snapshot that always trigger the next: the log is in memory too. */
 export const SNAPSHOT_BYTES = 67_108_864;
 /**
- * Entries applied since then at which it is taken as well: each of the smallest takes 700 bytes of
- * memory, and a hundred thousand make a start a second longer.
+ * Entries applied since the last snapshot that always trigger the next. Each takes at least 700
+ * bytes of memory, and this many add a second to startup.
  */
 export const SNAPSHOT_ENTRIES_MOST = 100_000;
 /**
- * Milliseconds after its start for which a node that has known no master advises nobody to give
- * voters up: machines that start together do so within seconds.
+ * Milliseconds after startup during which a node that has seen no master does not suggest
+ * `--force-new-cluster`. Machines that start together do so within seconds.
  */
 export const YOUTH_MS = 10_000;
-/**
- * Milliseconds between two looks of the master at its voters: less than any profile waits before
- * it replaces a voter.
- */
+/** Milliseconds between the master's checks of its voters: below every profile's `deadMs`. */
 export const AUTOPILOT_MS = 500;
 /**
- * Milliseconds after which a voter that nobody can dial may lose its vote: its address is looked at
- * twice more in them, in case a firewall or a port was closed for a moment only.
+ * Milliseconds before a voter that no node can dial may lose its vote. Its address is checked twice
+ * more in that time, in case a firewall or port was closed only briefly.
  */
 export const UNDIALABLE_MS = 12_000;
-/**
- * Milliseconds between two looks whether the data folder is still there: what is written in between
- * may be in no folder.
- */
+/** Milliseconds between checks that the data directory exists. Writes in between may be lost. */
 export const FOLDER_LOOK_MS = 5_000;
-/** Milliseconds between two looks at how far apart the voters are: it hardly ever changes. */
+/** Milliseconds between checks of the round-trip times to the voters, which rarely change. */
 export const PACE_LOOK_MS = 5_000;
-/**
- * Milliseconds between two lines of the log that say so: a person reads the first, and a later one
- * in a new log.
- */
+/** Milliseconds between warnings about distant voters, so that they do not flood the log. */
 export const PACE_WARNING_MS = 60_000;
-/**
- * Milliseconds between two looks of the master at its voters while one of them wants to go: a
- * person or a supervisor waits for it.
- */
+/** Milliseconds between the master's checks while a voter is leaving: someone is waiting for it. */
 export const LEAVING_LOOK_MS = 50;
-/**
- * Milliseconds between two tellings of a voter that it wants to go: it may not know the next master
- * yet.
- */
+/** Milliseconds between a voter's requests to leave. It repeats them as the master may change. */
 export const LEAVING_RETRY_MS = 200;
-/**
- * Milliseconds after which a voter that has stopped saying that it wants to leave stays: ten
- * messages lost.
- */
+/** Milliseconds after which a request to leave expires unless repeated: ten lost messages. */
 export const LEAVING_FORGOTTEN_MS = 2_000;
 /**
- * Milliseconds that a leaving voter waits for the others to do without it, beyond the time after
- * which a dead one is removed: so long it may take until one that fell silent is held for dead.
+ * Milliseconds that a leaving voter waits to be released, on top of `deadMs`. Covers the time until
+ * a silent voter is declared dead.
  */
 export const LEAVING_GRACE_MS = 5_000;
-/**
- * Milliseconds that handing the master's part over may take: less than the ten seconds of
- * `DRAIN_MS`.
- */
+/** Milliseconds that a leadership transfer may take: less than the ten seconds of `DRAIN_MS`. */
 export const HANDOVER_MS = 8_000;
-/**
- * Bytes of one command as JSON: an `append` with it alone fits a frame, whatever its numbers are.
- */
+/** Bytes of one command as JSON, so that an `append` with only that command fits a frame. */
 export const COMMAND_BYTES = 1_044_480;
 /** Bytes of blobs that a node without a data directory accepts: half of what keys may take. */
 export const MEMORY_BLOB_BYTES = 134_217_728;
@@ -86,7 +60,7 @@ export const SPACE_CHECK_BYTES = 1_048_576;
 export const RECLAIM_PAUSE_FACTOR = 4;
 /** Milliseconds of one event-loop turn that a snapshot may take: well below a heartbeat. */
 export const SNAPSHOT_TURN_MS = 20;
-/** Chunks of a snapshot that are sent without an answer: 2 MiB, to keep up with new writes. */
+/** Unacknowledged snapshot chunks: 2 MiB, to keep up with new writes. */
 export const SNAPSHOT_CHUNKS_IN_FLIGHT = 8;
 /**
  * Bytes of new blobs, and of the log that holds them too, that a durable node keeps in memory: most

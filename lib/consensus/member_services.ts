@@ -5,18 +5,13 @@ import type { RaftNode } from "./raft_node.ts";
 import { type Release, RELEASE_SERVICE } from "./release.ts";
 import { SNAPSHOT_SERVICE, SnapshotReceiver } from "./snapshot_transfer.ts";
 
-/** The service by which the master is asked to hand over: `{"to": ID}`, or `{}`. */
+/** The service that asks the master to transfer leadership: `{"to": ID}` or `{}`. */
 export const TRANSFER_SERVICE = "muster.transfer";
 
-/** Why a node that is sent a snapshot cannot take it, however often it comes. */
+/** Errors in receiving a snapshot that no retry can fix. */
 const FATAL: readonly string[] = ["NEWER_CLUSTER", "STORE_FAILED"];
 
-/**
- * The services by which the members use each other's part in consensus.
- *
- * @param release how a voter is let go that is to be removed.
- * @param failed told when this node cannot remain a member.
- */
+/** The snapshot, release and transfer services. `failed` stops the node. */
 export function memberServices(
   raft: RaftNode,
   release: Release,
@@ -32,7 +27,7 @@ export function memberServices(
       if (received !== undefined) raft.snapshotReceived(received);
       return null;
     } catch (error) {
-      // The leader would send it for ever.
+      // Otherwise the leader would retry forever.
       if (error instanceof ClusterError && FATAL.includes(error.code)) failed(error);
       throw error;
     }

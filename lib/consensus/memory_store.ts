@@ -13,10 +13,9 @@ import {
 import { MEMORY_BLOB_BYTES } from "./limits.ts";
 
 /**
- * The disk of a node that has none: it keeps only what others may still need, the latest snapshot.
- *
- * The log itself is in the consensus machine; after a restart such a node is a new one, so there is
- * nothing to find again.
+ * The store of a node without a data directory. It keeps only the latest snapshot and the blobs,
+ * which followers may need. The log lives in the Raft state machine, and a restart creates a new
+ * node.
  */
 export class MemoryStore implements Store {
   readonly isDurable: boolean = false;
@@ -28,14 +27,14 @@ export class MemoryStore implements Store {
     return undefined;
   }
 
-  /** Keeps nothing: the identity is gone with the process. */
+  /** Does nothing: the identity ends with the process. */
   saveIdentity(_identity: Json): void {}
 
   load(): StoredLog | undefined {
     return undefined;
   }
 
-  /** Keeps the log in memory alone. */
+  /** Does nothing: Raft already has the log in memory. */
   persist(_change: LogChange): void {}
 
   noteCommit(_index: number): void {}
@@ -59,7 +58,7 @@ export class MemoryStore implements Store {
     return this.#latest;
   }
 
-  /** Closes nothing. */
+  /** Does nothing. */
   close(): void {}
 }
 

@@ -4,59 +4,55 @@ import { YOUTH_MS } from "./limits.ts";
 import { type ConsensusStatus, majority } from "./raft/mod.ts";
 import { nameAndAddress, type VoterName, type VoterNames } from "./voter_names.ts";
 
-/** The voters that are missed, for people. */
+/** The unavailable voters, for error messages and `status`. */
 export interface MissingVoters {
-  /** Those that do not answer. */
+  /** Voters that do not respond. */
   readonly silent: readonly VoterName[];
-  /** Those of them at whose address a new member runs: started again without its folder. */
+  /** Silent voters whose address now has a new member: restarted without their data directory. */
   readonly replaced?: readonly VoterName[];
-  /** Those that left in order: they are gone because somebody wanted it. */
+  /** Voters that left gracefully. */
   readonly left: readonly VoterName[];
-  /** Where nobody here knows who votes: the members that are away, of which it may be any. */
+  /** If the voters are unknown: the absent members, any of which may be a voter. */
   readonly away?: readonly VoterName[];
-  /** Whether this node has only just started, and the others may be about to. */
+  /** Whether this node has just started, so that the others may still be starting. */
   readonly isYoung?: boolean;
 }
 
 /**
- * The first moments of a node, until it knows a master: of nodes that start together each misses
- * the others at first, and to give them up is no advice yet.
+ * The startup grace period, until a master is known or `YOUTH_MS` has passed. Nodes that start
+ * together miss each other at first, so it is too early to suggest forced recovery.
  */
 export class Youth {
   readonly #clock: Clock;
   #until: Millis;
 
-  /** Begins now. */
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#until = clock.now() + YOUTH_MS;
   }
 
-  /** Whether it lasts. */
   get isYoung(): boolean {
     return this.#clock.now() < this.#until;
   }
 
-  /** There is a master: a voter that is missing later was there. */
   end(): void {
     this.#until = -Infinity;
   }
 }
 
-/** What is known of who is missing. */
+/** The inputs of {@linkcode missingVoters}. */
 export interface VotersSeen {
   readonly self: NodeId;
   readonly voters: readonly NodeId[];
   readonly names: VoterNames;
   member(id: NodeId): Member | undefined;
-  /** All that are known. */
   readonly members?: readonly Member[];
-  /** Voters that consensus does not hear. */
+  /** Voters that Raft reports as unresponsive. */
   readonly unheard: readonly NodeId[];
   readonly isYoung?: boolean;
 }
 
-/** Whether so many voters are dead, as membership sees it, that the rest is not a majority. */
+/** Whether the live voters, according to membership, are fewer than a majority. */
 export function isMajorityDead(
   voters: readonly NodeId[],
   member: VotersSeen["member"],
@@ -66,12 +62,9 @@ export function isMajorityDead(
 }
 
 /**
- * The voters that have answered nothing of what their master sent since then, if it has no majority
- * without them.
- *
- * @param status the master's own.
- * @returns none also when it is too early to tell: a profile bears round trips of a third of its
- * election timeout.
+ * On the leader: the voters that acknowledged nothing sent after `since`, if there is no majority
+ * without them. Empty until a third of the election timeout, the longest supported round trip, has
+ * passed.
  */
 export function silentSince(status: ConsensusStatus, since: Millis, now: Millis): NodeId[] {
   const { id: self, role, config: { voters }, progress, electionTimeoutMs } = status;
@@ -82,12 +75,12 @@ export function silentSince(status: ConsensusStatus, since: Millis, now: Millis)
   return voters.length - silent.length >= majority(voters.length) ? [] : silent;
 }
 
-/** Sorts out who is missing. The node itself never is: it is the one that says so. */
+/** Classifies the unavailable voters. This node is never one of them. */
 export function missingVoters(seen: VotersSeen): MissingVoters {
   const { self, voters, unheard, names, member, members = [], isYoung = false } = seen;
   const silent: VoterName[] = [];
   const left: VoterName[] = [];
-  // In a fixed order, whoever is seen to be gone first: another order would read as news.
+  // Keep the order fixed, so that the same situation always gives the same message.
   for (const id of new Set([...voters, ...unheard])) {
     const known = member(id);
     if (id === self || (known?.state === "alive" && !unheard.includes(id))) continue;
@@ -106,7 +99,7 @@ export function missingVoters(seen: VotersSeen): MissingVoters {
   return { silent, left, isYoung, away: away.map((each) => names.of(each.id, each)) };
 }
 
-/** Who is missing, as a fragment of a sentence; `undefined` when nobody is. */
+/** A sentence fragment that names the missing voters; `undefined` if there are none. */
 export function missingText({ silent, left }: MissingVoters, voters?: number): string | undefined {
   const of = voters === undefined ? "" : ` of ${voters} voter${voters === 1 ? "" : "s"}`;
   const gone = left.map(nameAndAddress).join(", ");
@@ -119,10 +112,10 @@ export function missingText({ silent, left }: MissingVoters, voters?: number): s
 }
 
 /**
- * Why there is no master, and what to do, as a fragment of a sentence.
+ * A sentence fragment that explains why there is no master, and what to do.
  *
- * @param voters how many there are, where that is to be said.
- * @param advice what to do. Default: to start those again that are missing, if any are.
+ * @param voters the number of voters, if it should be mentioned.
+ * @param advice replaces the default advice, which is to restart the missing voters.
  */
 export function noMasterText(
   missing: MissingVoters,
@@ -137,9 +130,8 @@ export function noMasterText(
 }
 
 /**
- * What to do about it. Where voters left in order a cluster is being stopped, or moved: its data
- * are where they were put, and to found it anew from what is left would lose some. So it would
- * where they are just being started.
+ * What to do about missing voters. Forced recovery is not suggested if they left gracefully or may
+ * still be starting: their data is intact, and recovery from a survivor could lose some.
  */
 export function missingAdvice({ replaced, left, isYoung }: MissingVoters): string {
   if (replaced !== undefined) {

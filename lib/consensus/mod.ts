@@ -1,47 +1,45 @@
 /**
- * Who leads, who votes, and what is agreed: the consensus machine, run and steered.
+ * Runs Raft on a node, chooses the voters, and tells every member who the master is.
  *
  *     ConsensusService
  *        ├─► RaftNode ──► Consensus (pure) ──► persist, send, apply ──► ReplicatedMachine (the state)
- *        │       └─► Snapshots: taken, kept, sent to who is far behind
+ *        │       └─► Snapshots: taken, stored, sent to followers that are far behind
  *        ├─► AutopilotRunner ──► autopilot (pure) ──► one change of the voters at a time
  *        ├─► LeaderTracker ─ what every member knows: master, term, voters
- *        │       ▲ asked for by LeaderDiscovery where it does not (master-query)
- *        └─► Departures ─ VoterDrain, Release: a vote goes before its voter does
+ *        │       ▲ refreshed by LeaderDiscovery (master-query)
+ *        └─► Departures ─ VoterDrain, Release: a voter gives up its vote before it leaves
  *
- * Effects are performed in order and a `persist` is on disk before what stands behind it; only a
- * leader's own appends go out earlier, for they rest on nothing of that write. A disk that fails
- * ends the node: it counts on what it asked for.
+ * Effects run in order, and a `persist` is on disk before the next one. Only a leader's appends
+ * that do not depend on it go out earlier. A disk failure stops the node.
  *
- * **A snapshot** is of one moment and is written over many turns of the event loop, a little in
- * each, and synced: links, timers and proposals have theirs in between, so that a master with a
- * large state is heard of all along. Only when the last chunk is on disk does the consensus machine
- * hear of it (`snapshot-taken`, with the index of that moment), names it the latest (`compact`) and
- * lets go of the log that it covers. A crash before, a node that stops, and a leader's snapshot
- * that is installed meanwhile leave chunks that nothing names: they count for nothing, and the
- * store removes them. One is taken at a time; what is applied meanwhile counts towards the next.
+ * **Snapshots** capture one index, but are written and synced over many event-loop turns, so that a
+ * master with a large state stays responsive. Once the last chunk is on disk, Raft is notified
+ * (`snapshot-taken`), makes it the latest (`compact`), and drops the log that it covers. The store
+ * deletes the chunks of a snapshot that was interrupted or superseded. One is taken at a time.
  *
  * **Blobs** (job bodies) are stored once, beside the snapshots, which hold only their ids. New ones
  * are written before the chunks, and dropped ones are deleted after the snapshot is the latest.
  *
- * | owns                                                    | file                   |
- * |---------------------------------------------------------|------------------------|
- * | what other parts need of it, whoever decides who leads  | `leadership.ts`        |
- * | the part itself: what it is made of, and what others ask of it | `consensus_service.ts`, `member_services.ts` |
- * | who leads, and why: told to all, and asked for          | `leader_tracker.ts`, `leader_discovery.ts`, `leader_info.ts` |
- * | consensus, run, and what it replicates; who waits       | `raft_node.ts`, `replicated_machine.ts`, `pending_requests.ts`, `command_fit.ts` |
- * | the voters: chosen, told of                             | `autopilot_runner.ts`, `timing.ts`, `quorum_warnings.ts`, `voter_names.ts`, `missing_voters.ts` |
- * | how they go: of their own will, or an operator's        | `departures.ts`, `voter_drain.ts`, `release.ts` |
- * | a voter that stops and keeps its vote                   | `voter_restart.ts`     |
- * | in how many places acknowledged writes are              | `copies.ts`            |
- * | snapshots of the state: taken, sent, received           | `snapshots.ts`, `snapshot_transfer.ts` |
- * | blobs: stored, collected, copied; room for more         | `stored_blobs.ts`, `blob_transfer.ts`, `space_watch.ts` |
- * | how fast it all moves, and whether that fits the distance | `timing.ts`, `pace.ts` |
- * | whether a copy may be read without asking               | `readiness.ts`         |
- * | what two nodes hold that cannot both be right           | `divergence.ts`        |
- * | what came of proposals, and how long they took          | `consensus_counts.ts`  |
- * | a disk that keeps nothing; a folder that was removed    | `memory_store.ts`, `folder_watch.ts` |
- * | bounds                                                  | `limits.ts`            |
+ * | job | files |
+ * |---|---|
+ * | the interface that both backends implement | `leadership.ts` |
+ * | the part, and its system services | `consensus_service.ts`, `member_services.ts` |
+ * | announcing and finding the master | `leader_tracker.ts`, `leader_discovery.ts`, `leader_info.ts` |
+ * | the Raft driver and its requests | `raft_node.ts`, `pending_requests.ts`, `command_fit.ts` |
+ * | the interface of the replicated state | `replicated_machine.ts` |
+ * | choosing voters | `autopilot_runner.ts` |
+ * | quorum warnings | `quorum_warnings.ts`, `missing_voters.ts`, `voter_names.ts` |
+ * | voters that leave or are removed | `departures.ts`, `voter_drain.ts`, `release.ts` |
+ * | a voter that stops and keeps its vote | `voter_restart.ts` |
+ * | the replication level and the second copy | `copies.ts` |
+ * | taking, sending and receiving snapshots | `snapshots.ts`, `snapshot_transfer.ts` |
+ * | blobs and free space | `stored_blobs.ts`, `blob_transfer.ts`, `space_watch.ts` |
+ * | timeouts by profile; warning of distant voters | `timing.ts`, `pace.ts` |
+ * | whether stale reads are allowed | `readiness.ts` |
+ * | stopping after a rollback | `divergence.ts` |
+ * | metrics | `consensus_counts.ts` |
+ * | no data directory, or a deleted one | `memory_store.ts`, `folder_watch.ts` |
+ * | limits | `limits.ts` |
  *
  * @module
  */

@@ -7,31 +7,27 @@ import { PACE_LOOK_MS, PACE_WARNING_MS } from "./limits.ts";
 import type { RaftNode } from "./raft_node.ts";
 import { CONSENSUS_TIMING } from "./timing.ts";
 
-/** The part of its election timeout that a round trip between voters may take. */
+/** The fraction of the election timeout that a round trip between voters may take. */
 const ROUND_TRIP_PART = 1 / 3;
 
-/** A voter, as far as its distance goes. */
+/** A voter and its latency. */
 export interface DistantVoter {
   readonly name: string;
-  /** How long probes of it take; `undefined` while nothing was measured. */
+  /** Its probe round-trip time, once measured. */
   readonly roundTripMs?: Millis;
 }
 
-/** What is wrong with a profile for the distance of the voters, and what to do. */
+/** A warning that the voters are too far apart for the profile. */
 export interface PaceAdvice {
-  /** For a person. */
+  /** The message, with advice. */
   readonly text: string;
   /** The longest round trip to a voter. */
   readonly roundTripMs: Millis;
 }
 
 /**
- * Whether the voters are too far apart for a profile: a round trip takes more than a third of the
- * election timeout. Then a leader that was just elected has hardly time to hear from them, and
- * elections follow each other.
- *
- * @param timeouts the election timeouts of the profiles.
- * @param voters the other voters that live.
+ * Warns if a round trip to one of the other live `voters` takes over a third of the profile's
+ * election timeout. A new leader would then barely get replies in time, and elections would repeat.
  */
 export function paceAdvice(
   profile: ProfileName,
@@ -56,10 +52,7 @@ export function paceAdvice(
   return { text, roundTripMs };
 }
 
-/**
- * Says, while it is so and at most once a minute, that the voters are too far apart for the
- * profile.
- */
+/** Warns at most once a minute while the voters are too far apart for the profile. */
 export class PaceWatch {
   readonly #context: Pick<NodeContext, "id" | "ports" | "events">;
   readonly #profile: ProfileName;
@@ -69,7 +62,6 @@ export class PaceWatch {
   readonly #warnings = new RateLimit(1, PACE_WARNING_MS);
   #timer: Timer | undefined;
 
-  /** Does not look yet. */
   constructor(
     context: Pick<NodeContext, "id" | "ports" | "events">,
     profile: ProfileName,
@@ -84,7 +76,6 @@ export class PaceWatch {
     this.#raft = raft;
   }
 
-  /** Looks from now on, again and again. */
   start(): void {
     this.#timer = this.#context.ports.clock.setTimer(PACE_LOOK_MS, () => {
       this.start();
@@ -92,12 +83,11 @@ export class PaceWatch {
     });
   }
 
-  /** Stops looking. */
   stop(): void {
     this.#timer?.cancel();
   }
 
-  /** Whether this node votes, or is to, and the voters are too far from it for its profile. */
+  /** The current warning, if this node is a voter or learner. */
   advice(): PaceAdvice | undefined {
     if (!this.#raft.hasState) return undefined;
     const others = this.#leaders.view.voters.filter((id) => id !== this.#context.id)

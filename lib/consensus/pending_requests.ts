@@ -14,27 +14,24 @@ interface Waiting<T> {
   reject(error: ClusterError): void;
 }
 
-/** Who waits for a proposal, and when it was made. */
+/** A pending proposal, and when it was made. */
 interface WaitingProposal extends Waiting<unknown> {
   readonly at: Millis;
 }
 
-/** The effects of consensus that answer somebody. */
+/** The Raft effects that report the outcome of a request. */
 export type AnswerEffect = Extract<
   ConsensusEffect,
   { type: "accepted" | "refused" | "failed" | "read-ready" | "read-failed" | "transferred" }
 >;
 
-/**
- * Who waits for an answer of consensus: proposals, reads and transfers, by the number of their
- * request.
- */
+/** The promises of pending proposals, reads and transfers, by request id. */
 export class PendingRequests {
   readonly #counts: ConsensusCounts;
   #last: RequestId = 0;
-  /** Proposals that have no place in the log yet. */
+  /** Proposals that are not in the log yet. */
   readonly #asked = new Map<RequestId, WaitingProposal>();
-  /** Those that have, by index: their term says whether it was they that were committed. */
+  /** Proposals in the log, by index. The term shows whether the committed entry is the same one. */
   readonly #accepted = new Map<
     number,
     { term: number; waiting: WaitingProposal }
@@ -42,21 +39,16 @@ export class PendingRequests {
   readonly #reads = new Map<RequestId, Waiting<void>>();
   readonly #transfers = new Map<RequestId, Waiting<NodeId>>();
 
-  /**
-   * Nobody waits yet.
-   *
-   * @param counts is told what comes of proposals.
-   */
   constructor(counts: ConsensusCounts) {
     this.#counts = counts;
   }
 
-  /** A number that no request of this process had. */
+  /** A new request id. */
   next(): RequestId {
     return ++this.#last;
   }
 
-  /** Waits for a proposal to be committed and applied: resolves to what applying it came to. */
+  /** Resolves to a proposal's result once it is committed and applied. */
   ofProposal(request: RequestId): Promise<unknown> {
     const at = this.#counts.now();
     return new Promise((resolve, reject) => this.#asked.set(request, { at, resolve, reject }));
@@ -72,7 +64,7 @@ export class PendingRequests {
     return new Promise((resolve, reject) => this.#transfers.set(request, { resolve, reject }));
   }
 
-  /** An entry was committed and applied: its proposer hears of it. */
+  /** Settles the proposal at an applied index, if there is one. */
   applied(index: number, term: number, result: unknown): void {
     const accepted = take(this.#accepted, index);
     if (accepted === undefined) return;
@@ -85,7 +77,7 @@ export class PendingRequests {
     }
   }
 
-  /** Answers the caller. */
+  /** Settles or advances the request that an effect refers to. */
   answer(effect: AnswerEffect): void {
     switch (effect.type) {
       case "accepted": {
@@ -118,7 +110,7 @@ export class PendingRequests {
         const waiting = take(this.#transfers, effect.request);
         if (effect.ok) return waiting?.resolve(effect.to);
         const reason = "The other node did not take over in time";
-        // One that was told to start may still be elected.
+        // A target that was sent `timeout-now` may still be elected.
         return waiting?.reject(
           effect.isSent
             ? new ClusterError("TIMEOUT", reason, OUTCOME_UNKNOWN)
@@ -128,7 +120,7 @@ export class PendingRequests {
     }
   }
 
-  /** Whatever waits fails, since the node ends; others may still do what it began. */
+  /** Fails all requests at shutdown. The outcome of proposals and transfers is unknown. */
   stop(): void {
     const changes = [
       ...this.#asked.values(),
@@ -147,7 +139,7 @@ function take<K, V>(map: Map<K, V>, key: K): V | undefined {
   return value;
 }
 
-/** The error of requests to a node that ends. */
+/** The error for requests to a node that is shutting down. */
 export function stopped(about = {}): ClusterError {
   return new ClusterError("SHUTTING_DOWN", "This node is leaving the cluster", about);
 }
@@ -170,7 +162,7 @@ function refusal(
   return new ClusterError(code, reason, { details });
 }
 
-/** Why a node ends whose disk threw something. */
+/** Converts a store exception into the error that stops the node. */
 export function storeFailure(error: unknown): ClusterError {
   if (error instanceof ClusterError) return error;
   const reason = `The data directory failed: ${messageOf(error)}`;

@@ -5,30 +5,27 @@ import type { MemberView } from "../wire/mod.ts";
 import { keptHere, type SecondCopyView } from "./copies.ts";
 import { type MissingVoters, noMasterText } from "./missing_voters.ts";
 
-/** What the notes are about, as one node sees it. */
+/** The inputs of {@linkcode quorumWarnings}, as one node sees them. */
 export interface VotersView {
-  /** All members that are known. */
+  /** All known members. */
   readonly members: readonly Pick<MemberView, "id" | "name" | "state" | "tags">[];
-  /** Who leads; `undefined`: nobody. */
+  /** The master, if any. */
   readonly leader: NodeId | undefined;
-  /** Who votes. */
+  /** The voters. */
   readonly voters: readonly NodeId[];
-  /** Who gets the log, and has no vote. */
+  /** Nodes that receive the log but do not vote. */
   readonly learners?: readonly NodeId[];
   /** The voters that do not answer, or have left. */
   readonly missing: MissingVoters;
-  /** Whether a member that is here has a copy of the state: only then can stale reads work. */
+  /** Whether a live member has a copy of the state, which stale reads need. */
   readonly hasCopy: boolean;
-  /** In how many places the master says that acknowledged writes are. */
+  /** The replication level that the master reported. */
   readonly counts?: Counts | undefined;
-  /** What this node has as the second copy. */
+  /** This node's second copy, if it holds one. */
   readonly second?: SecondCopyView | undefined;
 }
 
-/**
- * What a person should know of who votes: that there is no majority, or that one crash would end
- * it.
- */
+/** Warnings that there is no quorum, or that one crash would lose it. */
 export function quorumWarnings(view: VotersView): string[] {
   const { members, leader, voters, missing, hasCopy } = view;
   if (leader === undefined) {
@@ -50,7 +47,7 @@ export function quorumWarnings(view: VotersView): string[] {
   ];
 }
 
-/** An observer that its folder makes the only voter has nobody to give its vote to. */
+/** Warns that an observer is the only voter, because no member can take over its vote. */
 function observerNote(only: VotersView["members"][number] | undefined): string[] {
   if (only === undefined || !isObserver(only)) return [];
   return [
@@ -59,7 +56,7 @@ function observerNote(only: VotersView["members"][number] | undefined): string[]
   ];
 }
 
-/** The member that would have the second copy is not here: what is written now is in one place. */
+/** Warns that new writes have one copy, because the learner is down. */
 function absentNote({ members, learners = [], counts }: VotersView): string[] {
   const [learner] = learners;
   if (learner === undefined || counts?.copies !== 1) return [];

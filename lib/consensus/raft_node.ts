@@ -45,42 +45,42 @@ import { Readiness } from "./readiness.ts";
 import { Snapshots } from "./snapshots.ts";
 
 /**
- * A node's part in consensus: runs the Raft machine over the ports, and hands on what is committed.
+ * The Raft driver: performs the state machine's I/O and applies committed entries.
  *
- * Every member has one; it is idle until a leader adds the node to the configuration.
+ * Every member has one. It is idle until a leader adds the node to the configuration.
  */
 export class RaftNode {
-  /** Who leads, or votes, is another one than before, and why. */
+  /** Emitted when the leader, term, configuration or replication level changes. */
   readonly onChange: Signal<[view: LeaderInfo, reason: LeaderReason]> = new Signal();
-  /** This node has begun or ceased to lead. */
+  /** Emitted when this node gains or loses leadership. */
   readonly onLeading: Signal<[isLeading: boolean]> = new Signal();
-  /** What is committed has been applied here. */
+  /** Emitted after committed entries are applied. */
   readonly onApplied: Signal = new Signal();
-  /** Another configuration has been: told after `onApplied`. */
+  /** Emitted after `onApplied` if a configuration entry was applied. */
   readonly onReconfigured: Signal = new Signal();
-  /** What this node and another hold cannot both be right. */
+  /** Emitted when this node's log contradicts another's. */
   readonly onContradiction: Signal<[contradiction: Contradiction]> = new Signal();
-  /** A member sent what is not what the protocol says. */
+  /** Emitted when a member's message violates the protocol. */
   readonly onRejected: Signal<[from: NodeId, reason: string]> = new Signal();
   readonly #context: Pick<NodeContext, "id" | "ports" | "store" | "fail">;
   readonly #membership: Pick<MembershipService, "send">;
   readonly #peers: Pick<PeerPool, "flush">;
   readonly #timing: ConsensusTiming;
-  /** What came of proposals, and how long they took. */
+  /** Proposal outcomes and latencies. */
   readonly counts: ConsensusCounts;
   readonly #answers: PendingRequests;
   readonly #snapshots: Snapshots;
-  /** Told what is committed; invariant: set before the node starts, and never changed. */
+  /** Invariant: set before the node starts, and never changed. */
   #machine: ReplicatedMachine | undefined;
-  /** The consensus machine, once the node is a member. */
+  /** The Raft state machine, once the node is a member. */
   #running: {
     readonly consensus: Consensus;
     readonly runner: MachineRunner<ConsensusInput, ConsensusEffect>;
   } | undefined;
   #readiness = new Readiness(undefined);
-  /** Proposals of this turn: they share one entry in the log's next write. */
+  /** This turn's proposals, which share one log write. */
   #turn: Proposal[] = [];
-  /** Messages of this turn, in the order in which they came. */
+  /** This turn's messages, in order of arrival. */
   #messages: Extract<ConsensusInput, { type: "message" }>[] = [];
   #applied = 0;
   /** The index of the snapshot that is being taken. */
@@ -94,7 +94,7 @@ export class RaftNode {
   #spilling: Timer | undefined;
   #isStopped = false;
 
-  /** Takes no part before it is started. */
+  /** Creates the driver, which is idle until `start`. */
   constructor(
     context: Pick<NodeContext, "id" | "ports" | "store" | "fail">,
     membership: Pick<MembershipService, "send">,
@@ -116,23 +116,23 @@ export class RaftNode {
     );
   }
 
-  /** Sets the machine that applies what is committed; once, before the node starts. */
+  /** Sets the replicated state machine. Call once, before the node starts. */
   attach(machine: ReplicatedMachine): void {
     invariant(this.#machine === undefined, "one machine is replicated");
     this.#machine = machine;
   }
 
-  /** What is told what is committed. */
+  /** The replicated state machine. */
   get machine(): ReplicatedMachine {
     invariant(this.#machine !== undefined, "a machine is attached before anything else");
     return this.#machine;
   }
 
   /**
-   * Takes part from now on, with what the store has: a founder leads when this returns.
+   * Starts Raft from the stored state. A founder starts as the single voter, and is the leader when
+   * this returns.
    *
-   * @param isFounder whether this node founds the cluster, as its single voter.
-   * @throws {ClusterError} `BAD_MESSAGE` when the stored snapshot is not whole.
+   * @throws {ClusterError} `BAD_MESSAGE` if the stored snapshot is incomplete.
    */
   start(isFounder: boolean): void {
     const { id, ports, store } = this.#context;
@@ -161,10 +161,7 @@ export class RaftNode {
     this.step({ type: "tick" });
   }
 
-  /**
-   * Hands the consensus machine an input: a message together with all others of this turn, anything
-   * else now.
-   */
+  /** Passes an input to Raft. Messages are batched per turn; other inputs are handled at once. */
   step(input: ConsensusInput): void {
     if (input.type === "message") {
       this.#messages.push(input);
@@ -175,7 +172,7 @@ export class RaftNode {
     this.#running?.runner.input(input);
   }
 
-  /** What came in one turn shares one sync of the disk. */
+  /** The messages of one turn share one disk sync. */
   #takeMessages(): void {
     const messages = this.#messages;
     if (messages[0] === undefined) return;
@@ -185,27 +182,19 @@ export class RaftNode {
     );
   }
 
-  /**
-   * Checks that the node is a member.
-   *
-   * @throws {ClusterError} `NOT_A_MEMBER` while it joins.
-   */
+  /** Throws `NOT_A_MEMBER` while the node is joining. */
   checkStarted(): void {
     if (this.#running !== undefined) return;
     throw new ClusterError("NOT_A_MEMBER", "This node is still joining a cluster");
   }
 
-  /**
-   * What the consensus machine knows.
-   *
-   * @throws {ClusterError} as `checkStarted`.
-   */
+  /** This node's Raft state. Throws as `checkStarted`. */
   status(): ConsensusStatus {
     this.checkStarted();
     return (this.#running as { consensus: Consensus }).consensus.status();
   }
 
-  /** On the leader: the replicas that have not said that they know a table. */
+  /** On the leader: the replicas that have not reported support for a table. */
   nodesWithout(table: string): NodeId[] {
     return this.#running?.consensus.nodesWithout(table) ?? [];
   }
@@ -222,19 +211,18 @@ export class RaftNode {
     return voters.includes(id) || learners.includes(id);
   }
 
-  /** Whether what this node holds may be read without asking others. */
+  /** Whether this node's copy may serve stale reads. */
   get readiness(): Readiness {
     return this.#readiness;
   }
 
   /**
-   * Puts a command into the log.
+   * Replicates a command, and resolves to its result once it is committed and applied here.
    *
-   * @param table the table that it is of, unless every node of protocol 1 knows that.
-   * @returns what applying it came to, once it was committed and applied here.
-   * @throws {ClusterError} `NOT_MASTER`, `NO_QUORUM`, `OVERLOADED` or `NOT_READY` (its details name
-   * the nodes that have not said that they know the table) when it certainly was not, and
-   * `TOO_LARGE` or `BAD_REQUEST` when it never can; with `outcome: "unknown"` when it may be.
+   * @param table the command's table, if it is newer than protocol 1.
+   * @throws {ClusterError} `NOT_MASTER`, `NO_QUORUM`, `OVERLOADED` or `NOT_READY` (with the nodes
+   * that lack the table) if it was not committed; `TOO_LARGE` or `BAD_REQUEST` if it never can be;
+   * an error with `outcome: "unknown"` if it may have been.
    */
   async propose(data: Json, table?: string): Promise<unknown> {
     this.#checkRunning();
@@ -248,7 +236,7 @@ export class RaftNode {
     return await this.#answers.ofProposal(request);
   }
 
-  /** Resolves when this node's state is at least as new as now. */
+  /** Resolves when the local state includes every write committed before this call. */
   async read(): Promise<void> {
     this.#checkRunning();
     const request = this.#answers.next();
@@ -257,7 +245,7 @@ export class RaftNode {
     await answer;
   }
 
-  /** Hands leadership over; resolves to the node that leads then. */
+  /** Transfers leadership, and resolves to the target. */
   async transfer(to: NodeId | undefined): Promise<NodeId> {
     this.#checkRunning();
     const request = this.#answers.next();
@@ -266,16 +254,12 @@ export class RaftNode {
     return await answer;
   }
 
-  /** Changes who votes or learns, as the leader; nobody waits for what comes of it. */
+  /** Proposes a configuration change, without waiting for the outcome. */
   change(change: Change): void {
     this.step({ type: "change", request: this.#answers.next(), change });
   }
 
-  /**
-   * Begins to take in a snapshot of that index, which another node sends.
-   *
-   * @throws {ClusterError} as `checkStarted`.
-   */
+  /** Starts receiving a snapshot at `index`. Throws as `checkStarted`. */
   receive(index: number): MachineReader {
     this.checkStarted();
     return this.#snapshots.receive(index, this.#applied, this.machine);
@@ -284,7 +268,7 @@ export class RaftNode {
   /**
    * Answers a leader that copies a snapshot's blobs to this node.
    *
-   * @throws {ClusterError} `NOT_MASTER` when its term is over, and as {@linkcode receiveBlobs}.
+   * @throws {ClusterError} `NOT_MASTER` if its term is stale, and as {@linkcode receiveBlobs}.
    */
   receiveBlobs(body: JsonObject): Json {
     this.#checkRunning();
@@ -315,12 +299,12 @@ export class RaftNode {
     }
   }
 
-  /** That snapshot is here as a whole. */
+  /** Passes a fully received snapshot to Raft. */
   snapshotReceived(received: ReceivedSnapshot): void {
     this.step(this.#snapshots.received(received));
   }
 
-  /** Ends it: whatever waits fails. */
+  /** Stops Raft and fails all pending requests. */
   stop(): void {
     this.#isStopped = true;
     this.#running?.runner.stop();
@@ -344,7 +328,7 @@ export class RaftNode {
     try {
       this.#performOne(effect);
     } catch (error) {
-      // The machine already counts on what it asked the disk for: nothing may follow.
+      // Raft assumes that the write succeeded, so no later effect may run.
       this.#failed(error);
     }
   }
@@ -360,8 +344,7 @@ export class RaftNode {
       case "send":
         return this.#membership.send(effect.to, effect.message as unknown as Message);
       case "persist":
-        // The followers write while this disk does: what goes to them first needs nothing of it (D
-        // §10.2.1).
+        // Flush first, so that the followers write in parallel with this disk (D §10.2.1).
         if (store.isDurable) this.#peers.flush();
         return this.counts.persist(store, effect as unknown as LogChange);
       case "apply":
@@ -392,7 +375,7 @@ export class RaftNode {
       case "copies": {
         const { copies, disks } = effect;
         const view = { ...this.#view, counts: { copies, disks } };
-        // A new leader counts before its role is told, and tells both together.
+        // A new leader's counts precede its `role` effect, which reports both.
         if (view.leader === id) this.#tell(view, "the copies changed");
         else this.#view = view;
         return;
@@ -408,7 +391,7 @@ export class RaftNode {
 
   #apply(entries: readonly Entry[]): void {
     const { machine } = this;
-    // A leader that waits for the answer of a busy follower would take it for gone.
+    // Reply before the slow apply, or the leader could consider this follower unresponsive.
     if (!this.isLeader) this.#peers.flush();
     const last = entries.at(-1)?.index;
     if (last !== undefined) this.#context.store.noteCommit(last);
@@ -423,7 +406,7 @@ export class RaftNode {
         this.#snapshots.spill(blobs);
       }
     }
-    // The machine must not be told anything before the effects of this input are done.
+    // Raft must get no input until the effects of the current one are done.
     const isReconfigured = entries.some(({ type }) => type === "config");
     queueMicrotask(() => this.#housekeep(isReconfigured));
   }
@@ -480,7 +463,7 @@ export class RaftNode {
     });
   }
 
-  /** Hands the consensus machine what comes of the disk; one that fails ends the node. */
+  /** Passes the result of background work to Raft. A failure stops the node. */
   async #stepAfter(work: Promise<ConsensusInput | undefined>): Promise<void> {
     try {
       const input = await work;
@@ -492,7 +475,7 @@ export class RaftNode {
 
   #roleChanged(term: number, leader: NodeId | undefined, reason: LeaderReason): void {
     const isLeader = leader === this.#context.id;
-    // A new leader has counted its copies before its role is told.
+    // A new leader's `copies` effect came before this one.
     const counts = isLeader ? this.#view.counts : undefined;
     this.#tell({ ...this.#view, leader, term, counts }, reason);
     if (isLeader === this.#wasLeader) return;

@@ -2,23 +2,17 @@ import { ClusterError } from "../core/mod.ts";
 import type { Restored } from "./raft/mod.ts";
 
 /**
- * Whether a copy of the state is one that the cluster had, if perhaps some time ago, and so may be
- * read without asking anybody.
+ * Whether the local state is one that the cluster really had, and so may serve stale reads.
  *
- * A log says what was written, not what of it was agreed on: how far that is, is noted beside it
- * and applied at the restart; a process that was killed may lack the note of its last moment. Where
- * nobody noted it, what is applied may lack anything that the log holds, and an answer from it
- * would deny what was acknowledged.
+ * The log does not show which entries are committed. The commit index is stored beside it and
+ * applied at restart, though a killed process may lose its last update. With no stored commit
+ * index, the state could lack anything in the log, and a read would deny acknowledged writes.
  */
 export class Readiness {
   readonly #entries: number;
   #isReady: boolean;
 
-  /**
-   * Ready at once when there is nothing to catch up with.
-   *
-   * @param restored what the store had, unless the node is new.
-   */
+  /** Ready at once if the restored state has a commit index, or a snapshot and no later entries. */
   constructor(restored: Restored | undefined) {
     const { snapshot, commit = 0, entries = [] } = restored ?? {};
     this.#entries = entries.length;
@@ -26,23 +20,17 @@ export class Readiness {
     this.#isReady = commit > 0 || (hasState && entries.length === 0);
   }
 
-  /** Whether the copy may be read as it is. */
+  /** Whether stale reads are allowed. */
   get isReady(): boolean {
     return this.#isReady;
   }
 
-  /**
-   * Something was applied, or a snapshot took the state's place: a leader, or the note, said so.
-   */
+  /** Marks the state as ready, after entries were applied or a snapshot was installed. */
   told(): void {
     this.#isReady = true;
   }
 
-  /**
-   * Fails while the copy may not be read.
-   *
-   * @throws {ClusterError} `NOT_READY`, saying why.
-   */
+  /** Throws `NOT_READY`, with the reason, unless the state is ready. */
   check(): void {
     if (this.#isReady) return;
     const why = this.#entries === 0

@@ -17,15 +17,15 @@ import { LEAVING_LOOK_MS, LEAVING_RETRY_MS } from "./limits.ts";
 import type { RaftNode } from "./raft_node.ts";
 import type { HandedOver } from "./voter_drain.ts";
 
-/** The service by which a member has the master let a voter go that is to be removed. */
+/** The service that asks the master to release a voter. */
 export const RELEASE_SERVICE = "muster.release";
 
 /**
- * How a voter is taken out that is to be removed: as one that leaves, and its vote goes before it
- * does. Removed at once, it would take the majority with it when another has just fallen silent.
+ * Asks the master to take away a voter's vote before the voter is removed. Removing it at once
+ * could cost the quorum if another voter has just failed.
  */
 export class Release {
-  /** How long the others may take to do without a voter. */
+  /** How long to wait for a voter to be released. */
   readonly patienceMs: Millis;
   readonly #id: NodeId;
   readonly #clock: Clock;
@@ -35,7 +35,6 @@ export class Release {
   readonly #rpc: MemberCalls;
   #isStopped = false;
 
-  /** Releases nobody yet. */
   constructor(
     { id, ports }: Pick<NodeContext, "id" | "ports">,
     leaders: Pick<LeaderTracker, "leader" | "hasVote">,
@@ -53,7 +52,6 @@ export class Release {
     this.patienceMs = patienceMs;
   }
 
-  /** The node is no longer a member. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -74,10 +72,10 @@ export class Release {
   }
 
   /**
-   * Waits until the others could do without a voter, which keeps its vote for now.
+   * Waits until a quorum would remain without a voter, which keeps its vote for now.
    *
-   * @param isNeeded whether anybody has to be asked.
-   * @param waits told once, if that takes long: whom it waits for.
+   * @param isNeeded returns false to end the wait early.
+   * @param waits called once with the blocking voters, if the wait is long.
    */
   async await(
     node: NodeId,
@@ -104,8 +102,8 @@ export class Release {
   }
 
   /**
-   * Whether the master says that a voter was let go: the voter itself may have missed the message
-   * that this is committed, and the master that would have sent it again.
+   * Asks the master whether a voter was released. The voter may have missed the commit, and a new
+   * master would not send it again.
    */
   async isDone(node: NodeId): Promise<boolean> {
     return (await this.#ask({ node, forMs: 0 }, LEAVING_SAY_MS))?.ok === true;
@@ -119,15 +117,15 @@ export class Release {
       const request = { service: RELEASE_SERVICE, body, timeoutMs };
       return readAnswer(await this.#rpc.call(leader, request));
     } catch (error) {
-      // An older master lets a voter go when it is gone.
+      // An older master removes a voter only after it is gone.
       const isOlder = error instanceof ClusterError && error.code === "UNKNOWN_SERVICE";
       return isOlder ? { ok: true } : undefined;
     }
   }
 
   /**
-   * Serves it, as the master: `{node, forMs}` lets the voter go, with `isAsked` it only says
-   * whether the others could do without it.
+   * On the master: `{node, forMs}` releases a voter. With `isAsked`, it only checks whether a
+   * quorum would remain.
    */
   async serve(body: Json): Promise<Json> {
     const clock = this.#clock;
@@ -154,7 +152,7 @@ export class Release {
     return { ok: true };
   }
 
-  /** Waits until a majority has acknowledged something, until the next look at most. */
+  /** Waits for a majority to acknowledge a round, for at most `LEAVING_LOOK_MS`. */
   #confirmed(): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {

@@ -1,62 +1,53 @@
 import type { BlobSet, Json, StoredBlob } from "../core/mod.ts";
 
 /**
- * What the log makes the same on every node: a part above consensus fills it, before the node
- * joins.
+ * The state machine that Raft replicates. A higher layer attaches it before the node joins.
  *
- * It is told only what is committed, in the order of the log. Whatever a node is asked meanwhile it
- * answers from what it was told, so that two nodes that applied the same entries are the same.
+ * It receives only committed commands, in log order, and must be deterministic: two nodes that
+ * applied the same entries have the same state.
  */
 export interface ReplicatedMachine {
   /**
-   * The tables that it knows beyond those that every node of protocol 1 knows: a command of one is
-   * proposed only when every node has said that it knows it.
+   * The supported tables that are newer than protocol 1. A command for one is proposed only once
+   * every replica has reported support for it.
    */
   readonly tables: readonly string[];
-  /**
-   * Whether a command of a table was ever applied: every node that takes part has to know it from
-   * then on.
-   */
+  /** Whether a command of a table was ever applied. From then on every replica must support it. */
   hasUsed(table: string): boolean;
   /**
-   * Applies a committed command.
+   * Applies a committed command, and returns the result for its proposer.
    *
-   * @param index the command's place in the log, above that of every command before.
-   * @param table the table that it is of, unless every node of protocol 1 knows that.
-   * @returns the answer to its proposer.
-   * @throws {ClusterError} `NEWER_CLUSTER` when it does not know the command: then the node must
-   * stop.
+   * @param table the command's table, if it is newer than protocol 1.
+   * @throws {ClusterError} `NEWER_CLUSTER` for an unknown command. The node must then stop.
    */
   apply(index: number, command: Json, table?: string): unknown;
-  /** Bytes of all of it, about: what a snapshot costs. */
+  /** The approximate size of the state, and so the cost of a snapshot. */
   readonly bytes: number;
   /** Its blobs, which `bytes` and `snapshot` leave out. Another object after a restore. */
   readonly blobs?: MachineBlobs;
-  /** All of it as of now, chunk by chunk, whatever is applied while the chunks are read. */
+  /** The current state in chunks, unaffected by commands applied during iteration. */
   snapshot(): Iterable<Json>;
   /**
-   * Begins to read a snapshot, beside what there is. Each chunk costs little, so that a node that
-   * gets them one by one answers in between.
+   * Starts reading a snapshot, leaving the current state intact. Each chunk is cheap, so the node
+   * stays responsive between them.
    */
   restore(): MachineReader;
 }
 
-/** Reads what `snapshot` gave. */
+/** Reads the chunks that `snapshot` produced. */
 export interface MachineReader {
   /** The blobs that the chunks refer to. */
   readonly blobs?: MachineBlobs;
   /**
    * Reads the next chunk.
    *
-   * @throws {ClusterError} `BAD_MESSAGE` when it is not one of a snapshot, `NEWER_CLUSTER` when it
-   * is of a table that the machine does not know.
+   * @throws {ClusterError} `BAD_MESSAGE` if it is malformed, `NEWER_CLUSTER` for an unknown table.
    */
   take(chunk: Json): void;
   /**
-   * All chunks were read.
+   * Ends the snapshot. Returns a function that replaces the state with it.
    *
-   * @returns what puts the snapshot in the place of what the machine has: nothing changes before.
-   * @throws {ClusterError} `BAD_MESSAGE` when it is not whole.
+   * @throws {ClusterError} `BAD_MESSAGE` if it is incomplete.
    */
   finish(): () => void;
 }

@@ -11,7 +11,7 @@ import { SNAPSHOT_CHUNKS, SNAPSHOT_CHUNKS_IN_FLIGHT } from "./limits.ts";
 import type { MemberCalls } from "../rpc/mod.ts";
 import type { MachineReader } from "./replicated_machine.ts";
 
-/** The service by which a snapshot reaches a member, chunk by chunk over the data link. */
+/** The service that receives a snapshot, chunk by chunk, over the data connection. */
 export const SNAPSHOT_SERVICE = "muster.snapshot";
 
 /** Milliseconds that one chunk may take. */
@@ -20,7 +20,7 @@ export const CHUNK_TIMEOUT_MS = 10_000;
 /**
  * Sends a snapshot, one call per chunk and a few at a time, so a slow receiver is never flooded.
  *
- * @throws {ClusterError} when a chunk was not taken; the leader tries again later.
+ * @throws {ClusterError} if a chunk fails. The leader retries later.
  */
 export async function sendSnapshot(
   rpc: MemberCalls,
@@ -48,40 +48,38 @@ export async function sendSnapshot(
   await send(null, true);
 }
 
-/** A snapshot that arrived whole, and is on disk. */
+/** A fully received snapshot, stored but not installed. */
 export interface ReceivedSnapshot {
-  /** Which leader sent it. */
+  /** The leader that sent it. */
   from: NodeId;
   /** That leader's term. */
   term: number;
-  /** What it covers. */
+  /** Its index, term and configuration. */
   meta: JsonObject;
-  /** Puts it in the place of what was applied. */
+  /** Replaces the applied state with it. */
   adopt: () => void;
 }
 
-/** Reads the snapshots that leaders send: one sender at a time, chunk by chunk. */
+/** Receives snapshots chunk by chunk, from one sender at a time. */
 export class SnapshotReceiver {
   #term = 0;
   #coming: { from: NodeId; index: number; parts: number; reader: MachineReader } | undefined;
   readonly #begin: (index: number) => MachineReader;
 
-  /** @param begin what reads a snapshot of that index. */
   constructor(begin: (index: number) => MachineReader) {
     this.#begin = begin;
   }
 
-  /** That member leads: what another has sent a part of, nobody sends the rest of. */
+  /** Drops a partial snapshot from any node other than the current leader. */
   follow(leader: NodeId): void {
     if (leader !== this.#coming?.from) this.#coming = undefined;
   }
 
   /**
-   * Takes one chunk.
+   * Handles one chunk, and returns the snapshot after the last.
    *
-   * @returns the snapshot, with its last chunk.
-   * @throws {ClusterError} `BAD_REQUEST` when the chunk is malformed or out of order, and what the
-   * reader throws: then the snapshot has to come anew.
+   * @throws {ClusterError} `BAD_REQUEST` if the chunk is malformed or out of order, or the reader's
+   * error. The transfer must then start again.
    */
   take(from: NodeId, body: Json): ReceivedSnapshot | undefined {
     if (!isJsonObject(body) || !isInteger(body["term"]) || !isInteger(body["part"])) {

@@ -29,7 +29,7 @@ import {
 import type { MachineBlobs, MachineReader, ReplicatedMachine } from "./replicated_machine.ts";
 import { batches, lostBlob, StoredBlobs, writeCost } from "./stored_blobs.ts";
 
-/** The snapshots of what a node applied: taken, adopted, sent to others and received from them. */
+/** Takes, restores, sends and receives snapshots of the replicated state. */
 export class Snapshots {
   /** The blobs that snapshots refer to. */
   readonly blobs: StoredBlobs;
@@ -38,9 +38,9 @@ export class Snapshots {
   readonly #clock: Clock;
   readonly #store: Store;
   readonly #rpc: MemberCalls;
-  /** Abandons the one that is being written: taken here, or sent by another node. */
+  /** Aborts the snapshot that is being written, whether local or received. */
   #writing: AbortController | undefined;
-  /** The last that arrived, until the consensus machine says what becomes of it. */
+  /** The last received snapshot, until Raft installs or discards it. */
   #received: ReceivedSnapshot | undefined;
   /** The blobs of the snapshot that was last written in full. */
   #written: BlobSet | undefined;
@@ -48,11 +48,7 @@ export class Snapshots {
   #cleaning: Timer | undefined;
   #isStopped = false;
 
-  /**
-   * Takes and has none yet.
-   *
-   * @param onFailure stops the node when the store fails outside a call of this class.
-   */
+  /** @param onFailure stops the node when the store fails outside a call of this class. */
   constructor(
     clock: Clock,
     store: Store,
@@ -67,9 +63,9 @@ export class Snapshots {
   }
 
   /**
-   * Puts the stored snapshot in its place, for a restart to begin with.
+   * Restores the stored snapshot at startup.
    *
-   * @throws {ClusterError} `BAD_MESSAGE` when the stored snapshot is not whole.
+   * @throws {ClusterError} `BAD_MESSAGE` if it is incomplete.
    */
   restoreInto(machine: ReplicatedMachine): void {
     if (machine.blobs !== undefined) machine.blobs.source = this.blobs;
@@ -114,10 +110,8 @@ export class Snapshots {
   }
 
   /**
-   * Whether it is time for the next one. Each costs as much as the state is large, so there has to
-   * be as much to gain: it waits until the log since the last one has as many bytes (D §5.1.2).
-   *
-   * @param since what was applied since the last one.
+   * Whether the next snapshot is due. Its cost is proportional to the state, so within limits it
+   * waits until the log since the last one is as large as the state (D §5.1.2).
    */
   isDue(
     since: { readonly entries: number; readonly bytes: number },
@@ -129,7 +123,7 @@ export class Snapshots {
     return since.entries >= SNAPSHOT_ENTRIES && since.bytes >= machine.bytes;
   }
 
-  /** One at a time: what the next one writes first removes what is on disk of another. */
+  /** Aborts any snapshot in progress: the next one's first write deletes its chunks. */
   #begin(): AbortSignal {
     this.abandon();
     this.#writing = new AbortController();
@@ -137,12 +131,8 @@ export class Snapshots {
   }
 
   /**
-   * Takes a snapshot.
-   *
-   * @param index the place in the log up to which the machine is told.
-   * @returns the input for the consensus machine once all of it is on disk; `undefined` when it was
-   * abandoned.
-   * @throws what the disk threw.
+   * Takes a snapshot of a machine that has applied up to `index`. Resolves to the input for Raft
+   * once it is on disk, or to `undefined` if it was aborted. Rejects with the store's error.
    */
   async take(
     index: number,
@@ -161,7 +151,7 @@ export class Snapshots {
     }
     if (!await writeSnapshot(this.#clock, this.#store, index, chunks, signal)) return undefined;
     this.#written = live;
-    // Whatever was applied meanwhile: the index says which state is on disk.
+    // The snapshot is of `index`, even if more was applied meanwhile.
     return { type: "snapshot-taken", index, sending: this.sending };
   }
 
@@ -173,8 +163,8 @@ export class Snapshots {
   }
 
   /**
-   * Makes the snapshot that was taken the latest. The store needs no entry that it covers: slow
-   * followers are fed from the log in memory.
+   * Makes the snapshot just taken the latest, and deletes the stored entries that it covers. Slow
+   * followers are served from the log in memory.
    */
   accept(snapshot: SnapshotMeta): void {
     this.#store.compact(snapshot.index, stored(snapshot));
@@ -182,12 +172,11 @@ export class Snapshots {
   }
 
   /**
-   * Begins to take in what another node sends. Each chunk is read and on disk before the next
-   * comes: a large state takes seconds, and a node that is not heard of for so long is taken for
-   * dead.
+   * Starts receiving a snapshot. Each chunk is parsed and stored as it arrives: a large state takes
+   * seconds, and a node that blocked for that long would be declared dead.
    *
-   * @param applied the place in the log up to which the machine is told: what is not behind it is
-   * of no use, and the snapshot on disk may be of the same index.
+   * @param applied the applied index. A snapshot that is not newer is ignored, since it could
+   * overwrite the stored one of the same index.
    */
   receive(
     index: number,
@@ -217,21 +206,18 @@ export class Snapshots {
     return { take, finish };
   }
 
-  /** Holds a snapshot that another node sent; returns the input for the consensus machine. */
+  /** Holds a received snapshot, and returns the input for Raft. */
   received(received: ReceivedSnapshot): ConsensusInput {
     this.#received = received;
     const { from, term, meta } = received;
     return { type: "snapshot-received", from, term, snapshot: meta as unknown as SnapshotMeta };
   }
 
-  /** What was received is of no use. */
   discard(): void {
     this.#received = undefined;
   }
 
-  /**
-   * Puts what was received in the place of the stored snapshot and log, and of what was applied.
-   */
+  /** Replaces the stored snapshot, the log and the applied state with the received snapshot. */
   install(snapshot: SnapshotMeta): void {
     const received = this.#received;
     this.#received = undefined;
@@ -251,9 +237,8 @@ export class Snapshots {
    * meanwhile, so the log has to be kept only for the newest blobs and the much smaller chunks.
    *
    * @param refresh takes a newer snapshot if the log was trimmed past the latest.
-   * @returns the input that tells the consensus machine how it went; `undefined` if a later
-   * transfer to that node has replaced this one.
-   * @throws {ClusterError} `STORE_FAILED` when it cannot be read: trying again would never end.
+   * @returns the outcome as an input for Raft; `undefined` if a later transfer replaced this one.
+   * @throws {ClusterError} `STORE_FAILED` if it cannot be read, which no retry would fix.
    */
   async send(
     to: NodeId,
@@ -318,7 +303,7 @@ export class Snapshots {
     this.abandon();
   }
 
-  /** Abandons the one that is being written, if there is one. */
+  /** Aborts the snapshot that is being written, if any. */
   abandon(): void {
     this.#writing?.abort();
   }
@@ -341,11 +326,7 @@ function stored(snapshot: SnapshotMeta): StoredMeta {
  * turn writes for about as long as other work took before it: at one chunk a turn, the log of a
  * busy node would grow far beyond its limit meanwhile.
  *
- * @param index the place in the log that the state is of.
- * @param chunks of the state as of `index`, whatever is applied while they are read.
- * @param signal abandons it: what is on disk by then counts for nothing.
- * @returns whether all of it is on disk: `false` when it was abandoned.
- * @throws what making or storing a chunk threw.
+ * @returns `false` if `signal` aborted it. The store then ignores the chunks written so far.
  */
 export async function writeSnapshot(
   clock: Pick<Clock, "now" | "setTimer">,

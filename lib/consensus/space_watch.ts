@@ -78,7 +78,6 @@ export class SpaceWatch {
     if (room !== Infinity) yield ["muster_job_room_bytes", Math.max(0, room)];
   }
 
-  /** Stops measuring. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();

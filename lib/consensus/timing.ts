@@ -1,7 +1,7 @@
 import type { AutopilotTiming, ConsensusTiming } from "./raft/mod.ts";
 import type { ProfileName } from "../membership/swim/mod.ts";
 
-/** How fast consensus and the choice of voters move, by profile. */
+/** The Raft and autopilot timeouts of each profile. */
 export const CONSENSUS_TIMING: Readonly<
   Record<ProfileName, ConsensusTiming & { autopilot: AutopilotTiming }>
 > = {

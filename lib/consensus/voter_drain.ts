@@ -6,25 +6,21 @@ import type { AutopilotRunner } from "./autopilot_runner.ts";
 import type { LeaderTracker } from "./leader_tracker.ts";
 import { LEAVING_FORGOTTEN_MS, LEAVING_RETRY_MS } from "./limits.ts";
 
-/** Voters that one answer of a master names: of five, more than four others there are not. */
+/** The most voters read from an `awaits` message. A real one names at most four. */
 const MOST_NAMED = 8;
 
-/** What came of handing over. */
+/** The outcome of releasing a voter. */
 export type HandedOver =
   | { ok: true }
-  /**
-   * The others cannot do without this node yet: these of them are silent, as far as the master has
-   * said.
-   */
+  /** No quorum would remain. `silent` lists the unresponsive voters that the master named. */
   | { ok: false; silent: NodeId[] };
 
 /**
- * How a voter goes: the others learn to do without its vote before it leaves.
+ * Gives up this node's vote before it leaves.
  *
- * It goes when that is *committed*: what a master only began may never be agreed on, if one of
- * those that stay has just fallen silent. The voters tell each other: when all who are there leave,
- * nobody is left to hand over to, and the one that waited for the rest would wait for an election
- * that no majority is there for. One that stops saying so has changed its mind.
+ * It waits until its removal is *committed*, since the change may never commit if a remaining voter
+ * has just failed. Leaving voters notify all other voters, so that when every node is leaving, the
+ * last does not wait for an election that cannot succeed. A notice expires unless it is repeated.
  */
 export class VoterDrain {
   readonly #id: NodeId;
@@ -32,16 +28,12 @@ export class VoterDrain {
   readonly #membership: Pick<MembershipService, "members" | "member" | "send">;
   readonly #leaders: Pick<LeaderTracker, "leader" | "view" | "hasVote">;
   readonly #autopilot: Pick<AutopilotRunner, "leaves">;
-  /**
-   * Members that are about to leave, the incarnation in which they said so, and when they said it
-   * last.
-   */
+  /** Members that are leaving, with the incarnation and time of their latest notice. */
   readonly #parting = new Map<NodeId, { incarnation: number; toldAt: Millis }>();
   #silent: NodeId[] = [];
   #wake: (() => void) | undefined;
   #isStopped = false;
 
-  /** Nobody goes yet. */
   constructor(
     { id, ports }: Pick<NodeContext, "id" | "ports">,
     membership: Pick<MembershipService, "members" | "member" | "send">,
@@ -56,10 +48,9 @@ export class VoterDrain {
   }
 
   /**
-   * Waits until this node is not needed any more.
+   * Waits up to `waitMs` until this node's vote is no longer needed.
    *
-   * @param waitMs how long at most.
-   * @param waits told once, if that takes long: whom it waits for.
+   * @param waits called once with the blocking voters, if the wait is long.
    */
   async run(waitMs: Millis, waits: (silent: NodeId[]) => void): Promise<HandedOver> {
     const clock = this.#clock;
@@ -85,13 +76,12 @@ export class VoterDrain {
     return { ok: true };
   }
 
-  /** The node is no longer a member. */
   stop(): void {
     this.#isStopped = true;
     this.#wake?.();
   }
 
-  /** Another member says that it wants to go. */
+  /** Handles another voter's `leaving` message. */
   onVoterLeaving(voter: NodeId): void {
     const member = this.#membership.member(voter);
     if (member === undefined) return;
@@ -105,15 +95,15 @@ export class VoterDrain {
     this.#wake?.();
   }
 
-  /** The master says for whom this node has to wait. */
+  /** Handles the master's `awaits` message, which names the blocking voters. */
   awaits(voters: unknown): void {
     if (Array.isArray(voters)) this.#silent = voters.filter(isId).slice(0, MOST_NAMED);
   }
 
-  /** Who votes, or who is there, has changed. */
+  /** Wakes `run` after a change of the voters or members. */
   changed(): void {
     if (this.#wake === undefined) return;
-    // What follows from it is told in the same turn, or not at all.
+    // Defer, so that the other changes of this turn are seen too.
     queueMicrotask(() => this.#wake?.());
   }
 
@@ -129,21 +119,18 @@ export class VoterDrain {
     }
   }
 
-  /**
-   * Whether a member is there, or may be: one that is only suspected may answer again, and misses
-   * this node.
-   */
+  /** Suspects count as present: they may recover and then need this node's vote. */
   #isThere(member: Member | undefined): boolean {
     return member !== undefined && isLive(member.state);
   }
 
-  /** Whether this node has a vote, and somebody stays who would miss it. */
+  /** Whether this node is a voter, and some live member that could vote is staying. */
   isNeeded(): boolean {
     if (!this.#leaders.hasVote(this.#id)) return false;
     const now = this.#clock.now();
     return this.#membership.members().some((member) => {
       const { id, isSelf, incarnation } = member;
-      // Observers cannot take a vote over.
+      // Observers cannot take over a vote.
       if (isSelf || !this.#isThere(member) || isObserver(member)) return false;
       const parting = this.#parting.get(id);
       return parting?.incarnation !== incarnation ||

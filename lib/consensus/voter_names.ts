@@ -7,50 +7,42 @@ import {
   type NodeId,
 } from "../core/mod.ts";
 
-/** What a voter is called, and where it is dialled. */
+/** A voter's name and address. */
 export interface VoterName {
-  /** Who it is. */
+  /** Its id. */
   readonly id: NodeId;
-  /** What people call it. */
+  /** Its name. */
   readonly name: string;
-  /** Where it was last, as `host:port`. */
+  /** Its last known address, as `host:port`. */
   readonly address: string;
 }
 
-/** Voters that are kept in mind: more than any configuration has. */
+/** The most voters remembered: more than any configuration has. */
 const VOTERS_KNOWN = 16;
 
 /**
- * What the voters are called, also those that membership does not know (any more): the log names
- * them by their ids alone, and after a restart that would be all there is to say of one that does
- * not answer.
+ * Remembers the voters' names and addresses. The log has only ids, and after a restart membership
+ * does not know a voter that is down.
  */
 export class VoterNames {
   readonly #known = new Map<NodeId, VoterName>();
 
-  /**
-   * Begins with the names that were kept, none by default.
-   *
-   * @param kept those of an earlier life of this node.
-   */
+  /** Starts with the names stored by an earlier run, if any. */
   constructor(kept: readonly VoterName[] = []) {
     for (const voter of kept) this.#known.set(voter.id, voter);
   }
 
-  /** All that are known. */
+  /** All remembered voters. */
   get all(): VoterName[] {
     return [...this.#known.values()];
   }
 
-  /**
-   * Keeps those who vote in mind, by what membership knows of them, and nobody else: all that are
-   * known.
-   */
+  /** Refreshes the names of `voters` from membership, drops all others, and returns the result. */
   merge(
     voters: readonly NodeId[],
     member: (id: NodeId) => Omit<VoterName, "id"> | undefined,
   ): VoterName[] {
-    // A log that is still empty names nobody.
+    // An empty log has no configuration.
     if (voters.length === 0) return this.all;
     const known = voters.slice(0, VOTERS_KNOWN)
       .flatMap((id) =>
@@ -61,19 +53,19 @@ export class VoterNames {
     return this.all;
   }
 
-  /** What a voter is called, as membership knows it, or else as it was once; if need be, its id. */
+  /** A voter's name and address: the current ones, else the remembered ones, else its id. */
   of(id: NodeId, known: Omit<VoterName, "id"> | undefined): VoterName {
     if (known === undefined) return this.#known.get(id) ?? { id, name: id, address: id };
     return { id, name: known.name, address: known.address };
   }
 }
 
-/** Reads the voters of an earlier life; what is malformed is left out. */
+/** Parses stored voter names, skipping malformed ones. */
 export function readVoterNames(value: unknown): VoterName[] {
   return Array.isArray(value) ? value.slice(0, VOTERS_KNOWN).filter(isVoterName) : [];
 }
 
-/** A voter for people: `NAME (ADDRESS)`, or once where the name is the address. */
+/** Formats a voter as `NAME (ADDRESS)`, or only the name if they are equal. */
 export function nameAndAddress({ name, address }: VoterName): string {
   return name === address ? name : `${name} (${address})`;
 }
