@@ -1,10 +1,14 @@
 /** The bounds of a client, with their units and why those numbers. */
 
 /**
- * Milliseconds of silence after which a client gives its member up: two questions that were not
- * answered.
+ * Milliseconds of silence after which a client gives its member up, a third more at worst: two pings
+ * were not answered, and its work goes on elsewhere within 10 s.
  */
-export const CLIENT_SILENCE_MS = 15_000;
+export const CLIENT_SILENCE_MS = 6_000;
+/** Bytes of an upload that earn a member one more ping: what 1 Mbit/s carries between two. */
+export const UPLOAD_BYTES_PER_PING = 250_000;
+/** Pings that an upload may add: on such a link, the largest frame has arrived by then. */
+export const UPLOAD_PINGS = 5;
 /**
  * Members that a command remembers, so as to go on when its own dies: more never die in one
  * command.

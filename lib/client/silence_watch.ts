@@ -1,5 +1,6 @@
 import type { Clock, Millis, Timer } from "../core/mod.ts";
 import type { Connection } from "../transport/mod.ts";
+import { CLIENT_SILENCE_MS, UPLOAD_BYTES_PER_PING, UPLOAD_PINGS } from "./limits.ts";
 
 /** After how many questions without an answer a member counts as silent. */
 const QUESTIONS = 3;
@@ -18,6 +19,13 @@ export class SilenceWatch {
   readonly #isSilent: () => void;
   /** How many looks in a row have found that nothing came. */
   #looks = 0;
+  /** What the link had carried at the last look. */
+  #last = { receivedBytes: 0, sentBytes: 0 };
+  /** What it had sent at the last look before the member was last heard. */
+  #answeredBytes = 0;
+  /** Further looks, for an upload that the first ping has to wait behind. */
+  #grace = 0;
+  readonly #mostGrace: number;
   #timer: Timer;
 
   /** @param isSilent told once, when the member has not answered for `silenceMs`. */
@@ -26,6 +34,8 @@ export class SilenceWatch {
     this.#connection = connection;
     this.#lookMs = silenceMs / QUESTIONS;
     this.#isSilent = isSilent;
+    // A shorter limit is for a connection that the client can do without.
+    this.#mostGrace = silenceMs < CLIENT_SILENCE_MS ? 0 : UPLOAD_PINGS;
     connection.hasReceived = false;
     this.#timer = this.#next();
   }
@@ -40,9 +50,18 @@ export class SilenceWatch {
   }
 
   #look(): void {
-    this.#looks = this.#connection.hasReceived ? 0 : this.#looks + 1;
+    const { receivedBytes = 0, sentBytes = 0 } = this.#connection.link.traffic ?? {};
+    // A part of a large frame is a sign of life too.
+    const isHeard = this.#connection.hasReceived || receivedBytes > this.#last.receivedBytes;
+    this.#looks = isHeard ? 0 : this.#looks + 1;
     this.#connection.hasReceived = false;
-    if (this.#looks >= QUESTIONS) return this.#isSilent();
+    if (isHeard) this.#answeredBytes = this.#last.sentBytes;
+    this.#last = { receivedBytes, sentBytes };
+    if (this.#looks === 1) {
+      const pings = Math.floor((sentBytes - this.#answeredBytes) / UPLOAD_BYTES_PER_PING);
+      this.#grace = Math.min(pings, this.#mostGrace);
+    }
+    if (this.#looks >= QUESTIONS + this.#grace) return this.#isSilent();
     this.#timer = this.#next();
     if (this.#looks > 0) this.#connection.send({ type: "ping" });
   }

@@ -316,13 +316,18 @@ func readLogin(name string) (Config, error) {
 }
 
 const (
-	dialTimeout  = 2 * time.Second  // for each address
-	readTimeout  = 30 * time.Second // a live member pings after 15 s
+	dialTimeout  = 2 * time.Second // for each address
 	writeTimeout = 30 * time.Second
+
+	pingInterval       = 2 * time.Second // of silence, before each ping
+	unansweredPings    = 2               // end a connection, so that work goes on elsewhere within 10 s
+	uploadBytesPerPing = 250_000         // a ping may wait behind an upload on a link of 1 Mbit/s
+	uploadPings        = 5               // the most that an upload adds: enough for the largest message
 )
 
 // A connection carries frames to and from one member.
 type connection struct {
+	unansweredBytes int64 // sent since the last read; atomic, and first for its alignment
 	*peer
 	cluster string
 	socket  net.Conn
@@ -355,7 +360,7 @@ func openConnection(
 	if err != nil {
 		return nil, err
 	}
-	c.peer, c.reader = newPeer(handlers, c.writeFrame), bufio.NewReader(c.socket)
+	c.peer, c.reader = newPeer(handlers, c.writeFrame), bufio.NewReader(pingingReader{c})
 	go c.writeLoop()
 	greeted := make(chan error, 1)
 	go func() { greeted <- c.greet(hello) }()
@@ -414,6 +419,7 @@ func (c *connection) writeLoop() {
 		case <-c.drained:
 			return
 		case frame := <-c.frames:
+			atomic.AddInt64(&c.unansweredBytes, int64(len(frame.data)))
 			_ = c.socket.SetWriteDeadline(time.Now().Add(writeTimeout))
 			if _, err := c.socket.Write(frame.data); err != nil {
 				c.retire()
@@ -425,8 +431,31 @@ func (c *connection) writeLoop() {
 	}
 }
 
+// A pingingReader pings a silent member, and fails if it stays silent.
+type pingingReader struct{ *connection }
+
+// Read counts pings, not seconds: this process may be the one that was paused.
+func (r pingingReader) Read(buffer []byte) (int, error) {
+	for pings, most := int64(0), int64(unansweredPings); ; pings++ {
+		_ = r.socket.SetReadDeadline(time.Now().Add(pingInterval))
+		count, err := r.socket.Read(buffer)
+		if count > 0 {
+			atomic.StoreInt64(&r.unansweredBytes, 0)
+			return count, nil
+		}
+		if !errors.Is(err, os.ErrDeadlineExceeded) || pings == most {
+			return 0, err
+		}
+		if pings == 0 {
+			if most += atomic.LoadInt64(&r.unansweredBytes) / uploadBytesPerPing; most > unansweredPings+uploadPings {
+				most = unansweredPings + uploadPings
+			}
+		}
+		go r.notify(Fields{"type": "ping"})
+	}
+}
+
 func (c *connection) read() (message, error) {
-	_ = c.socket.SetReadDeadline(time.Now().Add(readTimeout))
 	var length uint32
 	if err := binary.Read(c.reader, binary.BigEndian, &length); err != nil {
 		return message{}, err
@@ -1429,7 +1458,7 @@ func (c *Client) Watch(ctx context.Context, handle func(message json.RawMessage)
 			return m.failure()
 		case m.Type == "ping":
 			member.notify(Fields{"type": "pong"})
-		default:
+		case m.Type != "pong":
 			if err := handle(m.raw); err != nil {
 				return err
 			}

@@ -37,7 +37,7 @@ class Played {
   }
 }
 
-Deno.test("a stream of a member that fell silent ends within a minute, with an error that names it", async () => {
+Deno.test("a stream of a member that fell silent ends within 10 s, with an error that names it", async () => {
   const played = await Played.connect();
   const { client, link, clock } = played;
   const stream = client.stream({ type: "watch" });
@@ -50,7 +50,7 @@ Deno.test("a stream of a member that fell silent ends within a minute, with an e
   assert(played.pass(CLIENT_SILENCE_MS + PING_MS).includes("ping"));
   const { code, retryable, message } = await ended;
   assertEquals([code, retryable], ["UNREACHABLE", true]);
-  assertStringIncludes(message, "ada (127.0.0.1:8001) has been silent for 15 s");
+  assertStringIncludes(message, "ada (127.0.0.1:8001) has been silent for 6 s");
   assertEquals([(await call).code, (await call).details], ["UNREACHABLE", { outcome: "unknown" }]);
   // What is asked from now on is not sent into the silence.
   assertEquals((await failureOf(client.request({ type: "members" }, 1_000))).message, message);
@@ -108,4 +108,18 @@ Deno.test("nobody waits for a silent member's link to be over", async () => {
   const codes = (await Promise.all(failures)).map(({ code }) => code);
   assertEquals([codes, link.isClosed], [["UNREACHABLE", "UNREACHABLE"], false]);
   link.end({ kind: "reset", message: "reset" });
+});
+
+Deno.test("a large frame on a slow link is no silence, in either direction", async () => {
+  const traffic = { receivedBytes: 0, sentBytes: 0, queuedBytes: 0 };
+  const played = await Played.connect(Object.assign(new FakeLink(), { traffic }));
+  for (let look = 0; look < 10; look++) {
+    traffic.receivedBytes += 10_000;
+    played.pass(PING_MS);
+  }
+  traffic.sentBytes += 1_048_576;
+  played.pass(12_000);
+  assertEquals(played.link.isClosed, false);
+  played.pass(4_000);
+  assertEquals(played.link.isClosed, true);
 });

@@ -102,6 +102,26 @@ export const LIBRARY_CASES: Record<string, (fixture: LibraryFixture) => Promise<
     assertEquals([isDropped, (await node.kv.get("once"))?.version], [true, 1]);
   },
 
+  async "a silent member is given up, and one with a slow handler is not"({ node, start }) {
+    await using proxy = await lossyProxy(node.address);
+    const patient = { MUSTER_TIMEOUT: "25s" };
+    await using cutOff = start([proxy.address], patient);
+    await using connected = start([node.address], patient);
+    const [started, answer] = [Promise.withResolvers<void>(), Promise.withResolvers<Json>()];
+    node.handle("unhurried", () => {
+      started.resolve();
+      return answer.promise;
+    });
+    const slow = connected.call("unhurried");
+    await started.promise;
+    await cutOff.call("echo", 1);
+    proxy.silence();
+    assertEquals((await failureOf(cutOff.call("echo", 2))).code, "UNREACHABLE");
+    assertEquals(await cutOff.call("echo", 3), 3);
+    answer.resolve("late");
+    assertEquals(await slow, "late");
+  },
+
   async "a lease outlives its TTL, and its keys end with it"({ client, node }) {
     const lease = await client.do("lease", [SHORT_TTL_MS]);
     const revision = await client.do("put", ["leased/kept", 1, lease]);

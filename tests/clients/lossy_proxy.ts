@@ -8,6 +8,8 @@ export async function lossyProxy(target: string): Promise<
     address: string;
     dropNext(text: string): Promise<void>;
     dropAll(text: string | undefined): void;
+    /** Delivers no more answers on the connections that are open, and does not close them. */
+    silence(): void;
   }
 > {
   const sockets: Socket[] = [];
@@ -28,6 +30,7 @@ export async function lossyProxy(target: string): Promise<
     address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
     dropNext: (text) => new Promise((resolve) => trap = { text, resolve }),
     dropAll: (text) => trap = text === undefined ? undefined : { text },
+    silence: () => sockets.forEach((socket) => socket.removeAllListeners("data")),
     async [Symbol.asyncDispose]() {
       for (const socket of sockets) socket.destroy();
       await once(server.close(), "close");

@@ -45,7 +45,7 @@ func (c *Client) Watch(ctx context.Context, handle func(message json.RawMessage)
 			return m.failure()
 		case m.Type == "ping":
 			member.notify(Fields{"type": "pong"})
-		default:
+		case m.Type != "pong":
 			if err := handle(m.raw); err != nil {
 				return err
 			}

@@ -16,6 +16,11 @@ from ._codec import MESSAGE_BYTES
 
 WRITE_STALL_S = 10  # As long as a node waits for a peer that does not read.
 READ_BYTES = 65_536
+PING_S = 2  # Of silence, before each ping.
+PINGS = 2  # Unanswered ones that end a connection, so that work goes on elsewhere within 10 s.
+UPLOAD_BYTES_PER_PING = 250_000  # A ping may wait behind an upload on a link of 1 Mbit/s.
+UPLOAD_PINGS = 5  # The most that an upload adds: enough for the largest message.
+PONG = b'{"type":"pong"}'
 
 # select() fails on descriptors above 1023. Windows has neither that limit nor poll().
 _Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
@@ -61,20 +66,29 @@ class StdioChannel:
 
 class SocketChannel:
     def __init__(self, connection: socket.socket, read_timeout: float) -> None:
-        self.read_timeout = read_timeout
+        self._read_timeout = read_timeout
+        self._ping: Callable[[], object] | None = None
+        self._unanswered_bytes = 0
         self._socket = connection
         self._buffer = bytearray()
         self._mutex = threading.Lock()  # OpenSSL allows one thread per connection at a time.
         connection.setblocking(False)
         _open_sockets.add(connection)
 
+    def watch(self, ping: Callable[[], object]) -> None:
+        """From now on, reading pings a silent node, and fails if it stays silent."""
+        self._ping, self._read_timeout = ping, PING_S
+
     def read(self) -> bytes:
-        length = int.from_bytes(self._take(4), "big")
-        if length > MESSAGE_BYTES:
-            raise ValueError("the answer is not a Muster message")
-        return self._take(length)
+        while True:
+            length = int.from_bytes(self._take(4), "big")
+            if length > MESSAGE_BYTES:
+                raise ValueError("the answer is not a Muster message")
+            if (data := self._take(length)) != PONG:
+                return data
 
     def write(self, data: bytes) -> None:
+        self._unanswered_bytes += len(data)
         rest = memoryview(len(data).to_bytes(4, "big") + data)
         while rest:
             sent = self._when_ready(self._socket.send, rest, selectors.EVENT_WRITE, WRITE_STALL_S)
@@ -91,15 +105,32 @@ class SocketChannel:
 
     def _take(self, count: int) -> bytes:
         while len(self._buffer) < count:
-            chunk = self._when_ready(
-                self._socket.recv, READ_BYTES, selectors.EVENT_READ, self.read_timeout
-            )
+            chunk = self._receive()
             if not chunk:
                 raise ConnectionResetError("the connection was closed")
             self._buffer += chunk
         data = bytes(self._buffer[:count])
         del self._buffer[:count]
         return data
+
+    def _receive(self) -> Any:
+        # Pings are counted, not seconds: this process may be the one that was paused.
+        pings, most = 0, PINGS
+        while True:
+            try:
+                chunk = self._when_ready(
+                    self._socket.recv, READ_BYTES, selectors.EVENT_READ, self._read_timeout
+                )
+            except TimeoutError:
+                if self._ping is None or pings == most:
+                    raise
+                if pings == 0:
+                    most += min(self._unanswered_bytes // UPLOAD_BYTES_PER_PING, UPLOAD_PINGS)
+                pings += 1
+                self._ping()
+            else:
+                self._unanswered_bytes = 0
+                return chunk
 
     def _when_ready(
         self, act: Callable[[Any], Any], argument: Any, event: int, timeout: float

@@ -15,11 +15,11 @@ from ._deadline import Deadline
 from ._errors import ClusterError, NotSentError, unwrap
 from ._peer import CAPABILITIES, Handlers, Peer
 from ._stream import Stream
+from ._threads import spawn
 from ._tls import Credentials
 
 DIAL_S = 2  # For each address.
 DISCOVERED_MEMBERS = 8  # Enough to include every voter.
-SILENCE_S = 30  # A live member pings after 15 seconds.
 
 
 class Connector:
@@ -147,5 +147,6 @@ class Connector:
         except BaseException:
             channel.close()
             raise
-        channel.read_timeout = SILENCE_S
+        # In a thread of its own, because a write may block.
+        channel.watch(lambda: spawn(lambda: peer.send({"type": "ping"})))
         return peer
