@@ -21,20 +21,20 @@ import type { NodeContext } from "../part/mod.ts";
 import type { PeerPool } from "../transport/mod.ts";
 import type { Leadership } from "../consensus/mod.ts";
 
-/** The node that was found at an address, or why none was. */
+/** The result of checking which node listens at an address. */
 export interface AddressFinding {
-  /** Who listens there. */
+  /** The node found there, if any. */
   node?: NodeId;
-  /** What came of the dial, for a person. */
+  /** The outcome, for messages. */
   reason: string;
-  /** Whether the answer was no, and not silence. */
+  /** Whether the result is definite: a welcome or a refusal, as opposed to a timeout. */
   isCertain: boolean;
 }
 
 /**
- * Asks an address who listens there, as any client may.
+ * Connects to an address as a client to find out which node listens there.
  *
- * @param dialling given the timer whose `cancel` gives up: then there is no answer.
+ * @param dialling receives a handle that cancels the dial. The promise then never settles.
  */
 export async function whoListens(
   ports: Ports,
@@ -56,28 +56,27 @@ export async function whoListens(
 }
 
 /**
- * Whether others can dial the address that a member gives for itself.
+ * Checks that members can be dialled at the addresses that they advertise.
  *
- * The member that lets another in dials it back. When that fails both say so, and the member adds
- * it to its record, so that all know: it gets no vote and no calls. It is dialled again now and
- * then, and as soon as that, or a dial of anybody else, comes through, it takes that back. Nobody
- * let a founder in: those that it lets in do the same for it.
+ * The member that admits a node dials it back. If that fails, both warn, and the new node marks its
+ * record as undialable, so it gets no vote and no calls. The dial is retried, and the mark is
+ * cleared as soon as any member's dial succeeds. A founder is checked by the nodes that it admits.
  *
  *     member ──join──▶ host ──dials the member's address──▶ refused
- *     member ◀──address-check {ok: false, address, reason}── host      both warn; the record says `undialable`
+ *     member ◀──address-check {ok: false, address, reason}── host
  */
 export class AddressCheck {
   readonly #context: NodeContext;
   readonly #membership: MembershipService;
   readonly #peers: PeerPool;
-  /** Members that this node let in and could not dial since. */
+  /** Members that failed this node's check and have not passed it since. */
   readonly #failed = new Set<NodeId>();
-  /** What is under way of the newcomers that are checked: a dial, or the wait until the next. */
+  /** The dial or retry timer of each check in progress. */
   readonly #underWay = new Map<NodeId, Timer>();
-  /** Where members have dialled this node last. */
+  /** The address at which a member last reached this node. */
   #dialledAt: string | undefined;
 
-  /** Checks the addresses of others, and is told of this node's own. */
+  /** Creates the checker. */
   constructor(context: NodeContext, membership: MembershipService, peers: PeerPool) {
     this.#context = context;
     this.#membership = membership;
@@ -85,10 +84,9 @@ export class AddressCheck {
   }
 
   /**
-   * Tells the member that let this node in whether it was reached at the address that it gives. If
-   * not, that one is dialled: behind a published port, a container knows its inner address alone.
-   *
-   * @param dialled where it was reached.
+   * Checks the member that admitted this node. If it was reached at an address other than the
+   * advertised one, dials the latter: a container behind a published port knows only its inner
+   * address.
    */
   checkHost(node: NodeId, address: string, dialled: Address): void {
     const reachedAt = formatAddress(dialled);
@@ -97,9 +95,9 @@ export class AddressCheck {
   }
 
   /**
-   * Dials a member at the address that it gives, until that comes through.
+   * Dials a member at its advertised address, and retries until that succeeds.
    *
-   * @param hint what else is known of the way to it, for people.
+   * @param hint text to append to the failure reason.
    */
   async check(node: NodeId, address: string, hint = "", silences = 0): Promise<void> {
     const { ports, events } = this.#context;
@@ -110,11 +108,12 @@ export class AddressCheck {
     const isMeant = member !== undefined && isLive(member.state) && member.address === address;
     if (!isMeant || this.#context.phase !== "member") return void this.#failed.delete(node);
     if (found.node === node) {
-      // A founder has heard of nobody yet that it can be dialled.
+      // Report success after a failure, and to an admitting member, which may be an unchecked
+      // founder.
       if (this.#failed.delete(node) || hint !== "") this.#tell(node, { ok: true, address });
       return;
     }
-    // A machine that stalls while it starts is not one that cannot be dialled.
+    // Tolerate a few timeouts: a machine may stall while it starts.
     const isSure = found.isCertain || silences + 1 >= ADDRESS_SILENCES;
     const reason = found.reason + hint;
     if (isSure && !this.#failed.has(node)) {
@@ -122,19 +121,19 @@ export class AddressCheck {
       const message = undialableMemberText(member.name, address, reason);
       events.emit({ event: "warning", code: "UNREACHABLE", message });
     }
-    // Each time: there may have been no link to it the last time.
+    // Send it every time, since there may have been no connection last time.
     if (isSure) this.#tell(node, { ok: false, address, reason });
     const again = () => void this.check(node, address, hint, silences + 1);
     this.#underWay.set(node, ports.clock.setTimer(ADDRESS_RECHECK_MS, again));
   }
 
-  /** Stops checking. */
+  /** Cancels all checks. */
   stop(): void {
     for (const timer of this.#underWay.values()) timer.cancel();
     this.#underWay.clear();
   }
 
-  /** Hears from a member what came of dialling this node. */
+  /** Handles an `address-check` message, which reports whether this node could be dialled. */
   receive(message: Message): void {
     const { self, events } = this.#context;
     const membership = this.#membership;
@@ -150,10 +149,10 @@ export class AddressCheck {
     events.emit({ event: "warning", code: "UNREACHABLE", message: why });
   }
 
-  /** A member has dialled this node, at that address if it says at which. */
+  /** Records that a member reached this node at `address`, and clears the undialable mark. */
   dialled(address = this.#context.self.address): void {
     this.#dialledAt = address;
-    // It may be where this node was in a life before, and still listens.
+    // This may be a former address, at which the node still listens.
     if (address !== this.#context.self.address) return;
     const membership = this.#membership;
     if (membership.member(this.#context.id)?.isUndialable !== true) return;
@@ -161,15 +160,14 @@ export class AddressCheck {
   }
 
   #tell(node: NodeId, found: { ok: boolean; address: string; reason?: string }): void {
-    // Over the link that it opened: no other leads to it.
+    // Use the connection that the member opened, since it may not be dialable.
     this.#peers.send(node, "", { type: "address-check", ...found });
   }
 }
 
 /**
- * Sees to it that voters can be dialled. One that came back with its data folder, or that has
- * moved, asked nobody to let it in, so nobody checked its address: the master does, once for each
- * address.
+ * Makes the master check each voter's address once. A voter that restarted from its data directory
+ * or moved was not admitted by anyone, so its address has not been checked.
  */
 export function checkVoterAddresses(
   context: NodeContext,
@@ -177,7 +175,7 @@ export function checkVoterAddresses(
   consensus: Leadership,
   addressCheck: AddressCheck,
 ): void {
-  /** Where each voter was when this node, which leads, checked it. */
+  /** The address at which each voter was checked during this leadership. */
   const checked = new Map<NodeId, string>();
   const look = () => {
     if (consensus.leader !== context.id || context.phase !== "member") return checked.clear();

@@ -29,19 +29,19 @@ import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import type { Connection } from "../transport/mod.ts";
 
-/** The request to join of one connection. It has one at a time: judging one may take a dial. */
+/** A connection's pending join. Only one is allowed, because validating it may need a dial. */
 class JoinRequest {
   isJudged = false;
 }
 
-/** Lets nodes in that ask to join, or says why not. */
+/** Accepts or refuses join requests. */
 export class Admission {
   readonly #context: NodeContext;
   readonly #membership: MembershipService;
   readonly #consensus: Leadership;
   readonly #addressCheck: AddressCheck;
 
-  /** Lets nodes in as membership decides, and checks the address of each that it let in. */
+  /** Creates the handler. `addressCheck` dials back each admitted node. */
   constructor(
     context: NodeContext,
     membership: MembershipService,
@@ -54,7 +54,7 @@ export class Admission {
     this.#addressCheck = addressCheck;
   }
 
-  /** Answers a request to join. */
+  /** Answers a join request. */
   async admit(connection: Connection, message: Message): Promise<void> {
     const from = connection.member;
     const request = connection.slot(JoinRequest);
@@ -70,7 +70,7 @@ export class Admission {
       const { machine } = membership;
       const member = await validateJoin(context.ports, machine, from, message["member"]);
       this.#checkVoters(from);
-      // Another may have taken the name while that address was asked.
+      // Check again: another node may have taken the name during validation.
       const again = machine.admission(member, true);
       if (!again.ok) throw new ClusterError(again.code, again.message);
       if (context.phase !== "member") {
@@ -96,12 +96,11 @@ export class Admission {
   }
 
   /**
-   * Makes sure that a joining node gets into a cluster that has, or may have, a master. Members
-   * that never vote cannot make one: a first node that is started again without what it knew would
-   * be among them for good, instead of founding a cluster that they can join.
+   * Refuses a join if only observers are left and there is no master. They can never elect one, so
+   * a first node that restarted without its data would be stuck with them instead of creating a new
+   * cluster. A voter is always readmitted.
    *
-   * @param node who joins: a voter is always let back in.
-   * @throws {ClusterError} `NO_QUORUM` when only such members are left, and there is no master.
+   * @throws {ClusterError} `NO_QUORUM`.
    */
   #checkVoters(node: NodeId): void {
     const { leader, view: { voters } } = this.#consensus;
@@ -110,18 +109,16 @@ export class Admission {
     if (!living.every(isObserver)) return;
     const who = "the remaining members cannot vote, and there is no master";
     const reason = `${this.#context.self.name} cannot accept new members: ${who}`;
-    // Asking again is no use: another cluster may be founded, or the voters come back.
+    // Not retryable, so that the joining node is free to create a new cluster.
     throw new ClusterError("NO_QUORUM", reason, { retryable: false });
   }
 }
 
 /**
- * Judges a request to join: the record to admit.
+ * Validates a join request and returns the record to admit. If another member has the address,
+ * dials it: if the joining node answers there, the other member is gone and is replaced.
  *
- * When the address is another member's, that address is asked who listens there: if it is the one
- * that joins, the other is gone and its record gives way.
- *
- * @param from the id that the joining node's hello gave.
+ * @param from the id in the joining node's hello.
  * @throws {ClusterError} `NAME_TAKEN`, `ADDRESS_TAKEN`, `REMOVED` or `BAD_MESSAGE`.
  */
 export async function validateJoin(
@@ -137,7 +134,7 @@ export async function validateJoin(
     if (node === from) verdict = membership.admission(record, true);
   }
   if (verdict.ok) return record;
-  // A holder that is suspect may be gone in a moment: the joining node tries again.
+  // A suspect holder may soon be declared dead, so the joining node should retry.
   throw new ClusterError(verdict.code, verdict.message, {
     retryable: verdict.holder?.state === "suspect",
   });

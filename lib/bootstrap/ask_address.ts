@@ -9,30 +9,26 @@ import type {
 } from "../core/mod.ts";
 import { dial, helloMessage, type Welcome } from "../transport/mod.ts";
 
-/** What an address answered: a node's welcome, or why there is none. */
+/** A node's welcome, or why there was none. */
 export type AddressAnswer =
   | { readonly welcome: Welcome; readonly answer?: Message }
   | { readonly failure: LinkFailure; readonly refusal: ClusterError | undefined };
 
-/** What is asked of an address, and how long. */
+/** Options for {@linkcode askAddress}. */
 export interface AddressQuestion {
-  /**
-   * Which of its answers are waited for, each for so many milliseconds: the welcome, then the
-   * answer.
-   */
+  /** The timeout for the welcome, and again for the reply. */
   readonly timeoutMs: Millis;
-  /** What the welcoming member is asked; nothing when it is absent or returns `undefined`. */
+  /** Builds an optional request to send after the welcome. */
   readonly question?: (welcome: Welcome) => Message | undefined;
-  /** Given the timer whose `cancel` gives up the dial: then there is no answer at all. */
+  /** Receives a handle that cancels the dial. The promise then never settles. */
   readonly dialling?: ((timer: Timer) => void) | undefined;
 }
 
 const QUESTION_ID = 1;
 
 /**
- * Asks an address who listens there, and perhaps one thing more, as any client may.
- *
- * @returns the welcome, with the `answer` when one came in time that is no error.
+ * Connects to an address as a client, and optionally sends one request. The result has `answer`
+ * only if a reply other than an error arrived in time.
  */
 export function askAddress(
   ports: Pick<Ports, "clock" | "network">,

@@ -38,11 +38,11 @@ import type { ClusterIdentity, NodeContext } from "../part/mod.ts";
 import { refusedReturn, rejoinCluster } from "./rejoin.ts";
 import { findTwin, runsElsewhere, TwinWatch, watchFormer } from "./twin.ts";
 
-/** A node's way into a cluster: back to its own, into another's, or into one that it founds. */
+/** Brings a node into a cluster: it rejoins its own, joins another, or creates one. */
 export class Bootstrap {
-  /** Its name among the parts. */
+  /** The part's name. */
   readonly name = "bootstrap";
-  /** How nodes ask to become members, or to found a cluster together. */
+  /** The handlers for joins, address checks and `--expect`. */
   readonly messages: Messages = {
     [GATHER]: {
       from: "anyone",
@@ -59,13 +59,13 @@ export class Bootstrap {
       receive: (_, message) => this.addressCheck.receive(message),
     },
   };
-  /** The node is a member from now on; told once. */
+  /** Emitted once, when the node becomes a member. */
   readonly onMember: Signal<[identity: ClusterIdentity]> = new Signal();
-  /** Members that look for one of theirs at this address, while it joins. */
+  /** Members that dial this address while the node is joining. */
   readonly seekers: Seekers;
-  /** Whether members can be dialled at the addresses that they give. */
+  /** Checks that members can be dialled at their advertised addresses. */
   readonly addressCheck: AddressCheck;
-  /** Keeps who the node is. */
+  /** Saves the node's identity. */
   readonly keeper: IdentityKeeper;
   readonly #context: NodeContext;
   readonly #plan: BootstrapPlan;
@@ -74,20 +74,15 @@ export class Bootstrap {
   readonly #admission: Admission;
   readonly #twins: TwinWatch;
   readonly #startedAt: Millis;
-  /** Aborted when the node is no longer a member. */
+  /** Aborted when the node stops. */
   readonly #over = new AbortController();
-  /** While this node waits for those with whom it founds. */
+  /** Set while this node waits for the other `--expect` nodes. */
   #gathering: ExpectBootstrap | undefined;
   /** The services that have a route, as far as this node knows. */
   #routed: readonly string[];
   #isFounder = false;
 
-  /**
-   * Belongs to no cluster yet.
-   *
-   * @param kept who the node was in its life before this one, if it had one.
-   * @param below the parts that it leads into a cluster.
-   */
+  /** Creates the part. `kept` is the identity stored by an earlier run, if any. */
   constructor(
     context: NodeContext,
     plan: BootstrapPlan,
@@ -116,7 +111,7 @@ export class Bootstrap {
     this.#twins = new TwinWatch(ports, local, consensus, (error) => context.fail(error));
     membership.onTwin.subscribe((address) => void this.#twins.look(address));
     local.onReaddress.subscribe(() => {
-      // The same member says more of itself: whatever it leads, holds or waits for goes on.
+      // Only the address changes: leadership, locks and pending requests are unaffected.
       const cause = "a connection to another member showed its address";
       membership.step({ type: "readdress", ...local.self, cause });
       this.keeper.saveOrStop();
@@ -131,9 +126,9 @@ export class Bootstrap {
   }
 
   /**
-   * Takes the place that the node had, joins a cluster, or founds one, as its options say.
+   * Rejoins, joins or creates a cluster, according to the options.
    *
-   * @throws {ClusterError} `NO_CLUSTER` when nobody answered, or what the cluster refused with.
+   * @throws {ClusterError} `NO_CLUSTER` if no member answered, or the cluster's refusal.
    */
   async enter(): Promise<void> {
     const { join, makeMasterOnError, expect } = this.#plan;
@@ -161,7 +156,7 @@ export class Bootstrap {
 
   /**
    * Refuses a member that would ignore the routes. A voter is exempt, since a quorum may need it:
-   * it stops by itself when it reaches a route in the log.
+   * it stops when it reaches a route in the log.
    */
   checkRouteSupport({ node, cluster, capabilities }: Hello): void {
     if (this.#routed.length === 0 || node === undefined || capabilities.includes("routes")) return;
@@ -174,7 +169,7 @@ export class Bootstrap {
     );
   }
 
-  /** Answers another node that waits for those with whom it founds. */
+  /** Answers a `gather` request from a node started with `--expect`. */
   #gatherAnswer(message: Message): Message {
     return this.#gathering?.answer(message) ??
       { type: GATHER, cluster: this.#below.local.cluster ?? null };
@@ -194,20 +189,17 @@ export class Bootstrap {
     this.#becomeMember({ cluster, isFounder: true });
   }
 
-  /**
-   * The node is in a cluster now: it is a member when this returns. Called once in the life of a
-   * process.
-   */
+  /** Makes this node a member. Called once per process. */
   #becomeMember(identity: ClusterIdentity): void {
     this.#below.membership.enter(identity.cluster, this.#description());
     this.#below.local.cluster = identity.cluster;
     this.#isFounder = identity.isFounder;
-    // Nothing may be promised under an identity that a crash could take away.
+    // The identity must be durable before the node votes or acknowledges anything under it.
     this.keeper.save();
     this.onMember.emit(identity);
   }
 
-  /** What the node says of itself when it joins. */
+  /** This node's member record, as sent in a join. */
   #description(): SelfDescription {
     const { local: { self }, registry } = this.#below;
     const incarnation = (this.#kept?.incarnation ?? 0) + 1;
@@ -232,7 +224,7 @@ export class Bootstrap {
     };
   }
 
-  /** Founds together with the others that are expected, or joins those of them who have. */
+  /** Creates a cluster with the other expected nodes, or joins the one that they created. */
   async #gather(expected: number): Promise<void> {
     const { join, joinsNobody } = this.#plan;
     const seekers = joinsNobody ? undefined : this.seekers;
@@ -240,7 +232,7 @@ export class Bootstrap {
     this.#gathering = gathering;
     while (true) {
       const outcome = await gathering.run(this.#over.signal);
-      // The node that has the cluster may be gone before we reach it: then the waiting goes on.
+      // If the member that was found is gone before the join, keep waiting.
       if (outcome === "join") {
         if (await this.#join(join, "ask-again").catch(falseIfRetryable)) break;
       } else if (await this.#joinSeekers()) break;
@@ -252,12 +244,12 @@ export class Bootstrap {
   }
 
   /**
-   * Joins through members that look for this node: it was one of theirs before it was started anew,
-   * and a cluster that it founded now would be a second one.
+   * Joins through members that dial this address. The node belonged to their cluster before it
+   * restarted, so creating one now would make a second cluster.
    */
   async #joinSeekers(tried?: Map<string, string>): Promise<boolean> {
     const { joinsNobody, port, advertise } = this.#plan;
-    // Nobody can know a port that the system has just given.
+    // No member can know a port that the system has just assigned.
     const waitMs = port === 0 && advertise === undefined ? 0 : FOUNDING_WAIT_MS;
     const foundsAt = this.#startedAt + waitMs;
     const how = ", which dialled this node as a member of its cluster";
@@ -267,12 +259,12 @@ export class Bootstrap {
     };
     const isIn = !joinsNobody &&
       await this.seekers.joinThrough(foundsAt, this.#over.signal, join);
-    // A node that was told to leave meanwhile founds nothing either.
+    // A node that was stopped meanwhile must not create a cluster.
     if (!isIn) checkJoining(this.#context);
     return isIn;
   }
 
-  /** Tries to be let in through one of the addresses; `tried` gets what came of each last. */
+  /** Tries to join through one of the addresses. `tried` collects the last outcome of each. */
   #join(
     addresses: readonly Address[],
     otherwise: JoinPlan["otherwise"],
@@ -287,7 +279,7 @@ export class Bootstrap {
       life: this.#below.local.life,
       request: (link, { engine, queues }) => {
         const { local, local: { ownAddress } } = this.#below;
-        // Members of an older version let everybody in.
+        // Check here too, since older members do not.
         checkEngine(engine, local.engine);
         checkQueueStore(queues, local.queues);
         if (ownAddress.isGuess) local.setAddress(ownAddress.localEndOf(link));
@@ -310,7 +302,9 @@ export class Bootstrap {
     return otherwise === "fail" ? joining : joining.catch(falseIfAbandoned);
   }
 
-  /** Takes the place that the node had: it is a member at once, and shows itself to the others. */
+  /**
+   * Resumes from the stored identity: the node is a member at once, and then contacts the others.
+   */
   async #resume(kept: KeptIdentity): Promise<void> {
     const { cluster, isFounder } = kept;
     const { consensus, local, local: { ownAddress } } = this.#below;
@@ -327,15 +321,15 @@ export class Bootstrap {
     this.#becomeMember({ cluster, isFounder });
     const { address, name } = this.#context.self;
     if (kept.address !== address) {
-      // It has moved, or its folder is a copy: should the original be started where it was, one of
-      // the two stops.
+      // The node has moved, or its data directory is a copy. If the original starts at the old
+      // address, one of the two must stop.
       const former = parseAddress(kept.address);
       const hello = () => this.#hello();
       const found = () => void this.#twins.look(kept.address);
       watchFormer(this.#context.ports, former, local, hello, found, this.#over.signal);
     }
-    // A member that was at the address which is ours now has moved, or is gone; if not, the others
-    // will tell us.
+    // Skip stored members with this node's address or name: they have moved or are gone. If not,
+    // gossip will bring them back.
     const members = kept.members.filter((member) =>
       isJsonObject(member) && member["address"] !== address &&
       composedName(String(member["name"])) !== name
@@ -359,10 +353,7 @@ export class Bootstrap {
     rejoining.catch((error) => this.#context.fail(refusedReturn(error, cluster)));
   }
 
-  /**
-   * A folder and its copy must not both run: asks at the node's former address, unless this node is
-   * there itself.
-   */
+  /** Checks that this node is not running at its former address, from the original directory. */
   async #checkAlone({ address, id }: KeptIdentity): Promise<void> {
     const { local } = this.#below;
     if (local.ownAddress.isBoundTo(address)) return;
@@ -373,15 +364,15 @@ export class Bootstrap {
     checkJoining(this.#context);
   }
 
-  /** How it introduces itself to members. */
+  /** This node's hello to other members. */
   #hello(): Message {
     const { cluster, self: node, engine, queues } = this.#below.local;
     return helloMessage({ role: "member", channel: "control", cluster, node, engine, queues });
   }
 
   /**
-   * Somebody said hello under this very node's id. At another address that may be a node that was
-   * started from a copy of its folder.
+   * Handles a hello with this node's own id. From another address, it may come from a process
+   * started from a copy of the data directory.
    */
   metItself(hello: Hello | undefined): void {
     const { cluster, self, ownAddress } = this.#below.local;
@@ -391,7 +382,7 @@ export class Bootstrap {
     if (isElsewhere && hello?.cluster === cluster) void this.#twins.look(address);
   }
 
-  /** This node is the only voter now: says what that may have cost, and keeps the others out. */
+  /** After a forced recovery, warns of possible data loss and removes the lost voters. */
   #forced(forced: ForcedCluster): void {
     const { membership, consensus } = this.#below;
     const message = forcedText(forced, forced.lostVoters.map((id) => consensus.nameOf(id)));
@@ -399,7 +390,7 @@ export class Bootstrap {
     for (const node of forced.lostVoters) membership.step({ type: "remove", node });
   }
 
-  /** A member let this node in: its link is ours, and what it knows. */
+  /** Adopts the connection to the member that admitted this node, and the state in its reply. */
   #joinedThrough(link: Link, welcome: Welcome, joined: Message): void {
     const { membership, consensus } = this.#below;
     const { leadership, members } = parseJoined(joined, link);
@@ -412,8 +403,8 @@ export class Bootstrap {
     consensus.leaderTold(id, leadershipMessage(leadership));
     membership.readJoinAnswer(joined);
     this.addressCheck.checkHost(id, address, link.remote);
-    // A crash in the next moment must find somebody to come back to. The link is in use by now: the
-    // code that asked to join must not hear of a failure, and close what it no longer owns.
+    // Save now, so that after a crash the node knows a member to rejoin through. Do not throw: the
+    // caller would close a connection that it no longer owns.
     this.keeper.saveOrStop();
   }
 }

@@ -4,44 +4,44 @@ import type { MembershipService } from "../membership/mod.ts";
 import type { ServiceRegistry } from "../rpc/mod.ts";
 import type { Connections, LocalIdentity, PeerPool } from "../transport/mod.ts";
 
-/** How a node is to come into a cluster, by the options that it was started with. */
+/** The start options that decide how a node enters a cluster. */
 export interface BootstrapPlan {
   /** Members to join through. */
   readonly join: readonly Address[];
-  /** Those of them that a person named; `undefined` when `join` is only the default address. */
+  /** The addresses that the user gave; `undefined` if `join` is the default address. */
   readonly named: readonly Address[] | undefined;
-  /** Whether it was told that there is nobody to join. */
+  /** Whether the user specified that there is no cluster to join. */
   readonly joinsNobody: boolean;
-  /** Whether it founds a cluster when nobody lets it in. */
+  /** Whether to create a cluster if none admits this node. */
   readonly makeMasterOnError: boolean;
-  /** How many nodes found a cluster together; `undefined`: it waits for none. */
+  /** How many nodes create the cluster together (`--expect`). */
   readonly expect: number | undefined;
-  /** Whether it makes itself the only voter of the cluster that it was in. */
+  /** Whether to become the only voter of the node's former cluster. */
   readonly forceNewCluster: boolean;
-  /** The port that it was told to listen on; 0: any. */
+  /** The port to listen on; 0 for any. */
   readonly port: number;
-  /** The address that it was told to give; `undefined`: it finds out. */
+  /** The address to advertise; `undefined` to detect it. */
   readonly advertise: Address | undefined;
-  /** What other members see of it. */
+  /** The member's tags. */
   readonly tags: Readonly<Record<string, string>>;
-  /** Who its certificate says that it is; `undefined` in a plain cluster. */
+  /** The identity in the node's certificate; `undefined` in an unsecured cluster. */
   readonly certified: Certified | undefined;
 }
 
-/** The parts below that a node enters a cluster with. */
+/** The parts that bootstrap uses. */
 export interface BootstrapParts {
-  /** Who and where the node says that it is. */
+  /** The node's own identity and address. */
   readonly local: LocalIdentity;
-  /** Its open links. */
+  /** All open connections. */
   readonly connections: Connections;
-  /** Its links to members. */
+  /** The connections to members. */
   readonly peers: PeerPool;
-  /** What it offers. */
+  /** The services that this node offers. */
   readonly registry: ServiceRegistry;
-  /** Who is here. */
+  /** The member list. */
   readonly membership: MembershipService;
-  /** Who leads. */
+  /** The cluster's leadership. */
   readonly consensus: Leadership;
-  /** What voters are called. */
+  /** The voters' remembered names. */
   readonly names: VoterNames;
 }

@@ -3,14 +3,13 @@ import { ClusterError, type ClusterId, DIAL_MS, parseAddress, type Ports } from 
 import { askAddress } from "./ask_address.ts";
 
 /**
- * Decides which cluster a node founds whose state is kept elsewhere, and may have outlived one: the
- * state's own, when nobody of that is left, so that what was written goes on.
+ * Chooses the id of a cluster created on an external backend, whose state may have outlived an
+ * earlier cluster. If that cluster's master is gone, its id and data are taken over.
  *
- * @param owner whose the state is.
- * @param self where this node is: whoever was there is gone.
- * @param certified the cluster that this node's certificate is of, if it has one.
- * @throws {ClusterError} `OTHER_CLUSTER` when that cluster runs, since this one would be a second
- * one; and when it is not that of the certificate, since no token would be valid there.
+ * @param self this node's address. A master that was there is gone.
+ * @param certified the cluster in this node's certificate, if any.
+ * @throws {ClusterError} `OTHER_CLUSTER` if the owning cluster is running, or is not the one in the
+ * certificate, since no token would be valid in it.
  */
 export async function clusterToFound(
   ports: Ports,
@@ -40,9 +39,9 @@ export async function clusterToFound(
 }
 
 /**
- * Makes sure that a node that comes back finds the state of its cluster.
+ * Checks that the external backend still belongs to a restarted node's cluster.
  *
- * @throws {ClusterError} `OTHER_CLUSTER` when another cluster has taken its place.
+ * @throws {ClusterError} `OTHER_CLUSTER` otherwise.
  */
 export function checkOwner({ cluster, where }: StateOwner, kept: ClusterId): void {
   if (cluster === kept) return;

@@ -16,51 +16,48 @@ import type { NodeContext } from "../part/mod.ts";
 import { hasNames, resolveAll } from "../transport/mod.ts";
 import type { Seekers } from "./seekers.ts";
 
-/** The type of the question that nodes with `--expect` ask each other, and of its answer. */
+/** The type of the requests and replies between nodes started with `--expect`. */
 export const GATHER = "gather";
 
-/** What one of the addresses answered. */
+/** The reply from one address. */
 interface Seen {
   address: string;
   node: NodeId;
   name: string;
-  /** The cluster that it belongs to already. */
+  /** The cluster that it already belongs to. */
   cluster: ClusterId | undefined;
-  /** How many nodes it waits for; `undefined`: it does not wait. */
+  /** Its `--expect` count, if it is waiting. */
   expected: number | undefined;
-  /** Whether it has promised to itself: it is about to found. */
+  /** Whether it has promised itself, and so is about to create the cluster. */
   isFounding: boolean;
 }
 
-/** Whom this node lets found. */
+/** This node's promise to let one node create the cluster. */
 interface Promised {
   to: NodeId;
-  /** Where that node is, of the addresses that were named. */
+  /** The listed address at which that node answered. */
   address: string;
-  /** The number of the promise: later ones are greater. */
+  /** A sequence number. */
   number: number;
 }
 
 /**
- * How nodes that start at once with the same flags found one cluster, and never two (`--expect N`).
+ * Lets N nodes that start with the same flags create exactly one cluster (`--expect N`).
  *
- * Every node asks all the addresses, again and again, who is there. As soon as one belongs to a
- * cluster, this node joins that; as soon as members of one dial this node, it joins through them.
- * When all N are there and wait, the one with the smallest id asks each for its promise, its own
- * first; with all N promises it founds, and the others join it.
+ * Every node polls all the addresses. If one belongs to a cluster, or a cluster's members dial this
+ * node, it joins that cluster. Once all N are waiting, the node with the smallest id promises
+ * itself and asks the others for their promises. With all N it creates the cluster.
  *
- * Why there are never two clusters: a founder holds the promises of the processes at *all* N
- * addresses, its own too, and each has one promise to give. It is taken back only when
- * - another process answers at the address of whom it was given to: the first has ended. Had it
- *   founded with a data folder, it would have come back under its own id, as a member; without one,
- *   its cluster is gone with it, unless others had joined; or
- * - that very node says, after the promise was given, that it is not about to found.
+ * There are never two clusters, because a founder needs the promises of the processes at *all* N
+ * addresses, and each process has one. A promise is withdrawn only when:
+ * - a different node answers at the holder's address, so the holder has exited. Had it created a
+ *   cluster with a data directory, it would have returned under its own id. Without one, its
+ *   cluster ended with it unless others had joined; or
+ * - the holder itself says, after the promise was given, that it is not about to create a cluster.
  *
- * So for a second founding all N processes must be waiting, none of them a member of a first
- * cluster, nor its founder: then no process and no folder of a first cluster is left. A founder
- * that dies on the way keeps its promises until something answers at its address again; the others
- * say whom they wait for. To do without it for good, start them anew without it (they have nothing
- * to lose yet).
+ * So a second founding needs all N processes to be waiting, which means that no process or data
+ * directory of a first cluster is left. If a would-be founder dies, its promises hold until
+ * something answers at its address. To proceed without it, restart the others with a new list.
  */
 export class ExpectBootstrap {
   readonly #node: Pick<NodeContext, "ports" | "events" | "self">;
@@ -73,12 +70,10 @@ export class ExpectBootstrap {
   #shown = "";
 
   /**
-   * Waits for nobody yet.
+   * Creates the protocol's state.
    *
-   * @param addresses that were named, of the others and perhaps the node's own.
-   * @param expected how many nodes found together.
-   * @param seekers members that dial this node, which was one of theirs: it joins through them;
-   * `undefined`: it joins nobody.
+   * @param addresses the listed addresses, possibly including this node's.
+   * @param seekers former fellow members that dial this node; `undefined` to ignore them.
    */
   constructor(
     node: Pick<NodeContext, "ports" | "events" | "self">,
@@ -93,11 +88,11 @@ export class ExpectBootstrap {
   }
 
   /**
-   * Waits until this node is to found, or there is a cluster to join: at one of the addresses that
-   * were named (`join`), or through members that look for this node (`sought`).
+   * Waits until this node should create the cluster (`found`), or can join one at a listed address
+   * (`join`) or through members that dialled it (`sought`).
    *
-   * @throws {ClusterError} `BAD_REQUEST` when the addresses are not those of N nodes,
-   * `NOT_PERMITTED` when one of them may not be dialled.
+   * @throws {ClusterError} `BAD_REQUEST` if the addresses are not those of N nodes, `NOT_PERMITTED`
+   * if one may not be dialled.
    */
   async run(signal: AbortSignal): Promise<"found" | "join" | "sought" | "over"> {
     while (!signal.aborted) {
@@ -115,7 +110,7 @@ export class ExpectBootstrap {
     return "over";
   }
 
-  /** Answers another node that waits. */
+  /** Answers another node's `gather` request. */
   answer(message: Message): Message {
     const { from, expected, ask } = message;
     const isGranted = ask === "promise" && isId(from) && expected === this.#expected &&
@@ -130,14 +125,14 @@ export class ExpectBootstrap {
 
   #grant(to: NodeId): boolean {
     if (this.#promised !== undefined && this.#promised.to !== to) return false;
-    // Only to one that this node sees too: those who found together name each other.
+    // Promise only to a node that this one has seen too: founders must list each other.
     const seen = this.#waiting().find(({ node }) => node === to);
     if (seen === undefined) return false;
     this.#promised = { to, address: seen.address, number: ++this.#promises };
     return true;
   }
 
-  /** Asks everybody who is there; returns the addresses of the others. */
+  /** Polls every address, and returns those of the other nodes. */
   async #look(): Promise<Address[]> {
     const { self } = this.#node;
     const promisesBefore = this.#promises;
@@ -148,7 +143,7 @@ export class ExpectBootstrap {
     const asked = [...named.values()];
     const answers = await Promise.all(asked.map((address) => this.#ask(address, "look")));
     const others = asked.filter((_, at) => answers[at]?.node !== self.id);
-    // What a name stands for changes while nodes start, so there a wrong count is a reason to wait.
+    // DNS records change while nodes start, so with names a wrong count means waiting.
     if (!isByName && others.length !== this.#expected - 1) {
       throw new ClusterError(
         "BAD_REQUEST",
@@ -162,7 +157,7 @@ export class ExpectBootstrap {
     return others;
   }
 
-  /** One address for each node: of a name with both IP versions, those of this node's version. */
+  /** Resolves to one address per node, preferring this node's IP version. */
   async #resolve(): Promise<Address[]> {
     const { ports, self } = this.#node;
     const lists = await Promise.all(this.#addresses.map((each) => resolveAll(ports, [each])));
@@ -174,14 +169,14 @@ export class ExpectBootstrap {
 
   #takeBack(promisesBefore: number): void {
     const promised = this.#promised;
-    // What was promised since the questions went out, the answers know nothing of.
+    // The replies say nothing about a promise made after the poll began.
     if (promised === undefined || promised.number > promisesBefore) return;
     const there = this.#seen.find(({ address }) => address === promised.address);
     if (there === undefined) return;
     if (there.node !== promised.to || !there.isFounding) this.#promised = undefined;
   }
 
-  /** Asks all for their promises: this node founds when it has every one. */
+  /** Requests all promises, and returns whether every one was granted. */
   async #collect(others: readonly Address[]): Promise<boolean> {
     const { id, address } = this.#node.self;
     if (this.#promised !== undefined) return false;
@@ -205,7 +200,7 @@ export class ExpectBootstrap {
         node.id === id ? undefined : { type: GATHER, ask, from: id, expected },
     });
     if (!("welcome" in asked)) {
-      // All have to be asked: with one that may not be, the waiting would have no end.
+      // Every address must answer, so a forbidden one would mean waiting forever.
       if (asked.failure.kind !== "unpermitted") return undefined;
       const which = `${formatAddress(address)} (${asked.failure.message})`;
       throw new ClusterError("NOT_PERMITTED", `Cannot connect to ${which}`);
@@ -224,7 +219,7 @@ export class ExpectBootstrap {
     };
   }
 
-  /** The others that wait for as many as this node does. */
+  /** The other nodes with the same `--expect` count. */
   #waiting(): Seen[] {
     return this.#seen.filter(({ expected }) => expected === this.#expected);
   }

@@ -16,30 +16,27 @@ import {
   type SnapshotMeta,
 } from "../consensus/raft/mod.ts";
 
-/** What came of forcing. */
+/** The result of a forced recovery. */
 export interface ForcedCluster {
   /** The voters that lost their votes. */
   lostVoters: NodeId[];
-  /** The last entry of the log that the node goes on from. */
+  /** The last log index before the recovery. */
   lastIndex: number;
 }
 
 /**
- * Makes a node the only voter of its cluster, in its log on disk: the operator's way out when a
- * majority of the voters is lost for good.
+ * Makes a node the only voter by appending to its stored log. This is the operator's last resort
+ * when a majority of the voters is permanently lost.
  *
- * It breaks what consensus promises: entries that the lost voters had and this node had not are
- * gone, and entries of its log that were never agreed on are now. Should lost voters come back with
- * their folders, they could agree on a master among themselves: so whoever forces also removes them
- * from the membership.
+ * It breaks Raft's guarantees: entries that only the lost voters had are gone, and this node's
+ * uncommitted entries become committed. Lost voters that return could elect a master among
+ * themselves, so the caller also removes them from the membership.
  *
- * What was lost may have been seen: tokens that were given, revisions that were watched. So the
- * terms and revisions go on far above all that the lost voters can have reached, and no watch goes
- * on over the gap.
+ * Clients may have seen lost lock tokens and revisions. So terms and revisions jump far above
+ * anything that the lost voters could have reached, and no watch continues across the gap.
  *
- * @returns `undefined` when it is the only voter already.
- * @throws {ClusterError} `BAD_REQUEST` when the node has no log to go on from, or it leaves no room
- * to go on.
+ * @returns `undefined` if the node is already the only voter.
+ * @throws {ClusterError} `BAD_REQUEST` if there is no log, or its term or revision is too large.
  */
 export function forceNewCluster(store: Store, id: NodeId): ForcedCluster | undefined {
   const stored = store.load();
@@ -66,7 +63,7 @@ export function forceNewCluster(store: Store, id: NodeId): ForcedCluster | undef
   return { lostVoters, lastIndex };
 }
 
-/** Who votes, as the log on disk says. */
+/** The voters according to the stored log. */
 export function votersIn(store: Store): readonly NodeId[] {
   return readLog(store.load()).config?.voters ?? [];
 }
@@ -89,7 +86,7 @@ function readLog(stored: StoredLog | undefined): {
   return { snapshot, entries, config: placed === undefined ? snapshot?.config : configOf(placed) };
 }
 
-/** What an operator is told whose node was forced. */
+/** The warning after a forced recovery. */
 export function forcedText({ lastIndex }: ForcedCluster, lostNames: readonly string[]): string {
   return `THIS NODE WAS FORCED TO BE THE ONLY VOTER, from its log up to index ${lastIndex}: any ` +
     `later commits are lost. ${lostNames.join(", ")} can rejoin only as new nodes, with empty ` +
@@ -97,8 +94,8 @@ export function forcedText({ lastIndex }: ForcedCluster, lostNames: readonly str
 }
 
 /**
- * What the state's revision can be at most once all entries are applied: each but an advance raises
- * it by one.
+ * An upper bound on the revision once all entries are applied. Each adds at most one, except an
+ * `advance`.
  */
 function highestRevision(store: Store, entries: readonly Entry[]): number {
   const [header] = store.latestSnapshot()?.chunks ?? [];

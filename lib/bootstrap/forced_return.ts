@@ -20,15 +20,14 @@ import type { KeptIdentity } from "./kept_identity.ts";
 import { FORCE_ASK_MS, FORCE_ASKS } from "./limits.ts";
 
 /**
- * Makes a node the only voter of its cluster if it is to be that, unless the others have a master,
- * or would have one with it. They would be removed, and lose what they have agreed on since: by a
- * flag that was left in a unit file, or by somebody who took it for the end of the cluster that one
- * node was cut off. Nor while another member is there that has later writes: that one is to be
- * forced.
+ * Performs `--force-new-cluster`, if requested, after checking that the cluster is really lost.
  *
- * @param member what the node says of itself.
- * @throws {ClusterError} `BAD_REQUEST` naming the master, `REMOVED` when a member says that this
- * node has no place in the cluster any more, or what `forceNewCluster` throws.
+ * It refuses if the other members have a master or would form a quorum with this node. Forcing
+ * would remove them and lose their writes, perhaps because of a flag left in a unit file or a
+ * single partitioned node. It also refuses if a reachable member has a newer log.
+ *
+ * @throws {ClusterError} `BAD_REQUEST` in those cases, `REMOVED` if this node was removed from the
+ * cluster, or what `forceNewCluster` throws.
  */
 export async function forceWhereLost(
   { ports, store }: Pick<NodeContext, "ports" | "store">,
@@ -61,7 +60,7 @@ export async function forceWhereLost(
         if (!RULES.isUpToDate(latest.end, end)) {
           latest = { end, who: `${node.name} (${node.address})` };
         }
-        // This node's life before may still be taken for the master.
+        // The member may still consider this node's previous process the master.
         if (leader === undefined || leader === id) throw noMaster();
         throw notLost(`has a master, according to ${node.name} (${node.address})`);
       },
@@ -84,7 +83,7 @@ export async function forceWhereLost(
   return forceNewCluster(store, id);
 }
 
-/** Where the others may be. */
+/** The remembered and listed addresses of other members. */
 function othersIn(members: readonly unknown[], join: readonly Address[], own: string): string[] {
   const remembered = members.map((member) => isJsonObject(member) ? member["address"] : undefined);
   const all = new Set([...remembered.filter(isAddress), ...join.map(formatAddress)]);
@@ -96,7 +95,7 @@ function noMaster(): ClusterError {
   return new ClusterError("NO_QUORUM", "There is no master there either");
 }
 
-/** Where the log of a member ends that answers a join; 0 where it has none, or does not say. */
+/** The log end in a `joined` reply; 0 if the member reported none. */
 function parseLogEnd({ lastIndex, lastTerm }: Message): LogEnd {
   return isInteger(lastIndex) && isInteger(lastTerm)
     ? { lastIndex, lastTerm }

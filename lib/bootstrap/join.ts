@@ -20,27 +20,21 @@ import type { NodeContext } from "../part/mod.ts";
 import { hasNames, isOfVoter, resolveAll, type ResolvedAddress } from "../transport/mod.ts";
 
 /**
- * Tries the addresses, for a few rounds, until one of them leads into a cluster.
+ * Tries the addresses in rounds until one admits this node. How long depends on the replies:
+ * - Nothing listens anywhere: `JOIN_ROUNDS` rounds.
+ * - No reply, or "not yet" from a node that is itself joining: until `JOIN_MS`.
+ * - A connection is accepted but silent, as on a busy machine: until `JOIN_BUSY_MS`, with growing
+ *   timeouts. Names are resolved in each round, and one that does not resolve counts as busy.
  *
- * Nobody can be there (nothing listens): `JOIN_ROUNDS` rounds and it is
- * given up. Somebody is silent, or answers "not yet" (a node that is still joining itself): it is
- * tried again until `JOIN_MS` have passed. Somebody takes the connection and says nothing, as on a
- * machine that is busy: until `JOIN_BUSY_MS` have, with more patience each time.
+ * If several would-be founders find only each other, the one with the smallest id creates the
+ * cluster. None is created while a member might exist unseen: while an address may not be dialled,
+ * DNS fails, or a busy address has not used up `JOIN_BUSY_MS`.
  *
- * When several nodes would found a cluster and find only each other, the one with the smallest id
- * does; the others wait for it. No cluster is founded while an address may not be dialled, since a
- * member may be there. What takes connections and says nothing may be a member that is busy: no
- * cluster is founded either until it has been silent for `JOIN_BUSY_MS`.
+ * This does not use `retry`, because the next step depends on all of a round's replies together.
  *
- * Names are resolved again in each round, and one that does not resolve is awaited like a busy
- * member. No cluster is founded while DNS itself fails, since that says nothing about the members.
- *
- * A round seldom fails: what all its answers say together decides about the next, so this is not a
- * `retry`.
- *
- * @returns whether a member let this node in; `false` also when it was told to leave meanwhile.
- * @throws {ClusterError} what the cluster refused with, `NO_CLUSTER` when it did not get ready in
- * time, or `NOT_PERMITTED` when an address that may not be dialled has to be.
+ * @returns whether the node was admitted; `false` also if it was stopped meanwhile.
+ * @throws {ClusterError} the cluster's refusal, `NO_CLUSTER` if it was not ready in time, or
+ * `NOT_PERMITTED` if a required address may not be dialled.
  */
 export async function joinCluster(ports: Ports, given: JoinPlan): Promise<boolean> {
   let plan = given;
@@ -83,7 +77,7 @@ export async function joinCluster(ports: Ports, given: JoinPlan): Promise<boolea
         giveUpAt = begunAt + JOIN_BUSY_MS;
         if (plan.otherwise !== "ask-again") tellBusy(plan, busy, leftMs());
       }
-      // Several that would found a cluster decide between two rounds who does.
+      // Would-be founders choose among themselves between rounds, so keep their rounds short.
       patienceMs = founds && isAnyoneThere ? DIAL_MS : Math.min(JOIN_MS, patienceMs * 2);
     }
     const isLast = ports.clock.now() >= giveUpAt;
@@ -98,7 +92,7 @@ export async function joinCluster(ports: Ports, given: JoinPlan): Promise<boolea
       return false;
     }
     if (isLast) {
-      // The node that founds first has waited for the busy one as long as this node has.
+      // The chosen founder has waited for the busy address just as long, so give it extra time.
       const isWaited = founds && isAnyoneBusy && giveUpAt === begunAt + JOIN_BUSY_MS;
       if (!isWaited) throw notLetIn(plan, answers, ports.clock.now() - begunAt);
       giveUpAt += JOIN_MS;
@@ -113,14 +107,14 @@ function keyOf(addresses: readonly ResolvedAddress[]): string {
   return addresses.map((each) => `${formatAddress(each)} ${each.unresolved}`).sort().join();
 }
 
-/** Whether nobody can be at any of the addresses. */
+/** Whether it is certain that no member is at any of the addresses. */
 function isCertain(answers: readonly JoinAnswer[]): boolean {
   return answers.every((each) =>
     each.outcome === "not-asked" || (each.outcome === "no-answer" && each.isCertain)
   );
 }
 
-/** Says early how long a person may wait for somebody who takes connections and is mute. */
+/** Tells the user early how long the wait for a busy address may take. */
 function tellBusy(plan: JoinPlan, at: number, leftMs: Millis): void {
   const address = formatAddress(plan.addresses[at] as Address);
   const seconds = Math.round(leftMs / 1_000);
@@ -135,11 +129,10 @@ function tellBusy(plan: JoinPlan, at: number, leftMs: Millis): void {
 }
 
 /**
- * The error of a node that found nobody to join.
+ * The error for a node that found no cluster to join.
  *
- * @param tried what came of each address last.
- * @param former where members are of the cluster that it left, and would be with again if its start
- * named nobody else.
+ * @param tried the last outcome at each address.
+ * @param former members of the cluster that it left, ignored because it was given other addresses.
  */
 export function noCluster(
   join: readonly Address[],
@@ -161,18 +154,15 @@ export function noCluster(
   );
 }
 
-/**
- * Beside a cluster that lets nobody in, since it can have no master any more, another may be
- * founded.
- */
+/** Treats a cluster that can never elect a master as absent, so that a new one may be created. */
 export function falseIfAbandoned(error: unknown): false {
   if (error instanceof ClusterError && error.code === "NO_QUORUM") return false;
   throw error;
 }
 
 /**
- * Why this node can go no further: it would found beside addresses that it may not ask, or may ask
- * none.
+ * The `NOT_PERMITTED` error if forbidden addresses block this node. A node that only joins is
+ * blocked if all are forbidden, and any other node if one is.
  */
 function notPermitted(plan: JoinPlan, answers: readonly JoinAnswer[]): ClusterError | undefined {
   const isOne = (answer: JoinAnswer) => answer.outcome === "not-asked";
@@ -185,14 +175,14 @@ function notPermitted(plan: JoinPlan, answers: readonly JoinAnswer[]): ClusterEr
   return new ClusterError("NOT_PERMITTED", `${what} ${where.join(", ")}`);
 }
 
-/** Whether that node will not found a cluster before this one does. */
+/** Whether the replying node will not create a cluster before this one does. */
 function givesWay(answer: JoinAnswer, self: NodeId): boolean {
   if (answer.outcome !== "not-yet") return true;
   const { joining } = answer;
   return joining !== undefined && (!joining.founds || (isId(joining.node) && joining.node > self));
 }
 
-/** The error of a node that found others, none of which has become a member in time. */
+/** The error for a node that was not admitted in time. */
 function notLetIn(plan: JoinPlan, answers: readonly JoinAnswer[], withinMs: Millis): ClusterError {
   const reasons = answers.map((answer, at) =>
     `${formatAddress(plan.addresses[at] as Address)} (${reasonOf(answer)})`
@@ -203,22 +193,20 @@ function notLetIn(plan: JoinPlan, answers: readonly JoinAnswer[], withinMs: Mill
   );
 }
 
-/** What the answer to a join says of the cluster. */
+/** The parsed reply to a join. */
 export interface Joined {
   cluster: ClusterId;
   leadership: LeaderInfo;
   members: unknown[];
 }
 
-/** What a node knows of who leads that nobody has told. */
 const UNKNOWN: LeaderInfo = { leader: undefined, term: 0, voters: [], learners: [] };
 
 /**
- * Reads the answer to a join; the records in it are judged by membership.
+ * Parses a `joined` reply. Membership validates the records in it. Leader information is trusted
+ * only if `link` is to a member that may vote; otherwise a voter will send it soon.
  *
- * @param link what it came over. Members that cannot vote are not believed who leads: one that can
- * tells it soon.
- * @throws {ClusterError} `BAD_MESSAGE` when it is malformed.
+ * @throws {ClusterError} `BAD_MESSAGE` if it is malformed.
  */
 export function parseJoined(message: Message, link: Pick<Link, "standing">): Joined {
   const { cluster, members } = message;
@@ -232,11 +220,7 @@ export function parseJoined(message: Message, link: Pick<Link, "standing">): Joi
   return { cluster, leadership: isOfVoter(link) ? leadership : UNKNOWN, members };
 }
 
-/**
- * Makes sure that nobody has ended the node while it waited for something.
- *
- * @throws {ClusterError} `SHUTTING_DOWN` otherwise.
- */
+/** Throws `SHUTTING_DOWN` if the node was stopped while it was joining. */
 export function checkJoining({ phase }: Pick<NodeContext, "phase">): void {
   if (phase === "joining") return;
   throw new ClusterError("SHUTTING_DOWN", "Told to leave while joining", { retryable: false });

@@ -16,77 +16,76 @@ import { JOIN_AGAIN_MS } from "./limits.ts";
 import { dial, type DialAttempt, isName, type Welcome } from "../transport/mod.ts";
 import { isOfTwin, runsElsewhere } from "./twin.ts";
 
-/** How to join. */
+/** The parameters and callbacks of a join. */
 export interface JoinPlan {
-  /** Who joins. */
   id: NodeId;
-  /** The id of its process. */
+  /** The id of this process. */
   life: string;
   addresses: readonly Address[];
-  /** The hello of a node that belongs to no cluster yet. */
+  /** The hello to send on each connection. */
   hello: Message;
   /**
-   * The request to join, made when the link is there: it shows this node's address to the other.
+   * Builds the join request once connected, since the connection may reveal this node's address.
    *
-   * @throws {ClusterError} when this node will not be a member with the one that welcomes it.
+   * @throws {ClusterError} if this node is incompatible with the member that welcomed it.
    */
   request(link: Link, welcome: Welcome): Message;
   /**
-   * A member let this node in. Called while its answer is being read: what follows on the link may
-   * come in the same turn, so the link gets its owner here. What it throws refuses the answer, and
-   * the link has no owner then.
+   * Called synchronously with the `joined` reply. It must take over the connection, since more
+   * messages may follow in the same turn. If it throws, the reply is rejected and the connection is
+   * closed.
    */
   admitted(link: Link, welcome: Welcome, joined: Message): void;
-  /** Whether the node has been told to leave meanwhile. */
+  /** Whether the node was stopped meanwhile. */
   isOver(): boolean;
-  /** Told of each attempt. */
+  /** Reports the outcome of each attempt. */
   attempted(address: string, ok: boolean, message: string): void;
   /**
-   * What the caller does when nobody lets this node in: it fails, founds a cluster, or asks again
-   * later by itself. One round without an answer is enough for the latter two; a node that founds
-   * waits longer where something takes connections and may be a busy member.
+   * What the caller does if the node is not admitted: fail, create a cluster, or retry later. For
+   * the last two, one round without a reply is enough, except that a founder waits for busy
+   * addresses.
    */
   otherwise: "fail" | "found" | "ask-again";
 }
 
-/** How long a round may take, and what was before it. */
+/** A round's timeouts, and the state carried over from earlier rounds. */
 export interface RoundTerms {
-  /** Milliseconds after which those who have not answered yet are silent. */
+  /** The timeout of the whole round. */
   withinMs: Millis;
-  /** How long each has to answer the dialling, and then the request. Default `DIAL_MS`. */
+  /** The timeout for each dial, and again for its request. Default: `DIAL_MS`. */
   patienceMs?: Millis;
-  /** Since when each address has been silent, by its place among the addresses. */
+  /** Since when each address has been silent, by index. */
   silentSince?: Map<number, Millis>;
-  /** What came of each before: it stands for those that this round is too short to hear. */
+  /** The previous round's outcomes, used for addresses that do not answer before this one ends. */
   before?: readonly JoinAnswer[];
 }
 
-/** What one address answered to a join. */
+/** The outcome of a join at one address. */
 export type JoinAnswer =
   | { outcome: "joined"; through: string }
   /**
-   * Nobody is there, or only this node itself; `isCertain`: it will be so for a while. `isBusy`:
-   * somebody has taken the connection, and said nothing in time, or the name does not resolve yet.
+   * No other node answered. `isCertain`: a quick retry would not change that. `isBusy`: the
+   * connection was accepted but silent, or the name does not resolve yet.
    */
   | { outcome: "no-answer"; reason: string; isCertain: boolean; isBusy?: true }
-  /** This program may not ask there, so nobody knows whether there is a cluster. */
+  /** This process lacks permission to dial it, so a cluster may be there. */
   | { outcome: "not-asked"; reason: string }
-  /** Somebody is there who may say yes later. */
+  /** A node is there that may admit this one later. */
   | { outcome: "not-yet"; reason: string; joining?: Joining }
-  /** The cluster says no. */
+  /** The cluster refused permanently. */
   | { outcome: "refused"; error: ClusterError };
 
-/** A node that is still joining itself, as its refusal says. */
+/** A node that refused because it is still joining. */
 export interface Joining {
   node: unknown;
-  /** Whether it founds a cluster when nobody lets it in. */
+  /** Whether it will create a cluster if it finds none. */
   founds: boolean;
 }
 
-/** What came of an address of which nothing is known when the time is up. */
+/** The failure of an address that has not answered when the round ends. */
 const UNHEARD: LinkFailure = { kind: "timeout", message: "no answer in time" };
 
-/** A member that welcomed this node, and that it has not asked yet. */
+/** A member that has sent its welcome, but has not been asked to admit this node yet. */
 interface Welcomed {
   at: number;
   link: Link;
@@ -94,12 +93,12 @@ interface Welcomed {
 }
 
 /**
- * One round over all addresses. They are dialled overlapping, as `openFirstLink` does it; of those
- * who welcome this node it asks one after another to let it in, the first one first, for it joins
- * once. While one is awaited that is slow, those that did not let it in are dialled again.
+ * Runs one round over all addresses. Dials overlap, as in `openFirstLink`, but join requests go out
+ * one at a time in order of welcome, so that the node joins only once. While a slow address is
+ * pending, the failed ones are redialled.
  *
- * @returns what each answered, in the order of the addresses; once one lets this node in or refuses
- * it for good, only what was answered until then.
+ * @returns the outcomes in address order. After an admission or a permanent refusal, only those
+ * known by then.
  */
 export function joinRound(
   ports: Ports,
@@ -117,14 +116,14 @@ class JoinRound {
   readonly #patienceMs: Millis;
   readonly #answers = new Map<number, JoinAnswer>();
   readonly #dialling = new Map<number, DialAttempt>();
-  /** Those that are dialled again soon. */
+  /** Redial timers, by address index. */
   readonly #again = new Map<number, Timer>();
   #welcomed: Welcomed[] = [];
   readonly #silentSince: Map<number, Millis>;
   readonly #before: readonly JoinAnswer[];
   #begun = 0;
   #stagger: Timer | undefined;
-  /** The link over which this node asks to be let in, and the time that it has for it. */
+  /** The join request in flight, and its timeout. */
   #asked: { link: Link; timer: Timer } | undefined;
   #isOver = false;
 
@@ -220,7 +219,7 @@ class JoinRound {
     this.#dialNext();
   }
 
-  /** How an address is silent: it tells of the whole time, not of the last try. */
+  /** A timeout failure that reports the total time of silence, not just the last attempt's. */
   #silence(at: number, failure: LinkFailure): LinkFailure {
     const now = this.#ports.clock.now();
     const silentMs = Math.round(now - (this.#silentSince.get(at) ?? now));
@@ -231,7 +230,7 @@ class JoinRound {
     this.#plan.addresses.forEach((address, at) => {
       if (this.#answers.has(at)) return;
       const reason = this.#silence(at, UNHEARD).message;
-      // A node that took the connection is not reported as busy: the last round may be too short.
+      // Do not report it as busy: the last round may simply have been too short.
       this.#answers.set(at, this.#before[at] ?? silence(reason));
       this.#plan.attempted(formatAddress(address), false, reason);
     });
@@ -261,8 +260,8 @@ function giveUp(link: Link): void {
 }
 
 /**
- * @param told exactly once, not before this returns, unless the link gets another owner.
- * @returns the timer of the answer.
+ * Sends the join request, and returns its timeout timer. `told` is called exactly once and never
+ * synchronously, unless the connection gets another owner.
  */
 function askToJoin(
   ports: Ports,
@@ -285,7 +284,7 @@ function askToJoin(
     const reason = `no answer to the join within ${patienceMs} ms`;
     refuse(silence(reason, true), reason);
   });
-  // Messages of the cluster may come before the answer: they are early gossip, and repeated.
+  // Ignore gossip that arrives before the reply: it will be repeated.
   link.attach({
     closed: (failure) => {
       timer.cancel();
@@ -334,7 +333,7 @@ function answerOf(
       : "";
     return { outcome: "no-answer", reason: `that is this node itself${risk}`, isCertain: true };
   }
-  // What answers in some other protocol is not a cluster, whatever it says.
+  // A server that speaks another protocol is not a cluster.
   if (refusal.code === "BAD_MESSAGE") {
     return { outcome: "no-answer", reason: refusal.message, isCertain: true };
   }
@@ -350,7 +349,7 @@ function silence(reason: string, isBusy = false): JoinAnswer & { outcome: "no-an
   return { outcome: "no-answer", reason, isCertain: false, ...(isBusy ? { isBusy } : {}) };
 }
 
-/** What came of an address, for a person. */
+/** Describes an outcome to the user. */
 export function reasonOf(answer: JoinAnswer): string {
   if (answer.outcome === "joined") return `joined through ${answer.through}`;
   return answer.outcome === "refused" ? answer.error.message : answer.reason;

@@ -20,45 +20,43 @@ import {
   parseEngine,
 } from "../transport/mod.ts";
 
-/** What a node must find again to take its place in its cluster. */
+/** What a node stores to resume its place in the cluster after a restart. */
 export interface KeptIdentity {
-  /** Who it is. */
+  /** The node's id. */
   id: NodeId;
-  /** The cluster that it is of. */
+  /** The cluster's id. */
   cluster: ClusterId;
-  /**
-   * Whether it founded the cluster: a founding that a crash cut short is finished at the restart.
-   */
+  /** Whether it created the cluster. If a crash interrupted that, the restart completes it. */
   isFounder: boolean;
-  /** That of the last record of itself that it saved; its next life begins one above. */
+  /** Its last saved incarnation. The next run starts one higher. */
   incarnation: number;
   /** Its last address, as `host:port`. */
   address: string;
-  /** The others, as it knew them last, for finding them again; membership judges each of them. */
+  /** The last known records of other members, for finding them again. Membership validates them. */
   members: unknown[];
-  /** What the voters are called: the log has their ids alone. */
+  /** The voters' names, since the log has only their ids. */
   voters: VoterName[];
-  /** What keeps the state of its cluster; absent: the members do. */
+  /** The external state backend; absent with the embedded one. */
   engine?: EngineIdentity;
   /** The services that had a route; absent if none did. */
   routed?: readonly string[];
-  /** Certificate and keys, as security keeps them; absent in a plain cluster. */
+  /** The certificate and keys, in the security part's format; absent in an unsecured cluster. */
   certified?: Json;
-  /** What is known of the backup that the folder was made from, until a node starts with it. */
+  /**
+   * Describes the backup that the directory was restored from, until a node first starts with it.
+   */
   restored?: {
-    /** Whether that was of a secured cluster. */
+    /** Whether the backup came from a secured cluster. */
     readonly isSecured: boolean;
-    /** The roles of that. */
+    /** That cluster's roles. */
     readonly roles?: Json;
   };
 }
 
 /**
- * Reads who the node was.
+ * Reads the stored identity; `undefined` if the store is new or not durable.
  *
- * @returns `undefined` when the store is new, or keeps nothing.
- * @throws {ClusterError} `STORE_FAILED` when it is malformed, or there is a log without an
- * identity.
+ * @throws {ClusterError} `STORE_FAILED` if it is malformed, or there is a log without an identity.
  */
 export function readIdentity(store: Store): KeptIdentity | undefined {
   if (!store.isDurable) return undefined;
@@ -87,8 +85,8 @@ export function readIdentity(store: Store): KeptIdentity | undefined {
 }
 
 /**
- * Whose a folder is; `undefined` when it is nobody's, as that of a machine that has asked to be let
- * into a secured cluster, and was not a member yet.
+ * The raw stored identity. `undefined` if there is none, including when the node has only applied
+ * to a secured cluster and was never a member.
  */
 export function identityIn(store: Pick<Store, "identity">): Json | undefined {
   const kept = store.identity();
@@ -96,15 +94,15 @@ export function identityIn(store: Pick<Store, "identity">): Json | undefined {
   return isNobodys ? undefined : kept;
 }
 
-/** Whether a folder is of a node of a secured cluster: it comes back as one, whatever is said. */
+/** Whether a data directory belongs to a secured cluster, which overrides the start options. */
 export function isSecured(store: Store): boolean {
   const identity = store.isDurable ? store.identity() : undefined;
   return isJsonObject(identity) && identity["certified"] !== undefined;
 }
 
 /**
- * Whether a folder was made from a backup of a secured cluster, and no node has started with it:
- * whether the new cluster is open or secured has to be said.
+ * Whether a data directory was restored from a secured cluster's backup and is still unused. The
+ * operator must then choose whether the new cluster is secured.
  */
 export function wasSecured(store: Store): boolean {
   const identity = store.isDurable ? store.identity() : undefined;
@@ -113,7 +111,7 @@ export function wasSecured(store: Store): boolean {
 }
 
 /**
- * Checks that a node is started with what keeps the state of its folder's cluster.
+ * Checks that a node starts with the same state backend as its data directory's cluster.
  *
  * @throws {ClusterError} `ENGINE_MISMATCH`, which says how to start the node.
  */
@@ -133,7 +131,7 @@ export function checkKeptEngine(
   );
 }
 
-/** What a node is known by, now: to be kept for its next life. */
+/** Builds the identity to store from the node's current state. */
 export function identityOf({ self, cluster, isFounder, membership, voters, names, kept }: {
   self: NodeIdentity;
   cluster: ClusterId;
@@ -156,16 +154,13 @@ export function identityOf({ self, cluster, isFounder, membership, voters, names
     isFounder,
     incarnation: membership.selfRecord().incarnation,
     address: self.address,
-    // A node that comes back saves its identity before it has met anybody: a crash then must not
-    // make it forget the others.
+    // A restarted node saves its identity before it has met any member, so keep the old list.
     members: others.length > 0 ? others : kept?.members ?? [],
     voters: names.merge(voters, (id) => membership.member(id)),
   };
 }
 
-/**
- * The members worth remembering: the live ones first, and not those that left of their own will.
- */
+/** The members to store: live ones first, and none that left voluntarily. */
 export function worthRemembering(records: readonly MemberRecord[], self: NodeId): MemberRecord[] {
   const others = records.filter(({ id, state, forced }) =>
     id !== self && (state !== "left" || forced === true)
@@ -176,8 +171,7 @@ export function worthRemembering(records: readonly MemberRecord[], self: NodeId)
 }
 
 /**
- * Saves the identity when it changes, at most once in `IDENTITY_SAVE_MS`: members come and go in
- * swarms.
+ * Saves the node's identity. Changes are batched for `IDENTITY_SAVE_MS`, as they come in bursts.
  */
 export class IdentityKeeper {
   readonly #store: Store;
@@ -188,10 +182,10 @@ export class IdentityKeeper {
   #isStopped = false;
 
   /**
-   * Keeps nothing yet.
+   * Creates the keeper.
    *
-   * @param read who the node is now; `undefined` while it belongs to no cluster.
-   * @param failed told when saving fails: the node must stop.
+   * @param read returns the current identity, or `undefined` before the node is a member.
+   * @param failed stops the node when a save fails.
    */
   constructor(
     store: Store,
@@ -205,13 +199,13 @@ export class IdentityKeeper {
     this.#failed = failed;
   }
 
-  /** Saves now; what it throws is the store's. */
+  /** Saves now. Throws the store's error. */
   save(): void {
     const identity = this.#read();
     if (identity !== undefined) this.#store.saveIdentity(identity as unknown as Json);
   }
 
-  /** Something changed: it is saved soon. */
+  /** Schedules a save. */
   changed(): void {
     if (!this.#store.isDurable || this.#isStopped || this.#timer !== undefined) return;
     this.#timer = this.#clock.setTimer(IDENTITY_SAVE_MS, () => {
@@ -220,7 +214,7 @@ export class IdentityKeeper {
     });
   }
 
-  /** Saves now. When that fails, the node stops: its caller could do nothing about it. */
+  /** Saves now, and stops the node if that fails. */
   saveOrStop(): void {
     try {
       this.save();
@@ -229,7 +223,7 @@ export class IdentityKeeper {
     }
   }
 
-  /** Saves a last time, as well as it goes. */
+  /** Saves one last time, ignoring errors. */
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;

@@ -1,36 +1,37 @@
 /**
- * The way into a cluster, and back into it.
+ * Creating, joining, rejoining and restoring a cluster.
  *
- *     start ──► Bootstrap.enter ─┬─ a data folder knows the cluster ──► rejoin, at whatever address
- *                                ├─ --expect N ──► one of N founds, the others join it
+ *     start ──► Bootstrap.enter ─┬─ the data directory has an identity ──► rejoin, at any address
+ *                                ├─ --expect N ──► one of N creates the cluster, the others join
  *                                ├─ an address leads to a member ──► join ──► joined
- *                                ├─ nobody there, but a cluster seeks a member here ──► join that
- *                                ├─ nobody at all, --makeMasterOnError ──► found
- *                                └─ nobody at all ──► NO_CLUSTER
+ *                                ├─ no member there, but a cluster dials this address ──► join it
+ *                                ├─ no member at all, --makeMasterOnError ──► create a cluster
+ *                                └─ no member at all ──► NO_CLUSTER
  *
- *     a node that comes ─ hello ──► Acceptor (transport) ──► Reception: are members let in now?
- *                       ─ join ───► Admission: are its name and address free, and can it be dialled?
+ *     incoming ─ hello ──► Acceptor (transport) ──► Reception: are members accepted now?
+ *              ─ join ───► Admission: are the name and address free, and can it be dialled?
  *
- * `join` carries the description of the node; the answer is `joined` or an `error` (`NAME_TAKEN`,
- * `ADDRESS_TAKEN`, `REMOVED`, `NOT_A_MEMBER`). Each attempt is told as a `join-attempt` event. The
- * node's identity is on disk before it promises anything under it.
+ * `join` carries the node's description. The reply is `joined` or an `error` (`NAME_TAKEN`,
+ * `ADDRESS_TAKEN`, `REMOVED`, `NOT_A_MEMBER`). Each attempt emits a `join-attempt` event. The
+ * node's identity is on disk before it votes or acknowledges anything.
  *
- * | owns                                                    | file                                |
- * |---------------------------------------------------------|-------------------------------------|
- * | which way is taken, and the parts that it leads in      | `bootstrap.ts`, `bootstrap_plan.ts` |
- * | asking address after address: all rounds, and one       | `join.ts`, `join_round.ts`          |
- * | one cluster from N nodes that start at once             | `expect_bootstrap.ts`               |
- * | members that seek one of theirs at this address         | `seekers.ts`                        |
- * | who a node was before, and finding its cluster          | `kept_identity.ts`, `rejoin.ts`     |
- * | whether it runs elsewhere, from a copy of its folder    | `twin.ts`                           |
- * | a state that is kept elsewhere, and whose it is         | `claim_state.ts`                    |
- * | whether the majority is lost where a node is forced     | `forced_return.ts`                  |
- * | a lost majority; a state from a backup                  | `force_new_cluster.ts`, `restore_state.ts`, `regain.ts` |
- * | whether members may come in now                         | `reception.ts`                      |
- * | who is let in, and what it is told                      | `admission.ts`                      |
- * | who listens at an address; whether members can be dialled | `ask_address.ts`, `address_check.ts` |
- * | two clusters that meet at one address                   | `other_clusters.ts`                 |
- * | bounds                                                  | `limits.ts`                         |
+ * | job | files |
+ * |---|---|
+ * | choosing the way in; its options | `bootstrap.ts`, `bootstrap_plan.ts` |
+ * | joining: all rounds, and one round | `join.ts`, `join_round.ts` |
+ * | one cluster from N nodes that start together | `expect_bootstrap.ts` |
+ * | former fellow members that dial this address | `seekers.ts` |
+ * | the stored identity, and rejoining with it | `kept_identity.ts`, `rejoin.ts` |
+ * | duplicates started from a copied data directory | `twin.ts` |
+ * | ownership of an external backend's state | `claim_state.ts` |
+ * | forced recovery: its checks, and the log change | `forced_return.ts`, `force_new_cluster.ts` |
+ * | restoring a backup | `restore_state.ts` |
+ * | advancing term and revision after either | `regain.ts` |
+ * | accepting connections; logging refusals | `reception.ts` |
+ * | answering join requests | `admission.ts` |
+ * | checking which node listens at an address | `ask_address.ts`, `address_check.ts` |
+ * | warning of two clusters that share an address | `other_clusters.ts` |
+ * | limits | `limits.ts` |
  *
  * @module
  */

@@ -14,31 +14,31 @@ import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import type { Hello, LocalIdentity } from "../transport/mod.ts";
 
-/** How a node was started, as far as that says where it is. */
+/** The start options needed to suggest a restart command. */
 export interface StartedAs {
   /** The address that it binds. */
   readonly host: string;
-  /** The address that it was told to give. */
+  /** The `--advertise` address, if any. */
   readonly advertise: Address | undefined;
-  /** Its name, where it was given one. */
+  /** The `--name`, if any. */
   readonly name: string | undefined;
-  /** Whether it may be open beyond loopback. */
+  /** Whether it was started with `--insecure`. */
   readonly insecure: boolean;
 }
 
-/** What is known of another cluster whose members and this node meet at an address. */
+/** A foreign cluster that this node has encountered. */
 interface Met {
   readonly cluster: ClusterId | undefined;
-  /** Those of its members that dialled this node, or at which it answered for a member. */
+  /** The addresses of its members that were seen. */
   readonly addresses: Set<string>;
   seenAt: Millis;
-  /** How often people hear of it. */
+  /** Limits the warnings about it. */
   readonly telling: RateLimit;
 }
 
 /**
- * Two clusters that meet at one address: a node that was started anew founded one of its own, and
- * those it was with before look for it there. Both sides say so, seldom, with what to do about it.
+ * Warns when two clusters share an address: a restarted node created a new cluster, and its former
+ * fellow members still dial it. Both sides log a rate-limited warning with the fix.
  */
 export class OtherClusters {
   readonly #context: NodeContext;
@@ -47,10 +47,10 @@ export class OtherClusters {
   readonly #local: Pick<LocalIdentity, "ownAddress">;
   /** Clusters whose members dialled this node, by their id; at most `OTHER_CLUSTERS`. */
   readonly #dialling = new Map<string, Met>();
-  /** Members in whose place another cluster answered, by address; at most `OTHER_CLUSTERS`. */
+  /** Member addresses at which a foreign cluster answered; at most `OTHER_CLUSTERS`. */
   readonly #answering = new Map<string, Met & { name: string }>();
 
-  /** Has met nobody yet. */
+  /** Creates an empty tracker. */
   constructor(
     context: NodeContext,
     membership: MembershipService,
@@ -63,7 +63,7 @@ export class OtherClusters {
     this.#local = local;
   }
 
-  /** A member of another cluster dialled this node, and was sent away. */
+  /** Records that a foreign cluster's member dialled this node and was refused. */
   dialled({ cluster, node }: Pick<Hello, "cluster" | "node">): void {
     if (cluster === undefined || node === undefined) return;
     const met = this.#meet(this.#dialling, cluster, { cluster, addresses: new Set() });
@@ -71,11 +71,7 @@ export class OtherClusters {
     this.#tell(met, this.#dialledText(met));
   }
 
-  /**
-   * Where a member was another cluster answered.
-   *
-   * @param cluster which, if its node said so.
-   */
+  /** Records that a foreign cluster answered at a member's address. */
   answered(member: NodeId, address: string, cluster: ClusterId | undefined): void {
     const name = this.#membership.member(member)?.name ?? member;
     const first = { cluster, addresses: new Set([address]), name };
@@ -83,7 +79,7 @@ export class OtherClusters {
     this.#tell(met, this.#answeredText(met));
   }
 
-  /** What a person should know: of what was met within the time of two dials. */
+  /** Notes for `status` about encounters within the last two redial intervals. */
   notes(): string[] {
     const since = this.#context.ports.clock.now() - 2 * OCCUPANT_REDIAL_MS;
     const answering = [...this.#answering]
@@ -109,7 +105,7 @@ export class OtherClusters {
       `${this.#flags()} --clusterip ${where}`;
   }
 
-  /** What starts a node where this one is, without its way into a cluster. */
+  /** The flags that restart a node in this one's place, except those for joining. */
   #flags(): string {
     const { host, advertise, name, insecure } = this.#startedAs;
     return [
@@ -118,7 +114,7 @@ export class OtherClusters {
       ...(advertise === undefined ? [] : [`--advertise ${formatAddress(advertise)}`]),
       ...(name === undefined ? [] : [`--name ${name}`]),
       ...(insecure ? ["--insecure"] : []),
-      // One cluster's folder is of no use in another.
+      // A data directory cannot be reused in another cluster.
       ...(this.#context.store.isDurable ? ["--data EMPTY_DIRECTORY"] : []),
     ].join(" ");
   }
@@ -140,7 +136,7 @@ export class OtherClusters {
       met = { ...first, seenAt: 0, telling: new RateLimit(1, OTHER_CLUSTER_TOLD_MS) } as T;
     }
     met.seenAt = clock.now();
-    // In the order of the last meeting: the one that was not met for longest gives way.
+    // Evict the least recently seen.
     all.delete(key);
     all.set(key, met);
     const [oldest] = all.keys();

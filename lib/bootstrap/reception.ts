@@ -13,12 +13,9 @@ import type { Bootstrap } from "./bootstrap.ts";
 import { REFUSED_KNOWN, REFUSED_TOLD_MS } from "./limits.ts";
 import type { OtherClusters } from "./other_clusters.ts";
 
-/**
- * Who may come in while the node joins, is a member and leaves; and what is said of those who may
- * not.
- */
+/** Decides whether members may connect in the node's current phase, and logs refusals. */
 export class Reception implements Gatekeeper {
-  /** What it is called. */
+  /** The part's name. */
   readonly name = "reception";
   readonly #context: NodeContext;
   readonly #founds: boolean;
@@ -26,14 +23,13 @@ export class Reception implements Gatekeeper {
   readonly #bootstrap: Bootstrap;
   readonly #others: OtherClusters;
   readonly #warnings: RateLimitedWarnings;
-  /** When a person was told of nodes that are refused for good, by id and reason. */
+  /** When each permanent refusal was last logged, by peer and code. */
   readonly #toldAt = new Map<string, Millis>();
 
   /**
-   * Lets nobody in before it is made the gatekeeper.
+   * Creates the gatekeeper.
    *
-   * @param founds whether the node founds a cluster when nobody lets it in: those that it refuses
-   * until then hear so.
+   * @param founds whether this node will create a cluster if it finds none. Refusals report this.
    */
   constructor(
     context: NodeContext,
@@ -57,10 +53,10 @@ export class Reception implements Gatekeeper {
   }
 
   /**
-   * Checks that members may come in now.
+   * Checks that members may connect now. A joining node remembers the members that it refuses.
    *
-   * @throws {ClusterError} `NOT_A_MEMBER` while this node joins, which keeps in mind who dialled
-   * it, `SHUTTING_DOWN` once it has left, or the refusal of a member that is too old for routes.
+   * @throws {ClusterError} `NOT_A_MEMBER` while joining, `SHUTTING_DOWN` once it has left, or the
+   * refusal of a member that is too old for routes.
    */
   checkOpen(hello: Hello): void {
     const { phase, self, isClosing } = this.#context;
@@ -69,14 +65,14 @@ export class Reception implements Gatekeeper {
       const reason = `${self.name} is still joining a cluster itself`;
       throw new ClusterError("NOT_A_MEMBER", reason, { details: { founds: this.#founds } });
     }
-    // While it still drains it is a member, which the others may need.
+    // A draining node is still a member, and others may need to reach it.
     if (isClosing) {
       throw new ClusterError("SHUTTING_DOWN", `${self.name} is leaving the cluster`);
     }
     this.#bootstrap.checkRouteSupport(hello);
   }
 
-  /** Somebody was sent away, with its hello if that was understood. */
+  /** Handles a refused connection. `hello` is set if it could be parsed. */
   rejected(
     link: Link,
     { code, message, retryable }: ClusterError,
@@ -87,19 +83,19 @@ export class Reception implements Gatekeeper {
     if (code === "SELF" || phase === "stopped") return;
     // No warning for members of a cluster that dial a joining node: it may join through them.
     if (phase === "joining" && hello?.cluster !== undefined) return;
-    // There may be many wrong tokens: the part that knows the right ones reports them now and then.
+    // Bad tokens can be frequent, so the security part reports them at its own rate.
     const isGuess = code === "TOKEN_INVALID" || code === "OVERLOADED";
     if (isGuess && hello?.token !== undefined) return;
     if (code === "OTHER_CLUSTER" && hello?.role === "member") return this.#others.dialled(hello);
-    // A machine that was forgotten goes on dialling for months, and so does a program whose cluster
-    // is gone: that tries ten times a second.
+    // A forgotten machine may keep dialling for months, and a client whose cluster is gone retries
+    // ten times a second.
     const isLost = code === "OTHER_CLUSTER" && hello?.cluster !== undefined;
     const who = isLost ? `${link.remote.host} of ${hello.cluster}` : hello?.node?.id;
     if (!retryable && who !== undefined && this.#isTold(`${who} ${code}`)) return;
     this.#warnings.warn(code, `Rejected ${formatAddress(link.remote)}: ${message}`);
   }
 
-  /** Whether a person was told that lately; it is taken for told now. */
+  /** Whether this refusal was logged recently. If not, records it as logged now. */
   #isTold(what: string): boolean {
     const now = this.#context.ports.clock.now();
     const toldAt = this.#toldAt.get(what);
@@ -111,7 +107,7 @@ export class Reception implements Gatekeeper {
     return false;
   }
 
-  /** A connection is over: people hear of the one that broke the protocol. */
+  /** Warns if a connection was closed for a protocol violation. */
   disconnected(connection: Connection, failure: LinkFailure): void {
     if (failure.kind !== "rejected") return;
     const who = formatAddress(connection.link.remote);

@@ -2,9 +2,9 @@ import { ClusterError, REGAINED_REVISIONS, REGAINED_TERMS } from "../core/mod.ts
 import { HIGHEST_REVISION } from "../state/store/mod.ts";
 
 /**
- * The term from which a cluster goes on that may have lost some.
+ * The term at which a recovered or restored cluster continues, far above any lost term.
  *
- * @throws {ClusterError} `BAD_REQUEST` when it would not be exact in JSON any more.
+ * @throws {ClusterError} `BAD_REQUEST` if it would come too close to the largest safe integer.
  */
 export function regainedTerm(term: number): number {
   if (term <= Number.MAX_SAFE_INTEGER - 2 * REGAINED_TERMS) return term + REGAINED_TERMS;
@@ -15,9 +15,9 @@ export function regainedTerm(term: number): number {
 }
 
 /**
- * Checks that a state which may have lost writes can go on far above its revision.
+ * Checks that the revision has room to jump above any lost write.
  *
- * @throws {ClusterError} `BAD_REQUEST` when the revisions would not be exact in JSON any more.
+ * @throws {ClusterError} `BAD_REQUEST` if it would exceed `HIGHEST_REVISION`.
  */
 export function checkRegainable(revision: number): void {
   if (revision <= HIGHEST_REVISION - REGAINED_REVISIONS) return;

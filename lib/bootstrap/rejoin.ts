@@ -10,34 +10,30 @@ import { REJOIN_COMPANY_MS, REJOIN_LONGEST_MS, REJOIN_SHORTEST_MS } from "./limi
 import { joinCluster } from "./join.ts";
 import type { JoinPlan } from "./join_round.ts";
 
-/** How a node that was a member before finds the others again. */
+/** The parameters of a rejoin. */
 export interface RejoinPlan
   extends Pick<JoinPlan, "id" | "life" | "hello" | "request" | "admitted" | "attempted"> {
   addresses: readonly Address[];
-  /** Where this node itself is, as `host:port`. */
+  /** This node's address, as `host:port`. */
   self: string;
-  /** Aborted when the node is no longer a member. */
+  /** Aborted when the node stops. */
   signal: AbortSignal;
   /** Whether it remembers other members. */
   isOneOfSeveral: boolean;
-  /** Whether there is a link to another member: then membership does the rest. */
+  /** Whether any member is connected, after which membership finds the rest. */
   hasCompany(): boolean;
 }
 
 /**
- * Shows a node that came back to the members at the given addresses, again and again until it has
- * company.
+ * Contacts the listed addresses after a restart, until some member is connected.
  *
- * Members that it remembers are looked for by membership itself; these addresses are what an
- * operator names for the case that all of them have moved. The node is a member all the while: when
- * all members of a cluster restart at once, each of them waits for nobody, and they find each
- * other.
+ * Membership already dials the remembered members; these addresses help if all of them have moved.
+ * The node is a member throughout, so a cluster whose members all restart at once cannot deadlock.
  *
- * Another cluster at such an address is the end only when no member of its own turns up meanwhile:
- * the machine that all others name may have lost its disk, and founded that one.
+ * A foreign cluster at a listed address is fatal only if no member of this node's own appears in
+ * time: the seed machine may have lost its disk and created a new cluster.
  *
- * @throws {ClusterError} what a member refused with for good: `OTHER_CLUSTER`, `REMOVED`,
- * `NAME_TAKEN`.
+ * @throws {ClusterError} a permanent refusal: `OTHER_CLUSTER`, `REMOVED` or `NAME_TAKEN`.
  */
 export async function rejoinCluster(ports: Ports, plan: RejoinPlan): Promise<void> {
   const { id, life, hello, request, admitted, signal } = plan;
@@ -58,17 +54,17 @@ export async function rejoinCluster(ports: Ports, plan: RejoinPlan): Promise<voi
     pauseMs: REJOIN_SHORTEST_MS,
     longestPauseMs: REJOIN_LONGEST_MS,
     signals: [signal],
-    // An address that may not be dialled is of no use; the node is a member without it.
+    // A forbidden address is not fatal, since the node is already a member.
     mayPass: (error) =>
       error instanceof ClusterError && (error.retryable || error.code === "NOT_PERMITTED" ||
         (ELSEWHERE.has(error.code) && ports.clock.now() < hopeUntil)),
   });
 }
 
-/** Refusals of who is not of its cluster. */
+/** The refusals that come from a foreign cluster. */
 const ELSEWHERE: ReadonlySet<string> = new Set(["OTHER_CLUSTER", "WRONG_AUTHORITY"]);
 
-/** Why a node that came back is refused, with what its operator can do about it. */
+/** Adds advice for the operator to the refusal of a restarted node. */
 export function refusedReturn(thrown: unknown, cluster: ClusterId): ClusterError {
   const error = thrown instanceof ClusterError ? thrown : ClusterError.from(thrown);
   const advice = ADVICE[error.code];

@@ -15,21 +15,21 @@ import { identityIn, type KeptIdentity } from "./kept_identity.ts";
 import { CLOCK_LATEST_MS, RESTORED_REVISIONS_PER_S, RESTORED_TERMS_PER_S } from "./limits.ts";
 import { checkRegainable, regainedTerm } from "./regain.ts";
 
-/** A state as a backup holds it. */
+/** The contents of a backup. */
 export interface BackedUpState {
-  /** The term of that moment; a backup of an earlier version does not say. */
+  /** The term at the time of the backup. Older backups lack it. */
   readonly term: unknown;
   /** The chunks of its snapshot, in order. */
   readonly chunks: readonly Json[];
-  /** Whether it is of a secured cluster. Default: false. */
+  /** Whether it came from a secured cluster. Default: false. */
   readonly isSecured?: boolean;
-  /** The roles of that, for the program that secures the new cluster. */
+  /** That cluster's roles, for securing the new cluster. */
   readonly roles?: unknown;
 }
 
-/** The node that a restored folder is of. */
+/** The result of a restore. */
 export interface RestoredNode {
-  /** Its new id. */
+  /** The new node's id. */
   id: NodeId;
   /** The new cluster's id. */
   cluster: string;
@@ -39,20 +39,19 @@ export interface RestoredNode {
   backupRevision: number;
   /** The term after which the new cluster's elections begin. */
   term: number;
-  /** Whether the cluster before was secured: the new one is not open without a word. */
+  /** Whether the old cluster was secured. If so, the new one is unsecured only on request. */
   isSecured: boolean;
   /** Present if the cluster used queues: they and the schedules start paused. */
   queuesPaused?: true;
 }
 
 /**
- * Puts a state into a new store, as that of the only voter of a new cluster: a node that starts
- * with it is the master.
+ * Writes a backup into an empty store, as the state of a new cluster's only voter.
  *
- * What was written after the backup is not there, and may have been seen: so the terms and
- * revisions go on far above all that can have been reached since, and no watch goes on over the
- * gap. They also go on above the time of day, as a number: so a second restore of one backup begins
- * higher than the first has come meanwhile, and no lock token is given twice.
+ * Clients may have seen writes made after the backup. So terms and revisions jump far above
+ * anything reached since, and no watch continues across the gap. They also start above a value
+ * derived from the wall clock, so a second restore of one backup never repeats the first one's lock
+ * tokens.
  */
 export class Restore {
   readonly #store: Store;
@@ -63,8 +62,8 @@ export class Restore {
   /**
    * Begins a restore.
    *
-   * @param tables those beyond the first four that every node has. Default: none.
-   * @throws {ClusterError} `BAD_REQUEST` when the store belongs to a node already.
+   * @param tables the state tables beyond the four built-in ones. Default: none.
+   * @throws {ClusterError} `BAD_REQUEST` if the store already belongs to a node.
    */
   constructor(
     store: Store,
@@ -100,10 +99,10 @@ export class Restore {
   }
 
   /**
-   * Makes the store that of the new cluster's first node, once every chunk was read.
+   * Completes the restore after the last chunk.
    *
-   * @throws {ClusterError} `BAD_REQUEST` when the revisions leave no room to go on, `BAD_MESSAGE`
-   * when the state is incomplete.
+   * @throws {ClusterError} `BAD_REQUEST` if the term or revision is too large to advance,
+   * `BAD_MESSAGE` if the state is incomplete.
    */
   finish(
     { term: backupTerm, isSecured = false, roles }: Omit<BackedUpState, "chunks">,
@@ -126,7 +125,7 @@ export class Restore {
       store.saveChunks(index, part++, [chunk as unknown as Json]);
     }
     store.install({ index, term, config: { voters: [id], learners: [] } });
-    // What comes last says that all is there.
+    // The identity is written last, and marks the restore as complete.
     const identity: KeptIdentity = {
       id,
       cluster,
@@ -163,16 +162,16 @@ export function restoreState(
 }
 
 /**
- * The seconds since 1970, times what a cluster reaches in one at most. A clock that is more than a
- * century ahead counts for nothing: it would use up the numbers that are exact in JSON.
+ * The seconds since 1970, times `perSecond`. A clock past `CLOCK_LATEST_MS` gives 0, since it would
+ * use up the safe integers.
  */
 function timely(wallTimeMs: Millis, perSecond: number): number {
   return wallTimeMs < CLOCK_LATEST_MS ? Math.floor(wallTimeMs / 1_000 * perSecond) : 0;
 }
 
 /**
- * A backup that does not say its term: it is of a cluster that regained its revisions so often, and
- * its terms.
+ * The backup's term. For backups without one, the revision shows how many earlier recoveries have
+ * advanced it.
  */
 function termOf(term: unknown, revision: number): number {
   const regained = Math.floor(revision / REGAINED_REVISIONS) * REGAINED_TERMS;

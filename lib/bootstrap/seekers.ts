@@ -3,32 +3,27 @@ import { SEEKERS } from "./limits.ts";
 import type { Hello } from "../transport/mod.ts";
 
 /**
- * Members of a cluster that dialled this node while it belonged to none. They seek a member of
- * theirs at its address: so this node was one of them before it was started anew.
+ * Members that dialled this node while it belonged to no cluster. They expect a member at this
+ * address, so the node was in their cluster before it restarted.
  *
- * A node that left them in order, and was told to join through others, does not want to go back:
- * for it they do not count.
+ * They are ignored if the node left them gracefully and was given other addresses to join.
  */
 export class Seekers {
   readonly #clock: Clock;
   readonly #namesOthers: () => boolean;
-  /** Those that dialled and did not count, as `host:port`; at most `SEEKERS`. */
+  /** The ignored members, as `host:port`; at most `SEEKERS`. */
   readonly passedBy = new Set<string>();
-  /** Those that have not been taken; at most `SEEKERS`. */
+  /** The addresses not yet returned by `next`; at most `SEEKERS`. */
   readonly #addresses = new Map<string, Address>();
   #wake: (() => void) | undefined;
 
-  /**
-   * Nobody has dialled yet.
-   *
-   * @param namesOthers whether this node was told to join through others than itself.
-   */
+  /** `namesOthers` returns whether the node was given join addresses other than its own. */
   constructor(clock: Clock, namesOthers: () => boolean) {
     this.#clock = clock;
     this.#namesOthers = namesOthers;
   }
 
-  /** A member said hello. */
+  /** Records a member's hello. */
   receive({ cluster, node, leftInOrder }: Hello): void {
     if (cluster === undefined || node === undefined) return;
     if (leftInOrder && this.#namesOthers()) {
@@ -40,15 +35,13 @@ export class Seekers {
     this.#wake?.();
   }
 
-  /** Whether somebody dialled whom nobody has taken. */
+  /** Whether `next` has addresses to return. */
   get areThere(): boolean {
     return this.#addresses.size > 0;
   }
 
   /**
-   * Takes the addresses of those that dialled, and waits for one if there is none.
-   *
-   * @param until when the waiting ends, with none.
+   * Removes and returns the collected addresses. If there are none, waits for one until `until`.
    */
   async next(until: Millis, signal: AbortSignal): Promise<Address[]> {
     const waitMs = until - this.#clock.now();
@@ -70,20 +63,19 @@ export class Seekers {
   }
 
   /**
-   * Joins through the members that dial this node, until one lets it in, or none of them dials
-   * again while the others are asked.
+   * Joins through the members that dial this node, until one admits it or no more dial.
    *
-   * @param until how long the first of them is waited for.
-   * @param join tries to be let in through some; the first time it waits for who may be busy.
-   * @returns whether one let it in.
+   * @param until how long to wait for the first.
+   * @param join attempts a join. Only the first attempt waits for busy members.
+   * @returns whether the node was admitted.
    */
   async joinThrough(
     until: Millis,
     signal: AbortSignal,
     join: (addresses: Address[], isFirst: boolean) => Promise<boolean>,
   ): Promise<boolean> {
-    // One that dials and is mute when it is dialled may be busy. It is waited for once: where
-    // something else takes the connections to its address, it dials for ever.
+    // Wait for a busy member only once. If another program accepts the connections at its address,
+    // it would keep dialling forever.
     for (let isFirst = true;; isFirst = false) {
       const addresses = await this.next(until, signal);
       if (addresses.length === 0 || signal.aborted) return false;

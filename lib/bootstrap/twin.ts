@@ -15,20 +15,18 @@ import { TWIN_LOOK_MS, TWIN_MS } from "./limits.ts";
 import { dial } from "../transport/mod.ts";
 import { askAddress } from "./ask_address.ts";
 
-/** One process that runs as a node. */
+/** One process of a node. A *twin* is a second one, started from a copy of the data directory. */
 export interface OwnLife {
-  /** Who it is. */
+  /** The node's id. */
   readonly id: NodeId;
   /** The id of the process: a later process of the same node has a larger one. */
   readonly life: string;
 }
 
 /**
- * Asks an address whether this very node runs there, in another process: from the folder that this
- * one's is a copy of.
+ * Checks whether another process with this node's id runs at an address.
  *
- * @returns the life of that process, `"unknown"` for one that does not tell it; `undefined` when it
- * is somebody else, this process itself, or nobody.
+ * @returns that process's `life`, `"unknown"` if it reports none, or `undefined` if there is none.
  */
 export async function findTwin(
   ports: Pick<Ports, "network" | "clock">,
@@ -43,13 +41,12 @@ export async function findTwin(
 }
 
 /**
- * Looks, from time to time, whether the folder that a node's is a copy of is in use at its former
- * address, and shows itself there: a node that was started there would look for nobody.
+ * Periodically checks a moved node's former address for a twin. If there is one, sends it a hello,
+ * since it would not otherwise discover this process.
  *
- * @param hello what the node says as a member of its cluster.
- * @param found told from the third look in a row on: this node may be the one that must stop. A
- * process that was frozen, and whose place it has taken, gives way before that.
- * @param signal aborted when the node is no longer a member.
+ * @param found called from the third consecutive sighting on: this process may be the one that must
+ * stop. A twin that was frozen and has been replaced stops before then.
+ * @param signal aborted when the node stops.
  */
 export function watchFormer(
   ports: Pick<Ports, "network" | "clock">,
@@ -77,9 +74,9 @@ export function watchFormer(
 }
 
 /**
- * Asks, while a node runs, whether it runs elsewhere too. If so, the later process stops, unless
- * the earlier one was frozen or cut off, and the later has taken its place: members answer that one
- * alone, which has since acknowledged what the earlier one lacks.
+ * Decides which of two twins stops. Normally it is the later process. But if the earlier one was
+ * frozen or partitioned and the later has replaced it, the earlier stops: members answer only the
+ * later one, which has since acknowledged writes that the earlier lacks.
  */
 export class TwinWatch {
   readonly #ports: Ports;
@@ -87,14 +84,14 @@ export class TwinWatch {
   readonly #consensus: Pick<Leadership, "leader">;
   readonly #found: (error: ClusterError) => void;
   #isAsking = false;
-  /** Since when a later process of this node is there and no master is; `undefined`: neither. */
+  /** Since when a later twin has been seen while this process has no master. */
   #replacedSince: Millis | undefined;
 
   /**
-   * Asks nobody before it is told to look.
+   * Creates the watch.
    *
-   * @param consensus whether this node hears a master: then it has its place.
-   * @param found this node is the one of the two that must stop.
+   * @param consensus a process that knows a live master has not been replaced.
+   * @param found called if this process must stop.
    */
   constructor(
     ports: Ports,
@@ -108,7 +105,7 @@ export class TwinWatch {
     this.#found = found;
   }
 
-  /** Others hear this node at another address than its own: asks there, one address at a time. */
+  /** Checks an address at which this node's id was seen. Only one check runs at a time. */
   async look(address: string): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;
@@ -122,19 +119,19 @@ export class TwinWatch {
     }
     const now = this.#ports.clock.now();
     this.#replacedSince ??= now;
-    // One that has only just been started may be about to find this one, and to stop.
+    // A twin that has just started may be about to find this process and stop.
     if (now - this.#replacedSince < TWIN_LOOK_MS / 2) return;
     this.#found(replacedAt(address, this.#own.id));
   }
 }
 
-/** Whether a refusal is of this very node in another process. */
+/** Whether a refusal came from another process of this node. */
 export function isOfTwin(refusal: ClusterError, own: OwnLife): boolean {
   const life = refusal.details?.["life"];
   return refusal.code === "SELF" && isId(life) && life !== own.life;
 }
 
-/** Why a node stops that runs elsewhere too, and what its operator can do. */
+/** The error for a node that is already running elsewhere. */
 export function runsElsewhere(address: Address | string, id: NodeId): ClusterError {
   const where = typeof address === "string" ? address : formatAddress(address);
   return new ClusterError(
@@ -146,7 +143,7 @@ export function runsElsewhere(address: Address | string, id: NodeId): ClusterErr
   );
 }
 
-/** Why a node stops whose place another process of it has taken, and what its operator can do. */
+/** The error for a process that a twin has replaced. */
 function replacedAt(address: string, id: NodeId): ClusterError {
   return new ClusterError(
     "RUNS_ELSEWHERE",
