@@ -129,7 +129,7 @@ export function tlsOptionsOf(
     const { key, value, label } = option;
     const values = MODE_OPTIONS.get(key);
     const file = FILES.get(key);
-    if (key === "ssl" && value === "Amazon RDS" && !isPostgres) {
+    if (key === "ssl" && /^"?Amazon RDS"?$/.test(value) && !isPostgres) {
       tls.trustsRds = true;
       raise("verify-ca");
     } else if (key === "ssl" && value.startsWith("{")) {
