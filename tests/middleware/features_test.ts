@@ -140,7 +140,7 @@ Deno.test("validation and middleware", async (test) => {
       [{ schema: { properties: { id: { type: "int" } } } }, "schema/properties/id/type must"],
       [{ schema: { requierd: [] } }, 'did you mean "required"'],
       [{ schema: { pattern: "(" } }, "schema/pattern"],
-      [{ schema: { items: [{}] } }, "schema/items must be a schema"],
+      [{ schema: { items: [1] } }, "schema/items/0 must be a schema"],
       [{ schema: { $ref: "other.json" } }, "schema/$ref"],
       [{ schema: { anyOf: [{ $ref: "#" }] } }, "refers to itself"],
       [{ schema: { uniqueItems: true } }, '"maxItems"'],

@@ -3,11 +3,14 @@ import {
   isJsonObject,
   type JsonObject,
   MESSAGE_DEPTH,
+  messageOf,
   nearestOf,
   nestingFault,
   parsePointer,
   valueAt,
 } from "../../core/mod.ts";
+import { DURATION_FORMAT } from "./formats.ts";
+import { unicodePattern } from "./pattern.ts";
 
 /** Items of an array that must be unique: the validator compares every pair. */
 const UNIQUE_ITEMS = 1_000;
@@ -33,14 +36,6 @@ const isAnything = (): boolean => true;
 const isString = (value: unknown): boolean => typeof value === "string";
 const isStrings = (value: unknown): boolean => Array.isArray(value) && value.every(isString);
 const isList = (value: unknown): boolean => Array.isArray(value) && value.length > 0;
-
-function isPattern(value: unknown): boolean {
-  try {
-    return typeof value === "string" && Boolean(new RegExp(value, "u"));
-  } catch {
-    return false;
-  }
-}
 
 const KEYWORDS = new Map([
   ...rule("const", "", isAnything),
@@ -69,20 +64,27 @@ const KEYWORDS = new Map([
   ...rule("minLength maxLength minItems maxItems", "an integer from 0", isInteger),
   ...rule("minProperties maxProperties minContains maxContains", "an integer from 0", isInteger),
   ...rule("uniqueItems", "true or false", (value) => typeof value === "boolean"),
-  ...rule("pattern", "a regular expression", isPattern),
-  ...rule("not if then else items contains propertyNames", "", isAnything, "one"),
+  ...rule("pattern", "a regular expression", isString),
+  ...rule("not if then else items additionalItems contains propertyNames", "", isAnything, "one"),
   ...rule("additionalProperties unevaluatedProperties unevaluatedItems", "", isAnything, "one"),
-  ...rule("allOf anyOf oneOf prefixItems", "a non-empty array of schemas", isList, "many"),
-  ...rule("properties dependentSchemas $defs definitions", "an object", isJsonObject, "many"),
+  ...rule("allOf anyOf oneOf", "a non-empty array of schemas", isList, "many"),
+  ...rule("prefixItems", "an array of schemas", Array.isArray, "many"),
   ...rule(
-    "patternProperties",
-    "an object with regular expressions as keys",
-    (value) => isJsonObject(value) && Object.keys(value).every(isPattern),
+    "properties patternProperties dependentSchemas $defs definitions",
+    "an object",
+    isJsonObject,
     "many",
   ),
 ]);
 const ANNOTATION =
-  /^(?:x-.*|\$(?:schema|id|comment)|title|description|default|examples?|deprecated|discriminator|(?:read|write)Only|content(?:Encoding|MediaType|Schema))$/;
+  /^(?:x-.*|\$(?:schema|id|comment)|id|title|description|markdownDescription|errorMessage|default|examples?|deprecated|discriminator|(?:read|write)Only|content(?:Encoding|MediaType|Schema))$/;
+/** Keywords that pydantic leaves under its own names on unions and after validators. */
+const PYDANTIC_BOUNDS = {
+  gt: "exclusiveMinimum",
+  ge: "minimum",
+  lt: "exclusiveMaximum",
+  le: "maximum",
+};
 /** Keywords whose schemas apply to the same value, so that a cycle of them never ends. */
 const IN_PLACE = /^(?:not|if|then|else|(?:all|any|one)Of|dependentSchemas)$/;
 
@@ -133,6 +135,7 @@ function visit(schema: unknown, path: string, graph: Graph): void {
   if (!isJsonObject(schema)) {
     throw new TypeError(`${path} must be a schema: an object or a boolean`);
   }
+  translate(schema, path);
   for (const [keyword, value] of Object.entries(schema)) {
     const known = KEYWORDS.get(keyword);
     const place = `${path}/${keyword}`;
@@ -143,13 +146,52 @@ function visit(schema: unknown, path: string, graph: Graph): void {
       throw new TypeError(`${place} is not a supported keyword${hint}`);
     } else if (!known.holds(value)) throw new TypeError(`${place} must be ${known.expected}`);
     if (known?.nests === undefined) continue;
-    const isOne = known.nests === "one";
+    const isOne = known.nests === "one" && !(keyword === "items" && Array.isArray(value));
     for (const [name, child] of Object.entries(isOne ? [value] : value as object)) {
       visit(child, isOne ? place : `${place}/${name}`, graph);
       if (IN_PLACE.test(keyword)) applies.push(child);
     }
   }
   if (schema["uniqueItems"] === true) boundUniqueness(schema, path);
+}
+
+/** Rewrites what schema libraries emit into what the validator understands. */
+function translate(schema: JsonObject, path: string): void {
+  const { pattern, patternProperties, format, items, exclusiveMinimum, exclusiveMaximum } = schema;
+  if ("nullable" in schema || exclusiveMinimum === true || exclusiveMaximum === true) {
+    const found = "nullable" in schema ? '"nullable"' : "a boolean exclusive bound";
+    throw new TypeError(
+      `${path} has ${found}, as in OpenAPI 3.0 or draft 4: export draft 7 or 2020-12 instead`,
+    );
+  }
+  if ("additionalItems" in schema && !Array.isArray(items)) {
+    throw new TypeError(`${path}/additionalItems needs an array as "items"`);
+  }
+  for (const [name, keyword] of Object.entries(PYDANTIC_BOUNDS)) {
+    const bound = schema[name];
+    if (typeof bound !== "number" || keyword in schema) continue;
+    schema[keyword] = bound;
+    delete schema[name];
+  }
+  if (format === "duration") schema["format"] = DURATION_FORMAT;
+  if (typeof pattern === "string") schema["pattern"] = patternAt(`${path}/pattern`, pattern);
+  if (!isJsonObject(patternProperties)) return;
+  const translated: JsonObject = Object.create(null);
+  for (const [key, child] of Object.entries(patternProperties)) {
+    let pattern = patternAt(`${path}/patternProperties/${key}`, key);
+    // Two spellings of one pattern must both apply.
+    while (pattern in translated) pattern += "(?:)";
+    translated[pattern] = child;
+  }
+  schema["patternProperties"] = { ...translated };
+}
+
+function patternAt(place: string, source: string): string {
+  try {
+    return unicodePattern(source);
+  } catch (error) {
+    throw new TypeError(`${place} must be a regular expression: ${messageOf(error)}`);
+  }
 }
 
 /** The validator would compare all pairs even in an array that is too long. */

@@ -1,4 +1,12 @@
-import { ClusterError, type JsonObject, messageOf } from "../../core/mod.ts";
+import {
+  ClusterError,
+  type Json,
+  type JsonObject,
+  messageOf,
+  parsePointer,
+  valueAt,
+} from "../../core/mod.ts";
+import { DURATION_FORMAT, explained, isDuration } from "./formats.ts";
 
 /** Violations that an error lists: a request may have thousands. */
 const LISTED = 5;
@@ -20,7 +28,8 @@ export async function loadValidator(
   service: string,
   schema: JsonObject | boolean,
 ): Promise<Validate> {
-  const { dereference, validate } = await import("npm:@cfworker/json-schema@4.1.8");
+  const { dereference, format, validate } = await import("npm:@cfworker/json-schema@4.1.8");
+  format[DURATION_FORMAT] = isDuration;
   const subschemas = dereference(schema);
   const violationsOf = (body: unknown): { path: string; message: string }[] | undefined => {
     try {
@@ -28,10 +37,12 @@ export async function loadValidator(
       if (valid) return undefined;
       return errors.filter(({ keyword }) => !SUMMARIES.test(keyword)).slice(0, LISTED).map((
         { instanceLocation, keyword, error },
-      ) => ({
-        path: decodeURIComponent(instanceLocation).slice(1, SHOWN),
-        message: keyword === "false" ? "Not allowed." : error.slice(0, SHOWN),
-      }));
+      ) => {
+        const pointer = decodeURIComponent(instanceLocation).slice(1);
+        const message = keyword === "false" ? "Not allowed." : error.slice(0, SHOWN);
+        const value = valueAt(body as Json, parsePointer(pointer) ?? []);
+        return { path: pointer.slice(0, SHOWN - 1), message: explained(keyword, message, value) };
+      });
     } catch (error) {
       // It throws for too many references, and for a key that is not well-formed Unicode.
       return [{ path: "", message: messageOf(error) }];
