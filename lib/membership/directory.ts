@@ -2,43 +2,38 @@ import { findMember, findOnlyMember, type NodeId } from "../core/mod.ts";
 import type { Member } from "./swim/mod.ts";
 import { isSystemService } from "../rpc/mod.ts";
 
-/** Whether this node can open a link for calls to a member. */
+/** Whether this node can open a connection to a member for calls. */
 function isDialable({ isSelf, isUndialable, isOutOfReach }: Member): boolean {
   return isSelf || !(isUndialable || isOutOfReach);
 }
 
-/** What a directory reads members from. */
+/** The source of a directory's members. */
 export interface Members {
   /** All known members, this node included. Reading it throws while the node joins. */
   readonly machine: { members(): readonly Member[] };
 }
 
-/**
- * Finds members by a text that people type, and by the services that they offer. What was found is
- * kept until any member changes.
- */
+/** Finds members by name, address, id or service. Results are cached until any member changes. */
 export class Directory {
   readonly #membership: Members;
-  /** Members by the service that they offer. */
   readonly #offering = new Map<string, NodeId[]>();
-  /** Members by the text that means them. */
+  /** Cached results of `find`. */
   readonly #named = new Map<string, Member>();
 
-  /** A directory of the members that a membership service knows. */
+  /** Creates a directory over a member list. */
   constructor(membership: Members) {
     this.#membership = membership;
   }
 
-  /** Forgets what was found, since a member has changed. */
+  /** Clears the caches after a member has changed. */
   changed(): void {
     this.#offering.clear();
     this.#named.clear();
   }
 
   /**
-   * The members that may serve a call: those that are alive and offer the service, or all that are
-   * alive for a system service. Members that this node cannot dial are left out, unless there are
-   * no others.
+   * The alive members that offer a service, or all alive members for a system service. Members that
+   * this node cannot dial are left out, unless there are no others.
    */
   offering(service: string): readonly NodeId[] {
     let offering = this.#offering.get(service);
@@ -48,17 +43,17 @@ export class Directory {
         .filter((member) => isSystemService(service) || member.services.includes(service));
       const dialable = all.filter(isDialable);
       offering = (dialable.length > 0 ? dialable : all).map((member) => member.id);
-      // Services that nobody offers are not kept: callers may invent any number of names.
+      // Do not cache empty results: callers can invent any number of names.
       if (offering.length > 0) this.#offering.set(service, offering);
     }
     return offering;
   }
 
   /**
-   * The member that a text means: its id, name, address, or the beginning of its id. Where several
-   * have one name, it means the one that lives, or else the newest.
+   * Finds a member by id, name, address or id prefix. Of several with one name, it picks the live
+   * one, or else the newest.
    *
-   * @throws {ClusterError} `UNKNOWN_MEMBER`, or `BAD_REQUEST` when it could mean several.
+   * @throws {ClusterError} `UNKNOWN_MEMBER`, or `BAD_REQUEST` if it is ambiguous.
    */
   find(text: string): Member {
     let member = this.#named.get(text);
@@ -70,8 +65,7 @@ export class Directory {
   }
 
   /**
-   * The member that a text means, for requests that cannot be undone, such as removing a member: a
-   * text that could mean several members is refused.
+   * Like `find`, but refuses any ambiguity. For irreversible requests, such as removing a member.
    *
    * @throws {ClusterError} `UNKNOWN_MEMBER` or `BAD_REQUEST`.
    */

@@ -40,40 +40,36 @@ import {
   SYNC_BYTES,
 } from "./swim/mod.ts";
 
-/**
- * Fields that a part above membership adds to the answer of a join, so that a newcomer knows at
- * once what the part knows.
- */
+/** Fields that another part adds to the reply to a join, so that a new member has them at once. */
 export interface JoinAnswerSection {
-  /** Writes the fields, when this node lets another one in. */
+  /** Builds the fields when this node admits another. */
   joinAnswer(): JsonObject;
-  /** Reads the fields, when another node has let this one in. */
+  /** Reads the fields when this node has been admitted. */
   readJoinAnswer(answer: Readonly<Record<string, unknown>>): void;
 }
 
 /**
- * Milliseconds for which nothing may come over links that are to be replaced: on a line of 1 Mbit/s
- * that carries a log some 100 kB come.
+ * Milliseconds for which connections must be silent before they are replaced. A 1 Mbit/s line that
+ * is busy replicating delivers about 100 kB in that time.
  */
 const RELINK_LOOK_MS: Millis = 1_000;
 
-/** Members up to which the metrics tell of each: more would be a burden to who collects them. */
+/** The most members with metrics of their own, to limit the collector's cardinality. */
 const MEMBERS_NAMED = 256;
 
 /**
- * Runs the membership machine, and tells subscribers what changes.
- *
- * While the node joins, there is no machine: the list of members is empty, and inputs are ignored.
+ * Runs the SWIM state machine and notifies subscribers of changes. Until the node has joined, the
+ * member list is empty and inputs are ignored.
  */
 export class MembershipService {
-  /** Its name among the parts. */
+  /** The part's name. */
   readonly name = "membership";
-  /** The messages of SWIM. */
+  /** The handlers of SWIM messages. */
   readonly messages: Messages = oneHandler(MEMBERSHIP_TYPES, {
     from: "member",
     receive: ({ member }, message) => this.step({ type: "message", from: member, message }),
   });
-  /** `muster rtt A B` asks A with `muster.rtt` how long its probes of B take. */
+  /** `muster rtt A B` calls `muster.rtt` on A to get its probe round-trip time to B. */
   readonly services: SystemServices = {
     "muster.rtt": {
       from: "anyone",
@@ -81,25 +77,25 @@ export class MembershipService {
       serve: (body) => this.#roundTripTo(body),
     },
   };
-  /** A member joined, went or changed. */
+  /** Emitted when a member joins, leaves, dies or changes. */
   readonly onChange: Signal<[event: MemberEvent]> = new Signal();
-  /** Another process may run under this node's id, at that address. */
+  /** Emitted when another process may be running under this node's id at an address. */
   readonly onTwin: Signal<[address: string]> = new Signal();
-  /** The other members know that this node leaves: it may stop. */
+  /** Emitted when a graceful leave is complete, and the node may stop. */
   readonly onLeft: Signal = new Signal();
-  /** Finds members by a text that people type, and by the services that they offer. */
+  /** Finds members by name, address, id or service. */
   readonly directory: Directory = new Directory(this);
   /**
-   * Whether the cluster itself says that a node was removed, where members are not believed that.
-   * Set before the node enters a cluster.
+   * In a secured cluster, confirms a removal, since gossip is not trusted for that. Set before the
+   * node joins.
    */
   isRemoved: ((node: NodeId) => boolean) | undefined;
   /**
-   * Whether the cluster let a node in, as far as this one knows: of others that one member tells of
-   * nothing is believed. Set as `isRemoved` is.
+   * In a secured cluster, whether a node was admitted. Gossip that introduces any other live node
+   * is ignored. Set before the node joins.
    */
   wasLetIn: ((node: NodeId) => boolean) | undefined;
-  /** Whether a member has a vote, so that it is missed even after an orderly stop. */
+  /** Whether a member is a voter, and so counts as down even after a graceful stop. */
   isVoter: (node: NodeId) => boolean = () => false;
   readonly #context: NodeContext;
   readonly #profile: ProfileName;
@@ -113,7 +109,7 @@ export class MembershipService {
   } | undefined;
   #isStopped = false;
 
-  /** Membership of a node that has not joined yet. */
+  /** Creates the service for a node that has not joined yet. */
   constructor(context: NodeContext, profile: ProfileName, peers: PeerPool) {
     this.#context = context;
     this.#profile = profile;
@@ -125,11 +121,7 @@ export class MembershipService {
     };
   }
 
-  /**
-   * Makes the node a member of a cluster. It is called once in the life of a process.
-   *
-   * @param self how the node describes itself to the others.
-   */
+  /** Makes the node a member of a cluster. Called once per process. */
   enter(cluster: ClusterId, self: SelfDescription): void {
     invariant(this.#entered === undefined, "a node enters a cluster once");
     const { clock, random } = this.#context.ports;
@@ -141,12 +133,12 @@ export class MembershipService {
     this.#entered = { cluster, machine, runner };
   }
 
-  /** Begins to probe the other members. */
+  /** Starts probing the other members. */
   joined(): void {
     this.step({ type: "tick" });
   }
 
-  /** Whether members prove who they are with certificates. */
+  /** Whether members authenticate with certificates. */
   get isSecured(): boolean {
     return this.isRemoved !== undefined;
   }
@@ -156,21 +148,13 @@ export class MembershipService {
     return this.#entered?.cluster;
   }
 
-  /**
-   * The membership machine.
-   *
-   * @throws {ClusterError} as `checkMember`.
-   */
+  /** The SWIM state machine. Throws as `checkMember`. */
   get machine(): Membership {
     this.checkMember();
     return (this.#entered as { machine: Membership }).machine;
   }
 
-  /**
-   * Checks that the node is a member.
-   *
-   * @throws {ClusterError} `NOT_A_MEMBER` while it joins, `SHUTTING_DOWN` once it has left.
-   */
+  /** Throws `NOT_A_MEMBER` while the node is joining, and `SHUTTING_DOWN` once it has left. */
   checkMember(): void {
     if (this.#isStopped) throw new ClusterError("SHUTTING_DOWN", "This node has left");
     if (this.#entered !== undefined) return;
@@ -182,20 +166,17 @@ export class MembershipService {
     return this.#entered?.machine.members() ?? [];
   }
 
-  /** The member of that id; `undefined` when none is known. */
+  /** The member with that id, if known. */
   member(id: NodeId): Member | undefined {
     return this.#entered?.machine.member(id);
   }
 
-  /**
-   * What is believed of a member; `undefined` when it is not known. Costs less than `member`: for
-   * what is asked with every message.
-   */
+  /** A member's raw record, if known. Cheaper than `member`, for per-message checks. */
   record(id: NodeId): Readonly<MemberRecord> | undefined {
     return this.#entered?.machine.record(id);
   }
 
-  /** Gives the membership machine an input. */
+  /** Passes an input to the state machine. */
   step(input: MembershipInput): void {
     if (input.type === "describe") {
       const own = this.record(this.#context.id);
@@ -209,13 +190,13 @@ export class MembershipService {
     if (input.type === "describe" || input.type === "readdress") this.directory.changed();
   }
 
-  /** Sends a message over a member's control link, best effort: see `PeerPool.send`. */
+  /** Sends a message over a member's control connection, best effort. See `PeerPool.send`. */
   send(to: NodeId, message: Message): void {
     const address = this.record(to)?.address;
     if (address !== undefined) this.#peers.send(to, address, message);
   }
 
-  /** Sends a message to every other live member, each over its control link. */
+  /** Sends a message to every other live member. */
   broadcast(message: Message): void {
     for (const member of this.members()) {
       if (member.isSelf || !isLive(member.state)) continue;
@@ -239,42 +220,39 @@ export class MembershipService {
     };
   }
 
-  /** Adds a part above that contributes fields to every answer to a join. */
+  /** Registers a part's fields for the reply to every join. */
   addJoinAnswer(section: JoinAnswerSection): void {
     this.#sections.push(section);
   }
 
-  /** What a node that is let in gets to know: members, and the fields of the parts above. */
+  /** The member list and the registered fields, for the reply to a join. */
   joinAnswer(): { members: MemberRecord[] } {
     const members = joinRecords(this.machine.snapshot(), this.#context.id);
     return Object.assign({ members }, ...this.#sections.map((section) => section.joinAnswer()));
   }
 
-  /** Gives the answer to this node's own join to the parts above. */
+  /** Passes the reply to this node's own join to the registered parts. */
   readJoinAnswer(answer: Readonly<Record<string, unknown>>): void {
     for (const section of this.#sections) section.readJoinAnswer(answer);
   }
 
-  /**
-   * Converts a time of the node's monotonic clock, as members' records have it, to milliseconds
-   * since 1970.
-   */
+  /** Converts a monotonic time, such as `Member.since`, to milliseconds since 1970. */
   wallTimeOf(at: Millis): number {
     const { clock } = this.#context.ports;
     return clock.wallTime() - (clock.now() - at);
   }
 
-  /** How badly this node itself keeps up: 0 (healthy) to 8. */
+  /** This node's Lifeguard health score: 0 (healthy) to 8. */
   get health(): number {
     return this.#entered?.machine.healthScore() ?? 0;
   }
 
-  /** The counters of the machine. */
+  /** The state machine's counters. */
   get counters(): JsonObject {
     return { ...this.#entered?.machine.counters() };
   }
 
-  /** Who lives, and what came of suspicions. */
+  /** Metrics for member states, round-trip times and suspicions. */
   *metrics(): Iterable<Metric> {
     const states = { alive: 0, suspect: 0, dead: 0, left: 0 };
     const up = new Map<string, boolean>();
@@ -289,8 +267,7 @@ export class MembershipService {
       yield ["muster_members", count, { state }];
     }
     const isEachTold = states.alive + states.suspect <= MEMBERS_NAMED;
-    // Machines may have a new name at each start: those that died first give way, and none that
-    // lives.
+    // Names may change at each start, so over the limit the oldest dead members are left out.
     let surplus = up.size - MEMBERS_NAMED;
     for (const [name, isUp] of isEachTold ? up : []) {
       if (isUp || --surplus < 0) yield ["muster_member_up", Number(isUp), { name }];
@@ -305,7 +282,7 @@ export class MembershipService {
     yield ["muster_suspicions_total", counters.deaths, { outcome: "dead" }];
   }
 
-  /** Ends the machine: it gets no more inputs. */
+  /** Stops the state machine. */
   stop(): void {
     this.#isStopped = true;
     this.#entered?.runner.stop();
@@ -340,7 +317,7 @@ export class MembershipService {
     }
   }
 
-  /** In a plain cluster one of two members that have one name is forced out. */
+  /** Warns of a duplicate name in a secured cluster. An unsecured one forces a member out. */
   #checkName({ name, address, isSelf, state }: Member): void {
     if (!this.isSecured || isSelf || !isLive(state)) return;
     const own = this.record(this.#context.id);
@@ -349,8 +326,8 @@ export class MembershipService {
   }
 
   /**
-   * Closes the links to a member that does not answer over them, unless something comes. Where a
-   * slow line carries much an answer waits behind all that, and it would again over a new link.
+   * Closes the connections to a member that does not answer probes, unless data is arriving. On a
+   * slow, busy line a reply is only queued, and a new connection would not help.
    */
   #relink(node: NodeId): void {
     const peers = this.#peers;
@@ -358,7 +335,7 @@ export class MembershipService {
     this.#context.ports.clock.setTimer(RELINK_LOOK_MS, () => {
       if (this.#isStopped) return;
       const received = peers.receivedFrom(node);
-      // It is less where the other side has opened a new link meanwhile, which is to stay.
+      // The count drops if the peer has opened a new connection meanwhile, which should stay.
       if (received > 0 && received !== before) return this.step({ type: "heard", node });
       peers.disconnect(node, "no traffic arrives, although others reach the member");
     });
@@ -373,7 +350,7 @@ export class MembershipService {
     if (type === "dead") peers.disconnect(member.id, `${member.name} is dead: ${cause}`);
     if (type === "removed") peers.closeData(member.id, `${member.name} was removed`);
     if (type === "forgotten") peers.forget(member.id, `${member.name} is forgotten`);
-    // Of two members the newer one dials, so that they seldom dial each other at the same time.
+    // The newer of two members dials, so that they rarely dial each other at once.
     const isLinkedToAll = (this.#entered?.machine.liveCount() ?? 0) <= LINKS_TO_ALL;
     if (isLive(member.state) && isLinkedToAll && this.#context.id > member.id) {
       peers.connect(member.id, member.address);
@@ -386,11 +363,8 @@ export class MembershipService {
 }
 
 /**
- * Chooses the member records that a node gets with the answer to its join, so that the answer fits
- * one frame: the answering node first, then live members, then those that are gone. The exchange of
- * views that follows the join brings the rest.
- *
- * @param self the node that answers.
+ * Chooses the records for the reply to a join, so that it fits one frame: this node (`self`) first,
+ * then live members, then the rest. The sync after the join brings any others.
  */
 export function joinRecords(records: readonly MemberRecord[], self: NodeId): MemberRecord[] {
   const rank = ({ id, state }: MemberRecord) => id === self ? 0 : isLive(state) ? 1 : 2;

@@ -1,10 +1,10 @@
 import { isLoopback, parseAddress } from "../core/mod.ts";
 import { isLive, type Member } from "./swim/mod.ts";
 
-/** Members that one note names; it only counts the others. */
+/** The most members named in one note. The rest are counted. */
 const NAMED = 5;
 
-/** The notes of `status` on members that cannot be dialled, by this node or by any. */
+/** Notes for `status` about members that this node, or every node, cannot dial. */
 export function reachNotes(members: readonly Member[]): string[] {
   const live = members.filter(({ state }) => isLive(state));
   const notes: string[] = [];
@@ -22,22 +22,14 @@ export function reachNotes(members: readonly Member[]): string[] {
   return notes;
 }
 
-/**
- * The warning for the operator of this node when the others cannot dial it.
- *
- * @param reason why a dial failed, when that is known.
- */
+/** The warning that other members cannot dial this node. */
 export function undialableSelfText(address: string, reason?: string): string {
   const why = reason === undefined ? "" : ` (${reason})`;
   return `Others cannot dial this node at ${address}${why}: it gets no vote and no calls until they can. ` +
     adviceFor([address]);
 }
 
-/**
- * The warning about a member that this node let in and cannot dial.
- *
- * @param reason why the dial failed.
- */
+/** The warning about a member that this node admitted but cannot dial. */
 export function undialableMemberText(name: string, address: string, reason: string): string {
   return `Cannot dial ${name} at ${address} (${reason}): it gets no vote and no calls until that ` +
     `works. ${adviceFor([address])}`;
@@ -49,9 +41,9 @@ export function outOfReachText(members: readonly Pick<Member, "name" | "address"
     "Check the network and firewalls between the two, and its --advertise";
 }
 
-/** What the person at those members should do, by the addresses that they give for themselves. */
+/** Advice for the operator, based on the members' advertised addresses. */
 function adviceFor(addresses: readonly string[]): string {
-  // A node that says nothing of it listens there: that leads to another node on every machine.
+  // Loopback is the default, and leads to a different node on every machine.
   return addresses.every((address) => isLoopback(parseAddress(address).host))
     ? "Only its own machine reaches that address: start it with --host 0.0.0.0 (and --insecure if the " +
       "cluster is not secured), or with another --advertise HOST:PORT"

@@ -5,8 +5,7 @@ import type { Roster } from "./roster.ts";
 /**
  * Whether a node may join under the id, name and address of its record.
  *
- * @param isAddressVerified whether the shell has dialled the address and found that the member that
- * had it is gone.
+ * @param isAddressVerified whether the driver dialled the address and found its holder gone.
  */
 export function admissionOf(
   roster: Roster,
@@ -29,7 +28,7 @@ export function admissionOf(
     }
   }
   const namesake = roster.holderOfName(name);
-  // A node that joins from the very address of its namesake is that node, started anew.
+  // A node with the same name and address is the same node, restarted.
   if (
     namesake !== undefined && namesake.record.id !== id && isLive(namesake.record.state) &&
     namesake.record.address !== address

@@ -15,21 +15,21 @@ import { reconnectIntervalMs } from "./profile.ts";
 import type { MemberRecord } from "./record.ts";
 import type { MemberEntry } from "./roster.ts";
 
-/** Milliseconds between two searches for records that are too old to keep. */
+/** Milliseconds between sweeps for expired records. */
 const EXPIRY_INTERVAL_MS = 60_000;
-/** Milliseconds between two comparisons with nodes that we do not know. */
+/** The minimum milliseconds between syncs with unknown nodes. */
 const UNKNOWN_INTERVAL_MS = 200;
 
 /**
- * Compares the whole view with other members: from time to time, after a join, and with members
- * that were held for dead and answer again. It finds what gossip has missed.
+ * Repairs what gossip missed by comparing whole views: periodically, after a join, and when a dead
+ * member answers again. A *share* is a hash bucket of member ids.
  *
- *     a ──sync: one digest of all──────▶ b    equal, as a rule: that was all
- *     a ◀──sync-digests: one a share──── b    different: both find the shares that differ,
- *     a ──sync-pull: those shares──────▶ b    and get each other's records there,
- *     a ◀──sync-records, sync-pull────── b    a page for each round trip
+ *     a ──sync: digest of the view─────▶ b    usually equal, which ends the exchange
+ *     a ◀──sync-digests: one per share── b    otherwise both find the shares that differ,
+ *     a ──sync-pull: those shares──────▶ b    and fetch each other's records for them,
+ *     a ◀──sync-records, sync-pull────── b    one page per round trip
  *
- * A node keeps nothing between two of these messages: the pages say what is still to come.
+ * Neither side keeps state between messages: each page says what remains.
  */
 export class AntiEntropy {
   readonly #context: Context;
@@ -50,34 +50,31 @@ export class AntiEntropy {
     this.#probeDead = probeDead;
   }
 
-  /** Sets the timers of the periodic work. */
   start(): void {
     this.#armSync();
     this.#armReconnect();
     this.#armExpiry();
   }
 
-  /** All records, as they are sent to others. */
+  /** All records, in wire form. */
   snapshot(): MemberRecord[] {
     const { roster, now } = this.#context;
     return Array.from(roster.entries(), (entry) => roster.toWire(entry, now));
   }
 
-  /** Begins to compare views with another node. */
+  /** Starts a sync with another node. */
   sync(to: NodeId): void {
     this.#context.counters.syncs++;
     this.#dissemination.sendToAnyone(to, { type: "sync", digest: this.#context.roster.digest });
   }
 
-  /**
-   * Another node began to compare: unless the views are equal, it gets the digests of our shares.
-   */
+  /** Replies with the digests of our shares, unless the views are equal. */
   receiveSync({ digest }: SyncMessage, from: NodeId): void {
     if (digest === this.#context.roster.digest) return;
     this.#dissemination.sendToAnyone(from, { type: "sync-digests", digests: this.#shares() });
   }
 
-  /** We began, and the views differ: asks for the records of the shares that do. */
+  /** Requests the records of the shares that differ. */
   receiveDigests({ digests }: SyncDigestsMessage, from: NodeId): void {
     const of = digests.length;
     const own = this.#shares(of);
@@ -86,7 +83,7 @@ export class AntiEntropy {
     this.#dissemination.sendToAnyone(from, { type: "sync-pull", of, shares, mutual: true });
   }
 
-  /** Sends a page of the shares that a node asks for; if `mutual`, it asks for the same ones. */
+  /** Sends a page of the requested shares and, if `mutual`, requests the same ones. */
   receivePull({ of, shares, after, mutual }: SyncPullMessage, from: NodeId): void {
     this.#dissemination.sendToAnyone(from, this.#page({ of, shares, ...(after ? { after } : {}) }));
     if (!mutual) return;
@@ -100,7 +97,7 @@ export class AntiEntropy {
     this.#dissemination.sendToAnyone(from, { type: "sync-pull", ...rest, mutual: false });
   }
 
-  /** A node that we do not know has sent a message: compares views, to find out who it is. */
+  /** Syncs with an unknown sender, to learn its record. */
   syncWithUnknown(from: NodeId): void {
     const { now } = this.#context;
     if (now - this.#unknownAskedAt < UNKNOWN_INTERVAL_MS) return;
@@ -167,10 +164,7 @@ export class AntiEntropy {
     });
   }
 
-  /**
-   * A dead member to look for, whose address no live member has. Members that died lately are drawn
-   * more often.
-   */
+  /** Picks a dead member to probe, favouring recent deaths. Skips addresses now in use. */
   #drawDead(): NodeId | undefined {
     const { roster, random } = this.#context;
     const dead: NodeId[] = [];
@@ -181,7 +175,7 @@ export class AntiEntropy {
       }
       dead.push(id);
     }
-    // The square leans towards the end of the list, where the latest stand.
+    // Squaring biases the draw towards the end of the list, where the most recent are.
     return dead[dead.length - 1 - Math.floor(random.next() ** 2 * dead.length)];
   }
 }

@@ -13,56 +13,42 @@ import { Roster } from "./roster.ts";
 import { Timers } from "./timers.ts";
 import { MEMBERSHIP_TYPES, type MembershipMessage } from "./messages.ts";
 
-/** What a membership machine is made of. */
+/** Options for the SWIM state machine. */
 export interface MembershipOptions {
   /** How this node describes itself. */
   self: SelfDescription;
-  /** The timing: one of `PROFILES`. */
+  /** The timing, one of `PROFILES`. */
   profile: Profile;
-  /** All chance of the machine: with the same seed and inputs it does the same. */
+  /** The only source of randomness: the same seed and inputs give the same effects. */
   random: Random;
-  /**
-   * Whether Lifeguard's extensions are on. Default: true. Without them it is plain SWIM, for
-   * comparison.
-   */
+  /** Whether to use Lifeguard's extensions. Default: true. Plain SWIM is for comparisons. */
   lifeguard?: boolean;
-  /**
-   * Whether the cluster itself says that a node was removed. Default: any member's word is enough;
-   * in a secured cluster none is.
-   */
+  /** Confirms that a node was removed, in a secured cluster. Default: gossip is trusted. */
   isRemoved?: ((node: NodeId) => boolean) | undefined;
-  /**
-   * Whether the cluster let a node in, as far as this one knows. Default: any member's word is
-   * enough.
-   */
+  /** Confirms that a node was admitted, in a secured cluster. Default: gossip is trusted. */
   wasLetIn?: ((node: NodeId) => boolean) | undefined;
   /**
-   * Makes what keeps the members. Default: a `Roster` that knows this node alone. In a rehearsal of
-   * ten thousand members they share what all of them believe.
+   * Creates the roster. Default: a `Roster` with only this node. Rehearsals of ten thousand members
+   * use it to share their common records.
    */
   rosterOf?: (self: MemberRecord, random: Random, profile: Profile) => Roster;
 }
 
-/** What the classes of one machine share: the time, the members, the timers and the effects. */
+/** The state that the classes of one machine share: time, members, timers and effects. */
 export class Context {
   readonly profile: Profile;
   readonly random: Random;
-  /** Whether Lifeguard's extensions are on. */
   readonly hasLifeguard: boolean;
-  /** Whether the cluster says that a node was removed; absent: any member's word is enough. */
+  /** See {@linkcode MembershipOptions}. */
   readonly isRemoved: ((node: NodeId) => boolean) | undefined;
-  /** Whether the cluster let a node in; absent: any member's word is enough. */
   readonly wasLetIn: ((node: NodeId) => boolean) | undefined;
   readonly roster: Roster;
   readonly timers = new Timers();
   readonly counters = zeroCounters();
   readonly health: LocalHealth;
-  /** The time of the input that is being handled. */
+  /** The time of the current input. */
   now: Millis = 0;
-  /**
-   * `leaving`: we have told the others that we leave, and wait until they know. `out`: we are no
-   * longer a member, and the machine has stopped.
-   */
+  /** `leaving`: our leave is sent and awaits acknowledgement. `out`: the machine has stopped. */
   phase: "member" | "leaving" | "out" = "member";
   #effects: MembershipEffect[] = [];
   readonly #rejectedLimit = new RateLimit(REJECTED_PER_SECOND, 1_000);
@@ -78,24 +64,21 @@ export class Context {
     this.roster = rosterOf?.(self, random, profile) ?? new Roster(self, random, profile);
   }
 
-  /** Whether we are a member, and do not leave. */
   get isMember(): boolean {
     return this.phase === "member";
   }
 
-  /** Adds an effect to those that the input at hand has. */
   emit(effect: MembershipEffect): void {
     this.#effects.push(effect);
   }
 
-  /** Takes the effects since the last time. */
   takeEffects(): MembershipEffect[] {
     const effects = this.#effects;
     this.#effects = [];
     return effects;
   }
 
-  /** Counts a message or record that is refused, and reports it unless there is a flood of them. */
+  /** Counts a rejected message or record, and reports it, subject to a rate limit. */
   reject(from: NodeId, reason: string): void {
     this.counters.rejected++;
     if (this.#rejectedLimit.take(this.now)) this.emit({ type: "rejected", from, reason });
@@ -112,11 +95,11 @@ export class Context {
   }
 }
 
-/** What the machine has done and met since it started. Every value only grows. */
+/** Counts of events since the machine started. */
 export interface MembershipCounters {
   /** Probes that we sent. */
   probes: number;
-  /** Probes that nobody answered in their period. */
+  /** Probes that got no ack within their period. */
   probeFailures: number;
   /** Helpers that we asked to probe a member for us. */
   probeRequests: number;
@@ -124,19 +107,19 @@ export interface MembershipCounters {
   relays: number;
   /** Suspicions that began. */
   suspicions: number;
-  /** Suspicions that ended with the member alive. */
+  /** Suspicions that were refuted. */
   falseAlarms: number;
-  /** Members that we came to believe dead. */
+  /** Members that we marked as dead. */
   deaths: number;
   /** Claims about us that we refuted. */
   refutations: number;
-  /** Times that our process was stopped for a while. */
+  /** Times that our process was found to have been paused. */
   lateTicks: number;
-  /** Comparisons of the whole view that we began. */
+  /** Syncs that we started. */
   syncs: number;
   /** Probes of dead members, to see whether one is back. */
   reconnects: number;
-  /** Messages and records that we refused. */
+  /** Messages and records that we rejected. */
   rejected: number;
   /** Messages that we sent, by type. */
   sent: Record<MembershipMessage["type"], number>;
@@ -144,7 +127,6 @@ export interface MembershipCounters {
   received: Record<MembershipMessage["type"], number>;
 }
 
-/** Counters of a machine that has just started. */
 function zeroCounters(): MembershipCounters {
   const perType = () =>
     Object.fromEntries(MEMBERSHIP_TYPES.map((type) => [type, 0])) as MembershipCounters["sent"];

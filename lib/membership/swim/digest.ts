@@ -2,49 +2,41 @@ import type { NodeId } from "../../core/mod.ts";
 import { SYNC_SHARES } from "./limits.ts";
 import type { MemberRecord } from "./record.ts";
 
-/** How many records a share is to have, as long as `SYNC_SHARES` allows it. */
+/** The target number of records per share, as far as `SYNC_SHARES` allows. */
 const RECORDS_PER_SHARE = 4;
 
 /**
- * The digest of a view. Two nodes whose digests are equal believe the same, but for a chance of one
- * in 2^53.
- *
- * It is made of what decides between two records: id, incarnation, state and force. The other
- * fields follow from these, or are not part of what is believed. The order of the records does not
- * count.
+ * An order-independent hash of a view. Equal digests mean equal views, except with probability
+ * 2^-53. It covers the fields that order records: id, incarnation, state and `forced`. The others
+ * follow from these or need not agree.
  */
 export class ViewDigest {
   #high: number;
   #low: number;
 
-  /**
-   * Begins with nothing, or with what another digest is made of.
-   *
-   * @param records that other one.
-   */
+  /** Starts empty, or as a copy of another digest. */
   constructor(records?: ViewDigest) {
     this.#high = records === undefined ? 0 : records.#high;
     this.#low = records === undefined ? 0 : records.#low;
   }
 
-  /** Adds a record, or removes it again. */
+  /** Adds a record, or removes one that was added. */
   toggle(record: MemberRecord): void {
     const { a, b } = digestOf(record);
     this.#low ^= a;
     this.#high ^= b;
   }
 
-  /** The digest, of 53 bits. */
+  /** The 53-bit digest. */
   get value(): number {
     return (this.#high & 0x1fffff) * 2 ** 32 + (this.#low >>> 0);
   }
 }
 
 /**
- * The digests, of 32 bits each, of the shares into which a view is cut by the members' ids. Two
- * nodes whose views differ find out by them where, and exchange only that.
+ * The 32-bit digest of each share (hash bucket of ids), for locating where two views differ.
  *
- * @param of how many shares, a power of two. Default: as suits the number of records.
+ * @param of the number of shares, a power of two. Default: chosen by the number of records.
  */
 export function shareDigests(
   records: readonly MemberRecord[],
@@ -59,15 +51,12 @@ export function shareDigests(
   return shares;
 }
 
-/** The number of the share to which a member belongs, from 0 to `of - 1`. */
+/** A member's share, from 0 to `of - 1`. */
 export function shareOf(id: NodeId, of: number): number {
   return mix(hash(0x811c9dc5, id)) & (of - 1);
 }
 
-/**
- * A number by which members are ordered differently for each other id: the greatest of them is
- * chosen by all alike (rendezvous hashing).
- */
+/** A member's weight for `id` in rendezvous hashing: every node picks the highest. */
 export function rankFor(id: NodeId, member: NodeId): number {
   return mix(hash(hash(0x811c9dc5, id), member));
 }
@@ -86,7 +75,7 @@ function digestOf(record: MemberRecord): { first: number; a: number; b: number }
   return { first, a: mix(hash(first, belief)), b: mix(hash(second, belief)) };
 }
 
-/** FNV-1a (Fowler, Noll, Vo) with 32 bits; `seed` is the hash of what comes before the text. */
+/** 32-bit FNV-1a (Fowler, Noll, Vo). `seed` is the hash of the preceding input. */
 function hash(seed: number, text: string): number {
   let hashed = seed;
   for (let at = 0; at < text.length; at++) {
@@ -95,10 +84,7 @@ function hash(seed: number, text: string): number {
   return hashed;
 }
 
-/**
- * The finalizer of MurmurHash3 (Appleby). It makes every bit depend on every other, which FNV-1a
- * does not.
- */
+/** MurmurHash3's finalizer (Appleby). Unlike FNV-1a, it makes every bit depend on all others. */
 function mix(hashed: number): number {
   let mixed = hashed ^ (hashed >>> 16);
   mixed = Math.imul(mixed, 0x85ebca6b);

@@ -6,9 +6,8 @@ import { retransmitLimit } from "./profile.ts";
 import type { MemberRecord } from "./record.ts";
 
 /**
- * How a record is spread. `gossip`: a few members hear it in each round, and tell others. `all`:
- * besides, all members get it at once, where links to all are open; the member where the news began
- * does so. `nobody`: it is not news.
+ * How a record is spread. `gossip`: to a few members per round. `all`: also directly to every
+ * member of a small cluster, which the originator of an update does. `nobody`: not at all.
  */
 export type Audience = "all" | "gossip" | "nobody";
 
@@ -17,14 +16,10 @@ export type WithoutGossip = MembershipMessage extends infer M
   ? M extends unknown ? Omit<M, "gossip"> : never
   : never;
 
-/**
- * Sends all messages, and spreads the news: some of it rides on every message, and while there is
- * any, rounds of gossip carry the rest.
- */
+/** Sends all messages and spreads updates, both piggybacked and in rounds of gossip. */
 export class Dissemination {
   readonly #context: Context;
   readonly #queue = new BroadcastQueue();
-  /** Whether the timer for the next round is set. */
   #isScheduled = false;
   #lastRoundAt: Millis = -Infinity;
 
@@ -33,43 +28,42 @@ export class Dissemination {
   }
 
   /**
-   * Sends a message to a known member, with as much news as fits.
+   * Sends a message to a known member, with as many updates as fit.
    *
-   * @param isReconnect whether the message looks for a member that is gone.
+   * @param isReconnect whether it probes a member that is gone.
    */
   send(to: NodeId, message: WithoutGossip, isReconnect = false): void {
     const { roster, hasLifeguard } = this.#context;
     const entry = roster.look(to);
     if (entry === undefined) return;
     const { state } = entry.record;
-    // Lifeguard's buddy system: a member that is accused hears that before anything else.
+    // Lifeguard's buddy system: an accused member gets its own record first.
     const isAccused = state !== "alive" && (hasLifeguard || state !== "suspect");
     const news = this.#news(isAccused ? [roster.toWire(entry, this.#context.now)] : []);
     this.#send(to, message, news, isReconnect);
   }
 
-  /** Sends a message to a node that may not be known: it has a link to us. */
+  /** Sends a message to a connected node, which may be unknown. */
   sendToAnyone(to: NodeId, message: WithoutGossip): void {
     if (this.#context.roster.look(to) !== undefined) this.send(to, message);
     else this.#send(to, message, []);
   }
 
-  /** Sends one record to a node that may be no member, at the address that its own record gives. */
+  /** Sends one record to the address in `to`, which need not be a member. */
   sendRecordAt(to: MemberRecord, record: MemberRecord): void {
     this.#emit(to.id, to.address, { type: "gossip", gossip: [this.#aged(record)] });
   }
 
-  /** Sends one record to a node if there is a link to it: it is not worth a dial. */
+  /** Sends one record to a node only if it is already connected. */
   sendRecordOverLink(to: NodeId, record: MemberRecord): void {
     this.#emit(to, "", { type: "gossip", gossip: [this.#aged(record)] });
   }
 
-  /** Sends one record to a member. */
   sendRecord(to: NodeId, record: MemberRecord): void {
     this.#send(to, { type: "gossip" }, [this.#aged(record)]);
   }
 
-  /** Spreads a record from now on, in the place of older news of its member. */
+  /** Queues a record for gossip, replacing any older update about its member. */
   announce(record: MemberRecord, audience: Audience = "gossip"): void {
     if (audience === "nobody") return;
     const { roster } = this.#context;
@@ -80,17 +74,17 @@ export class Dissemination {
     this.scheduleRound();
   }
 
-  /** Spreads no more news of a member. */
+  /** Stops gossiping about a member. */
   drop(id: NodeId): void {
     this.#queue.drop(id);
   }
 
-  /** Spreads no more that anybody is dead. */
+  /** Stops gossiping about all deaths. */
   dropDeaths(): void {
     this.#queue.dropDeaths();
   }
 
-  /** Sets the timer for the next round of gossip, if there is news and somebody to tell. */
+  /** Schedules the next round of gossip, if there are updates and members to send them to. */
   scheduleRound(): void {
     const { roster, profile, now, timers } = this.#context;
     if (this.#isScheduled || this.#queue.size === 0 || roster.live.size === 0) return;
@@ -144,10 +138,7 @@ export class Dissemination {
   }
 }
 
-/**
- * One piece of news. `order` is higher the later it came; `sent` counts the messages that carried
- * it.
- */
+/** A queued update. `order` increases with arrival; `sent` counts its transmissions. */
 interface Broadcast {
   record: MemberRecord;
   bytes: number;
@@ -155,22 +146,18 @@ interface Broadcast {
   sent: number;
 }
 
-/**
- * The news that this node still spreads, one record for each member. What was sent least goes
- * first, and then the newest.
- */
+/** The updates still to be gossiped, one per member: least sent first, then newest first. */
 export class BroadcastQueue {
   readonly #byMember = new Map<NodeId, Broadcast>();
   /** Sorted by `sent` descending, then `order` ascending: the last is the next to send. */
   #sorted: Broadcast[] = [];
   #order = 0;
 
-  /** How many pieces of news there are. */
   get size(): number {
     return this.#byMember.size;
   }
 
-  /** Adds a record, in the place of older news of the same member. */
+  /** Adds a record, replacing any older update about its member. */
   put(record: MemberRecord): void {
     this.drop(record.id);
     const broadcast = { record, bytes: recordBytes(record), order: ++this.#order, sent: 0 };
@@ -178,7 +165,6 @@ export class BroadcastQueue {
     this.#insert(broadcast);
   }
 
-  /** Removes the news of a member. */
   drop(id: NodeId): void {
     const known = this.#byMember.get(id);
     if (known === undefined) return;
@@ -186,7 +172,6 @@ export class BroadcastQueue {
     this.#sorted.splice(this.#position(known), 1);
   }
 
-  /** Removes all news of the dead. */
   dropDeaths(): void {
     for (const { record } of [...this.#byMember.values()]) {
       if (record.state === "dead") this.drop(record.id);
@@ -194,10 +179,8 @@ export class BroadcastQueue {
   }
 
   /**
-   * Takes the records for one message. News that has been sent `limit` times is removed.
-   *
-   * @param count records at most.
-   * @param bytes characters of JSON at most.
+   * Takes up to `count` records, within `bytes`, for one message. An update is removed once it has
+   * been sent `limit` times.
    */
   take(count: number, bytes: number, limit: number): MemberRecord[] {
     const taken: Broadcast[] = [];

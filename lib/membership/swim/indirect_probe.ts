@@ -8,8 +8,8 @@ import { isUndialableFromHere, type MemberEntry } from "./roster.ts";
 import type { MachineTimer } from "./timers.ts";
 
 /**
- * The part of the probe timeout after which a helper without an answer says so: the member that
- * asked it still waits then (memberlist has 80 %, too).
+ * The fraction of the probe timeout after which a helper sends a nack, so that it arrives while the
+ * requester is still waiting. memberlist also uses 80 %.
  */
 const NACK_SHARE = 0.8;
 
@@ -19,18 +19,18 @@ interface RelayedProbe {
   readonly asker: NodeId;
   /** Whether its own dial of the target was refused. */
   readonly isAskerRefused: boolean;
-  /** The number that it gave the probe. */
+  /** The requester's sequence number. */
   readonly sequence: number;
   readonly target: NodeId;
   readonly timers: MachineTimer[];
 }
 
-/** What a helper does: probes members for others that had no answer from them (SWIM §3.1). */
+/** The helper's side of indirect probing (SWIM §3.1). */
 export class IndirectProbe {
   readonly #context: Context;
   readonly #dissemination: Dissemination;
   readonly #nextSequence: () => number;
-  /** By the number that we gave the probe. At most `RELAYS_MAX`. */
+  /** By our own sequence number. At most `RELAYS_MAX`. */
   readonly #relayed = new Map<number, RelayedProbe>();
 
   constructor(context: Context, dissemination: Dissemination, nextSequence: () => number) {
@@ -39,7 +39,7 @@ export class IndirectProbe {
     this.#nextSequence = nextSequence;
   }
 
-  /** Probes a member for another one. Only addresses that we know ourselves are dialled. */
+  /** Probes a member on another's behalf. Only addresses in our own roster are dialled. */
   receiveRequest(message: ProbeRequestMessage, from: NodeId): void {
     const { roster, profile, counters } = this.#context;
     const { sequence, target } = message;
@@ -54,7 +54,7 @@ export class IndirectProbe {
     if (entry === undefined || !isLive(entry.record.state) || this.#relayed.size >= RELAYS_MAX) {
       return this.#nack(from, sequence, target, false);
     }
-    // Our own dial was refused just now: there is no need for another one.
+    // Our own dial was just refused, so there is no need for another.
     if (entry.refusals !== undefined) return this.#nack(from, sequence, target, true);
     if (message.refused && this.#isConfirmedRefusal(entry, true)) {
       return this.#nack(from, sequence, target, true);
@@ -71,11 +71,7 @@ export class IndirectProbe {
     this.#dissemination.send(target, { type: "probe", sequence: own, target });
   }
 
-  /**
-   * Passes the answer of a target on to the member that asked us.
-   *
-   * @returns whether the answer was to such a probe, and not to one of our own.
-   */
+  /** Forwards a target's ack to the requester. Returns false if it is not for a relayed probe. */
   receiveAck(message: AckMessage, from: NodeId): boolean {
     const relayed = this.#relayed.get(message.sequence);
     if (relayed === undefined) return false;
@@ -89,7 +85,7 @@ export class IndirectProbe {
     return true;
   }
 
-  /** A target refused our dial: the members that asked us hear it at once. */
+  /** Sends nacks at once for all relayed probes of a target that refused our dial. */
   targetRefused(entry: MemberEntry): void {
     const target = entry.record.id;
     for (const [own, relayed] of this.#relayed) {
@@ -103,15 +99,14 @@ export class IndirectProbe {
   }
 
   /**
-   * Whether a member is gone although its address has always refused us. Others reached it so far,
-   * and now the asker was refused, too. For a member that nobody can dial, a refused dial says
-   * nothing.
+   * Whether a refusal counts although the member is out of our reach: others could dial it until
+   * now, and the requester was refused too. It never counts for a member that no node can dial.
    */
   #isConfirmedRefusal({ isOutOfReach, record }: MemberEntry, isAskerRefused: boolean): boolean {
     return isOutOfReach === true && record.undialable !== true && isAskerRefused;
   }
 
-  /** Ends all probes for others: we were stopped. */
+  /** Cancels all relayed probes after our process was paused. */
   cancelAll(): void {
     for (const [own, relayed] of this.#relayed) this.#end(own, relayed);
   }
@@ -122,7 +117,7 @@ export class IndirectProbe {
   }
 
   #nack(to: NodeId, sequence: number, target: NodeId, refused: boolean): void {
-    // Without Lifeguard there are no nacks, but a refusal is evidence all the same.
+    // Plain SWIM has no nacks, but a refusal is still evidence.
     if (!refused && !this.#context.hasLifeguard) return;
     this.#dissemination.send(to, { type: "nack", sequence, target, refused });
   }

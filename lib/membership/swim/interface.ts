@@ -2,73 +2,69 @@ import type { Millis, NodeId, UnreachableKind } from "../../core/mod.ts";
 import type { MembershipMessage } from "./messages.ts";
 import type { Member, MemberRecord, MemberState } from "./record.ts";
 
-/** What can happen to the machine. "We" is the node that runs it; "the shell" runs the machine. */
+/** An input to the machine. "We" is the local node; "the driver" does its I/O. */
 export type MembershipInput =
   /** Time has passed: see `nextDeadline`. */
   | { type: "tick" }
-  /** A message of one of `MEMBERSHIP_TYPES` came. `from` is the node that the handshake named. */
+  /** A message in `MEMBERSHIP_TYPES`. `from` is the peer identified by the handshake. */
   | { type: "message"; from: NodeId; message: unknown }
-  /** The last link to a member ended, and neither side had closed it. */
+  /** The last connection to a member ended without either side closing it deliberately. */
   | { type: "link-broken"; node: NodeId; kind: "reset" | "closed" }
-  /** Something comes from a member over the links that we wanted to be replaced. */
+  /** Data arrived on the connections that `relink` asked to replace. */
   | { type: "heard"; node: NodeId }
-  /** A member was dialled and not reached. */
+  /** A dial of a member failed. */
   | { type: "unreachable"; node: NodeId; kind: UnreachableKind }
-  /**
-   * We joined. `members` are the records that the member `through` sent with its answer; or those
-   * of our own data folder, and then there is no `through`.
-   */
+  /** We joined. `members` came from the member `through` or, without it, our data directory. */
   | { type: "join"; members: unknown[]; through?: NodeId }
   /** A node joined through us, after `admission` allowed it. */
   | { type: "admit"; member: MemberRecord }
-  /** We are to leave in order. The effect `left` follows. */
+  /** Leave gracefully. The `left` effect follows. */
   | { type: "leave" }
   /** An operator forces a member out. */
   | { type: "remove"; node: NodeId }
-  /** Our tags or services have changed, or whether others can dial our address. */
+  /** Our tags, services or dialability changed. */
   | {
     type: "describe";
     tags?: Record<string, string>;
     services?: string[];
     isUndialable?: boolean;
   }
-  /** We have a new name or address; `cause` says how we came to know it. */
+  /** We have a new name or address; `cause` says how we learned it. */
   | { type: "readdress"; name: string; address: string; cause: string };
 
-/** What the machine wants to be done by the shell, in order. */
+/** What the driver must do, in order. */
 export type MembershipEffect =
   /**
-   * Send a message over the link to a node, or dial its address when there is none; `unreachable`
-   * must follow when that fails. Without an address (`""`) only an open link will do.
-   * `isReconnect`: the message looks for a member that is gone. The machine spaces these dials, so
-   * the shell should not hold them up.
+   * Send a message, dialling `address` if there is no connection; `unreachable` must follow if that
+   * fails. With an empty address, use only an open connection. `isReconnect` marks a probe of a
+   * gone member: the machine paces those, so the driver should not back off.
    */
   | { type: "send"; to: NodeId; address: string; message: MembershipMessage; isReconnect?: true }
   /**
-   * Close the links to a member if they carry nothing: it does not answer, although helpers reach
-   * it. A new link works at once, while TCP retries ever more seldom on one that was cut. If
-   * something comes over them, the input `heard` must follow.
+   * Close the connections to a member that helpers reach and we do not, if they are silent. A new
+   * connection works at once, while TCP keeps backing off on one that was cut. If data arrives on
+   * them, `heard` must follow.
    */
   | { type: "relink"; node: NodeId }
   /** `Member.isOutOfReach` of that member has changed. */
   | { type: "reach"; node: NodeId }
-  /** Warn people that our dials of that member are refused, although others reach it. */
+  /** Warn that we cannot reach a member, although others can. */
   | { type: "out-of-reach"; node: NodeId }
-  /** Tell the other parts of the node what happened to a member. */
+  /** Notify the node's other parts of a change. */
   | { type: "notify"; event: MemberEvent }
   /**
-   * Others have a record of us with another address, as new as our own. Either it is from before
-   * our restart, or another process runs under our id, from a copy of our data folder.
+   * Others have a current record of us with a different address. It is either from before our
+   * restart, or from another process started from a copy of our data directory.
    */
   | { type: "twin"; address: string }
-  /** A message of that node, or records in it, were refused. At most `REJECTED_PER_SECOND`. */
+  /** A message or record from that node was rejected. At most `REJECTED_PER_SECOND`. */
   | { type: "rejected"; from: NodeId; reason: string }
-  /** We are no longer a member, against our will. Nothing comes after it. */
+  /** We were forced out of the cluster. This is the last effect. */
   | { type: "forced-out"; code: "REMOVED" | "NAME_TAKEN" | "ADDRESS_TAKEN"; reason: string }
-  /** We have left: `confirmed` of the `asked` members acknowledged it. Nothing comes after it. */
+  /** We have left; `confirmed` of the `asked` members acknowledged. This is the last effect. */
   | { type: "left"; confirmed: number; asked: number };
 
-/** What happened to a member. */
+/** A change of a member. */
 export interface MemberEvent {
   /**
    * What happened. `alive`: the member was suspect or dead, and is back. `updated`: it has new
@@ -79,13 +75,13 @@ export interface MemberEvent {
   member: Member;
   /** The state before; absent for a member that was not known. */
   previous?: MemberState;
-  /** Why it happened, as a part of a sentence: "no answer to a probe". */
+  /** The reason, as a sentence fragment: "no answer to a probe". */
   cause: string;
-  /** The members whose evidence or word it rests on. */
+  /** The members that reported it. */
   by: NodeId[];
 }
 
-/** One step in the history of a member, as this node saw it: `muster why NODE` shows them. */
+/** An event in a member's history as this node saw it, shown by `muster why NODE`. */
 export interface HistoryEvent {
   /** When, on this node's monotonic clock. */
   at: Millis;
@@ -93,28 +89,25 @@ export interface HistoryEvent {
   state: MemberState;
   /** The member's incarnation from then on. */
   incarnation: number;
-  /** What happened, as a part of a sentence. */
+  /** What happened, as a sentence fragment. */
   cause: string;
-  /** The members whose evidence or word it rests on. */
+  /** The members that reported it. */
   by: NodeId[];
 }
 
 /** How a node describes itself when it joins. */
 export interface SelfDescription {
-  /** The node's id: a new one at each start, unless the node has a data folder. */
+  /** The node's id: new at each start, unless the node has a data directory. */
   id: NodeId;
   /** The node's name, unique among the members. */
   name: string;
   /** Where others dial it, as `host:port`. */
   address: string;
-  /** Metadata for people and for balancing. Default: none. */
+  /** Metadata for users and for load balancing. Default: none. */
   tags?: Record<string, string>;
   /** The services that it offers. Default: none. */
   services?: string[];
-  /**
-   * The first incarnation. A node that comes back with its data folder begins above the last one
-   * that it used. Default: 1.
-   */
+  /** The initial incarnation: above the last one used, if the node has restarted. Default: 1. */
   incarnation?: number;
 }
 

@@ -7,22 +7,22 @@ import type { MemberRecord } from "./record.ts";
 import type { LocalMember } from "./local_member.ts";
 
 /**
- * Leaves the cluster in order: tells the other members, all of them or in a large cluster a few,
- * and repeats it until they have acknowledged.
+ * Leaves the cluster gracefully: notifies all members, or a few in a large cluster, and retries
+ * until they acknowledge.
  *
- * The acknowledgement of a member that leaves, too, does not count, since it tells nobody else. So
- * when all members leave at once nobody waits, and when half of a large cluster leaves, each tells
- * somebody who stays.
+ * An ack from a member that is also leaving ends the wait for it but does not count as a witness,
+ * since it will not spread the update. So nodes that all leave at once do not wait, and when half
+ * of a large cluster leaves, each notifies a member that stays.
  */
 export class Leave {
   readonly #context: Context;
   readonly #dissemination: Dissemination;
   readonly #local: LocalMember;
-  /** All members that were told. */
+  /** The members that were notified. */
   readonly #asked = new Set<NodeId>();
-  /** Those of them that have not acknowledged yet. */
+  /** The members that have not acknowledged yet. */
   readonly #waiting = new Set<NodeId>();
-  /** Those of them that have acknowledged, and stay. */
+  /** The members that have acknowledged and are staying. */
   readonly #confirmed = new Set<NodeId>();
   #record: MemberRecord | undefined;
 
@@ -46,23 +46,19 @@ export class Leave {
     this.review();
   }
 
-  /** A member acknowledges our leave; `leaving` says whether it leaves, too. */
   receiveAck({ incarnation, leaving }: LeaveAckMessage, from: NodeId): void {
     if (incarnation !== this.#record?.incarnation) return;
     if (this.#waiting.delete(from) && !leaving) this.#confirmed.add(from);
   }
 
-  /**
-   * Checks whether there is still somebody to wait for, since a member may have acknowledged, died
-   * or left.
-   */
+  /** Finishes the leave if no member is left to wait for. */
   review(): void {
     if (this.#context.phase !== "leaving") return;
     const { roster } = this.#context;
     let isWaiting = false;
     for (const id of this.#waiting) {
       const state = roster.get(id)?.record.state;
-      // A suspect member is told, but once all others have acknowledged nobody waits for it.
+      // A suspect member is notified, but not waited for.
       if (state === "alive") isWaiting = true;
       else if (state !== "suspect") this.#waiting.delete(id);
     }
@@ -71,7 +67,7 @@ export class Leave {
     if (hasWitness || !this.#askWitnesses()) this.#finish();
   }
 
-  /** Tells a few more members. Returns whether there were any left to tell. */
+  /** Notifies a few more members. Returns false if there were none left. */
   #askWitnesses(): boolean {
     const { roster } = this.#context;
     const isWanted = (id: NodeId) =>
@@ -81,7 +77,7 @@ export class Leave {
     return witnesses.length > 0;
   }
 
-  /** Tells members that have just left, too: they may still wait for our acknowledgement. */
+  /** Notifies members that have just left too, since they may be waiting for our ack. */
   #tellLeavers(): void {
     const { roster, now, profile } = this.#context;
     for (const id of roster.gone) {

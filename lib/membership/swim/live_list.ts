@@ -1,8 +1,8 @@
 import { type NodeId, type Random, randomBelow, shuffle } from "../../core/mod.ts";
 
 /**
- * The other live members, in a shuffled order. `next` goes round them, so that each is probed
- * within 2n - 1 periods (SWIM §4.3); `draw` takes some at random, to help or to gossip with.
+ * The other live members, in shuffled order. `next` cycles through them, so that each is probed
+ * within 2n - 1 periods (SWIM §4.3). `draw` picks random helpers and gossip targets.
  */
 export class LiveList {
   readonly #random: Random;
@@ -11,22 +11,22 @@ export class LiveList {
   /** The members before the cursor were probed in this round. 0 <= cursor <= ids.length. */
   #cursor = 0;
 
-  /** Knows nobody at first. */
+  /** Creates an empty list. */
   constructor(random: Random) {
     this.#random = random;
   }
 
-  /** How many there are. */
+  /** The number of members. */
   get size(): number {
     return this.#ids.length;
   }
 
-  /** All of them, in no meaningful order; not to be kept. */
+  /** Their ids, in arbitrary order. The array changes with the list. */
   get ids(): readonly NodeId[] {
     return this.#ids;
   }
 
-  /** Adds a member at a random place among those that are still to come in this round. */
+  /** Adds a member at a random position in the remainder of this round. */
   add(id: NodeId): void {
     if (this.#positions.has(id)) return;
     this.#ids.push(id);
@@ -60,8 +60,8 @@ export class LiveList {
   }
 
   /**
-   * Draws up to `count` different members for which `isWanted` holds. Among many members it looks
-   * at `8 * count + 16` of them at most, and may miss some.
+   * Draws up to `count` distinct members that satisfy `isWanted`. In a large list it tries at most
+   * `8 * count + 16`, and may miss some.
    */
   draw(count: number, isWanted: (id: NodeId) => boolean): NodeId[] {
     const drawn = new Set<NodeId>();
@@ -79,7 +79,7 @@ export class LiveList {
     return [...drawn];
   }
 
-  /** Who stands at a place, from 0 to `size - 1`. */
+  /** The member at a position, from 0 to `size - 1`. */
   protected at(place: number): NodeId {
     return this.#ids[place] as NodeId;
   }

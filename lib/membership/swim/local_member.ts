@@ -18,17 +18,14 @@ import type { MemberEvent, SelfDescription } from "./interface.ts";
 import { countedIncarnation, isLeap, type MemberRecord, nameWinner } from "./record.ts";
 import { parseRecord } from "./parse.ts";
 
-/**
- * This node's own record: only this class changes it. It refutes false claims of others, and ends
- * the membership when it has to.
- */
+/** Owns this node's record: updates it, refutes false claims, and ends the membership. */
 export class LocalMember {
   readonly #context: Context;
   readonly #dissemination: Dissemination;
 
   /** Gone members with our name that our record does not list in `replaces` yet. */
   readonly #replaced = new Set<NodeId>();
-  /** When our incarnation last rose by more than members come by refuting. */
+  /** When our incarnation last leapt. */
   #leaptAt: Millis | undefined;
 
   constructor(context: Context, dissemination: Dissemination) {
@@ -43,7 +40,7 @@ export class LocalMember {
     this.#replaced.add(id);
   }
 
-  /** Lists new entries of `replaces` in our record: once for all that one input brought. */
+  /** Adds the pending `replaces` entries to our record, once per input. */
   announceReplaced(): void {
     if (this.#replaced.size === 0 || this.#context.phase !== "member") return;
     const own = this.#context.roster.self.record;
@@ -55,7 +52,7 @@ export class LocalMember {
     );
   }
 
-  /** Another member keeps the name that both of us have. */
+  /** Leaves because another member wins our name. */
   loseName(winner: MemberRecord): void {
     const own = this.#context.roster.self.record;
     const wasGiven = winner.replaces?.includes(own.id) === true;
@@ -67,9 +64,9 @@ export class LocalMember {
   }
 
   /**
-   * Handles what another member says of itself where members show certificates. Two nodes that join
-   * at the same moment, through different members, may get one name: the one that is not to keep it
-   * gives way. Later it stays, as a member could put any other out by taking its name.
+   * In a secured cluster, handles a member's own record. Two nodes that join at once through
+   * different members may get the same name, and the loser yields. It yields only while it is new;
+   * otherwise any member could evict another by taking its name.
    */
   meet(other: MemberRecord): void {
     const { roster: { self }, now } = this.#context;
@@ -78,19 +75,16 @@ export class LocalMember {
     if (isNewcomer && nameWinner(self.record, other) === other) this.loseName(other);
   }
 
-  /** Another member has our name: it hears from us that we keep it, if that is so. */
+  /** Sends our record to a member that has our name, if we win the name. */
   tellNamesake(other: MemberRecord): void {
     const own = this.#context.roster.self.record;
-    // One at our own address is an earlier life of this node.
+    // A record with our own address is an earlier run of this node.
     const isThere = other.state === "alive" && other.address !== own.address;
     if (other.name !== own.name || !isThere) return;
     if (nameWinner(own, other) === own) this.#dissemination.sendRecordAt(other, own);
   }
 
-  /**
-   * Handles a record about us from another member. We refute it, unless it is older than our own,
-   * or says that an operator removed us.
-   */
+  /** Handles a claim about us. Refutes it, unless it is outdated or says that we were removed. */
   receive(claim: MemberRecord, from: NodeId): void {
     const { roster, phase } = this.#context;
     const own = roster.self.record;
@@ -110,7 +104,7 @@ export class LocalMember {
         return this.#context.reject(from, `this node at incarnation ${claim.incarnation}`);
       }
       this.#leaptAt = now;
-      // We refute it with one more, which others have to believe.
+      // Leave room for our refutation, which is one higher and must be accepted by others.
       claim = {
         ...claim,
         incarnation: Math.min(incarnation, own.incarnation + INCARNATION_JUMP - 1),
@@ -127,14 +121,14 @@ export class LocalMember {
       this.#refute(claim.incarnation, cause, claim.by, claim.state !== "suspect");
       // We were suspected since we were slow to answer (Lifeguard §IV-A).
       if (claim.state !== "left") this.#context.health.add(1);
-      // We were cut off, it seems: of those whom we missed meanwhile the others know more.
+      // We were probably partitioned, so our own verdicts on others are unreliable.
       if (claim.state === "dead") this.#dissemination.dropDeaths();
     } else if (claim.incarnation > own.incarnation || !isTrue) {
       this.#refute(claim.incarnation, "superseded an earlier incarnation", []);
     }
   }
 
-  /** Changes our metadata; what is `undefined` stays as it is. */
+  /** Updates our metadata. Omitted arguments stay unchanged. */
   describe(
     tags?: Record<string, string>,
     services?: string[],
@@ -152,11 +146,7 @@ export class LocalMember {
     this.#update(record, "updated its metadata");
   }
 
-  /**
-   * Changes our name and address. We stay the same member, with a higher incarnation.
-   *
-   * @param cause how we came to know the new address, for the history.
-   */
+  /** Changes our name and address under a higher incarnation. `cause` goes into the history. */
   readdress(name: string, address: string, cause: string): void {
     const { roster } = this.#context;
     const own = roster.self.record;
@@ -173,8 +163,8 @@ export class LocalMember {
   }
 
   /**
-   * Tells the others that our process was stopped: members that suspect us take it back, and give
-   * us more time when we are silent again soon.
+   * Announces that our process was paused. This refutes any suspicion, and makes members give us
+   * more time if we go silent again soon.
    */
   announceStall(stalledMs: Millis): void {
     const own = this.#context.roster.self.record;
@@ -187,7 +177,7 @@ export class LocalMember {
     this.#dissemination.announce(this.#context.roster.self.record, "all");
   }
 
-  /** Makes our own state `left`, and tells the others. */
+  /** Marks our record as `left`, and gossips it. */
   leave(): MemberRecord {
     const own = this.#context.roster.self.record;
     const record: MemberRecord = { ...own, state: "left", incarnation: own.incarnation + 1 };
@@ -196,11 +186,7 @@ export class LocalMember {
     return record;
   }
 
-  /**
-   * Ends our membership against our will.
-   *
-   * @param holder the member that has our name or address, if that is why.
-   */
+  /** Ends our membership involuntarily. `holder` is the member that won our name or address. */
   forceOut(
     code: "REMOVED" | "NAME_TAKEN" | "ADDRESS_TAKEN",
     reason: string,
@@ -231,10 +217,7 @@ export class LocalMember {
     this.#update(record, cause, by);
   }
 
-  /**
-   * Replaces our record and tells the others. `stalledMs` is news of the moment: the next record
-   * does not repeat it.
-   */
+  /** Replaces and announces our record. `stalledMs` is not carried over to the next one. */
   #update(given: MemberRecord, cause: string, by: NodeId[] = [], stalledMs?: Millis): void {
     const { roster, now } = this.#context;
     const { stalledMs: _past, ...rest } = given;
@@ -246,9 +229,9 @@ export class LocalMember {
 }
 
 /**
- * Makes the first record of this node from its description.
+ * Builds this node's initial record.
  *
- * @throws {TypeError} when the others would refuse the id, name, address or metadata.
+ * @throws {TypeError} if other members would reject the id, name, address or metadata.
  */
 export function ownRecord(self: SelfDescription): MemberRecord {
   const { id, name, address, tags = {}, services = [], incarnation = 1 } = self;
@@ -276,7 +259,7 @@ export function ownRecord(self: SelfDescription): MemberRecord {
   return wasHereBefore(incarnation) ? { ...parsed.value, returned: true } : parsed.value;
 }
 
-/** Whether a node that begins with that incarnation was here before: a new one begins with 1. */
+/** Whether an initial incarnation shows a restart: a new node starts at 1. */
 export function wasHereBefore(incarnation: number): boolean {
   return incarnation > 1;
 }

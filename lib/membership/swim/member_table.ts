@@ -21,22 +21,21 @@ import type { Evidence } from "./suspicion.ts";
 import { evidenceText, Suspicions } from "./suspicions.ts";
 
 /**
- * How a record came to us: `gossip` is news, `late` is news of a member that was gone for us,
- * `sync` is from the comparison of whole views, `join` is from the view that we got when we joined.
+ * Where a record came from: `gossip` from a live member, `late` gossip from a member that we
+ * consider gone, a `sync` of whole views, or the view received at our `join`.
  */
 export type Source = "gossip" | "late" | "sync" | "join";
 
 /**
- * Decides what is believed of the other members. Claims of others (`merge`) and our own evidence
- * (`suspect`, `declareDead`) come in; records, suspicions, events and news are what comes of them.
+ * Decides the state of the other members, from their claims (`merge`) and our own evidence
+ * (`suspect`, `declareDead`). Updates records and suspicions, and emits events and gossip.
  */
 export class MemberTable {
   readonly #context: Context;
   readonly #dissemination: Dissemination;
   readonly #local: LocalMember;
-  /** The suspicions that are open. */
   readonly suspicions: Suspicions;
-  /** Dead members whose records are forgotten, and that may be there all the same. */
+  /** Dead members whose records were dropped, but that may only be partitioned. */
   readonly forgottenDead: ForgottenDead;
 
   constructor(context: Context, dissemination: Dissemination, local: LocalMember) {
@@ -52,18 +51,18 @@ export class MemberTable {
   }
 
   /**
-   * Handles a record of any member, this node included.
+   * Merges a record about any member, including this node.
    *
-   * @param from the node that sent it; this node itself for the records of a join.
-   * @param cause why the member is there, for the history. Default: that `from` said so.
+   * @param from the sender; this node itself for the records of a join.
+   * @param cause the history entry for a new member. Default: reported by `from`.
    */
   merge(claim: MemberRecord, from: NodeId, source: Source, cause?: string): void {
     const { roster } = this.#context;
     if (this.#context.phase === "out") return;
     if (claim.forced === true && this.#context.isRemoved?.(claim.id) === false) {
       const state = claim.id === roster.selfId ? "alive" : roster.get(claim.id)?.record.state;
-      // The cluster forgets who was removed when all its certificates are worth nothing: of one
-      // that is not here that is no lie, and no news.
+      // The cluster forgets a removal once the node's certificates are invalid, so for an absent
+      // member this claim is harmless.
       if (state === undefined || !isLive(state)) return;
       const reason = `${claim.id} was removed, which the cluster does not know`;
       return this.#context.reject(from, reason);
@@ -97,7 +96,7 @@ export class MemberTable {
       believed.state === "suspect" && entry.suspicion?.incarnation === believed.incarnation
     ) {
       for (const id of this.#accusersIn(believed, from)) {
-        // The accusers before may have been enough to declare it dead.
+        // The previous accusers may have been enough to declare it dead.
         if (entry.suspicion === undefined) return;
         const evidence = believed.refused?.includes(id) ? "refused" : "silent";
         this.suspicions.confirm(entry, id, evidence);
@@ -105,7 +104,7 @@ export class MemberTable {
     } else if (source === "gossip") this.#correctAccuser(claim, entry, from);
   }
 
-  /** A member that still accuses another has missed our newer record of it, and gets it. */
+  /** Sends our newer record to a member that still gossips an outdated accusation. */
   #correctAccuser(claim: MemberRecord, entry: MemberEntry, from: NodeId): void {
     const isAccusation = claim.state === "suspect" || claim.state === "dead";
     if (!isAccusation || !overrides(entry.record, claim) || from === claim.id) return;
@@ -125,8 +124,8 @@ export class MemberTable {
   }
 
   /**
-   * We do not reach a live member, and yet it is there: a helper got an answer, or the member has
-   * refuted. Refused dials of ours no longer count as evidence, until we hear it over a link.
+   * Marks a member that we cannot reach although it is alive: a helper got an ack, or it refuted.
+   * Our refused dials are not evidence against it until we receive a message from it.
    */
   markOutOfReach(entry: MemberEntry): void {
     forgetRefusals(entry);
@@ -138,7 +137,6 @@ export class MemberTable {
     this.#context.emit({ type: "reach", node: entry.record.id });
   }
 
-  /** Declares a live member dead. */
   declareDead(entry: MemberEntry, cause: string, by: NodeId[], audience: Audience): void {
     if (!isLive(entry.record.state)) return;
     const refused = entry.suspicion?.refused ?? [];
@@ -148,7 +146,7 @@ export class MemberTable {
     this.#apply(record, cause, by, audience);
   }
 
-  /** Removes a member for good, as an operator wants it. */
+  /** Permanently removes a member at an operator's request. */
   remove(id: NodeId): void {
     const entry = this.#context.roster.get(id);
     if (entry === undefined || entry.record.forced) return;
@@ -157,7 +155,7 @@ export class MemberTable {
     const wasLive = isLive(entry.record.state);
     const { selfId } = this.#context.roster;
     this.#apply({ ...rest, state: "left", forced: true, cause }, cause, [selfId], "all");
-    // It is no longer among the live members, which were all told.
+    // It is no longer in the live list, so the broadcast missed it.
     if (wasLive) this.#dissemination.sendRecord(id, entry.record);
   }
 
@@ -180,20 +178,19 @@ export class MemberTable {
       return this.#context.reject(from, `${claim.id}: there are ${MEMBERS_MAX} members already`);
     }
     if (!isLive(claim.state) && roster.goneCount >= GONE_MEMBERS) return;
-    // Thousands of members that one makes up would leave no time for those that there are. What
-    // this node has not heard of yet comes again with the next exchange.
+    // Ignore unconfirmed nodes, since one member could invent thousands and starve the real ones. A
+    // real node's record comes again with the next sync.
     const isHearsay = from !== claim.id && source !== "join" && from !== roster.selfId;
     const isDoubtful = isHearsay && this.#context.wasLetIn?.(claim.id) === false;
-    // Of those that are gone few are kept, and all members have to know the same ones.
+    // Gone members are accepted anyway: they are bounded, and all views must agree on them.
     if (isDoubtful && isLive(claim.state)) return;
     const cause = given ?? causeOf(claim, this.#context.nameOf(from));
-    // Members that only we did not know are not news for others, and neither are the old dead. If a
-    // newcomer spread all that it learns, two thousand members would hear of it for minutes.
+    // Do not gossip members that only we did not know, or old deaths. A new node that spread all
+    // that it learned would keep two thousand members busy for minutes.
     const isNewcomer = source === "gossip" || source === "late" || claim.id === from;
     const isNews = isNewcomer && (isLive(claim.state) || claim.forced === true);
     this.#apply(claim, cause, this.#accusersIn(claim, from), isNews ? "gossip" : "nobody");
-    // The members that we find when we join were here before, unless their records say how new they
-    // are.
+    // Members found at our join are not new, unless their records carry an age.
     const entry = roster.get(claim.id);
     if (entry === undefined) return;
     if (source === "join" && claim.ageMs === undefined) delete entry.cameAt;
@@ -201,8 +198,8 @@ export class MemberTable {
   }
 
   /**
-   * A whole view may come from a member that was cut off, and holds half of the cluster for dead,
-   * and so may late news. Its `dead` only makes a member suspect that is alive to us.
+   * Downgrades `dead` to `suspect` for a live member, unless it came as ordinary gossip. Syncs and
+   * late gossip may come from a partitioned member that considers half the cluster dead.
    */
   #softened(claim: MemberRecord, entry: MemberEntry, from: NodeId, source: Source): MemberRecord {
     if (source === "gossip" || claim.state !== "dead" || !isLive(entry.record.state)) return claim;
@@ -211,8 +208,8 @@ export class MemberTable {
   }
 
   /**
-   * Believes a record: stores it, opens or closes a suspicion, tells the shell, and spreads it. The
-   * record overrides the known one, or its member is new.
+   * Accepts a new or overriding record: stores it, opens or closes a suspicion, notifies the
+   * driver, and gossips it.
    */
   #apply(claim: MemberRecord, cause: string, by: NodeId[], audience: Audience = "gossip"): void {
     const { roster, now, counters } = this.#context;
@@ -243,8 +240,8 @@ export class MemberTable {
   }
 
   /**
-   * A member that is alive after all makes our earlier refused dials worthless. If they stayed, a
-   * helper would still answer with them, and two of those would declare the member dead.
+   * Discards our refused dials of a member that turned out to be alive. Otherwise we would still
+   * report them as a helper, and two such reports declare a member dead.
    */
   #reviewRefusals(entry: MemberEntry, before: MemberRecord | undefined): void {
     const { state, address } = entry.record;
@@ -283,14 +280,12 @@ export class MemberTable {
   }
 
   /**
-   * Resolves a conflict over an address or a name that another live member has, too. If the member
-   * of `record` loses its address, the record becomes one of a dead member.
+   * Resolves a conflict with another live member over an address or name. If `record` loses its
+   * address, marks it as dead and returns the cause.
    *
-   * Where members show certificates it is left alone: one member could put all others out by making
-   * up records. Whoever is not at its address is found so, as another answers there; and two that
-   * have one name decide between themselves.
-   *
-   * @returns why, in that case.
+   * A secured cluster skips this, since one member could evict all others with invented records.
+   * There, probes expose a wrong address, and two members with one name settle it between
+   * themselves.
    */
   #resolveConflict(record: MemberRecord): string | undefined {
     if (!isLive(record.state)) return undefined;
@@ -304,8 +299,7 @@ export class MemberTable {
       const winner = addressWinner(neighbour.record, record);
       const cause = `${winner.name} replaced it at its address`;
       if (winner !== record) {
-        // If the member is there all the same, and only wrong about its address, it hears so and
-        // stops.
+        // If the member is alive and only wrong about its address, this makes it stop.
         this.#dissemination.sendRecordAt(record, winner);
         record.state = "dead";
         record.cause = cause;
@@ -327,21 +321,19 @@ export class MemberTable {
     return undefined;
   }
 
-  /** The accusers that a record names, as far as we know them; else the node that sent it. */
+  /** The known accusers in a record, or else its sender. */
   #accusersIn(record: MemberRecord, from: NodeId): NodeId[] {
     const { roster } = this.#context;
     const known = (record.by ?? []).filter((id) =>
       id !== record.id && roster.get(id) !== undefined
     );
     if (known.length > 0) return known.slice(0, ACCUSERS_MAX);
-    // The records of a join are what others saw: they make no accuser of this node.
+    // Records from a join are second-hand, so they do not make this node an accuser.
     return from === roster.selfId ? [] : [from];
   }
 }
 
-/**
- * Whether a record changes more than the incarnation, so that people and other parts hear of it.
- */
+/** Whether a record changes more than the incarnation, and so needs an event. */
 function isChange(before: MemberRecord | undefined, record: MemberRecord): boolean {
   if (before?.state !== record.state || before.forced !== record.forced) return true;
   if (before.incarnation === record.incarnation) return false;

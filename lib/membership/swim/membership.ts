@@ -14,13 +14,10 @@ import { IndirectProbe } from "./indirect_probe.ts";
 import { ReturnWatch } from "./return_watch.ts";
 import { Receiver } from "./receiver.ts";
 
-/** Periods for which a process must have been stopped to tell the others: one does no harm. */
+/** A pause longer than this many periods is announced. A shorter one is harmless. */
 const STALL_TOLD_PERIODS = 2;
 
-/**
- * The part of one node in SWIM, as a pure machine: `mod.ts` says how it works. This class
- * dispatches the inputs to the classes that it is made of.
- */
+/** One node's SWIM state machine. It dispatches inputs to its components; see `mod.ts`. */
 export class Membership implements Machine<MembershipInput, MembershipEffect> {
   readonly #context: Context;
   readonly #dissemination: Dissemination;
@@ -35,9 +32,9 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   #isStarted = false;
 
   /**
-   * A machine that waits for its first input.
+   * Creates the machine, which starts with its first input.
    *
-   * @throws {TypeError} when the others would refuse the node's own id, name, address or metadata.
+   * @throws {TypeError} if other members would reject this node's id, name, address or metadata.
    */
   constructor(options: MembershipOptions) {
     const self = ownRecord(options.self);
@@ -75,7 +72,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     });
   }
 
-  /** Handles one input. After the effect `left` or `forced-out` nothing has any effect. */
+  /** Handles one input. Does nothing after a `left` or `forced-out` effect. */
   handle(now: Millis, input: MembershipInput): MembershipEffect[] {
     const context = this.#context;
     if (context.phase === "out") return [];
@@ -89,15 +86,12 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     return context.takeEffects();
   }
 
-  /** When the next timer is due. Before the first input that is at once. */
+  /** When the next timer is due; immediately before the first input. */
   nextDeadline(): Millis | undefined {
     return this.#isStarted ? this.#context.timers.next() : 0;
   }
 
-  /**
-   * All known members, in whatever state, this node included, in the order in which they became
-   * known.
-   */
+  /** All known members in any state, including this node, in order of discovery. */
   members(): Member[] {
     const { roster } = this.#context;
     return Array.from(roster.entries(), (entry) => roster.view(entry));
@@ -108,19 +102,19 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     return this.members().filter((member) => member.state === "alive");
   }
 
-  /** The member of that id, in whatever state; `undefined` when it is not known. */
+  /** The member with that id, in any state, if known. */
   member(id: NodeId): Member | undefined {
     const { roster } = this.#context;
     const entry = roster.look(id);
     return entry === undefined ? undefined : roster.view(entry);
   }
 
-  /** What is believed of a member, as it is told to others; `undefined` when it is not known. */
+  /** A member's raw record, if known. */
   record(id: NodeId): Readonly<MemberRecord> | undefined {
     return this.#context.roster.look(id)?.record;
   }
 
-  /** The live member of that name, else the latest of that name that is gone. */
+  /** The live member with that name, or else the most recently gone one. */
   memberByName(name: string): Member | undefined {
     const { roster } = this.#context;
     let found = roster.holderOfName(name);
@@ -139,12 +133,12 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     return roster.view(roster.self);
   }
 
-  /** This node's own record, for a request to join. */
+  /** This node's own record, for a join request. */
   selfRecord(): MemberRecord {
     return this.#context.roster.self.record;
   }
 
-  /** The whole view in one number: machines that believe the same have the same one. */
+  /** A hash of the whole view. Nodes with the same view have the same digest. */
   get viewDigest(): number {
     return this.#context.roster.digest;
   }
@@ -155,7 +149,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     return { ...counters, sent: { ...counters.sent }, received: { ...counters.received } };
   }
 
-  /** How badly this node itself keeps up: 0 (healthy) to 8. */
+  /** This node's Lifeguard health score: 0 (healthy) to 8. */
   healthScore(): number {
     return this.#context.health.score;
   }
@@ -165,19 +159,17 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     return this.#context.roster.liveCount;
   }
 
-  /**
-   * The smoothed round-trip time of our probes of a member; `undefined` before the first answer.
-   */
+  /** The smoothed round-trip time of our probes of a member; `undefined` before the first ack. */
   roundTripMs(id: NodeId): number | undefined {
     return this.#context.roster.get(id)?.roundTripMs;
   }
 
-  /** What led to a member's present state, the oldest first. At most `HISTORY_EVENTS`. */
+  /** A member's last `HISTORY_EVENTS` events, oldest first. */
   history(id: NodeId): readonly HistoryEvent[] {
     return this.#context.roster.get(id)?.history.slice() ?? [];
   }
 
-  /** All records, as they are sent to others. */
+  /** All records, in wire form. */
   snapshot(): MemberRecord[] {
     return this.#antiEntropy.snapshot();
   }
@@ -185,8 +177,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   /**
    * Whether a node may join under that record.
    *
-   * @param isAddressVerified whether the shell has found that the member that had the address is
-   * gone: it dialled the address, and was refused or met the new node. Default: false.
+   * @param isAddressVerified whether the driver dialled the address and found its holder gone.
    */
   admission(record: unknown, isAddressVerified = false): Admission {
     const parsed = parseRecord(record);
@@ -207,8 +198,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   }
 
   /**
-   * A timer that was due long ago means that this process was stopped. The others are not to blame
-   * for what we missed meanwhile, so all timers and suspicions are put off.
+   * A long-overdue timer means that this process was paused. Other members are not at fault for
+   * that, so all timers and suspicions are postponed.
    */
   #checkLateness(): void {
     const { timers, profile, now, counters, health } = this.#context;
@@ -261,7 +252,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
         if (isHardEvidence(input.kind) && entry !== undefined) {
           this.#indirectProbe.targetRefused(entry);
         }
-        // Nothing but a refusal leaves it open that the member starts there again.
+        // Something else has the address now. After a plain refusal the member may still return.
         if (isHardEvidence(input.kind) && input.kind !== "refused") {
           this.#table.forgottenDead.drop(input.node);
         }
@@ -281,7 +272,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     }
     if (!this.#context.isMember) return;
     this.#local.announce();
-    // The member that let us in is there for certain; of the others we only know by its word.
+    // Prefer the member that admitted us, which is known to be reachable.
     const [partner = through] = through === undefined ? roster.live.draw(1, () => true) : [];
     if (partner !== undefined) this.#antiEntropy.sync(partner);
   }
@@ -290,18 +281,18 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const { roster } = this.#context;
     const before = roster.holderOfAddress(member.address);
     if (before !== undefined && before.record.id !== member.id && before !== roster.self) {
-      // The new one was found to listen there, unless the one before it was suspect anyway.
+      // Admission verified that the new node listens there, or the old one was already suspect.
       const cause = `${member.name} replaced it at its address`;
       this.#table.declareDead(before, cause, [roster.selfId], "gossip");
     }
     this.#table.merge(member, roster.selfId, "gossip", "it joined through us");
     const entry = roster.get(member.id);
     if (entry === undefined || !this.#context.isMember) return;
-    // The news begins here, even if we knew the node from before its restart.
+    // We originate this update, even if we knew the node before its restart.
     this.#dissemination.announce(entry.record, "all");
   }
 
-  /** @throws {RangeError} when the metadata is larger than others would take. */
+  /** @throws {RangeError} if other members would reject the metadata. */
   #describe(tags?: Record<string, string>, services?: string[], isUndialable?: boolean): void {
     if (!this.#context.isMember) return;
     const own = this.#context.roster.self.record;
@@ -314,7 +305,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#local.describe(tags, services, isUndialable);
   }
 
-  /** @throws {TypeError} when others would refuse the name or the address. */
+  /** @throws {TypeError} if other members would reject the name or address. */
   #readdress(name: string, address: string, cause: string): void {
     if (!this.#context.isMember) return;
     const own = this.#context.roster.self.record;

@@ -1,16 +1,13 @@
 import type { NodeId } from "../../core/mod.ts";
 import type { MemberRecord } from "./record.ts";
 
-/**
- * The news that rides on every message: at most `GOSSIP_RECORDS` records and `GOSSIP_BYTES` of
- * JSON.
- */
+/** The updates piggybacked on every message, within `GOSSIP_RECORDS` and `GOSSIP_BYTES`. */
 export type Gossip = { gossip: MemberRecord[] };
 
-/** Asks the receiver, which has to be `target`, whether it is there. */
+/** SWIM's ping. The receiver must be `target`. */
 export type ProbeMessage = Gossip & { type: "probe"; sequence: number; target: NodeId };
 
-/** Answers a probe. A helper passes it on, so `target` says which member is there. */
+/** Answers a probe. A helper may forward it, so `target` names the probed member. */
 export type AckMessage = Gossip & { type: "ack"; sequence: number; target: NodeId };
 
 /** Asks a helper to probe `target`, which did not answer the sender. */
@@ -18,14 +15,11 @@ export type ProbeRequestMessage = Gossip & {
   type: "probe-request";
   sequence: number;
   target: NodeId;
-  /** Whether the sender's own dial was refused: together with the helper's that decides. */
+  /** Whether the sender's own dial was refused. Together with a helper's refusal, that decides. */
   refused: boolean;
 };
 
-/**
- * A helper has no answer from `target` either, or not yet. It shows that the helper itself is
- * there.
- */
+/** Reports that a helper has no ack from `target` yet. It shows that the helper is reachable. */
 export type NackMessage = Gossip & {
   type: "nack";
   sequence: number;
@@ -34,28 +28,22 @@ export type NackMessage = Gossip & {
   refused: boolean;
 };
 
-/** Carries news alone. */
+/** Carries only gossip. */
 export type GossipMessage = Gossip & { type: "gossip" };
 
-/** Begins to compare views: `digest` is the sender's whole view in one number. */
+/** Starts a sync. `digest` is a hash of the sender's whole view. */
 export type SyncMessage = Gossip & { type: "sync"; digest: number };
 
-/**
- * Answers a `sync` from a node with another view: the digests of the shares of the answering node's
- * view.
- */
+/** Answers a `sync` if the views differ, with the digest of each share. */
 export type SyncDigestsMessage = Gossip & { type: "sync-digests"; digests: number[] };
 
-/**
- * Some of the `of` shares into which a view is cut. `after`: of the first of them only the records
- * behind that id.
- */
+/** Some of a view's `of` shares (hash buckets). In the first, only the ids after `after`. */
 export type Shares = { of: number; shares: number[]; after?: NodeId };
 
 /** Asks for the records of some shares. */
 export type SyncPullMessage = Gossip & Shares & {
   type: "sync-pull";
-  /** Whether the receiver is to ask for the same shares in turn. */
+  /** Whether the receiver should request the same shares in return. */
   mutual: boolean;
 };
 
@@ -63,7 +51,7 @@ export type SyncPullMessage = Gossip & Shares & {
 export type SyncRecordsMessage = Gossip & {
   type: "sync-records";
   members: MemberRecord[];
-  /** What did not fit: the receiver asks for it next. */
+  /** What did not fit, for the receiver to request next. */
   rest?: Shares;
 };
 
@@ -74,11 +62,11 @@ export type LeaveMessage = Gossip & { type: "leave"; member: MemberRecord };
 export type LeaveAckMessage = Gossip & {
   type: "leave-ack";
   incarnation: number;
-  /** Whether the sender leaves, too, and so tells nobody else. */
+  /** Whether the sender is leaving too, and so will not spread the update. */
   leaving: boolean;
 };
 
-/** All messages of SWIM. */
+/** Any SWIM message. */
 export type MembershipMessage =
   | ProbeMessage
   | AckMessage
@@ -92,7 +80,7 @@ export type MembershipMessage =
   | LeaveMessage
   | LeaveAckMessage;
 
-/** The types of all these messages: the node routes them to the machine. */
+/** The types of these messages, for routing. */
 export const MEMBERSHIP_TYPES = [
   "probe",
   "ack",

@@ -28,30 +28,25 @@ import {
 import type { MembershipMessage, Shares } from "./messages.ts";
 import type { MemberRecord, MemberState } from "./record.ts";
 
-/** A value that was read, or why there is none. */
+/** A validated value, or the reason why it is invalid. */
 export type Parsed<T> = { ok: true; value: T } | { ok: false; reason: string };
 
-/** A message that was read. */
+/** A validated message. */
 export interface ParsedMessage {
-  /** The message, without the records that are malformed. */
+  /** The message, without any malformed records. */
   message: MembershipMessage;
-  /** Why each of those records was left out. */
+  /** Why each of those records was dropped. */
   refusals: string[];
 }
 
 const STATES: ReadonlySet<unknown> = new Set<MemberState>(["alive", "suspect", "dead", "left"]);
-/**
- * One object for all records without tags, and one for those without services: a thousand simulated
- * nodes have a million records.
- */
+/** Shared by all records without tags or services: a thousand simulated nodes hold a million. */
 const NO_TAGS: Record<string, string> = Object.freeze({}) as Record<string, string>;
 const NO_SERVICES: string[] = Object.freeze([]) as unknown as string[];
-/** Keys that would be lost, or do harm, where tags are copied. */
+/** Keys that are lost, or pollute prototypes, when tags are copied. */
 const UNSAFE_KEYS: ReadonlySet<string> = new Set(["__proto__", "constructor", "prototype"]);
 
-/**
- * Reads a message of another member. A malformed record in it is left out, and the others are kept.
- */
+/** Validates a message. Malformed records in it are dropped, and the others kept. */
 export function parseMessage(given: unknown): Parsed<ParsedMessage> {
   if (!isJsonObject(given)) return refuse("not an object");
   const { type } = given;
@@ -96,7 +91,7 @@ function isSyncType(type: unknown): type is SyncType {
 
 type SyncType = Extract<MembershipMessage["type"], `sync${string}`>;
 
-/** Reads a message of {@linkcode AntiEntropy}. A text in its place says what is wrong. */
+/** Validates an {@linkcode AntiEntropy} message. Returns a string if it is invalid. */
 function parseSync(
   type: SyncType,
   given: JsonObject,
@@ -147,7 +142,7 @@ function isDigest(digest: unknown): digest is number {
   return isInteger(digest, 0, 0xffff_ffff);
 }
 
-/** Reads a record of another member. Unknown fields are dropped. */
+/** Validates a member record. Unknown fields are dropped. */
 export function parseRecord(given: unknown): Parsed<MemberRecord> {
   if (!isJsonObject(given)) return refuse("a record is not an object");
   const { id, name, address, incarnation, state } = given;
@@ -223,11 +218,7 @@ function parseServices(given: unknown): string[] | undefined {
   return given.length === 0 ? NO_SERVICES : given.slice();
 }
 
-/**
- * Reads the optional fields into `record`.
- *
- * @returns what is wrong, if anything.
- */
+/** Copies the optional fields into `record`. Returns what is invalid, if anything. */
 function parseOptional(given: JsonObject, record: MemberRecord): string | undefined {
   const { state } = record;
   const isGone = state === "dead" || state === "left";

@@ -18,7 +18,7 @@ import type { MachineTimer } from "./timers.ts";
 /** The weight of one measurement in the smoothed round-trip time, as in TCP (RFC 6298). */
 const ROUND_TRIP_GAIN = 1 / 8;
 
-/** What refused dials show, as causes for people. */
+/** The user-facing cause for each kind of refused dial. */
 const REFUSALS: Readonly<Record<HardEvidence, string>> = {
   "refused": "nothing listens at its address",
   "other-node": "another node listens at its address",
@@ -29,35 +29,30 @@ const REFUSALS: Readonly<Record<HardEvidence, string>> = {
 /** Periods for which a newcomer is not probed: its machine is busy starting. */
 const NEWCOMER_PERIODS = 2;
 
-/** A probe that is under way: our own, and those of the helpers. */
+/** A probe in flight, direct and indirect. */
 interface Probe {
   readonly sequence: number;
   readonly target: NodeId;
   readonly sentAt: Millis;
-  /** Whether the target is gone. Its answer means that it is back, and silence means nothing. */
+  /** Whether the target is gone. An ack then means that it is back, and silence is ignored. */
   readonly isReconnect: boolean;
   /** The helpers that were asked, and whether each has answered with a nack. */
   readonly helpers: Map<NodeId, boolean>;
-  /** Whether our own dial was refused: then only the helpers' answers are still awaited. */
+  /** Whether our own dial was refused, so that only the helpers' replies are awaited. */
   isRefused: boolean;
-  /** When helpers are asked. */
   askTimer?: MachineTimer;
-  /** When the probe has failed. */
   endTimer?: MachineTimer;
 }
 
-/**
- * Probes the other members, and suspects those that do not answer (SWIM §3.1, §4.1; Lifeguard
- * §IV-A).
- */
+/** Probes the other members and suspects silent ones (SWIM §3.1, §4.1; Lifeguard §IV-A). */
 export class Prober {
   readonly #context: Context;
   readonly #dissemination: Dissemination;
   readonly #table: MemberTable;
-  /** Called when a member answers that was gone. */
+  /** Called when a gone member answers. */
   readonly #onReconnect: (id: NodeId) => void;
   readonly #probes = new Map<number, Probe>();
-  /** The same probes by their targets: at most one for each. */
+  /** The same probes by target: at most one each. */
   readonly #byTarget = new Map<NodeId, Probe>();
   #sequence = 0;
 
@@ -73,41 +68,33 @@ export class Prober {
     this.#onReconnect = onReconnect;
   }
 
-  /**
-   * Begins to probe, at a random moment of the first period: so nodes that start together do not
-   * keep step.
-   */
+  /** Starts probing at a random offset, so that nodes which start together are not in phase. */
   start(): void {
     const { random, profile } = this.#context;
     this.#context.after(randomBetween(random, 0, profile.probeIntervalMs), () => this.#probeNext());
   }
 
-  /**
-   * A number for a probe. It is unique among those of this node, also of the ones that it sends as
-   * a helper.
-   */
+  /** A new sequence number, shared between our own probes and relayed ones. */
   nextSequence(): number {
     return ++this.#sequence;
   }
 
-  /** Probes a member now, itself and through helpers at the same time. */
+  /** Probes a member now, directly and through helpers at once. */
   probeAtOnce(id: NodeId): void {
     const probe = this.#byTarget.get(id) ?? this.#probe(id, false);
     this.#askHelpers(probe);
   }
 
-  /** Asks a member that is gone whether it is back. */
+  /** Probes a gone member to see whether it is back. */
   probeGone(id: NodeId): void {
     const probe = this.#byTarget.get(id);
     if (probe?.isReconnect) return;
-    // A probe from the time before it went would suspect it.
+    // Replace any probe from before it was gone.
     if (probe !== undefined) this.#end(probe);
     this.#probe(id, true);
   }
 
-  /**
-   * We dialled a member and did not reach it. A refused dial is evidence; others are as silence.
-   */
+  /** Handles a failed dial. A refusal is evidence; other failures count as silence. */
   dialFailed(entry: MemberEntry, kind: UnreachableKind): void {
     if (!isLive(entry.record.state)) return this.#noteNotBack(entry, kind);
     if (isHardEvidence(kind)) {
@@ -125,7 +112,7 @@ export class Prober {
     const count = (entry.refusals?.count ?? 0) + 1;
     const firstAt = entry.refusals?.firstAt ?? now;
     if (entry.refusals !== undefined) entry.refusals.retry.isCancelled = true;
-    // A member that refutes again and again is suspected for our dials once a period at most.
+    // A member that keeps refuting is suspected for refusals at most once per period.
     const maySuspectAt = (entry.suspectedByRefusalAt ?? -Infinity) + profile.probeIntervalMs;
     const isTooEarly = entry.suspicion === undefined && now < maySuspectAt;
     const retryAt = isTooEarly ? maySuspectAt : now + profile.refusedRetryMs;
@@ -135,8 +122,7 @@ export class Prober {
       this.#table.suspect(entry, roster.selfId, "refused", cause);
       if (!isLive(entry.record.state)) return;
     }
-    // Two refusals count as two only when some time lies between them; timers may be a little
-    // early.
+    // Two refusals count only if they are some time apart. Allow for timers that fire early.
     const isRepeated = count >= 2 && now - firstAt >= profile.refusedRetryMs * 0.7;
     if (isRepeated && this.#drawHelpers(id, 1).length === 0) {
       const again = `${cause}, twice, and nobody else is alive to ask`;
@@ -150,8 +136,8 @@ export class Prober {
   }
 
   /**
-   * A member that is gone has not come back. If something else listens at its address, that goes
-   * into its history, since people look for it there.
+   * Handles a failed dial of a gone member. If something else listens at its address, records that
+   * in its history for `muster why`.
    */
   #noteNotBack(entry: MemberEntry, kind: UnreachableKind): void {
     const probe = this.#byTarget.get(entry.record.id);
@@ -162,7 +148,7 @@ export class Prober {
     roster.note(entry, now, REFUSALS[kind], [roster.selfId]);
   }
 
-  /** A message of a member came: there is a link to it, whatever became of our dials. */
+  /** Clears the evidence against a member that sent us a message, and so is connected. */
   heardFrom(entry: MemberEntry): void {
     forgetRefusals(entry);
     delete entry.relinks;
@@ -171,26 +157,23 @@ export class Prober {
     this.#context.emit({ type: "reach", node: entry.record.id });
   }
 
-  /**
-   * We do not reach a member that is there, again: the probe under way continues through helpers,
-   * and people are warned.
-   */
+  /** Continues the probe of an out-of-reach member through helpers, and warns. */
   #warnOutOfReach(entry: MemberEntry): void {
     const { id } = entry.record;
     const { now } = this.#context;
     const probe = this.#byTarget.get(id);
     if (probe !== undefined) this.#askHelpers(probe);
-    // When nobody can dial the member, there has been a warning of that already.
+    // An undialable member has already caused a warning.
     if (entry.isOutOfReach === undefined || entry.record.undialable) return;
     if (now - (entry.outOfReachWarnedAt ?? -Infinity) < OUT_OF_REACH_TOLD_MS) return;
     entry.outOfReachWarnedAt = now;
     this.#context.emit({ type: "out-of-reach", node: id });
   }
 
-  /** Handles the answer to a probe, from its target or from a helper. */
+  /** Handles an ack, from the target or from a helper. */
   receiveAck(message: AckMessage, from: NodeId): void {
     const probe = this.#probes.get(message.sequence);
-    // Answers to probes that have ended are common, after a late tick or from a slow member.
+    // Late acks are common, after a pause or from a slow member.
     if (probe === undefined) return;
     const isDirect = probe.target === from;
     if (message.target !== probe.target || !(isDirect || probe.helpers.has(from))) {
@@ -210,13 +193,12 @@ export class Prober {
   }
 
   /**
-   * A helper had an answer and we had not: the member is there, and our way to it is not. Once may
-   * be a slow moment. Several times in a row mean that the link carries nothing, and when new ones
-   * do not either, the network drops what we send.
+   * Handles an ack that only a helper got. Once may be a fluke. Several in a row mean that our
+   * connection is dead, and if new connections are too, the network drops our packets.
    */
   #onlyHelperReached(entry: MemberEntry): void {
     if (entry.refusals !== undefined) this.#table.markOutOfReach(entry);
-    // A new link would be refused.
+    // A new connection would be refused.
     if (isUndialableFromHere(entry) && entry.relinks === undefined) return;
     entry.indirectAcks = (entry.indirectAcks ?? 0) + 1;
     if (entry.indirectAcks < INDIRECT_ACKS) return;
@@ -228,7 +210,7 @@ export class Prober {
     this.#warnOutOfReach(entry);
   }
 
-  /** A helper has no answer either; it may even have been refused. */
+  /** Handles a helper's nack, which may report a refused dial. */
   receiveNack(message: NackMessage, from: NodeId): void {
     const probe = this.#probes.get(message.sequence);
     if (probe === undefined) return;
@@ -237,13 +219,13 @@ export class Prober {
     }
     probe.helpers.set(from, true);
     const entry = this.#context.roster.get(probe.target);
-    // The refusal of a member that nobody can dial says nothing.
+    // A refusal is not evidence against an undialable member.
     if (!message.refused || entry === undefined || entry.record.undialable) return;
     const cause = `${this.#context.nameOf(from)} found that it no longer listens at its address`;
     this.#table.suspect(entry, from, "refused", cause);
   }
 
-  /** Ends all probes without a verdict: we were stopped, not the others. */
+  /** Cancels all probes without a verdict, after our process was paused. */
   cancelAll(): void {
     for (const probe of [...this.#probes.values()]) this.#end(probe);
   }
@@ -257,8 +239,8 @@ export class Prober {
   }
 
   /**
-   * Whether a member has joined within the last two periods. Its links tell us if it is gone again.
-   * For members that were there before us this does not hold, although they are new to us.
+   * Whether a member joined in the last two periods; a broken connection still reveals its failure.
+   * Members that were there when we joined do not count.
    */
   #isNewcomer(id: NodeId): boolean {
     const { roster, now, profile } = this.#context;
@@ -309,9 +291,7 @@ export class Prober {
     }
   }
 
-  /**
-   * Members that can be asked about a target: alive, and if possible not being probed themselves.
-   */
+  /** Picks alive helpers for a target, preferring members that are not being probed. */
   #drawHelpers(target: NodeId, count: number): NodeId[] {
     const { roster } = this.#context;
     const isAlive = (id: NodeId) => id !== target && roster.look(id)?.record.state === "alive";
@@ -328,7 +308,7 @@ export class Prober {
     counters.probeFailures++;
     const asked = probe.helpers.size;
     const answered = [...probe.helpers.values()].filter((isAnswered) => isAnswered).length;
-    // When helpers are silent, too, our own link or process is probably slow.
+    // If helpers are silent too, our own network or process is probably slow.
     health.add(asked > 0 ? asked - answered : 1);
     const helpers = `${asked} ${asked === 1 ? "helper" : "helpers"}`;
     const nacks = answered === 0 ? "" : ` (${answered} had none either)`;

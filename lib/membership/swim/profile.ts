@@ -1,38 +1,32 @@
 import type { Millis } from "../../core/mod.ts";
 
-/** How fast membership works. All times are milliseconds; n is the number of live members. */
+/** SWIM's timing. All times are milliseconds; n is the number of live members. */
 export interface Profile {
   /** The protocol period (SWIM's T'): one member is probed in each. */
   probeIntervalMs: Millis;
-  /**
-   * When a probe without an answer is tried through helpers. A tick that comes later than this
-   * means that this node was stopped.
-   */
+  /** The wait for a direct ack before helpers are asked. A tick this late indicates a pause. */
   probeTimeoutMs: Millis;
   /** How many helpers are asked about a member that did not answer (SWIM's k). */
   helpers: number;
   /** The shortest suspicion is `suspicionMultiplier * max(1, log10(n + 1)) * probeIntervalMs`. */
   suspicionMultiplier: number;
-  /** The longest suspicion, which nobody has confirmed, is so many times the shortest. */
+  /** The longest (unconfirmed) suspicion, as a multiple of the shortest. */
   suspicionMaxMultiplier: number;
-  /** The time between two dials of a member whose address refuses. */
+  /** The interval between dials of a member whose address refuses. */
   refusedRetryMs: Millis;
-  /** The time between two rounds of gossip, while there is news. */
+  /** The interval between gossip rounds, while there are updates. */
   gossipIntervalMs: Millis;
-  /** How many members hear the news in each round. */
+  /** Members contacted per gossip round. */
   gossipFanout: number;
-  /** Each member sends a piece of news `retransmitMultiplier * ceil(log10(n + 1))` times. */
+  /** Each member sends an update `retransmitMultiplier * ceil(log10(n + 1))` times. */
   retransmitMultiplier: number;
-  /** The time between two comparisons of the whole view with another member's. */
+  /** The interval between syncs of the whole view with a random member. */
   syncIntervalMs: Millis;
-  /**
-   * The time between two probes of dead members, in clusters of up to 8. In larger ones it grows
-   * with n: see {@linkcode reconnectIntervalMs}.
-   */
+  /** The interval between probes of dead members. See {@linkcode reconnectIntervalMs}. */
   reconnectIntervalMs: Millis;
-  /** How long a leave waits at most until the others have acknowledged it. */
+  /** The longest wait for a leave to be acknowledged. */
   leaveTimeoutMs: Millis;
-  /** The time between two `leave` messages to a member that does not acknowledge. */
+  /** The interval between retries of an unacknowledged `leave`. */
   leaveRetryMs: Millis;
 }
 
@@ -40,11 +34,11 @@ export interface Profile {
 export type ProfileName = "lan" | "wan" | "local";
 
 /**
- * The three profiles; `mod.ts` says how fast each finds a dead member.
+ * The three profiles. `mod.ts` lists their detection times.
  *
  * - `lan`: machines of one site, under 10 ms apart.
- * - `wan`: sites up to 300 ms apart, which lose and delay.
- * - `local`: processes of one machine in tests, where a pause of a second may be taken for a death.
+ * - `wan`: sites up to 300 ms apart, with loss and jitter.
+ * - `local`: test processes on one machine, where a one-second pause may count as a failure.
  */
 export const PROFILES: Readonly<Record<ProfileName, Readonly<Profile>>> = {
   lan: {
@@ -95,14 +89,14 @@ export const PROFILES: Readonly<Record<ProfileName, Readonly<Profile>>> = {
 };
 
 /**
- * The time between two probes of dead members. All members together probe as often as eight do,
- * however many there are.
+ * The interval between probes of dead members. Above 8 members it grows with n, so that the
+ * cluster's total rate stays constant.
  */
 export function reconnectIntervalMs(profile: Profile, memberCount: number): Millis {
   return profile.reconnectIntervalMs * Math.max(1, memberCount / 8);
 }
 
-/** How many times each member sends one piece of news. */
+/** How many times each member sends an update. */
 export function retransmitLimit(profile: Profile, memberCount: number): number {
   return profile.retransmitMultiplier * Math.ceil(Math.log10(memberCount + 1));
 }

@@ -11,7 +11,7 @@ import type { Prober } from "./prober.ts";
 import { isLive } from "./record.ts";
 import type { MemberEntry } from "./roster.ts";
 
-/** The classes that handle what is in a message. */
+/** The components that handle messages. */
 export interface ReceivingParts {
   readonly dissemination: Dissemination;
   readonly table: MemberTable;
@@ -21,7 +21,7 @@ export interface ReceivingParts {
   readonly leave: Leave;
 }
 
-/** Handles the messages of other members: first the news that rides on one, then the message. */
+/** Handles incoming messages: first the piggybacked gossip, then the message itself. */
 export class Receiver {
   readonly #context: Context;
   readonly #parts: ReceivingParts;
@@ -31,7 +31,6 @@ export class Receiver {
     this.#parts = parts;
   }
 
-  /** @param given what came over the link, whatever that is. */
   receive(from: NodeId, given: unknown): void {
     const { roster, counters } = this.#context;
     const { dissemination, table, prober, antiEntropy, leave } = this.#parts;
@@ -42,7 +41,7 @@ export class Receiver {
     for (const reason of refusals) this.#context.reject(from, reason);
     counters.received[message.type]++;
     const sender = roster.look(from);
-    // A removed member no longer has a say, and is told so.
+    // Ignore a removed member, and tell it that it was removed.
     if (sender?.record.forced) return dissemination.sendRecord(from, sender.record);
     const source = isLive(sender?.record.state ?? "alive") ? "gossip" : "late";
     for (const record of message.gossip) table.merge(record, from, source);
@@ -58,8 +57,8 @@ export class Receiver {
   }
 
   /**
-   * A member that we hold for dead sends gossip: it is told so, and will refute. That happens once
-   * for each probe timeout, since answers to answers would multiply.
+   * Notifies a member that we consider dead but that sent gossip, so that it refutes. At most once
+   * per probe timeout, since replies to replies would multiply.
    */
   #correctDead(entry: MemberEntry): void {
     const { now, profile, isMember } = this.#context;

@@ -10,8 +10,8 @@ import { INCARNATION_STEP, LEAP_PAUSE_MS } from "./limits.ts";
 export { isLive, type MemberState };
 
 /**
- * Everything that one node tells another about a member. A record is always complete, so that
- * comparing two of them ({@linkcode overrides}) decides everything.
+ * What nodes gossip about a member. A record is always complete, so one comparison
+ * ({@linkcode overrides}) decides all its fields.
  */
 export type MemberRecord = {
   id: NodeId;
@@ -20,9 +20,8 @@ export type MemberRecord = {
   /** Where others dial it, as `host:port`. */
   address: string;
   /**
-   * The version of what the member says of itself. Only the member raises it, with every change and
-   * every refutation. Hence two records with one id and one incarnation have the same name,
-   * address, tags and services.
+   * The record's version. Only the member raises it, with every change and refutation, so records
+   * with the same id and incarnation have the same name, address, tags and services.
    */
   incarnation: number;
   state: MemberState;
@@ -30,34 +29,31 @@ export type MemberRecord = {
   /** Names of the services that the member offers. */
   services: string[];
   /**
-   * Earlier members of the same name that were dead or had left when this one took the name, the
-   * latest last, at most `REPLACED_MAX`. Should one of them come back, it has lost the name.
+   * Gone members whose name this one took, oldest first, at most `REPLACED_MAX`. If one returns, it
+   * loses the name.
    */
   replaces?: NodeId[];
   /**
-   * The member was declared dead and refuted that, or was started again with its data folder. In a
-   * conflict over a name it gives way to a member that was there all the time.
+   * The member refuted its death, or restarted from its data directory. In a name conflict it
+   * yields to a member that was never gone.
    */
   returned?: true;
-  /** Set by the member itself, once: how long its process was stopped just now, in milliseconds. */
+  /** Set by the member, in one record only: how many milliseconds its process was just paused. */
   stalledMs?: number;
-  /**
-   * Set by the member itself, once it was told: others cannot dial its address, and reach it only
-   * over links that it opens.
-   */
+  /** Set by the member: others cannot dial it, and reach it only over connections that it opens. */
   undialable?: true;
   /** With `suspect` and `dead`: the members that failed to reach it, at most `ACCUSERS_MAX`. */
   by?: NodeId[];
   /** With `suspect` and `dead`: those of `by` whose dials were refused, which is hard evidence. */
   refused?: NodeId[];
-  /** With `left`: an operator removed the member. It may never come back under this id. */
+  /** With `left`: an operator removed the member. It can never return under this id. */
   forced?: true;
   /**
-   * Milliseconds, by the clock of the sender. With `dead` and `left`: since then; default 0. With a
-   * live member: since it came, while it is new.
+   * Milliseconds on the sender's clock. For a gone member, since it died or left (default 0). For a
+   * live one, since it arrived, while it is new.
    */
   ageMs?: number;
-  /** With `dead` and `left`: why, as a part of a sentence. */
+  /** With `dead` and `left`: the reason, as a sentence fragment. */
   cause?: string;
 };
 
@@ -73,17 +69,17 @@ export interface Member {
   incarnation: number;
   /** The state that this node believes it to be in. */
   state: MemberState;
-  /** Metadata for people and for balancing. */
+  /** Metadata for users and for load balancing. */
   tags: Readonly<Record<string, string>>;
   /** Names of the services that it offers. */
   services: readonly string[];
   /** Whether an operator removed it; its state is `left` then. */
   removed: boolean;
-  /** Since when it is in its state, on this node's monotonic clock. */
+  /** When it entered its state, on this node's monotonic clock. */
   since: number;
   /** Smoothed round-trip time of this node's probes in milliseconds; absent before the first. */
   roundTripMs?: number;
-  /** Whether nobody can dial its address, as the member itself says. */
+  /** Whether the member reports that no node can dial it. */
   isUndialable: boolean;
   /** Whether this node does not reach it at its address, although others do. */
   isOutOfReach: boolean;
@@ -93,12 +89,12 @@ export interface Member {
 
 const RANK: Record<MemberState, number> = { alive: 0, suspect: 1, dead: 2, left: 3 };
 
-/** The fields of a record that decide which of two records is believed. */
+/** The fields that decide which of two records wins. */
 export type Claim = Pick<MemberRecord, "incarnation" | "state"> & { forced?: boolean };
 
 /**
- * Whether a new claim replaces the known one. This is a total order: members that heard the same
- * claims, in whatever order and however often, believe the same. `mod.ts` has it as a table.
+ * Whether a new claim replaces the known one. This is a total order, so members that received the
+ * same claims agree, whatever the order or repetition. `mod.ts` shows it as a table.
  */
 export function overrides(claim: Claim, known: Claim): boolean {
   if ((claim.forced === true) !== (known.forced === true)) return claim.forced === true;
@@ -107,8 +103,7 @@ export function overrides(claim: Claim, known: Claim): boolean {
 }
 
 /**
- * Whether the latest member at the address of a member that is gone left of its own will. That may
- * be another one, which came to that address after it.
+ * Whether the most recent member at a gone member's address, maybe a successor, left voluntarily.
  */
 export function hasLeftInOrder(members: readonly Member[], id: NodeId): boolean {
   const address = members.find((member) => member.id === id)?.address;
@@ -126,11 +121,11 @@ export type NameClaim = Pick<MemberRecord, "id" | "replaces" | "returned">;
 
 /**
  * Which of two alive members with the same name keeps it. The first rule that applies decides:
- * 1. the member that was given the name while the other was gone;
- * 2. the member that was there all the time, against one that came back;
+ * 1. the member that took the name while the other was gone;
+ * 2. the member that was never gone, over one that returned;
  * 3. the older member, whose id is smaller.
  *
- * The two records hold all of that, so every member comes to the same decision.
+ * This depends only on the two records, so every member decides the same.
  */
 export function nameWinner<T extends NameClaim>(a: T, b: T): T {
   const isGivenToA = a.replaces?.includes(b.id) === true;
@@ -140,14 +135,14 @@ export function nameWinner<T extends NameClaim>(a: T, b: T): T {
   return a.id < b.id ? a : b;
 }
 
-/** Which of two members with the same address is there: the newer, as only one can listen. */
+/** Which of two members with the same address keeps it: the newer, as only one can listen. */
 export function addressWinner<T extends Pick<MemberRecord, "id">>(a: T, b: T): T {
   return a.id > b.id ? a : b;
 }
 
 /**
- * The tag of an observer: a member that never votes. It is a tag and no field of the record, since
- * members of older versions pass tags on, and drop fields that they do not know.
+ * The tag of an observer, a member that never votes. It is a tag because older members forward tags
+ * but drop unknown record fields.
  */
 export const OBSERVER_TAG = "muster.observer";
 
@@ -156,33 +151,28 @@ export function isObserver({ tags }: { readonly tags: Readonly<Record<string, st
   return Object.hasOwn(tags, OBSERVER_TAG) && tags[OBSERVER_TAG] !== "false";
 }
 
-/** Who claims an incarnation that is far above the known one, and when that happened last. */
+/** The context of a claimed incarnation that is far above the known one. */
 export interface Leap {
-  /** The incarnation that is known. */
   readonly known: number;
-  /** When it leapt last; `undefined`: never. */
+  /** When it last leapt, if ever. */
   readonly leaptAt: Millis | undefined;
-  /**
-   * Whether this is about ourselves, or by the member that it is about; otherwise one member speaks
-   * of another.
-   */
+  /** `us`: the claim is about this node. `itself`: by its subject. `another`: by a third member. */
   readonly by: "us" | "itself" | "another";
 }
 
-/** Whether an incarnation is further above the known one than members come by refuting. */
+/** Whether an incarnation has risen by more than refutations could explain. */
 export function isLeap(claimed: number, known: number): boolean {
   return claimed - known > INCARNATION_STEP;
 }
 
 /**
- * What a claimed incarnation counts as.
+ * The incarnation at which a claim is accepted; `undefined` if it is a leap too soon after the
+ * last.
  *
- * A liar could otherwise have others believe in an incarnation that the member it lies about never
- * reaches, or have that member refute with one that nobody believes. So a word raises it by
- * `INCARNATION_JUMP` at most, and leaps are rare: of others every `LEAP_PAUSE_MS`, of oneself twice
- * as often. What a member says of itself is never too soon.
- *
- * @returns `undefined` when it comes too soon after the last leap, and counts for nothing.
+ * Without limits, a malicious member could claim an incarnation that its victim can never refute,
+ * or make it refute with one that others reject. So a claim adds at most `INCARNATION_JUMP`, and
+ * leaps are accepted once per `LEAP_PAUSE_MS`, or twice as often about this node. A member's claim
+ * about itself is never too soon.
  */
 export function countedIncarnation(
   claimed: number,

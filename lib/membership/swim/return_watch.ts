@@ -13,32 +13,30 @@ import type { Dissemination } from "./dissemination.ts";
 import type { MemberRecord } from "./record.ts";
 
 /**
- * Dials the addresses of members that went lately, so that a node that is started there anew hears
- * of its old cluster before it founds another one.
+ * Dials the addresses of recently gone members, so that a node restarted there finds its old
+ * cluster before it creates a new one.
  *
- * One member dials each of these addresses, every `RETURN_DIAL_MS`: the alive member that ranks
- * first for the id of the gone one. Random choice would leave gaps, and if it were the next by id,
- * the oldest member would look for all that came after it and went. The cost is bounded for each
- * member (`RETURNS_WATCHED`) and for the cluster (`RETURNS_KNOWN`), whatever their numbers. Past
- * `LINKS_TO_ALL` members only `AntiEntropy` looks for the dead, from time to time.
+ * Each address is dialled every `RETURN_DIAL_MS` by one alive member, chosen by rendezvous hashing.
+ * Random choice would leave gaps, and the next id in order would overload the oldest member. The
+ * cost is bounded per member (`RETURNS_WATCHED`) and per cluster (`RETURNS_KNOWN`). Above
+ * `LINKS_TO_ALL` members, only `AntiEntropy` probes the dead.
  */
 export class ReturnWatch {
   readonly #context: Context;
   readonly #probe: (id: NodeId) => void;
   #isArmed = false;
-  /** The digest of the view from which `#own` was made. */
+  /** The digest of the view from which `#own` was computed. */
   #seen: number | undefined;
-  /** The members that this node looks for. At most `RETURNS_WATCHED`. */
+  /** The gone members that this node dials. At most `RETURNS_WATCHED`. */
   #own: readonly MemberEntry[] = [];
   #rounds = 0;
 
-  /** @param probe asks a member that is gone whether it is back. */
   constructor(context: Context, probe: (id: NodeId) => void) {
     this.#context = context;
     this.#probe = probe;
   }
 
-  /** Sets the timer for the next round, while there is somebody to look for. */
+  /** Schedules the next round, if there may be an address to dial. */
   review(): void {
     const { roster, phase } = this.#context;
     if (this.#isArmed || phase !== "member" || roster.goneCount === 0) return;
@@ -63,10 +61,7 @@ export class ReturnWatch {
     }
   }
 
-  /**
-   * Members that went lately and may come back, the latest first; of several at one address only
-   * the latest.
-   */
+  /** Recently gone members that may return, most recent first, one per address. */
   #goneLately(): MemberEntry[] {
     const { roster } = this.#context;
     const latest = Array.from(roster.gone, (id) => roster.get(id) as MemberEntry)
@@ -84,7 +79,7 @@ export class ReturnWatch {
     return this.#context.now - since < RETURN_WATCH_MS;
   }
 
-  /** The member that looks for one that is gone. */
+  /** The member responsible for dialling a gone one. */
   #watcherOf(gone: NodeId): NodeId {
     const { roster } = this.#context;
     let watcher = roster.selfId;
@@ -101,18 +96,17 @@ export class ReturnWatch {
 }
 
 /**
- * Whether a node that is started anew at the member's address can be dialled there, and no live
- * member has that address. Members that an operator removed count, too: they may come back as new
- * nodes.
+ * Whether the member's address is dialable and not in use. Removed members count too, since they
+ * may return as new nodes.
  */
 function mayBeBack({ record }: MemberEntry, roster: Roster): boolean {
   return record.undialable !== true && roster.holderOfAddress(record.address) === undefined;
 }
 
 /**
- * The last members that died and whose records are forgotten since. After a cut of more than a day
- * each side has forgotten the other, and would never dial it again. So one of them is told now and
- * then that this node is here: if it is, the two compare views, and the sides find together.
+ * The last dead members whose records were dropped. After a partition of over a day, each side has
+ * forgotten the other and would never dial it. So our record is periodically sent to one of them:
+ * if it is alive, the two sync and the partition heals.
  */
 export class ForgottenDead {
   readonly #context: Context;
@@ -125,7 +119,7 @@ export class ForgottenDead {
     this.#dissemination = dissemination;
   }
 
-  /** A record is forgotten. Members that left need not be looked for. */
+  /** Remembers a dropped record, unless its member left. */
   add(record: MemberRecord): void {
     if (record.state !== "dead") return;
     this.#records.delete(record.id);
@@ -134,12 +128,12 @@ export class ForgottenDead {
     if (this.#records.size > FORGOTTEN_DEAD) this.#records.delete(oldest as NodeId);
   }
 
-  /** Something else listens at the address of a member. */
+  /** Forgets a member because something else listens at its address. */
   drop(id: NodeId): void {
     this.#records.delete(id);
   }
 
-  /** Looks for one of them. */
+  /** Sends our record to one of them at random. */
   look(): void {
     const { roster, random, phase } = this.#context;
     for (const { id, address } of this.#records.values()) {

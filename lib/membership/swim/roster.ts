@@ -15,51 +15,46 @@ import type { Profile } from "./profile.ts";
 import type { Suspicion } from "./suspicion.ts";
 import type { MachineTimer } from "./timers.ts";
 
-/** Everything that this node keeps of one member. */
+/** This node's state for one member. */
 export interface MemberEntry {
-  /** What is believed of it. `ageMs` is left out, since `since` says the same. */
+  /** Its record, without `ageMs`, which is derived from `since` or `cameAt`. */
   record: MemberRecord;
-  /** Since when it is in its state. */
+  /** When it entered its state. */
   since: Millis;
   /** Smoothed round-trip time of our probes. */
   roundTripMs?: number;
-  /** There exactly while `record.state` is `suspect`. */
+  /** Set exactly while `record.state` is `suspect`. */
   suspicion?: Suspicion;
   /** Ends the suspicion. */
   suspicionTimer?: MachineTimer;
-  /** Dials of ours in a row that its address refused, since when, and the timer for the next. */
+  /** Our consecutive refused dials: their count, the time of the first, and the retry timer. */
   refusals?: { count: number; firstAt: Millis; retry: MachineTimer };
   /** When we last suspected it for a refused dial. */
   suspectedByRefusalAt?: Millis;
-  /**
-   * Its address refuses our dials or is silent, although it is there. So refused dials of ours are
-   * no evidence against it.
-   */
+  /** It is alive but we cannot reach it, so our refused dials are not evidence against it. */
   isOutOfReach?: true;
-  /** When people were last warned that it is out of our reach. */
+  /** When we last warned that it is out of our reach. */
   outOfReachWarnedAt?: Millis;
-  /** When it came, if that was lately: a newcomer's machine is busy starting. */
+  /** When it joined or returned, if known. A new member's machine is busy starting. */
   cameAt?: Millis;
-  /** How long its process was stopped, and when it told us so. */
+  /** How long its process was paused, and when we learned that. */
   stall?: { ms: Millis; heardAt: Millis };
-  /** Our latest probes in a row that only a helper got an answer to. */
+  /** Our consecutive probes that were answered only through a helper. */
   indirectAcks?: number;
-  /** How often its links were replaced for that since we heard it. */
+  /** Reconnects for that reason since its last message. */
   relinks?: number;
-  /**
-   * When we last told the member, which we hold for dead and which still sends gossip, that we do.
-   */
+  /** When we last told it that we consider it dead. */
   correctedAt?: Millis;
-  /** When its incarnation last rose by more than members come by refuting. */
+  /** When its incarnation last leapt. */
   leaptAt?: Millis;
   /** The last `HISTORY_EVENTS`, oldest first. */
   history: readonly HistoryEvent[];
 }
 
-/** The history of all members of which nothing happened: ten thousand of them share it. */
+/** The empty history, shared to save memory in large clusters. */
 export const NO_HISTORY: readonly HistoryEvent[] = [];
 
-/** What a roster begins with, in the place of nobody. */
+/** The initial contents of a roster whose subclass stores the other members. */
 export interface RosterStart {
   /** The other members. */
   readonly live: LiveList;
@@ -67,17 +62,14 @@ export interface RosterStart {
   readonly digest: ViewDigest;
 }
 
-/** Refused dials no longer count, since we heard the member, or it has refuted. */
+/** Discards our refused dials of a member, and cancels the retry. */
 export function forgetRefusals(entry: MemberEntry): void {
   if (entry.refusals === undefined) return;
   entry.refusals.retry.isCancelled = true;
   delete entry.refusals;
 }
 
-/**
- * Whether a refused dial of ours says nothing about the member: others reach it, or nobody can dial
- * it at all.
- */
+/** Whether our refused dials are not evidence: the member is out of our reach, or undialable. */
 export function isUndialableFromHere({ isOutOfReach, record }: MemberEntry): boolean {
   return isOutOfReach === true || record.undialable === true;
 }
@@ -90,16 +82,15 @@ export class Roster {
   readonly live: LiveList;
   readonly #periodMs: Millis;
   readonly #entries = new Map<NodeId, MemberEntry>();
-  /** Members that are dead or have left, the latest last. At most `GONE_MEMBERS`. */
+  /** Members that are dead or have left, oldest first. At most `GONE_MEMBERS`. */
   readonly #gone = new Set<NodeId>();
-  /** Live members by name; where two have one name, the one that may keep it. */
+  /** Live members by name; of two with one name, the winner. */
   readonly #byName = new Map<string, NodeId>();
-  /** Live members by address; where two are said to be at one, the newer. */
+  /** Live members by address; of two at one address, the newer. */
   readonly #byAddress = new Map<string, NodeId>();
-  /** The digest of all records. */
   readonly #digest: ViewDigest;
 
-  /** Knows this node alone, unless somebody who keeps the others elsewhere says otherwise. */
+  /** Starts with only this node, unless a subclass passes `start`. */
   constructor(self: MemberRecord, random: Random, profile: Profile, start?: RosterStart) {
     this.selfId = self.id;
     this.#periodMs = profile.probeIntervalMs;
@@ -115,7 +106,7 @@ export class Roster {
     return this.#entries.get(this.selfId) as MemberEntry;
   }
 
-  /** How many members are known, in whatever state. */
+  /** The number of known members, in any state. */
   get size(): number {
     return this.#entries.size;
   }
@@ -130,17 +121,17 @@ export class Roster {
     return this.#gone.size;
   }
 
-  /** Members that are dead or have left, the latest last. */
+  /** Members that are dead or have left, oldest first. */
   get gone(): Iterable<NodeId> {
     return this.#gone;
   }
 
-  /** The whole view in one number: see `digest.ts`. */
+  /** A hash of the whole view: see `digest.ts`. */
   get digest(): number {
     return this.#digest.value;
   }
 
-  /** All entries, in the order in which the members became known. */
+  /** All entries, in order of discovery. */
   entries(): Iterable<MemberEntry> {
     return this.#entries.values();
   }
@@ -150,7 +141,7 @@ export class Roster {
     return this.#entries.get(id);
   }
 
-  /** The same for callers that only read it, or change nothing but what was kept of it before. */
+  /** Like `get`, but a subclass may return a temporary entry: do not store new data in it. */
   look(id: NodeId): MemberEntry | undefined {
     return this.get(id);
   }
@@ -165,16 +156,15 @@ export class Roster {
     return this.#entries.get(this.#byAddress.get(address) ?? "");
   }
 
-  /** Keeps an entry that comes from elsewhere: it is counted already. */
+  /** Stores a subclass's entry that the digest and live list already include. */
   protected keep(entry: MemberEntry): void {
     this.#entries.set(entry.record.id, entry);
   }
 
   /**
-   * Stores a record in the place of the one before.
+   * Stores a record, replacing any earlier one. Returns its entry, and any entry evicted for it.
    *
-   * @param since when the member came into its state; ignored when the state stays.
-   * @returns its entry, and the entry that had to be forgotten to make room for it.
+   * @param since when the member entered its state; ignored if the state is unchanged.
    */
   put(record: MemberRecord, since: Millis): { entry: MemberEntry; evicted?: MemberEntry } {
     let entry = this.get(record.id);
@@ -212,11 +202,11 @@ export class Roster {
     return entry;
   }
 
-  /** Adds a step to the history of a member. */
+  /** Adds an event to a member's history. */
   note(entry: MemberEntry, at: Millis, cause: string, by: readonly NodeId[]): void {
     const { state, incarnation } = entry.record;
     const event = { at, state, incarnation, cause, by: [...by] };
-    // A new list each time: one that grows by itself would have room for sixteen more.
+    // Copy instead of `push`, which would reserve room for sixteen more events.
     entry.history = [...entry.history.slice(1 - HISTORY_EVENTS), event];
   }
 
@@ -241,10 +231,7 @@ export class Roster {
     return member;
   }
 
-  /**
-   * How much longer than others a member may be silent: as long as its process was stopped, if it
-   * said so lately, or what each of a crowd of newcomers gets.
-   */
+  /** A member's extra suspicion time, for a recently reported pause or a mass start. */
   patienceMs(entry: MemberEntry, now: Millis): Millis {
     const { stall } = entry;
     const isStallFresh = stall !== undefined && now - stall.heardAt < STALL_REMEMBERED_MS;
@@ -253,7 +240,7 @@ export class Roster {
     return Math.max(isStallFresh ? stall.ms : 0, crowdMs);
   }
 
-  /** A record as it is sent to others: with its age, if it is of a gone or a new member. */
+  /** A record in wire form: with its age, if the member is gone or new. */
   toWire(entry: MemberEntry, now: Millis): MemberRecord {
     const { record, cameAt = now } = entry;
     const isGone = !isLive(record.state);
@@ -265,7 +252,7 @@ export class Roster {
     return cameAt !== undefined && now - cameAt < NEW_PERIODS * this.#periodMs;
   }
 
-  /** Whether so many members are new that their machines are busy. */
+  /** Whether enough members are new to count as a mass start. */
   #isCrowded(now: Millis): boolean {
     let count = 0;
     for (const entry of this.#entries.values()) {
@@ -281,7 +268,7 @@ export class Roster {
       addressWinner<Pick<MemberRecord, "id">>({ id: neighbour }, record).id,
     );
     const holder = this.#byName.get(record.name);
-    // Against a suspect member an alive one keeps the name; otherwise `nameWinner` decides.
+    // An alive member beats a suspect one; otherwise `nameWinner` decides.
     const known = holder === undefined ? undefined : this.#entries.get(holder)?.record;
     if (known !== undefined && known.id !== record.id && isLive(known.state)) {
       const isKept = known.state === record.state

@@ -3,30 +3,24 @@ import { ACCUSERS_MAX } from "./limits.ts";
 import type { Profile } from "./profile.ts";
 
 /**
- * How long a suspicion lasts at least, in milliseconds: news needs some log n rounds to reach
- * everybody.
- *
- * @param memberCount live members, this one included.
+ * The shortest suspicion, which grows with log n because gossip needs that many rounds.
+ * `memberCount` is the number of live members, including this node.
  */
 export function suspicionMinMs(profile: Profile, memberCount: number): Millis {
   return profile.suspicionMultiplier * Math.max(1, Math.log10(memberCount + 1)) *
     profile.probeIntervalMs;
 }
 
-/**
- * How many confirmations a suspicion needs to be shortest (Lifeguard's k): two, or fewer where
- * there are not enough members.
- */
+/** The confirmations needed for the shortest suspicion (Lifeguard's k): two, if possible. */
 export function expectedConfirmations(memberCount: number): number {
   return Math.max(0, Math.min(2, memberCount - 2));
 }
 
 /**
- * How long a suspicion lasts (Lifeguard §IV-B): `maxMs` without a confirmation, `minMs` with all
- * that are expected. The first confirmation shortens it most.
+ * How long a suspicion lasts (Lifeguard §IV-B): `maxMs` with no confirmation, `minMs` with all that
+ * are expected. The first confirmation shortens it most.
  *
- * @param confirmations members that suspect it, beside the first.
- * @param expected how many confirmations there may be.
+ * @param confirmations the accusers other than the first.
  */
 export function suspicionTimeoutMs(
   minMs: Millis,
@@ -39,28 +33,25 @@ export function suspicionTimeoutMs(
   return Math.max(minMs, maxMs - (maxMs - minMs) * share);
 }
 
-/** What a member saw that could not reach another: no answer, or a refused dial. */
+/** How an accuser failed to reach a member: no reply, or a refused dial. */
 export type Evidence = "silent" | "refused";
 
-/**
- * A suspicion against a member: who accuses it, on what evidence, and how long it has to refute
- * that.
- */
+/** A suspicion of one member: its accusers, their evidence, and the time left to refute. */
 export class Suspicion {
   /** The incarnation that is accused: a higher one refutes it. */
   readonly incarnation: number;
   /** How long it lasts when enough members confirm it. */
   readonly minMs: Millis;
-  /** How long it lasts when nobody does. */
+  /** How long it lasts with no confirmation. */
   readonly maxMs: Millis;
   readonly #expected: number;
   readonly #accusers = new Map<NodeId, Evidence>();
-  /** When it began; later if this process was stopped meanwhile. */
+  /** When it began, shifted by any pause of this process. */
   #startedAt: Millis;
-  /** What the suspect gets beyond the time that the formula gives. */
+  /** Time added to the formula's result. */
   #extraMs: Millis = 0;
 
-  /** Begins without an accuser: see `confirm`. */
+  /** Starts with no accuser: see `confirm`. */
   constructor(
     now: Millis,
     incarnation: number,
@@ -75,18 +66,12 @@ export class Suspicion {
     this.#expected = k ?? expectedConfirmations(memberCount);
   }
 
-  /**
-   * Lets the suspect be silent for so much longer in all; a shorter time than before is ignored.
-   */
+  /** Raises the extra time to `extraMs`, if that is more. */
   extend(extraMs: Millis): void {
     this.#extraMs = Math.max(this.#extraMs, extraMs);
   }
 
-  /**
-   * Adds the evidence of one member.
-   *
-   * @returns whether it is new.
-   */
+  /** Adds one member's evidence, and returns whether it is new. */
   confirm(observer: NodeId, evidence: Evidence): boolean {
     const known = this.#accusers.get(observer);
     if (known === "refused" || known === evidence) return false;
@@ -100,7 +85,7 @@ export class Suspicion {
     return [...this.#accusers.keys()];
   }
 
-  /** Those of them whose dials were refused. */
+  /** The accusers whose dials were refused. */
   get refused(): NodeId[] {
     return this.accusers.filter((id) => this.#accusers.get(id) === "refused");
   }
@@ -122,7 +107,7 @@ export class Suspicion {
     return this.#startedAt + this.timeoutMs;
   }
 
-  /** Adds time for which this process was stopped: the suspect could not be heard then. */
+  /** Extends the deadline by a pause of this process, which could receive no refutation. */
   shift(lateness: Millis): void {
     this.#startedAt += lateness;
   }

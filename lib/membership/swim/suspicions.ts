@@ -13,12 +13,11 @@ export type Condemn = (
   audience: Audience,
 ) => void;
 
-/** The suspicions that are open, each with the timer at whose end the suspect is declared dead. */
+/** The open suspicions, each with a timer that declares the suspect dead. */
 export class Suspicions {
   readonly #context: Context;
   readonly #dissemination: Dissemination;
   readonly #condemn: Condemn;
-  /** The members that are suspect. */
   readonly #suspects = new Set<MemberEntry>();
 
   constructor(context: Context, dissemination: Dissemination, condemn: Condemn) {
@@ -40,7 +39,7 @@ export class Suspicions {
     this.#setTimer(entry, entry.suspicion);
   }
 
-  /** Ends the suspicion against a member, if there is one: its record has changed. */
+  /** Closes any suspicion of a member whose record has changed. */
   close(entry: MemberEntry): void {
     if (entry.suspicion === undefined) return;
     if (entry.record.state === "alive") this.#context.counters.falseAlarms++;
@@ -61,7 +60,7 @@ export class Suspicions {
     const record: MemberRecord = { ...entry.record, by: suspicion.accusers };
     if (suspicion.refused.length > 0) record.refused = suspicion.refused;
     roster.put(record, entry.since);
-    // A thousand members may all confirm: what changes no verdict is not spread.
+    // A thousand members may confirm, so gossip only evidence that can change the verdict.
     if (!wasSettled || evidence === "refused") this.#dissemination.announce(record);
     this.#setTimer(entry, suspicion);
     this.judgeRefusals(entry);
@@ -76,7 +75,7 @@ export class Suspicions {
     this.#condemn(entry, cause, refused, "gossip");
   }
 
-  /** Gives all suspects more time, for which this process was stopped. */
+  /** Extends all suspicions by a pause of this process. */
   shift(lateness: Millis): void {
     for (const entry of this.#suspects) entry.suspicion?.shift(lateness);
   }
@@ -86,7 +85,7 @@ export class Suspicions {
     const { timers, roster } = this.#context;
     entry.suspicionTimer = timers.set(suspicion.deadline, () => {
       const { now } = this.#context;
-      // Meanwhile it may have turned out that the suspect is one of a crowd of newcomers.
+      // A mass start may have become apparent meanwhile.
       suspicion.extend(roster.patienceMs(entry, now));
       if (suspicion.deadline > now) return this.#setTimer(entry, suspicion);
       const { accusers, timeoutMs } = suspicion;
@@ -101,7 +100,7 @@ export class Suspicions {
   }
 }
 
-/** What a member saw that accuses another, as a cause for people. */
+/** The user-facing cause for a kind of evidence. */
 export function evidenceText(evidence: Evidence): string {
   return evidence === "refused" ? "nothing answers at its address" : "it does not answer";
 }

@@ -4,19 +4,16 @@ import { Heap, type Millis } from "../../core/mod.ts";
 export interface MachineTimer {
   /** When it is due, on the node's monotonic clock. */
   at: Millis;
-  /** Whether it does not run any more. */
+  /** Set to cancel it. */
   isCancelled: boolean;
-  /** What it does. */
+  /** The callback. */
   readonly run: () => void;
 }
 
-/**
- * All timers of the machine, the next one on top of a heap. Cancelled ones go when they are due.
- */
+/** The machine's timers, in a min-heap. Cancelled ones are dropped when they reach the top. */
 export class Timers {
   readonly #heap = new Heap<MachineTimer>((a, b) => a.at < b.at);
 
-  /** Sets a timer for that time. */
   set(at: Millis, run: () => void): MachineTimer {
     const timer: MachineTimer = { at, isCancelled: false, run };
     this.#heap.push(timer);
@@ -29,7 +26,7 @@ export class Timers {
     return this.#heap.top?.at;
   }
 
-  /** Runs the timers that are due, in order. Those that they set wait for the next call. */
+  /** Runs the due timers in order. Timers that they set wait for the next call. */
   runDue(now: Millis): void {
     const due: MachineTimer[] = [];
     for (let at = this.next(); at !== undefined && at <= now; at = this.next()) {
@@ -38,12 +35,11 @@ export class Timers {
     for (const timer of due) if (!timer.isCancelled) timer.run();
   }
 
-  /** Puts all timers off by the same time, which keeps the heap in order. */
+  /** Postpones all timers equally, which preserves the heap order. */
   shift(lateness: Millis): void {
     for (const timer of this.#heap.values()) timer.at += lateness;
   }
 
-  /** Removes all timers. */
   clear(): void {
     this.#heap.clear();
   }
