@@ -58,7 +58,7 @@ export class AuthorityRotation {
   readonly #calls: AdmissionCalls;
   readonly #policy: PolicyKeeper;
   readonly #members: RotationMembers;
-  readonly #log: Pick<MasterLog, "enable"> | undefined;
+  readonly #log: Pick<MasterLog, "enable" | "checkKnown"> | undefined;
   /** Announcements in flight. A step proposed behind one would advance the wrong rotation. */
   #announcing = 0;
 
@@ -70,7 +70,7 @@ export class AuthorityRotation {
     calls: AdmissionCalls,
     policy: PolicyKeeper,
     members: RotationMembers,
-    log?: Pick<MasterLog, "enable">,
+    log?: Pick<MasterLog, "enable" | "checkKnown">,
   ) {
     this.#log = log;
     this.#clock = clock;
@@ -98,7 +98,7 @@ export class AuthorityRotation {
     if (interrupts && (!isStolen || table.rotation?.admin !== undefined)) {
       throw new ClusterError("BAD_REQUEST", "The CA is already being rotated: see muster ca");
     }
-    if (interrupts) await this.#log?.enable(INTERRUPTED_ROTATION_GATE);
+    if (interrupts) this.#log?.checkKnown(INTERRUPTED_ROTATION_GATE);
     const now = this.#now();
     const number = table.authorities.length + table.revision;
     const next = await newClusterAuthority(cryptography, cluster, number, now);
@@ -115,6 +115,7 @@ export class AuthorityRotation {
     if (2 * (lacking.size - 1) > this.#members.voters().length) {
       throw new ClusterError("NO_QUORUM", "No majority of the voters has accepted the new key");
     }
+    if (interrupts) await this.#log?.enable(INTERRUPTED_ROTATION_GATE);
     this.#identity.changed();
     const at = this.#now();
     const announced = { type: "security-announce", authority: record, overMs, at } as const;

@@ -12,6 +12,7 @@ import { errorMessage } from "../wire/mod.ts";
 import type { Cryptography } from "./cryptography.ts";
 import {
   BUILT_IN_ROLES,
+  isPrivileged,
   kindOf,
   parseToken,
   RuleRights,
@@ -198,5 +199,5 @@ export function rulesOf({ record, roles }: KnownToken): readonly string[] {
   const rules = record.roles.flatMap((role) => BUILT_IN_ROLES[role] ?? roles[role] ?? []);
   // Only tokens that are shown to voters alone may operate the cluster.
   const isAdmin = kindOf(record.id) === "admin";
-  return isAdmin ? rules : rules.filter((rule) => !/^(admin|operate)/.test(rule));
+  return isAdmin ? rules : rules.filter((rule) => !isPrivileged(rule));
 }

@@ -214,11 +214,21 @@ export class SecurityTable implements ReplicatedTable {
     return { type: "security", changed: true };
   }
 
-  #setRole({ name, rules }: SecurityRole): object | CommandError {
+  #setRole(command: SecurityRole): object | CommandError {
+    const { name, rules } = command;
+    const objection = this.objectionToRole(command);
+    if (objection !== undefined) return objection;
+    if (rules === null) return { type: "security", changed: this.roles.delete(name) };
+    this.roles.set(name, rules);
+    return { type: "security", changed: true };
+  }
+
+  /** Why a role cannot be changed in that way; `undefined` if it can. */
+  objectionToRole({ name, rules }: SecurityRole): CommandError | undefined {
     if (Object.hasOwn(BUILT_IN_ROLES, name)) {
       return new CommandError("BAD_REQUEST", `The role "${name}" is built in`);
     }
-    if (rules === null) return { type: "security", changed: this.roles.delete(name) };
+    if (rules === null) return undefined;
     if (!this.roles.has(name) && this.roles.size >= ROLES) {
       return new CommandError("TOO_MANY", `There are already ${ROLES} roles`);
     }
@@ -229,8 +239,7 @@ export class SecurityTable implements ReplicatedTable {
         `All roles together must be at most ${ROLES_BYTES} bytes`,
       );
     }
-    this.roles.set(name, rules);
-    return { type: "security", changed: true };
+    return undefined;
   }
 
   /**

@@ -7,10 +7,14 @@ import {
   type Millis,
 } from "../core/mod.ts";
 import type { AgreedTable, MasterLog } from "../state/mod.ts";
+import { rulesOf } from "./client_sessions.ts";
 import type { Cryptography } from "./cryptography.ts";
 import {
   BUILT_IN_ROLES,
   kindOf,
+  ruleFault,
+  RuleRights,
+  scopeFault,
   type Token,
   type TokenKind,
   tokenOf,
@@ -121,12 +125,7 @@ export class TokenDesk {
         roles: { ...BUILT_IN_ROLES, ...Object.fromEntries(table.roles) } as unknown as Json,
       };
     }
-    if (op === "role-put") {
-      const { name, rules = null } = body;
-      const command = { type: "security-role", name, rules } as SecurityRole;
-      await this.#table.propose(await gateActions(command, this.#log));
-      return { name, rules } as Json;
-    }
+    if (op === "role-put") return await this.#putRole(table, body);
     const { kind, uses = null, lifeMs = null, roles = [], note = "" } = body;
     if (!KINDS.includes(kind as TokenKind)) {
       throw new ClusterError("BAD_REQUEST", `"kind" must be one of ${KINDS.join(", ")}`);
@@ -160,12 +159,27 @@ export class TokenDesk {
     return { ...shown(record), token: tokenText(token) };
   }
 
-  async #revoke({ tokens }: SecurityTable, id: unknown): Promise<Json> {
+  async #putRole(table: SecurityTable, { name, rules = null }: JsonObject): Promise<Json> {
+    const command = { type: "security-role", name, rules } as SecurityRole;
+    const fault = ruleFault(rules ?? []) ?? scopeFault(command.rules ?? []);
+    if (fault !== undefined) throw new ClusterError("BAD_REQUEST", fault);
+    // The gate ends rollback, so a role that would be refused must not pass it.
+    const objection = table.objectionToRole(command);
+    if (objection !== undefined) throw ClusterError.from(objection.error);
+    await this.#table.propose(await gateActions(command, this.#log));
+    return { name, rules } as Json;
+  }
+
+  async #revoke({ tokens, roles }: SecurityTable, id: unknown): Promise<Json> {
     if (!isNonEmptyString(id, 64) || !tokens.has(id)) {
       throw new ClusterError("BAD_REQUEST", `There is no token "${String(id).slice(0, 64)}"`);
     }
-    const admins = [...tokens.keys()].filter((each) => kindOf(each) === "admin");
-    if (admins.length === 1 && admins[0] === id) {
+    const admins = [...tokens.values()].filter((record) =>
+      (record.expiresAt ?? Infinity) > this.#wallTime() &&
+      new RuleRights(rulesOf({ record, roles: Object.fromEntries(roles) }))
+        .allows({ action: "admin" })
+    );
+    if (admins.length === 1 && admins[0]?.id === id) {
       throw new ClusterError("BAD_REQUEST", "That is the last admin token: create another first");
     }
     await this.#table.propose({ type: "security-revoke", id });

@@ -11,7 +11,7 @@ const token = (id: string): TokenRecord => ({
     hash: "c".repeat(64),
     usesLeft: null,
     expiresAt: null,
-    roles: [],
+    roles: id.startsWith("a") ? ["admin"] : [],
     note: "",
     createdAt: 1,
   },

@@ -1,5 +1,8 @@
 import { isJsonObject } from "../../core/mod.ts";
+import { isPrivileged, lacksName } from "../../security/rules/mod.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
+import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { askSecurity } from "../access/security_request.ts";
@@ -12,9 +15,10 @@ export const roleCommand: Command = {
   usage: ["role [ROLE]", "role ROLE RULE…", "role ROLE --delete"],
   flags: [{ name: "delete", summary: "delete the role" }, ...CLIENT_FLAGS],
   details: "A rule allows an action: see, read, write, lock, call, offer, enqueue, consume, " +
-    "transact, operate or admin. For keys, locks, services and queues " +
+    "publish, subscribe, transact, operate or admin. For keys, locks, services, queues and topics " +
     "it also takes a name, or a prefix followed by *. Anything that no " +
-    "rule allows is denied. Changes apply to existing tokens within a second.",
+    "rule allows is denied. Changes apply to existing tokens within a second, except that a " +
+    "token created without operate or admin never gains them.",
   examples: [
     ["muster role", "all roles"],
     ["muster role shop see 'read:shop/*' 'write:shop/*' 'call:mail'", "create or replace a role"],
@@ -30,6 +34,9 @@ export const roleCommand: Command = {
       const answer = await askSecurity(args, context, body);
       const done = isDeleted ? "is gone" : `allows ${rules.join(", ")}`;
       context.output.out(args.isOn("json") ? jsonLine(answer) : `${name} ${done}`);
+      for (const warning of await warningsOf(name, rules, args, context)) {
+        if (!args.isOn("json")) context.output.err(`muster: ${sanitize(warning)}`);
+      }
       return EXIT.done;
     }
     const { roles } = await askSecurity(args, context, { op: "role-list" });
@@ -50,3 +57,26 @@ export const roleCommand: Command = {
     return EXIT.done;
   },
 };
+
+/** Says where a role that has just been stored allows less than it seems to. */
+async function warningsOf(
+  role: string,
+  rules: readonly string[],
+  args: ParsedArguments,
+  context: CommandContext,
+): Promise<string[]> {
+  const warnings = rules.filter(lacksName).map((rule) =>
+    `"${rule}" matches no name; for all of them, write '${rule.replace(/:?$/, ":*")}'`
+  );
+  if (!rules.some(isPrivileged)) return warnings;
+  // The change may have taken away the caller's own right to list tokens.
+  const { tokens = [] } = await askSecurity(args, context, { op: "token-list" })
+    .catch(() => ({})) as { tokens?: { id: string; kind: string; roles: string[] }[] };
+  const ids = tokens.filter(({ kind, roles }) => kind === "client" && roles.includes(role))
+    .map(({ id }) => id);
+  return ids.length === 0 ? warnings : [
+    ...warnings,
+    `tokens created without operate or admin never gain them; replace ${ids.join(", ")} with: ` +
+    `muster token create --role ${role}`,
+  ];
+}

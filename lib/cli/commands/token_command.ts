@@ -1,10 +1,12 @@
 import type { Command } from "../command.ts";
+import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS, durationOf, integerOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { askSecurity } from "../access/security_request.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 import { isInteger, isJsonObject, type JsonObject } from "../../core/mod.ts";
+import { isPrivileged, scopeFault } from "../../security/rules/mod.ts";
 
 /** `muster token …`: who may come into a secured cluster, and use it. */
 export const tokenCommand: Command = {
@@ -60,7 +62,7 @@ const tokenCreateCommand: Command = {
     ...CLIENT_FLAGS,
   ],
   details: "Prints only the token: redirect it to a file that only its user can read. Tokens " +
-    "with the admin or operator role are sent only to members that may vote.",
+    "whose roles allow operate or admin are sent only to members that may vote.",
   examples: [
     [
       "muster token create --voter > join.token",
@@ -70,14 +72,15 @@ const tokenCreateCommand: Command = {
   ],
   arguments: [0, 0],
   async run(args, context) {
-    const body = { op: "token-create", ...wishOf(args), note: args.text("note") ?? "" };
+    const wish = await wishOf(args, context);
+    const body = { op: "token-create", ...wish, note: args.text("note") ?? "" };
     const made = await askSecurity(args, context, body);
     context.output.out(args.isOn("json") ? jsonLine(made) : String(made["token"]));
     return EXIT.done;
   },
 };
 
-function wishOf(args: ParsedArguments) {
+async function wishOf(args: ParsedArguments, context: CommandContext): Promise<JsonObject> {
   const roles = args.texts("role");
   const wishes = [args.isOn("voter"), args.isOn("join"), roles.length > 0].filter((each) => each);
   if (wishes.length !== 1) {
@@ -90,9 +93,16 @@ function wishOf(args: ParsedArguments) {
     return { kind, uses: uses === 0 ? null : uses ?? 1, lifeMs: lifeMs ?? JOIN_LIFE_MS };
   }
   if (uses !== undefined) throw new UsageError("--uses applies only to join tokens");
-  // Only an admin's token is good for operating, and it is shown to voters alone.
-  const isAdmin = roles.includes("admin") || roles.includes("operator");
-  return { kind: isAdmin ? "admin" : "client", roles, uses: null, lifeMs: lifeMs ?? null };
+  const known = (await askSecurity(args, context, { op: "role-list" }))["roles"] as JsonObject;
+  const privileged = roles.flatMap((role) =>
+    Object.hasOwn(known, role) ? known[role] as string[] : []
+  )
+    .filter(isPrivileged);
+  // Earlier versions stored such rules.
+  const fault = scopeFault(privileged);
+  if (fault !== undefined) throw new UsageError(`${sanitize(fault)}; define the role again`);
+  const kind = privileged.length > 0 ? "admin" : "client";
+  return { kind, roles, uses: null, lifeMs: lifeMs ?? null };
 }
 
 /** `muster token list`: the tokens that count. */

@@ -16,6 +16,14 @@ const FIRST_ACTIONS: ReadonlySet<string> = new Set<Action>([
 const LATER_ACTIONS: readonly Action[] = ["enqueue", "consume", "publish", "subscribe", "transact"];
 const ACTIONS: ReadonlySet<string> = new Set([...FIRST_ACTIONS, ...LATER_ACTIONS]);
 
+/** The actions that apply to the whole cluster. All others apply to names. */
+const UNNAMED_ACTIONS: ReadonlySet<string> = new Set<Action>([
+  "see",
+  "transact",
+  "operate",
+  "admin",
+]);
+
 /** Which actions a rule may have: this version's, those of 0.1.0, or any. */
 export type ActionScope = "known" | "first" | "any";
 
@@ -62,6 +70,30 @@ export function ruleFault(rules: unknown, scope: ActionScope = "known"): string 
     }
   }
   return undefined;
+}
+
+/** Whether a rule counts only for a token of the kind `admin`, which is sent to voters alone. */
+export function isPrivileged(rule: string): boolean {
+  return /^(admin|operate)/.test(rule);
+}
+
+/**
+ * Refuses a rule such as `admin:shop/*`, which allows more than it says. Replicas accept such
+ * rules, as released versions do, so this is checked only before a command is proposed.
+ */
+export function scopeFault(rules: readonly string[]): string | undefined {
+  for (const rule of rules) {
+    const [action, pattern = "*"] = partsOf(rule);
+    if (!UNNAMED_ACTIONS.has(action) || pattern === "*") continue;
+    return `"${rule}" cannot be limited to a name: ${action} applies to the whole cluster`;
+  }
+  return undefined;
+}
+
+/** Whether a rule lacks the name or prefix that its action applies to. */
+export function lacksName(rule: string): boolean {
+  const [action, pattern = ""] = partsOf(rule);
+  return pattern === "" && !UNNAMED_ACTIONS.has(action);
 }
 
 /** A role that is not built in: its name, and its rules. */
