@@ -184,6 +184,14 @@ export class Policies<Setting = ServicePolicy> implements Part {
   /** A voter that has just come takes a moment to say which tables it knows. */
   async #propose(command: PolicyCommand): Promise<Json> {
     const { clock } = this.#node.ports;
+    // A table's first command ends rollback even if it is refused, or deletes nothing.
+    const refusal = this.#kind.table.commands[command.type]?.parse({ ...command });
+    if (refusal !== undefined) throw ClusterError.from(refusal.error);
+    if (command.policy === undefined) {
+      if (await this.#state.kv.get(this.#prefix + command.service) === undefined) {
+        return { changed: false };
+      }
+    }
     const propose = () => this.#table.propose(command) as Promise<{ changed: boolean }>;
     const { changed } = await retry(clock, propose, {
       pauseMs: RETRY_MS,

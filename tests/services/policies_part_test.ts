@@ -55,6 +55,7 @@ class PoliciesNode {
     Object.defineProperty(consensus, "isLeading", { get: () => this.isLeader });
     const state = {
       table: () => ({ propose: (command: object) => this.propose(command) }),
+      kv: { get: () => Promise.resolve({ value: {} }) },
       mirror: () => this.mirror,
       leaderCalls: {
         call: (_service: string, body: Json) => {
