@@ -32,6 +32,36 @@ export async function* inputLines(
   }
 }
 
+/** What to do with a JSON array that was given instead of lines. */
+export const ARRAY_ADVICE = "to get one line for each element, pipe it through: jq -c '.[]'";
+
+/**
+ * Reads input that has one JSON value on each line, and recognizes one JSON array instead.
+ *
+ * @param warn is told if the only line is an array, which is also a valid value.
+ * @throws {UsageError} as {@linkcode inputLines}, or if the first line starts a longer array.
+ */
+export async function* jsonLines(
+  bytes: AsyncIterable<Uint8Array>,
+  name: string,
+  warn?: (message: string) => void,
+): AsyncGenerator<InputLine, void, void> {
+  let isOneArray: boolean | undefined;
+  for await (const line of inputLines(bytes, name)) {
+    isOneArray = isOneArray === undefined && line.text.trimStart().startsWith("[");
+    if (isOneArray && !line.text.trimEnd().endsWith("]")) {
+      throw new UsageError(
+        `Line ${line.number} of ${name} starts a JSON array, but each line must be a whole value; ` +
+          ARRAY_ADVICE,
+      );
+    }
+    yield line;
+  }
+  if (isOneArray) {
+    warn?.(`muster: ${name} is a JSON array and counts as one value; ${ARRAY_ADVICE}`);
+  }
+}
+
 /** Decodes the input, and bounds the unfinished line that `TextLineStream` buffers. */
 async function* boundedText(
   bytes: AsyncIterable<Uint8Array>,
@@ -47,6 +77,7 @@ async function* boundedText(
     }
   };
   let unfinished = 0;
+  let first: string | undefined;
   for await (const chunk of bytes) {
     let text = "";
     // Line by line, so that an error can name its line.
@@ -56,11 +87,13 @@ async function* boundedText(
       if (chunk[to - 1] === LINE_FEED) line++;
       from = to;
     }
+    first ??= text.trimStart()[0];
     const end = text.lastIndexOf("\n");
     unfinished = end < 0 ? unfinished + text.length : text.length - end - 1;
     if (unfinished > LINE_CHARACTERS) {
+      const advice = line === 1 && first === "[" ? `. It is a JSON array; ${ARRAY_ADVICE}` : "";
       throw new UsageError(
-        `Cannot read ${name}: a line is over ${LINE_CHARACTERS} characters (line ${line})`,
+        `Cannot read ${name}: a line is over ${LINE_CHARACTERS} characters (line ${line})${advice}`,
       );
     }
     yield text;

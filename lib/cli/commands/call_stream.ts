@@ -2,7 +2,7 @@ import { ClusterError, type Json, messageOf, type Millis } from "../../core/mod.
 import { readFed, type Stream } from "../../streams/mod.ts";
 import { durationOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
-import { inputLines } from "../arguments/input_lines.ts";
+import { jsonLines } from "../arguments/input_lines.ts";
 import { parseBody } from "../arguments/json_body.ts";
 import type { CommandContext } from "../context.ts";
 import { jsonLine } from "../terminal/mod.ts";
@@ -39,7 +39,7 @@ export async function printStream(
 
 async function* inputChunks(context: CommandContext): AsyncGenerator<Json> {
   const { bytes } = await context.openInput("-");
-  for await (const { number, text } of inputLines(bytes, "the standard input")) {
+  for await (const { number, text } of jsonLines(bytes, "the standard input")) {
     try {
       yield parseBody(text, "chunk");
     } catch (cause) {

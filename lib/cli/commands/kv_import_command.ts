@@ -3,7 +3,7 @@ import { connectTo } from "../../client/mod.ts";
 import { checkPut, type Put } from "../../state/store/mod.ts";
 import { membersOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
-import { type InputLine, inputLines } from "../arguments/input_lines.ts";
+import { type InputLine, jsonLines } from "../arguments/input_lines.ts";
 import { parseFile } from "../arguments/json_body.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
@@ -41,14 +41,14 @@ export const kvImportCommand: Command = {
       let input = await context.openInput(path);
       if (input.isFile) {
         using progress = context.progress("validate");
-        for await (const line of inputLines(input.bytes, name)) {
+        for await (const line of jsonLines(input.bytes, name)) {
           putOf(line, name);
           progress.tell(++total, 0, `${total} keys`);
         }
         input = await context.openInput(path);
       }
       using progress = context.progress("import");
-      for await (const batch of batches(inputLines(input.bytes, name), name)) {
+      for await (const batch of batches(jsonLines(input.bytes, name), name)) {
         await cluster.kv.transaction({ then: batch.puts }, { timeoutMs });
         imported += batch.puts.length;
         lastLine = batch.lastLine;

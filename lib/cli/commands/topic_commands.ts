@@ -10,7 +10,7 @@ import {
   TIMEOUT_FLAG,
   timeoutOf,
 } from "../arguments/flag_values.ts";
-import { inputLines } from "../arguments/input_lines.ts";
+import { ARRAY_ADVICE, jsonLines } from "../arguments/input_lines.ts";
 import { parseBody } from "../arguments/json_body.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
@@ -80,12 +80,15 @@ async function publishLines(
 ): Promise<void> {
   const { bytes } = await context.openInput("-");
   let unflushed = 0;
-  for await (const { number, text } of inputLines(bytes, "the standard input")) {
+  const lines = jsonLines(bytes, "the standard input", (message) => context.output.err(message));
+  for await (const { number, text } of lines) {
     try {
       await publish(parseBody(text, "event"));
     } catch (error) {
       const data = error instanceof ClusterError ? error.toJSON() : { code: "BAD_REQUEST" };
-      const message = `Stopped at input line ${number}: ${messageOf(error).split("\n")[0]}`;
+      const isArray = number === 1 && data.code === "TOO_LARGE" && /^\s*\[/.test(text);
+      const message = `Stopped at input line ${number}: ${messageOf(error).split("\n")[0]}` +
+        (isArray ? `. It is a JSON array; ${ARRAY_ADVICE}` : "");
       throw ClusterError.from({ ...data, message });
     }
     if ((unflushed += text.length) < EVENT_BATCH_BYTES) continue;

@@ -30,7 +30,11 @@ export const putCommand: Command = commandOf({
     { name: "key", value: "NAME", summary: "jobs with the same key run one at a time, in order" },
     { name: "priority", value: "N", summary: "0 to 9; higher runs first (0)" },
     { name: "delay", value: "DURATION", summary: "run no earlier than this from now" },
-    { name: "at", value: "TIME", summary: "run no earlier than this, like 2030-01-31T09:00Z" },
+    {
+      name: "at",
+      value: "TIME",
+      summary: "run no earlier than this, up to 366 days ahead, like 2026-01-31T09:00Z",
+    },
     {
       name: "ttl",
       value: "DURATION",
@@ -91,6 +95,6 @@ function timeOf(args: ParsedArguments, name: string): Millis | undefined {
   throw invalidFlag(
     args,
     name,
-    "a date and time with an offset, like 2030-01-31T09:00Z or 2030-01-31T11:00+02:00",
+    "a date and time with an offset, like 2026-01-31T09:00Z or 2026-01-31T11:00+02:00",
   );
 }

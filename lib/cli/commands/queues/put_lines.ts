@@ -7,7 +7,7 @@ import {
   type NewJob,
   parseQueueRequest,
 } from "../../../queues/protocol/mod.ts";
-import { type InputLine, inputLines } from "../../arguments/input_lines.ts";
+import { ARRAY_ADVICE, type InputLine, jsonLines } from "../../arguments/input_lines.ts";
 import { parseFile } from "../../arguments/json_body.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
@@ -40,9 +40,8 @@ export async function putLines(
   let sentLine = 0;
   try {
     const jobOf = (line: InputLine): NewJob => parseLine(line, name, queue.name, options);
-    for await (
-      const batch of batches(inputLines(input.bytes, name), jobOf, context, shutdown.signal)
-    ) {
+    const lines = jsonLines(input.bytes, name, (message) => context.output.err(message));
+    for await (const batch of batches(lines, jobOf, context, shutdown.signal)) {
       sentLine = batch.lastLine;
       for (const { duplicate } of await queue.putMany(batch.jobs)) {
         done[duplicate ? "duplicates" : "enqueued"]++;
@@ -80,7 +79,9 @@ function parseLine(
   try {
     parseQueueRequest({ op: "put", queue, jobs: [job] });
   } catch (error) {
-    throw new UsageError(`${place}: ${messageOf(error)}`);
+    const isArray = number === 1 && Array.isArray(job.body);
+    const advice = isArray ? `. It is a JSON array; ${ARRAY_ADVICE}` : "";
+    throw new UsageError(`${place}: ${messageOf(error)}${advice}`);
   }
   return job;
 }
