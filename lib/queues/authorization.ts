@@ -46,8 +46,6 @@ export function needsOfQueueRequest(request: QueueRequest): readonly Need[] {
     }
     case "move":
       return [...OPERATE_NEEDS, consume, { action: "enqueue", name: request.to }];
-    case "schedule-set":
-      return [...OPERATE_NEEDS, { action: "enqueue", name: request.options.queue }];
     default:
       return OPERATE_NEEDS;
   }
@@ -73,13 +71,55 @@ export function callerOf(request: QueueRequest, call: CallContext, clock: Clock)
   };
 }
 
+/** Whether a principal has a right at this moment. */
+export type Allows = (principal: string, need: Need) => boolean;
+
+/** Why a queue may not feed a service now; `undefined` if it may, or there is no service. */
+export function queueProblem(
+  allows: Allows,
+  definer: string | null,
+  queue: string,
+  service: string | null,
+): string | undefined {
+  if (definer === null || service === null) return undefined;
+  const needs: Need[] = [{ action: "call", name: service }, { action: "consume", name: queue }];
+  const missing = needs.find((need) => !allows(definer, need));
+  const command = `queue create ${queue} --to ${service}`;
+  return missing && problemText(definer, `${missing.action}:${missing.name}`, command);
+}
+
+/** Why a schedule may not enqueue now; `undefined` if it may. */
+export function scheduleProblem(
+  allows: Allows,
+  definer: string | null,
+  queue: string,
+): string | undefined {
+  const need: Need = { action: "operate", or: { action: "enqueue", name: queue } };
+  if (definer === null || allows(definer, need)) return undefined;
+  return problemText(definer, `operate or enqueue:${queue}`, "schedule set");
+}
+
 /** Why work that a principal defined may not run now; `undefined` if it may. */
 export function objectionTo(
-  allows: (principal: string, need: Need) => boolean,
+  allows: Allows,
   definer: string | null,
   action: Need["action"],
   name: string | null,
 ): string | undefined {
   if (definer === null || name === null || allows(definer, { action, name })) return undefined;
   return `It was defined by ${definer}, which no longer has the right ${action}:${name}; define it again with a valid token`;
+}
+
+function problemText(definer: string, right: string, command: string): string {
+  return `It was defined by ${definer}, which no longer has the right ${right}; ` +
+    `define it again with a valid token (muster ${command})`;
+}
+
+/**
+ * The message of an error without its hint about similar names, for a caller that may not list
+ * them. The hint cannot be left out at its source: replicas store these messages.
+ */
+export function withoutHint({ code, message }: { code: string; message: string }): string {
+  const hasHint = code === "QUEUE_NOT_FOUND" || code === "SCHEDULE_NOT_FOUND";
+  return hasHint ? message.replace(/; (did you mean|create it with).*/s, "") : message;
 }

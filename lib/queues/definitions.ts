@@ -1,7 +1,29 @@
 import { ClusterError } from "../core/mod.ts";
 import { dialectFault, withExplicitRanges } from "./cron_dialects.ts";
-import type { QueueCaller, QueueEngine, QueueRequest, ScheduleInfo } from "./protocol/mod.ts";
+import type {
+  QueueCaller,
+  QueueEngine,
+  QueueInfo,
+  QueueRequest,
+  ScheduleInfo,
+} from "./protocol/mod.ts";
 import { invalidCron } from "./timetable.ts";
+
+/**
+ * Creates a queue. A caller that names the service of an existing queue becomes its definer. One
+ * that does not name it must not lend its rights to whatever a revoked token has set up.
+ */
+export async function createQueue(
+  engine: QueueEngine,
+  request: QueueRequest<"create">,
+  caller: QueueCaller,
+): Promise<QueueInfo> {
+  const { queue, options: { to = null } = {} } = request;
+  const info = await engine.execute(request, caller);
+  // A caller without a token, as in an open cluster, has no token to replace.
+  if (to === null || (caller.principal ?? info.problem) === undefined) return info;
+  return await engine.execute({ op: "alter", queue, options: { to } }, caller);
+}
 
 /**
  * Sets a schedule. An expression that earlier versions accepted may be set again, because programs

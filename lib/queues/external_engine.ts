@@ -1,5 +1,5 @@
 import type { EmbeddedQueues, EngineContext } from "./embedded/mod.ts";
-import type { QueueEngine, QueueInfo } from "./protocol/mod.ts";
+import type { QueueEngine, QueueInfo, ScheduleInfo } from "./protocol/mod.ts";
 import type { ServiceDispatch } from "./service_dispatch.ts";
 
 /** What an engine that stores queues outside the cluster gets from its node. */
@@ -14,6 +14,8 @@ export interface ExternalContext extends Pick<EngineContext, "node" | "consensus
 export interface ExternalEngine extends QueueEngine {
   /** All queues as last read, if this node is the master; otherwise none. */
   overview(): QueueInfo[];
+  /** All schedules, likewise. */
+  schedules(): ScheduleInfo[];
   /** Ends its work and closes its connections. */
   stop(): Promise<void>;
 }

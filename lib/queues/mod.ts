@@ -20,7 +20,7 @@
  *
  * @module
  */
-export { needsOfEffects } from "./authorization.ts";
+export { needsOfEffects, withoutHint } from "./authorization.ts";
 export { type QueueDependencies, Queues } from "./queues_part.ts";
 export { QUEUE_TABLE } from "./table/mod.ts";
 export type { ServiceDispatch } from "./service_dispatch.ts";

@@ -1,14 +1,30 @@
 import type { Metric } from "../core/mod.ts";
-import type { QueueInfo } from "./protocol/mod.ts";
+import type { QueueInfo, ScheduleInfo } from "./protocol/mod.ts";
 
 /** Bytes of all queues' metrics: half of the message that carries a member's metrics. */
 const METRICS_BYTES = 524_288;
 
-/** The metrics of as many queues as fit, the fullest first. */
-export function* queueMetrics(queues: readonly QueueInfo[]): Iterable<Metric> {
+/** As many metrics as fit: what is blocked, then the fullest queues, then the rest. */
+export function* queueMetrics(
+  queues: readonly QueueInfo[],
+  schedules: readonly ScheduleInfo[],
+): Iterable<Metric> {
+  const blocked = [
+    ...queues.filter(({ options }) => options.to !== null).map((
+      { name, problem },
+    ): Metric => ["muster_queue_blocked", Number(problem !== undefined), { queue: name }]),
+    ...schedules.map((
+      { name, problem },
+    ): Metric => ["muster_schedule_blocked", Number(problem !== undefined), { schedule: name }]),
+  ];
+  const groups = [
+    ...blocked.filter(([, value]) => value === 1).map((metric) => [metric]),
+    ...queues.toSorted((a, b) => depthOf(b) - depthOf(a)).map(metricsOf),
+    ...blocked.filter(([, value]) => value === 0).map((metric) => [metric]),
+  ];
   let bytes = 0;
-  for (const info of queues.toSorted((a, b) => depthOf(b) - depthOf(a))) {
-    const metrics = [...metricsOf(info)];
+  for (const group of groups) {
+    const metrics = [...group];
     bytes += JSON.stringify(metrics).length;
     if (bytes > METRICS_BYTES) return;
     yield* metrics;

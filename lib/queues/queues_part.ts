@@ -11,9 +11,9 @@ import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext, Part } from "../part/mod.ts";
 import { isTraceparent, type Rpc, type ServedCall, type SystemServices } from "../rpc/mod.ts";
 import type { SharedState } from "../state/mod.ts";
-import { callerOf, needsOfQueueRequest } from "./authorization.ts";
+import { callerOf, needsOfQueueRequest, withoutHint } from "./authorization.ts";
 import { QueueClient } from "./client/mod.ts";
-import { setSchedule } from "./definitions.ts";
+import { createQueue, setSchedule } from "./definitions.ts";
 import { EmbeddedQueues } from "./embedded/mod.ts";
 import type { ExternalContext, ExternalEngine } from "./external_engine.ts";
 import {
@@ -146,7 +146,8 @@ export class Queues implements Part, QueueEngine {
 
   /** Only the master reports queues, so that a sum over the members counts each job once. */
   metrics(): Iterable<Metric> {
-    return queueMetrics((this.#external ?? this.engine)?.overview() ?? []);
+    const engine = this.#external ?? this.engine;
+    return queueMetrics(engine?.overview() ?? [], engine?.schedules() ?? []);
   }
 
   async #serve(request: QueueRequest, call: ServedCall): Promise<Json> {
@@ -156,16 +157,18 @@ export class Queues implements Part, QueueEngine {
     }
     // This member's own retries must not take effect twice either.
     if (takesRequestId(request)) request.requestId ??= ids.next();
-    const reply = await this.#execute(request, callerOf(request, call, clock)) as Record<
-      string,
-      Json
-    >;
+    const maySee = (): boolean => call.rights?.allows({ action: "see" }) !== false;
+    let reply: Record<string, Json>;
+    try {
+      reply = await this.#execute(request, callerOf(request, call, clock)) as typeof reply;
+    } catch (error) {
+      if (!(error instanceof ClusterError) || maySee()) throw error;
+      throw ClusterError.from({ ...error.toJSON(), message: withoutHint(error) });
+    }
     if (this.#external !== undefined) return reply;
     const { consensus: { leader = id }, membership } = this.#below;
     const isFrequent = request.op === "put" || request.op === "take";
-    if (leader === id || !isFrequent || call.rights?.allows({ action: "see" }) === false) {
-      return reply;
-    }
+    if (leader === id || !isFrequent || !maySee()) return reply;
     // A busy client does better to connect to the master.
     const master = membership.record(leader)?.address;
     return master === undefined ? reply : { ...reply, master };
@@ -190,10 +193,12 @@ export class Queues implements Part, QueueEngine {
     if (request.op === "schedule-set") {
       return await setSchedule(engine, request, caller) as QueueReply<Request["op"]>;
     }
-    if ((request.op === "create" || request.op === "alter") && request.options?.topics) {
-      const reply = await engine.execute<Request>(request, caller);
-      await this.bindings.announce(membership, client);
-      return reply;
+    if (request.op === "create" || request.op === "alter") {
+      const reply = request.op === "create"
+        ? await createQueue(engine, request, caller)
+        : await engine.execute<Request>(request, caller);
+      if (request.options?.topics) await this.bindings.announce(membership, client);
+      return reply as QueueReply<Request["op"]>;
     }
     if (tracer === undefined || request.op !== "put") return await engine.execute(request, caller);
     return await tracer.job(

@@ -89,6 +89,22 @@ export const ALERT_RULES: readonly AlertRule[] = [
     advice: "`muster queue show {{ $labels.queue }}` tells whether it is paused or lacks consumers",
   },
   {
+    name: "MusterQueueBlocked",
+    expr: `${ofQueue(metric("muster_queue_blocked"))} > 0`,
+    lasts: "2m",
+    severity: "warning",
+    summary: "Queue {{ $labels.queue }} is blocked: its token has lost its rights",
+    advice: "`muster queue show {{ $labels.queue }}` says how to define it again",
+  },
+  {
+    name: "MusterScheduleBlocked",
+    expr: `max by (job, schedule) (max_over_time(${metric("muster_schedule_blocked")}[1m])) > 0`,
+    lasts: "2m",
+    severity: "warning",
+    summary: "Schedule {{ $labels.schedule }} is blocked: its token has lost its rights",
+    advice: "Repeat `muster schedule set {{ $labels.schedule }}` with a valid token",
+  },
+  {
     name: "MusterDeadJobs",
     expr: `${ofQueue(metric("muster_queue_jobs", '{state="dead"}'))} > 0`,
     lasts: "5m",

@@ -66,6 +66,22 @@ groups:
         annotations:
           summary: "A job in queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }}"
           description: "`muster queue show {{ $labels.queue }}` tells whether it is paused or lacks consumers"
+      - alert: MusterQueueBlocked
+        expr: "max by (job, queue) (max_over_time(muster_queue_blocked[1m])) > 0"
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.queue }} is blocked: its token has lost its rights"
+          description: "`muster queue show {{ $labels.queue }}` says how to define it again"
+      - alert: MusterScheduleBlocked
+        expr: "max by (job, schedule) (max_over_time(muster_schedule_blocked[1m])) > 0"
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Schedule {{ $labels.schedule }} is blocked: its token has lost its rights"
+          description: "Repeat `muster schedule set {{ $labels.schedule }}` with a valid token"
       - alert: MusterDeadJobs
         expr: "max by (job, queue) (max_over_time(muster_queue_jobs{state=\"dead\"}[1m])) > 0"
         for: 5m

@@ -146,6 +146,18 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["queue"],
   },
   {
+    name: "muster_queue_blocked",
+    type: "gauge",
+    help: "Whether a queue with `--to` is stopped because its token has lost the right",
+    labels: ["queue"],
+  },
+  {
+    name: "muster_schedule_blocked",
+    type: "gauge",
+    help: "Whether the schedule is stopped because its token has lost the right",
+    labels: ["schedule"],
+  },
+  {
     name: "muster_calls_total",
     type: "counter",
     help: "Calls served, by service and by `ok` or error code; beyond 64 services per hour, the " +

@@ -19,12 +19,14 @@ import {
   type QueueReply,
   type QueueRequest,
   REQUEST_WINDOW_MS,
+  type ScheduleInfo,
   waitOf,
 } from "../protocol/mod.ts";
 import type { Stamp } from "../table/mod.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { describeQueue, executeOnMaster } from "./master_requests.ts";
 import { type EngineContext, MasterTerm } from "./master_term.ts";
+import { scheduleInfo } from "./views.ts";
 import { CLOCK_SERVICE } from "./voter_clocks.ts";
 
 /** The system service by which members pass queue requests to the master. */
@@ -124,6 +126,15 @@ export class EmbeddedQueues implements QueueEngine {
     return term === undefined
       ? []
       : Array.from(term.catalog.queues.values(), (queue) => describeQueue(term, queue));
+  }
+
+  /** All schedules, likewise. */
+  schedules(): ScheduleInfo[] {
+    const term = this.#term;
+    return term === undefined
+      ? []
+      : Array.from(term.catalog.schedules.values(), (each) =>
+        scheduleInfo(each, this.#context.allows));
   }
 
   /** On the master: the stamp for job operations in another table's command. */

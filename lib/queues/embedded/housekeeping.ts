@@ -10,6 +10,7 @@ import {
 import type { ScheduleRecord, Stamp, StoredQueue } from "../table/mod.ts";
 import { planRuns, timetableOf } from "../timetable.ts";
 import type { MasterTerm } from "./master_term.ts";
+import { scheduleInfo } from "./views.ts";
 
 /** The shortest time between two reviews, and so the precision of delays. */
 const REVIEW_MS = 10;
@@ -104,14 +105,11 @@ export class Housekeeping {
     return Math.min(dueInMs, starts.refillInMs(options.rate, stamp.now), LEASE_STEP_MS / 2);
   }
 
-  async #fire(
-    { info, revision, definer }: ScheduleRecord,
-    due: Millis,
-    now: Millis,
-  ): Promise<void> {
+  async #fire(schedule: ScheduleRecord, due: Millis, now: Millis): Promise<void> {
+    const { info, revision } = schedule;
     const term = this.#term;
     const plan = planRuns(await timetableOf(info, due), info.missed, due, now);
-    let refusal = term.objection(definer, "enqueue", info.queue);
+    let refusal = scheduleInfo(schedule, term.context.allows).problem;
     try {
       term.context.log.checkRoom(plan.runs.length * JSON.stringify(info.body ?? null).length);
     } catch (error) {

@@ -1,5 +1,6 @@
 import { ClusterError, type Json, type Millis, utf8Bytes } from "../../core/mod.ts";
 import { CommandError } from "../../state/store/mod.ts";
+import { type Allows, scheduleProblem } from "../authorization.ts";
 import {
   type Delivery,
   JOB_BATCH_BYTES,
@@ -8,10 +9,12 @@ import {
   type JobPayload,
   type QueueInfo,
   type QueueRequest,
+  type ScheduleInfo,
 } from "../protocol/mod.ts";
 import {
   type Catalog,
   type JobRecord,
+  type ScheduleRecord,
   type StoredQueue,
   type Taken,
   tokenOf,
@@ -55,6 +58,12 @@ export function queueInfo(
     oldestAgeMs: Math.max(0, now - jobs.oldestReady()),
     consumers: deliveries.consumers.size,
   };
+}
+
+/** Describes a schedule. The result shares objects with the table. */
+export function scheduleInfo({ info, definer }: ScheduleRecord, allows: Allows): ScheduleInfo {
+  const problem = scheduleProblem(allows, definer, info.queue);
+  return problem === undefined ? info : { ...info, problem };
 }
 
 /** Describes a job, with or without its payload and checkpoint. */

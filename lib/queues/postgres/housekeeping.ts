@@ -1,10 +1,10 @@
 import { messageOf, type Millis, sleep } from "../../core/mod.ts";
-import { objectionTo } from "../authorization.ts";
+import { queueProblem, scheduleProblem } from "../authorization.ts";
 import type { ExternalContext } from "../external_engine.ts";
-import type { QueueInfo } from "../protocol/mod.ts";
+import type { QueueInfo, ScheduleInfo } from "../protocol/mod.ts";
 import { planRuns, timetableOf } from "../timetable.ts";
 import type { Database } from "./database.ts";
-import { type Defined, queueInfo, type QueueRow, type ScheduleRow } from "./views.ts";
+import { type Defined, queueInfo, type QueueRow, scheduleInfo, type ScheduleRow } from "./views.ts";
 import type { Wakeups } from "./wakeups.ts";
 
 /** The time between two reviews. Takes find due jobs without one. */
@@ -25,6 +25,8 @@ interface Review {
 export class Housekeeping {
   /** All queues, as last read. */
   queues: QueueInfo[] = [];
+  /** All schedules, as last read. */
+  schedules: ScheduleInfo[] = [];
   readonly #database: Database;
   readonly #wakeups: Wakeups;
   readonly #context: ExternalContext;
@@ -89,14 +91,20 @@ export class Housekeeping {
       this.queues = rows.map(queueInfo);
       const { allows } = this.#context;
       for (const row of rows) {
-        const { name, definer, options: { to } } = row;
-        const problem = objectionTo(allows, definer, "call", to) ??
-          objectionTo(allows, definer, "consume", to && name);
-        await this.#record("queue", row, problem);
+        await this.#record(
+          "queue",
+          row,
+          queueProblem(allows, row.definer, row.name, row.options.to),
+        );
       }
-      for (const row of await this.#call<ScheduleRow[]>("schedule-list")) {
-        const problem = objectionTo(allows, row.definer, "enqueue", row.options.queue);
-        await this.#record("schedule", row, problem);
+      const scheduleRows = await this.#call<ScheduleRow[]>("schedule-list");
+      this.schedules = scheduleRows.map(scheduleInfo);
+      for (const row of scheduleRows) {
+        await this.#record(
+          "schedule",
+          row,
+          scheduleProblem(allows, row.definer, row.options.queue),
+        );
       }
     }
     return pauseMs;
@@ -105,7 +113,7 @@ export class Housekeeping {
   async #fire(schedule: Review["schedules"][number], now: Millis): Promise<void> {
     const { name, options, definer, revision, next: due } = schedule;
     const plan = planRuns(await timetableOf(options, due), options.missed, due, now);
-    const refusal = objectionTo(this.#context.allows, definer, "enqueue", options.queue);
+    const refusal = scheduleProblem(this.#context.allows, definer, options.queue);
     if (refusal !== undefined) plan.missed += plan.runs.splice(0).length;
     const reason = refusal ?? "The cluster or its database was unavailable";
     await this.#call("schedule-fire", { name, revision, due, reason, ...plan });

@@ -17,6 +17,7 @@ import {
   type QueueReply,
   type QueueRequest,
   REQUEST_WINDOW_MS,
+  type ScheduleInfo,
   waitOf,
 } from "../protocol/mod.ts";
 import { notHeld, queueNotFound, scheduleNotFound } from "../table/mod.ts";
@@ -133,6 +134,10 @@ export class PostgresQueues implements ExternalEngine {
 
   overview(): QueueInfo[] {
     return this.#housekeeping?.queues ?? [];
+  }
+
+  schedules(): ScheduleInfo[] {
+    return this.#housekeeping?.schedules ?? [];
   }
 
   stop(): Promise<void> {

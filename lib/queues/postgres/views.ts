@@ -69,6 +69,7 @@ export function scheduleInfo(row: ScheduleRow): ScheduleInfo {
     misses,
     ...row.last_run && { lastRun: row.last_run },
     ...row.last_miss && { lastMiss: row.last_miss },
+    ...row.problem !== null && { problem: row.problem },
   };
 }
 

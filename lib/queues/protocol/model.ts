@@ -215,4 +215,6 @@ export interface ScheduleInfo extends ScheduleOptions {
   lastRun?: { at: Millis; id: string };
   /** The last occurrence that enqueued nothing. */
   lastMiss?: { at: Millis; reason: string };
+  /** Why it enqueues nothing, if its definer lacks the right. */
+  problem?: string;
 }

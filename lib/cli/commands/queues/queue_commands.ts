@@ -1,8 +1,8 @@
-import { formatAge } from "../../../core/mod.ts";
+import { ClusterError, formatAge } from "../../../core/mod.ts";
 import type { QueueInfo } from "../../../queues/protocol/mod.ts";
 import type { Command } from "../../command.ts";
 import { UsageError } from "../../exit_code.ts";
-import { formatBytes } from "../../terminal/mod.ts";
+import { formatBytes, sanitize } from "../../terminal/mod.ts";
 import { OPTION_FLAGS, optionsOf, optionTexts } from "./option_flags.ts";
 import { commandOf, fieldsOf, jobsText, tableOf } from "./queue_access.ts";
 
@@ -10,7 +10,12 @@ const NOT_DURABLE =
   "not durable: jobs are only in memory; start the nodes with --data to keep them";
 
 function statusOf({ paused, problem }: QueueInfo): string {
-  return paused ? "paused" : problem === undefined ? "active" : "blocked";
+  if (problem === undefined) return paused ? "paused" : "active";
+  return paused ? "paused, blocked" : "blocked";
+}
+
+function blockedText({ problem }: QueueInfo): string {
+  return problem === undefined ? "" : `, which is blocked. ${sanitize(problem)}`;
 }
 
 function countsText(counts: Record<string, number>): string {
@@ -23,7 +28,8 @@ export const QUEUE_COMMANDS: readonly Command[] = [
     usage: ["queue create NAME [FLAGS]"],
     summary: "create a queue",
     details: "It succeeds if the queue already exists with the given options. With --to, every " +
-      "member that offers the service runs jobs on its free workers.",
+      "member that offers the service runs jobs on its free workers, with the rights of the " +
+      "token that last gave --to.",
     examples: [["muster queue create mail --to send --rate 10/s", "feed the service send"]],
     arguments: [1, 1],
     flags: OPTION_FLAGS,
@@ -31,6 +37,9 @@ export const QUEUE_COMMANDS: readonly Command[] = [
       const options = optionsOf(args);
       return async (client) => {
         const info = await client.queue(name).create(options);
+        if (info.problem !== undefined) {
+          throw new ClusterError("FORBIDDEN", `Queue "${name}" is blocked. ${info.problem}`);
+        }
         if (!info.durable && !args.isOn("json")) output.err(`muster: ${NOT_DURABLE}`);
         return [info, `queue ${name} is ${statusOf(info)}`];
       };
@@ -86,7 +95,10 @@ export const QUEUE_COMMANDS: readonly Command[] = [
       if (Object.keys(options).length === 0) {
         throw new UsageError("Specify an option to change, like --attempts 10");
       }
-      return async (client) => [await client.queue(name).alter(options), `altered queue ${name}`];
+      return async (client) => {
+        const info = await client.queue(name).alter(options);
+        return [info, `altered queue ${name}${blockedText(info)}`];
+      };
     },
   }),
   ...(["pause", "resume"] as const).map((verb) =>
@@ -95,8 +107,10 @@ export const QUEUE_COMMANDS: readonly Command[] = [
       summary: `${verb} the delivery of jobs`,
       examples: [[`muster queue ${verb} mail`, "puts and running jobs are not affected"]],
       arguments: [1, 1],
-      prepare:
-        (name) => async (client) => [await client.queue(name)[verb](), `${verb}d queue ${name}`],
+      prepare: (name) => async (client) => {
+        const info = await client.queue(name)[verb]();
+        return [info, `${verb}d queue ${name}${blockedText(info)}`];
+      },
     })
   ),
   commandOf({

@@ -4,6 +4,7 @@ import { parseBody } from "../../arguments/json_body.ts";
 import { valueTextOf } from "../../arguments/kv_value.ts";
 import type { Command } from "../../command.ts";
 import { UsageError } from "../../exit_code.ts";
+import { sanitize } from "../../terminal/mod.ts";
 import { periodOf, periodText } from "./option_flags.ts";
 import { commandOf, fieldsOf, type Report, tableOf, timeText } from "./queue_access.ts";
 
@@ -11,12 +12,15 @@ function whenText({ cron, timeZone = "UTC", everyMs }: ScheduleInfo): string {
   return everyMs === undefined ? `${cron} (${timeZone})` : `every ${periodText(everyMs)}`;
 }
 
-function nextText({ paused, next }: ScheduleInfo): string {
+function nextText({ paused, problem, next }: ScheduleInfo): string {
+  if (problem !== undefined) return paused ? "paused, blocked" : "blocked";
   return paused ? "paused" : timeText(next);
 }
 
 function reportOf(info: ScheduleInfo): Report {
-  return [info, `schedule ${info.name} ${info.paused ? "is" : "runs next at"} ${nextText(info)}`];
+  const { name, paused, problem } = info;
+  const text = `schedule ${name} ${paused || problem ? "is" : "runs next at"} ${nextText(info)}`;
+  return [info, problem === undefined ? text : `${text}. ${sanitize(problem)}`];
 }
 
 /** The subcommands of `muster schedule`. */
@@ -100,6 +104,7 @@ export const SCHEDULE_COMMANDS: readonly Command[] = [
         queue,
         when: whenText(info),
         next: nextText(info),
+        problem: info.problem,
         body: JSON.stringify(info.body ?? null),
         missed,
         overlap,

@@ -7,7 +7,7 @@ import { members, store } from "../store.js";
 import { Topology } from "../topology.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { QueueInfo } from "../../../queues/protocol/mod.ts" */
+/** @import { QueueInfo, ScheduleInfo } from "../../../queues/protocol/mod.ts" */
 /** @import { TxSummary } from "../../../transactions/protocol/mod.ts" */
 /** @import { History } from "../chart.js" */
 /** @import { Content } from "../libraries.js" */
@@ -64,6 +64,8 @@ export function Overview() {
 
 /** @param {{ queues: QueueInfo[] }} props */
 function Problems({ queues }) {
+  /** @type {Query<{ schedules: ScheduleInfo[] }>} */
+  const { data } = useQuery("schedules");
   /** @type {Query<{ notes: string[] }>} */
   const status = useQuery("status");
   /** @type {Query<{ transactions: TxSummary[] }>} */
@@ -98,6 +100,9 @@ function Problems({ queues }) {
     else if (ready > 0 && consumers === 0) {
       add("doubtful", route, `${name} has ${plural(ready, "ready job")} and no consumer`);
     }
+  }
+  for (const { name, problem } of data?.schedules ?? []) {
+    if (problem) add("bad", "schedules", `${name}: ${problem}`);
   }
   return card(
     "Needs attention",

@@ -8,7 +8,7 @@ import { h, useState } from "../libraries.js";
 
 /** @param {QueueInfo} queue */
 export function queueBadge({ paused, problem }) {
-  return badge(paused ? "paused" : problem ? "blocked" : "active");
+  return badge(problem ? "blocked" : paused ? "paused" : "active");
 }
 
 /** All queues with their job counts. */

@@ -22,6 +22,9 @@ export function Schedules() {
     card(
       "All schedules",
       cli("schedule", "list"),
+      list.data?.schedules.map(({ name, problem }) =>
+        problem && box("notice bad", `${name}: ${problem}`)
+      ),
       loaded(list, ({ schedules }) =>
         table(
           schedules,
@@ -34,8 +37,12 @@ export function Schedules() {
             ["Queue", ({ queue }) => link(url`queues/${queue}`, queue), "wide"],
             [
               "Next run",
-              ({ paused, next }) =>
-                paused ? badge("paused") : next && captioned(when(next), timestamp(next)),
+              ({ paused, problem, next }) =>
+                problem
+                  ? badge("blocked")
+                  : paused
+                  ? badge("paused")
+                  : next && captioned(when(next), timestamp(next)),
             ],
             [
               "Last run",
