@@ -15,6 +15,7 @@ import {
   membersPage,
   type MembersView,
   numberOf,
+  quotesApplication,
 } from "../wire/mod.ts";
 import {
   accessFault,
@@ -151,8 +152,8 @@ export class AdminApi {
     underWay.watches++;
     this.#watchers++;
     const stop = this.#node.on((event) => {
-      // Workers' output needs the same right here as in `muster logs`.
-      if (event.event === "line" && accessFault(connection, "anyone", OPERATE_NEEDS)) return;
+      // These need the same right here as in `muster logs`.
+      if (quotesApplication(event) && accessFault(connection, "anyone", OPERATE_NEEDS)) return;
       if (!connection.link.isWritable) {
         stop();
         connection.close("the watcher is not reading");

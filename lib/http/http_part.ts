@@ -18,7 +18,7 @@ import { prometheusText } from "../metrics/prometheus/mod.ts";
 import type { HostNode, Part } from "../part/mod.ts";
 import type { Acceptor } from "../transport/mod.ts";
 import type { MemberCalls } from "../rpc/mod.ts";
-import type { MembersView, NodeEvent } from "../wire/mod.ts";
+import { type MembersView, type NodeEvent, quotesApplication } from "../wire/mod.ts";
 import { BulkActions } from "./action_log.ts";
 import { ClientPool } from "./client_pool.ts";
 import { EventLog } from "./event_log.ts";
@@ -171,6 +171,10 @@ export class HttpPart implements Part {
   #happened(event: NodeEvent): void {
     // Programs write as much as they like: `muster logs` has that.
     if (event.event === "line") return;
+    // Anyone with `see` reads these events.
+    if (quotesApplication(event)) {
+      event = { ...event, message: "A handler failed: see this node's log" } as NodeEvent;
+    }
     // Purging a million jobs would push all other events out of the buffer.
     if (this.#bulkActions.continues(event, this.#node.ports.clock.now())) return;
     const { event: name, ...rest } = event as unknown as JsonObject;

@@ -1,4 +1,5 @@
 import { ClusterError } from "../core/mod.ts";
+import { withoutHint } from "../queues/mod.ts";
 import { errorOf } from "../state/access/mod.ts";
 import {
   decisionOf,
@@ -182,7 +183,9 @@ async function enlist(master: Master, request: Request<"enlist">): Promise<Enlis
     record = await master.apply({ op: "enlist", id, participant: wanted });
   }
   if (record.state !== "active") {
-    throw record.reason ? txAborted(id, record.reason) : wrongState(record, "it takes no calls");
+    const { reason } = record;
+    if (reason === undefined) throw wrongState(record, "it takes no calls");
+    throw txAborted(id, { ...reason, message: withoutHint(reason) });
   }
   const participant = indexIn(record);
   const { node, nonce } = record.participants[participant] as Enlistment;

@@ -11,6 +11,7 @@
  * | the part: services, terms, metrics           | `transactions_part.ts`               |
  * | the coordinator's effects; its requests      | `master.ts`, `master_requests.ts`    |
  * | what operators see                           | `reports.ts`                         |
+ * | what a client may not read of a reply        | `disclosure.ts`                      |
  * | the store port, and the store in Raft        | `store.ts`                           |
  * | requests between members, and their rights   | `members.ts`, `envelopes.ts`         |
  * | the branches of this node's participants     | `branch_host.ts`, `hosted_branch.ts` |

@@ -34,6 +34,7 @@ import {
   type TransactResult,
 } from "./client/mod.ts";
 import { TRANSACTION_TABLE } from "./coordinator/mod.ts";
+import { disclosed } from "./disclosure.ts";
 import {
   MASTER_SERVICE,
   type MasterEnvelope,
@@ -253,7 +254,7 @@ export class Transactions implements Part, TransactionAccess {
         rights?.allows({ action: "operate" }) === true;
       if (!isOverruled) throw error;
       return this.#send({ request, isOperator: true }, timeoutMs);
-    });
+    }).then((reply) => disclosed(request.op, reply, rights));
   }
 
   async #serveAsMaster(envelope: MasterEnvelope): Promise<Json> {

@@ -18,7 +18,7 @@ export { isNestedDeeper } from "./json_text.ts";
 export * from "./locks_view.ts";
 export * from "./members_view.ts";
 export * from "./message_parser.ts";
-export type * from "./node_event.ts";
+export * from "./node_event.ts";
 export * from "./programs_view.ts";
 export { RefusedRequest } from "./refused_values.ts";
 export * from "./service_stats.ts";

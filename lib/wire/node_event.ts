@@ -89,3 +89,8 @@ export interface EventSink {
   /** Tells it at once to all who listen. */
   emit(event: NodeEvent): void;
 }
+
+/** Whether an event quotes a worker's output or a handler's error, which may contain any data. */
+export function quotesApplication(event: NodeEvent): boolean {
+  return event.event === "line" || (event.event === "warning" && event.code === "HANDLER_FAILED");
+}

@@ -1827,6 +1827,7 @@ type ScheduleInfo struct {
 	Body                        json.RawMessage
 	Priority                    int
 	Paused                      bool
+	Problem                     string // why it enqueues nothing, if its token has lost the right
 	EveryMs, Next, Runs, Misses int64
 	LastRun, LastMiss           *struct {
 		At         int64

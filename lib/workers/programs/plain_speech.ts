@@ -70,16 +70,16 @@ export class PlainSpeech implements Speech {
   line(text: string, isMalformed = false): void {
     const call = this.#call;
     if (call === undefined || this.#isUnsent) {
-      const reason = `it wrote more than a line for a call (jq needs -c): ${shown(text)}`;
-      return this.#listener.faulty(reason);
+      const reason = "it wrote more than a line for a call (jq needs -c)";
+      return this.#listener.faulty(reason, undefined, shown(text));
     }
     this.#call = undefined;
     let body: Json;
     try {
       body = JSON.parse(text) as Json;
     } catch {
-      const reason = `it answered with a line that is not JSON (jq needs -c): ${shown(text)}`;
-      return this.#listener.faulty(reason, call);
+      const reason = "it answered with a line that is not JSON (jq needs -c)";
+      return this.#listener.faulty(reason, call, shown(text));
     }
     this.#hasAnswered = true;
     const fault = valueFaultIn(text, isMalformed);

@@ -260,9 +260,14 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     this.input({ type: "skipped", worker, call });
   }
 
-  faulty(worker: WorkerNumber, reason: string, shownBy: CallNumber | undefined): void {
+  faulty(
+    worker: WorkerNumber,
+    reason: string,
+    shownBy: CallNumber | undefined,
+    detailed: string,
+  ): void {
     if (shownBy === undefined) return this.input({ type: "faulty", worker, reason });
-    const error = new ClusterError("HANDLER_FAILED", `${this.plan.name} failed: ${reason}`);
+    const error = new ClusterError("HANDLER_FAILED", `${this.plan.name} failed: ${detailed}`);
     this.#calls.answered(worker, shownBy, error);
     this.input({ type: "faulty", worker, reason, answered: shownBy });
   }

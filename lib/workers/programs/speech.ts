@@ -66,8 +66,11 @@ export interface Listener {
   skipped(call: CallNumber, error: ClusterError): void;
   /** It said something else: it lives. */
   heard(): void;
-  /** Nothing that it says can be trusted any more; a call that shows it has failed. */
-  faulty(reason: string, shownBy?: CallNumber): void;
+  /**
+   * Nothing that it says can be trusted any more; a call that shows it has failed. Its `output` may
+   * contain any data, so only the log and that call get it, while anyone may read the `reason`.
+   */
+  faulty(reason: string, shownBy?: CallNumber, output?: string): void;
   /** It wrote a line for people, perhaps about a call of a trace. */
   log(text: string, level?: string, trace?: string): void;
   /** It wrote a line that is not a message, where messages belong. */

@@ -22,7 +22,12 @@ export interface WorkerHandler {
   /** It rejected a call without an answer. */
   skipped(worker: WorkerNumber, call: CallNumber, error: ClusterError): void;
   /** Nothing that it says can be trusted any more; a call that shows it has failed. */
-  faulty(worker: WorkerNumber, reason: string, shownBy: CallNumber | undefined): void;
+  faulty(
+    worker: WorkerNumber,
+    reason: string,
+    shownBy: CallNumber | undefined,
+    detailed: string,
+  ): void;
   /** Its process is gone. */
   ended(worker: WorkerNumber, how: ProgramEnd): void;
   /** A line for people came of it. */
@@ -157,9 +162,10 @@ export class Worker implements ProcessHandler, Listener {
     this.#handler.input({ type: "heard", worker: this.worker });
   }
 
-  faulty(reason: string, shownBy?: CallNumber): void {
-    this.log(reason, "error");
-    this.#handler.faulty(this.worker, reason, shownBy);
+  faulty(reason: string, shownBy?: CallNumber, output?: string): void {
+    const detailed = output === undefined ? reason : `${reason}: ${output}`;
+    this.log(detailed, "error");
+    this.#handler.faulty(this.worker, reason, shownBy, detailed);
   }
 
   log(text: string, level?: string, trace?: string): void {

@@ -27,8 +27,8 @@ class Heard implements Listener {
   heard(): void {
     this.all.push("heard");
   }
-  faulty(reason: string, shownBy?: number): void {
-    this.all.push(["faulty", reason, shownBy]);
+  faulty(reason: string, shownBy?: number, output?: string): void {
+    this.all.push(["faulty", output === undefined ? reason : `${reason}: ${output}`, shownBy]);
   }
   log(text: string, level?: string, trace?: string): void {
     this.all.push(["log", text, level, trace]);

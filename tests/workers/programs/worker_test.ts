@@ -91,7 +91,13 @@ Deno.test("what a worker says is told with its numbers: for the machine, and for
   ]);
   worker.tooLong(9);
   const reason = "it wrote a line of over 9 characters";
-  assertEquals(take(), [["log", 2, reason, "error", undefined], ["faulty", 7, reason, undefined]]);
+  assertEquals(take(), [["log", 2, reason, "error", undefined], [
+    "faulty",
+    7,
+    reason,
+    undefined,
+    reason,
+  ]]);
   worker.errorLine("oh");
   worker.strayLine("hm");
   worker.answered(5, "yes");

@@ -1,0 +1,103 @@
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { connect, type Json } from "../../lib/mod.ts";
+import { startProgram } from "../cli/harness.ts";
+import { until } from "../queues/postgres/checks.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { failureOf } from "../support/local_cluster.ts";
+import { SecuredNode } from "../support/secured_node.ts";
+
+const SECRET = "card-4111";
+
+Deno.test("a read-only token sees no handler's error, job or worker output", async () => {
+  await inFolder(async (folder) => {
+    const chatty = {
+      command: ["sh", "-c", "read a; echo $a $a"],
+      protocol: "plain",
+      subscribe: ["orders"],
+    };
+    await Deno.writeTextFile(`${folder}/services.json`, JSON.stringify({ programs: { chatty } }));
+    await using node = await SecuredNode.start(
+      `${folder}/data`,
+      "--services",
+      `${folder}/services.json`,
+    );
+    const [reader, operator, owner] = await Promise.all(
+      ["read-only", "operator", "client"].map((role) => node.token(role)),
+    ) as [string, string, string];
+    await using client = await connect({ clusterip: [node.address], token: owner });
+    const fail = (): never => {
+      throw new Error(SECRET);
+    };
+    const hooks = { prepare: () => {}, commit: fail, abort: () => {}, recover: () => [] };
+    await client.offer({ decline: fail, accept: () => 1 }, { transactional: hooks });
+    let aborted = "";
+    await failureOf(client.transact((tx) => {
+      aborted = tx.id;
+      return tx.call("decline");
+    }));
+    // A client's next transaction would acknowledge that outcome, which is then forgotten.
+    await using other = await connect({ clusterip: [node.address], token: owner });
+    const { id: stuck } = await other.transact((tx) => tx.call("accept"));
+    await node.out("queue create q --to decline --attempts 1");
+    await node.out(`schedule set s --queue q --every 1h "${SECRET}"`);
+    const job = await node.out("schedule run s");
+    await failureOf(client.queue("q").result(job));
+    const watch = startProgram(["watch", "--clusterip", node.address, "--token", reader]);
+    let isWatched = false;
+    void watch.line(/chatty.*ended/).then(() => isWatched = true);
+    await until(async () => {
+      await node.out(`publish orders "${SECRET}"`);
+      return isWatched &&
+        /HANDLER_FAILED/.test((await node.http("GET /api/v1/events", reader)).text);
+    });
+
+    const revealing = [`tx show ${aborted}`, "schedule show s", "logs chatty"];
+    for (const typed of revealing) assertStringIncludes(await node.out(typed, operator), SECRET);
+    assertStringIncludes(await node.out(`tx show ${aborted}`, owner), SECRET);
+    assertStringIncludes(await node.out(`tx show ${aborted} --json`, reader), '"aborted"');
+    // A branch's status quotes the last error of its commit hook.
+    assertStringIncludes(await node.out(`tx show ${stuck}`, reader), "unfinished; the details");
+    const commands = [
+      ...revealing,
+      ...["tx list", "queue list", "queue show q", `queue job q ${job}`, "queue peek q --dead"],
+      ...["schedule list", "ps", "status", "services", "services decline", "stats", "health"],
+    ];
+    const paths = ["events", "programs", "errors/decline", `queues/q/jobs/${job}/result`];
+    const leaks: string[] = [];
+    for (const typed of commands) {
+      const { code, out, err } = await node.run(`${typed} --json`, reader);
+      assert(code !== 2, err);
+      if ((out + err).includes(SECRET)) leaks.push(typed);
+    }
+    for (const path of [...paths.map((each) => `/api/v1/${each}`), "/metrics"]) {
+      if ((await node.http(`GET ${path}`, reader)).text.includes(SECRET)) leaks.push(path);
+    }
+    watch.signal();
+    if ((await watch.done).out.includes(SECRET)) leaks.push("watch");
+    assertEquals(leaks, []);
+  });
+});
+
+Deno.test("a transaction tells a token without see no queue names", async () => {
+  await inFolder(async (folder) => {
+    await using node = await SecuredNode.start(folder);
+    await node.out("queue create payroll");
+    await node.out("role blind transact enqueue:* call:* offer:*");
+    await using client = await connect({
+      clusterip: [node.address],
+      token: await node.token("blind"),
+    });
+    const hooks = { prepare: () => {}, commit: () => {}, abort: () => {}, recover: () => [] };
+    await client.offer({ work: () => 1 }, { transactional: hooks });
+    const ask = (body: Json) => client.call<{ id: string; tx: string }>("muster.tx", body);
+    const { id, tx } = await ask({ op: "begin" });
+    const told = [
+      JSON.stringify(
+        await ask({ op: "commit", id, effects: { jobs: [{ queue: "pay", body: 1 }] } }),
+      ),
+      JSON.stringify(await ask({ op: "abort", id })),
+      (await failureOf(client.call("work", null, { tx }))).message,
+    ];
+    for (const text of told) assert(/no queue/.test(text) && !text.includes("payroll"), text);
+  });
+});
