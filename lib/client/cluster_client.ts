@@ -377,6 +377,8 @@ class MemberlessClient implements ClusterClient {
     const jobs = this.#queues.drain();
     if (jobs !== undefined) await jobs;
     if (this.#offers.size > 0) await Promise.all([...this.#offers].map((each) => each.withdraw()));
+    const handlers = this.#events.drain();
+    if (handlers !== undefined) await handlers;
     this.#events.stop();
     // A failure has been reported already.
     if (!this.#events.isIdle) await this.#events.flush().catch(() => {});

@@ -6,11 +6,18 @@ import type { Subscriber } from "./subscribers.ts";
 
 /** Feeds a subscriber in this process, until `signal` is aborted. */
 export function localFeed(subscriber: Subscriber, turns: SharedTurns, signal: AbortSignal): Feed {
+  const { backlog } = subscriber;
+  let taken = 0;
   const next: Feed["next"] = async () => {
     while (true) {
-      signal.throwIfAborted();
-      const item = subscriber.take();
-      if (item !== undefined) return item instanceof Batch ? item.decode() : [item];
+      // The abort has emptied the backlog, so only the number of its events is left.
+      const dropped = signal.aborted ? backlog.accepted + backlog.lost - taken : 0;
+      if (dropped === 0) signal.throwIfAborted();
+      const item = dropped > 0 ? { lost: dropped } : subscriber.take();
+      if (item !== undefined) {
+        taken += item instanceof Batch ? item.count : item.lost ?? 0;
+        return item instanceof Batch ? item.decode() : [item];
+      }
       await new Promise<void>((resolve) => subscriber.wake = resolve);
       subscriber.wake = undefined;
     }

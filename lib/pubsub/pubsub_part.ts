@@ -116,8 +116,10 @@ export class PubSub implements Part {
     this.#mesh = new Mesh(node, membership, rpc.client);
     this.client = new EventClient({
       send: (publication) => turns.take(() => this.#publish(publication)),
-      open: async (request, signal) =>
-        localFeed(await this.#subscribe(request, "in process", signal), turns, signal),
+      open: async (request, signal) => ({
+        ...localFeed(await this.#subscribe(request, "in process", signal), turns, signal),
+        clock: node.ports.clock,
+      }),
       around: (handler) => this.#traced(handler),
     }, (code, message) => warnings.warn(code, message));
   }
@@ -127,12 +129,15 @@ export class PubSub implements Part {
     for (const { pipe } of this.#streams) pipe?.fail(this.#leaving());
   }
 
-  /** Resolves when what was published here has left this node. */
+  /** Resolves when handlers have returned, and what was published here has left this node. */
   drain(): Promise<void> | undefined {
-    if (!this.#mesh.isStarted && this.client.isIdle) return undefined;
-    return this.client.flush().catch(() => {}).then(async () => {
-      await Promise.all([this.#mesh.emptied(), this.store?.emptied()]);
-    });
+    return !this.#mesh.isStarted && this.client.isIdle ? undefined : this.#drain();
+  }
+
+  async #drain(): Promise<void> {
+    await this.client.drain();
+    await this.client.flush().catch(() => {});
+    await Promise.all([this.#mesh.emptied(), this.store?.emptied()]);
   }
 
   stop(): void {

@@ -42,6 +42,52 @@ Deno.test("events between nodes and clients", async (test) => {
     }
   });
 
+  await test.step("closing waits for the handler, and counts what it drops", async () => {
+    for (const api of [a, atA]) {
+      const [started, gate] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+      const seen: unknown[] = [];
+      const subscription = await api.subscribe("closing", async (body) => {
+        started.resolve();
+        await gate.promise;
+        seen.push(body);
+      }, { onLost: (count) => seen.push(`lost ${count}`) });
+      for (const bodies of [[1, 2], [3], [4, 5]]) {
+        for (const body of bodies) api.publish("closing", body);
+        await api.flush();
+      }
+      // This one has the same way to go, so the others have arrived before it.
+      const marker = await api.subscribe("marker");
+      api.publish("marker");
+      await Promise.all([started.promise, bodiesOf(marker, 1)]);
+      const closed = subscription.close();
+      void api.call("echo").then(() => gate.resolve());
+      await closed;
+      assertEquals([seen, subscription.lost], [[1, "lost 4"], 4]);
+    }
+  });
+
+  await test.step("a handler may close its own subscription, client or node", async () => {
+    const client = await connect({ clusterip: [a.address] });
+    const visitor = await cluster.join(a, { voter: false });
+    visitor.on((event) => event.event === "warning" && void warnings.push(event.message));
+    const closers = [
+      [atA, (own: Subscription) => own.close()],
+      [client, () => client.close()],
+      [visitor, () => visitor.leave("left", { drainTimeoutMs: 600_000 })],
+    ] as const;
+    for (const [api, close] of closers) {
+      const closed = Promise.withResolvers<void>();
+      const own: Subscription = await api.subscribe("own", async () => {
+        await api.call("echo");
+        await close(own);
+        closed.resolve();
+      });
+      api.publish("own");
+      await closed.promise;
+    }
+    assertEquals(warnings, []);
+  });
+
   await test.step("a node may join, publish and leave at once", async () => {
     const subscription = await atB.subscribe("hello");
     const visitor = await cluster.join(a, { voter: false });

@@ -32,8 +32,11 @@ export interface Subscription<Body = Json>
   readonly lost: number;
   /** Resolves when it is over: to `undefined` if it was closed, or to the error that ended it. */
   readonly ended: Promise<ClusterError | undefined>;
-  /** Ends it, and drops unread events. */
-  close(): void;
+  /**
+   * Ends it, and waits up to 10 s for a running handler, unless a handler is the caller. Unread
+   * events that have reached this process are dropped, and added to `lost`.
+   */
+  close(): Promise<void>;
 }
 
 /** Publish and subscribe: at most once, and in order for each publisher. */

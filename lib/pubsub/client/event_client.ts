@@ -1,4 +1,11 @@
-import { checkCallback, checkSignal, ClusterError, type Json, onAbort } from "../../core/mod.ts";
+import {
+  checkCallback,
+  checkSignal,
+  type Clock,
+  ClusterError,
+  type Json,
+  onAbort,
+} from "../../core/mod.ts";
 import { checkName, CLIENT_PREFIX } from "../fanout/mod.ts";
 import type {
   EventAccess,
@@ -17,8 +24,8 @@ export type FeedRequest = { pattern: string; group?: string | undefined } | { in
 export interface EventTransport {
   /** Publishes. */
   readonly send: SendEvents;
-  /** Subscribes until `signal` is aborted. */
-  open(request: FeedRequest, signal: AbortSignal): Promise<Feed>;
+  /** Subscribes until `signal` is aborted. The clock bounds the wait for a handler after that. */
+  open(request: FeedRequest, signal: AbortSignal): Promise<Feed & { readonly clock: Clock }>;
   /** Wraps each handler, for tracing. */
   around?<Body>(handler: TopicHandler<Body>): TopicHandler<Body>;
 }
@@ -29,6 +36,8 @@ export class EventClient implements EventAccess {
   readonly #warn: Warn;
   readonly #publisher: Publisher;
   readonly #subscriptions = new Set<AbortController>();
+  /** Those with a handler, until it has returned for the last time. */
+  readonly #handled = new Set<Pick<Subscription, "close">>();
   #isClosed = false;
 
   /** Sends nothing until it is used. */
@@ -104,13 +113,25 @@ export class EventClient implements EventAccess {
       }
       const warnOfLoss = (count: number | null): void =>
         this.#warn("OVERLOADED", `The subscriber to "${feed.pattern}" ${lossText(count)}`);
-      const reader = new FeedReader<Body>(feed, abort, onLost ?? warnOfLoss);
-      if (handler) void reader.run(this.#transport.around?.(handler) ?? handler, this.#warn);
+      const { clock } = feed;
+      const owner = { clock, abort, onLost: onLost ?? warnOfLoss, warn: this.#warn };
+      const reader = new FeedReader<Body>(feed, owner);
+      if (handler) {
+        reader.run(this.#transport.around?.(handler) ?? handler);
+        this.#handled.add(reader);
+        void reader.finished.then(() => this.#handled.delete(reader));
+      }
       return reader;
     } catch (error) {
       abort.abort();
       throw error;
     }
+  }
+
+  /** Closes the subscriptions that have handlers; `undefined` if there are none to wait for. */
+  drain(): Promise<unknown> | undefined {
+    if (this.#handled.size === 0) return undefined;
+    return Promise.all(Array.from(this.#handled, (subscription) => subscription.close()));
   }
 
   /** Closes all subscriptions, and refuses further use. */

@@ -1,4 +1,11 @@
-import { ClusterError, EncodedJson, type Json, type Ports, retry } from "../../core/mod.ts";
+import {
+  ClusterError,
+  EncodedJson,
+  type Json,
+  onAbort,
+  type Ports,
+  retry,
+} from "../../core/mod.ts";
 import { type OutgoingRequest, PUBLISH_SERVICE, SUBSCRIBE_SERVICE } from "../../rpc/mod.ts";
 import { openStream, type Stream } from "../../streams/mod.ts";
 import { Batch, type EventRun, expand, type Loss, RESYNC_MS, SYNC_MS } from "../fanout/mod.ts";
@@ -29,6 +36,7 @@ export function remoteEvents(
       const pauses = { pauseMs: RESYNC_MS, longestPauseMs: SYNC_MS, random };
       let feed = await open();
       return {
+        clock,
         pattern: feed.pattern,
         next: () =>
           feed.next().catch(async (error) => {
@@ -49,8 +57,15 @@ export async function openFeed(
 ): Promise<Feed> {
   const call = { service: SUBSCRIBE_SERVICE, body: request as Json, requires: "events" } as const;
   const stream: Stream<unknown> = openStream(
-    { ...call, signal, idleMs: 0 },
-    (all) => client.call(all),
+    { ...call, idleMs: 0 },
+    (all) => {
+      // Unlike cancelling the stream, this keeps its unread chunks, which are then counted.
+      const end = () =>
+        all.pipe.fail(new ClusterError("CANCELLED", "The subscription was cancelled"));
+      all.pipe.onClose(onAbort(signal, end));
+      if (signal.aborted) end();
+      return client.call(all);
+    },
   );
   const chunks = stream[Symbol.asyncIterator]();
   const next = async <Chunk>(): Promise<Chunk> => {

@@ -1,4 +1,4 @@
-import { ClusterError, messageOf, onAbort } from "../../core/mod.ts";
+import { type Clock, ClusterError, DRAIN_MS, messageOf, onAbort, sleep } from "../../core/mod.ts";
 import type { Loss, TopicEvent } from "../fanout/mod.ts";
 import type { Subscription, TopicHandler } from "./api.ts";
 
@@ -6,47 +6,72 @@ import type { Subscription, TopicHandler } from "./api.ts";
 export interface Feed {
   /** The pattern, or for an inbox its private topic. */
   readonly pattern: string;
-  /** Waits for more. It rejects once the subscription has ended. */
+  /** Waits for more. Once the subscription has ended, it returns what is left and then rejects. */
   next(): Promise<readonly (TopicEvent | Loss)[]>;
 }
 
 /** Reports a problem that no caller is waiting to hear of. */
 export type Warn = (code: string, message: string) => void;
 
+/** Who reads a feed. */
+export interface FeedOwner {
+  /** Bounds the wait for a handler. */
+  readonly clock: Clock;
+  /** Ends the feed. */
+  readonly abort: AbortController;
+  /** Called in place of missed events. */
+  readonly onLost: (count: number | null) => unknown;
+  /** Reports a failure of the program's callbacks. */
+  readonly warn: Warn;
+}
+
 /** Reads a feed for a handler or an iterator. */
 export class FeedReader<Body> implements Subscription<Body> {
   lost = 0;
   readonly ended: Promise<ClusterError | undefined>;
+  /** Resolves when it has ended, its handler has returned and `lost` is final. */
+  readonly finished: Promise<void>;
   /** The pattern, or for an inbox its private topic. */
   readonly pattern: string;
   readonly #feed: Feed;
-  readonly #abort: AbortController;
-  readonly #onLost: (count: number | null) => void;
+  readonly #owner: FeedOwner;
+  #items: readonly (TopicEvent<Body> | Loss)[] = [];
+  /** The first of `#items` that is unread. */
+  #at = 0;
+  #fetching: Promise<void> | undefined;
+  #handling: Promise<void> | undefined;
   #error: ClusterError | undefined;
   #isOpen = true;
+  #isExhausted = false;
   #hasReader = false;
 
-  /** `abort` ends the feed. */
-  constructor(feed: Feed, abort: AbortController, onLost: (count: number | null) => void) {
+  /** Reads nothing until it gets a handler or is iterated. */
+  constructor(feed: Feed, owner: FeedOwner) {
     this.pattern = feed.pattern;
     this.#feed = feed;
-    this.#abort = abort;
-    this.#onLost = onLost;
+    this.#owner = owner;
     this.ended = new Promise((resolve) =>
-      onAbort(abort.signal, () => {
+      onAbort(owner.abort.signal, () => {
         this.#isOpen = false;
         resolve(this.#error);
       })
     );
+    this.finished = this.ended.then(() => this.#finish());
   }
 
-  close(): void {
-    this.#abort.abort();
+  async close(): Promise<void> {
+    this.#owner.abort.abort();
+    if (this.#handling === undefined) return await this.finished;
+    if (this.#isCalledByHandler()) return;
+    const finished = new AbortController();
+    void this.finished.then(() => finished.abort());
+    await sleep(this.#owner.clock, DRAIN_MS, finished.signal);
+    if (!finished.signal.aborted) this.#warn("TIMEOUT", `still runs ${DRAIN_MS} ms after closing`);
   }
 
   /** Closes it. */
   [Symbol.asyncDispose](): Promise<void> {
-    return Promise.resolve(this.close());
+    return this.close();
   }
 
   /** Yields the events, and throws the error that ends the subscription. */
@@ -55,47 +80,98 @@ export class FeedReader<Body> implements Subscription<Body> {
     this.#hasReader = true;
     try {
       while (this.#isOpen) {
-        for (const item of await this.#next()) if (this.#isEvent(item)) yield item;
+        await (this.#fetching = this.#fetch());
+        for (let event; (event = this.#nextEvent()) !== undefined;) yield event;
       }
       if (this.#error !== undefined) throw this.#error;
     } finally {
-      this.close();
+      await this.close();
     }
   }
 
   /** Calls the handler for each event. One that throws is reported, and gets the next event. */
-  async run(handler: TopicHandler<Body>, warn: Warn): Promise<void> {
+  run(handler: TopicHandler<Body>): void {
     this.#hasReader = true;
-    const who = `The subscriber to "${this.pattern}"`;
+    this.#handling = this.callTopicHandler(handler);
+  }
+
+  /** Not private, so that its name in a stack trace survives a minifier. */
+  async callTopicHandler(handler: TopicHandler<Body>): Promise<void> {
     while (this.#isOpen) {
-      for (const item of await this.#next()) {
+      await (this.#fetching = this.#fetch());
+      for (let event; (event = this.#nextEvent()) !== undefined;) {
         try {
-          if (!this.#isEvent(item)) continue;
-          const result = handler(item.body, item) as PromiseLike<unknown> | undefined;
+          const result = handler(event.body, event) as PromiseLike<unknown> | undefined;
           if (typeof result?.then === "function") await result;
         } catch (error) {
-          warn("HANDLER_FAILED", `${who} failed: ${messageOf(error)}`);
+          this.#warn("HANDLER_FAILED", `failed: ${messageOf(error)}`);
         }
       }
     }
-    if (this.#error !== undefined) warn(this.#error.code, `${who} ended: ${this.#error.message}`);
+    if (this.#error !== undefined) this.#warn(this.#error.code, `ended: ${this.#error.message}`);
   }
 
-  #isEvent(item: TopicEvent<Body> | Loss): item is TopicEvent<Body> {
-    if (!this.#isOpen) return false;
-    if ("topic" in item) return true;
-    this.lost += item.lost ?? 0;
-    this.#onLost(item.lost);
-    return false;
+  /**
+   * A handler that awaits `close` must not wait for itself. V8's async stack trace shows who awaits
+   * the caller; `AsyncLocalStorage` would slow down every promise on Node.js 20.
+   */
+  #isCalledByHandler(): boolean {
+    const { stackTraceLimit } = Error;
+    Reflect.set(Error, "stackTraceLimit", Infinity);
+    const { stack } = new Error();
+    Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+    return String(stack).includes(this.callTopicHandler.name);
   }
 
-  async #next(): Promise<readonly (TopicEvent<Body> | Loss)[]> {
+  #nextEvent(): TopicEvent<Body> | undefined {
+    while (this.#isOpen && this.#at < this.#items.length) {
+      const item = this.#items[this.#at++] as TopicEvent<Body> | Loss;
+      if ("topic" in item) return item;
+      this.#lose(item.lost);
+    }
+    return undefined;
+  }
+
+  async #fetch(): Promise<void> {
     try {
-      return await this.#feed.next() as (TopicEvent<Body> | Loss)[];
+      this.#items = await this.#feed.next() as (TopicEvent<Body> | Loss)[];
+      this.#at = 0;
     } catch (error) {
       if (this.#isOpen) this.#error = ClusterError.from(error);
-      this.close();
-      return [];
+      this.#isExhausted = true;
+      this.#owner.abort.abort();
     }
+  }
+
+  async #finish(): Promise<void> {
+    let dropped = 0;
+    for (await this.#fetching;; await this.#fetch()) {
+      for (const item of this.#items.slice(this.#at)) {
+        dropped += "topic" in item ? 1 : item.lost ?? 0;
+      }
+      this.#items = [];
+      if (this.#isExhausted) break;
+    }
+    await this.#handling;
+    // A program that leaves its loop knows that it skips the rest.
+    if (this.#handling === undefined) this.lost += dropped;
+    else if (dropped > 0) this.#lose(dropped);
+  }
+
+  #lose(count: number | null): void {
+    this.lost += count ?? 0;
+    const report = (error: unknown): void =>
+      this.#warn("HANDLER_FAILED", `failed in onLost: ${messageOf(error)}`);
+    try {
+      Promise.resolve(this.#owner.onLost(count)).catch(report);
+    } catch (error) {
+      // A loop over the events gets the error.
+      if (this.#handling === undefined) throw error;
+      report(error);
+    }
+  }
+
+  #warn(code: string, predicate: string): void {
+    this.#owner.warn(code, `The subscriber to "${this.pattern}" ${predicate}`);
   }
 }
