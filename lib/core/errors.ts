@@ -250,6 +250,18 @@ export function messageOf(thrown: unknown): string {
   }
 }
 
+/** The message of any thrown value, with its stack if it has one. */
+export function stackOf(thrown: unknown): string {
+  const message = messageOf(thrown);
+  try {
+    const { stack } = thrown as Error;
+    if (typeof stack === "string") return stack.includes(message) ? stack : `${message}\n${stack}`;
+  } catch {
+    // It is null, or has a getter that throws.
+  }
+  return message;
+}
+
 /** SQLite's own code for a disk that is full. */
 const SQLITE_FULL = 13;
 

@@ -11,7 +11,8 @@ import {
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import type { Rpc, SystemServices } from "../rpc/mod.ts";
-import type { JobWorker, QueueClient } from "./client/mod.ts";
+import { RateLimitedWarnings } from "../transport/mod.ts";
+import { failedAttempt, type JobWorker, logFailure, type QueueClient } from "./client/mod.ts";
 import { MAX_QUEUES, type QueueInfo } from "./protocol/mod.ts";
 import { ServiceRunner, type TransactJob } from "./service_runner.ts";
 
@@ -38,6 +39,7 @@ export class ServiceDispatch {
   readonly #membership: MembershipService;
   readonly #rpc: Rpc;
   readonly #client: QueueClient;
+  readonly #warnings: RateLimitedWarnings;
   /** By queue. */
   readonly #workers = new Map<string, { worker: JobWorker; runner: ServiceRunner }>();
 
@@ -47,6 +49,7 @@ export class ServiceDispatch {
     this.#membership = membership;
     this.#rpc = rpc;
     this.#client = client;
+    this.#warnings = new RateLimitedWarnings(node.ports.clock, node.events);
     rpc.registry.onChange((offered) => this.#retain((_, service) => offered.includes(service)));
   }
 
@@ -95,6 +98,11 @@ export class ServiceDispatch {
         concurrency: () => runner.slots(),
         // The next announcement starts another worker if the queue still exists.
         onError: () => {},
+        // Workers print their own stacks. Watchers get warnings, and may not read a job's error.
+        onFailure: (error, job) =>
+          error instanceof ClusterError
+            ? this.#warnings.warn("JOB_FAILED", `${failedAttempt(job)}: ${error.code}`)
+            : logFailure(error, job),
       });
       this.#workers.set(queue, { worker, runner });
       void worker.stopped.then(() =>

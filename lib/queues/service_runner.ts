@@ -8,7 +8,7 @@ import {
   ServedCall,
   type ServiceRegistry,
 } from "../rpc/mod.ts";
-import type { HeldJob } from "./client/mod.ts";
+import { type HeldJob, Unstorable } from "./client/mod.ts";
 
 /** Jobs at once for an in-process handler that has no concurrency limit. */
 const UNBOUNDED_SLOTS = 16;
@@ -80,12 +80,19 @@ export class ServiceRunner {
       await turn;
       job.signal.throwIfAborted();
       if (!job.transactional) return await this.#call(job, call);
-      return await this.#transact(job, (tx) => this.#call(job, call, tx));
+      return await this.#transact(job, async (tx) => {
+        const result = await this.#call(job, call, tx);
+        job.doneWith(result);
+        return result;
+      });
     } catch (error) {
       const code = error instanceof ClusterError ? error.code : undefined;
       // A setting that rules out transactions must show as a failure.
       if (call.isUnstarted && code !== "NOT_SUPPORTED") {
         return await job.release({ delayMs: UNSTARTED_DELAY_MS });
+      }
+      if (isInvalidReply(error, this.service)) {
+        throw new Unstorable("result", error);
       }
       if (job.signal.aborted || code !== "WORKER_LOST") throw error;
       if ((error as ClusterError).details?.["stopped"] === true) return await job.release();
@@ -138,4 +145,11 @@ export class ServiceRunner {
       stopListening();
     }
   }
+}
+
+/** Whether the handler of `service` returned what its worker could not send. */
+function isInvalidReply(error: unknown, service: string): error is ClusterError {
+  const named = error instanceof ClusterError ? error.details?.["invalidReply"] : undefined;
+  // A worker may know `greet@v2` as `greet`.
+  return named === service || named === service.replace(/@[^@]+$/, "");
 }

@@ -12,12 +12,14 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log"
 	"os"
+	"reflect"
 	"regexp"
 	"runtime/debug"
 	"strconv"
@@ -94,7 +96,107 @@ func encode(fields Fields) ([]byte, error) {
 		return nil, &Error{Code: "TOO_LARGE",
 			Message: fmt.Sprintf("The message has %d bytes; the limit is %d", line.Len(), messageBytes)}
 	}
+	if err := checkLoss(fields, line.Bytes()); err != nil {
+		return nil, err
+	}
 	return line.Bytes(), checkJSON(line.Bytes())
+}
+
+// marshal is json.Marshal with the check of checkLoss.
+func marshal(value any) ([]byte, error) {
+	data, err := json.Marshal(value)
+	if err == nil {
+		err = checkLoss(value, data)
+	}
+	return data, err
+}
+
+// checkLoss finds what encoding/json has silently emptied or changed in data, the JSON of value.
+func checkLoss(value any, data []byte) error {
+	// Either loss leaves a mark, so most values need no reflection.
+	if !bytes.Contains(data, []byte("{}")) && !bytes.Contains(data, []byte(`\ufffd`)) {
+		return nil
+	}
+	if what, path := findLoss(reflect.ValueOf(value), messageDepth); what != "" {
+		return fmt.Errorf("muster: JSON cannot carry %s", strings.TrimSuffix(what+" at "+strings.TrimPrefix(path, "."), " at "))
+	}
+	return nil
+}
+
+func findLoss(v reflect.Value, levels int) (what, path string) {
+	if !v.IsValid() || levels < 0 || encodesItself(v) {
+		return "", ""
+	}
+	switch v.Kind() {
+	case reflect.String:
+		if !utf8.ValidString(v.String()) {
+			return "a string that is not UTF-8 (use []byte)", ""
+		}
+	case reflect.Interface, reflect.Pointer:
+		return findLoss(v.Elem(), levels)
+	case reflect.Slice, reflect.Array:
+		for i := 0; i < v.Len() && v.Type().Elem().Kind() != reflect.Uint8; i++ {
+			if what, path = findLoss(v.Index(i), levels-1); what != "" {
+				return what, fmt.Sprintf("[%d]%s", i, path)
+			}
+		}
+	case reflect.Map:
+		for entry := v.MapRange(); entry.Next(); {
+			if what, path = findLoss(entry.Key(), levels-1); what == "" {
+				what, path = findLoss(entry.Value(), levels-1)
+			}
+			if what != "" {
+				return what, fmt.Sprintf(".%.60s%s", fmt.Sprint(entry.Key()), path)
+			}
+		}
+	case reflect.Struct:
+		return findLossInStruct(v, levels)
+	}
+	return "", ""
+}
+
+func findLossInStruct(v reflect.Value, levels int) (what, path string) {
+	isOpaque := true
+	for _, field := range reflect.VisibleFields(v.Type()) {
+		if !field.IsExported() || field.Anonymous && reflect.Indirect(fieldOf(v, field)).Kind() == reflect.Struct {
+			continue
+		}
+		if isOpaque = false; isOmitted(v.Type(), field.Index) {
+			continue
+		}
+		if what, path = findLoss(fieldOf(v, field), levels-1); what != "" {
+			return what, "." + field.Name + path
+		}
+	}
+	if isOpaque && !v.IsZero() {
+		return fmt.Sprintf("%s (no exported fields)", v.Type()), ""
+	}
+	return "", ""
+}
+
+// fieldOf returns an invalid value for a field behind a nil pointer.
+func fieldOf(v reflect.Value, field reflect.StructField) reflect.Value {
+	value, _ := v.FieldByIndexErr(field.Index)
+	return value
+}
+
+// isOmitted reports whether a field, or a struct that embeds it, has the tag "-".
+func isOmitted(t reflect.Type, index []int) bool {
+	for end := range index {
+		if t.FieldByIndex(index[:end+1]).Tag.Get("json") == "-" {
+			return true
+		}
+	}
+	return false
+}
+
+func encodesItself(v reflect.Value) bool {
+	t := v.Type()
+	if v.CanAddr() && v.Kind() != reflect.Pointer && v.Kind() != reflect.Interface {
+		t = reflect.PointerTo(t)
+	}
+	return t.Implements(reflect.TypeOf((*json.Marshaler)(nil)).Elem()) ||
+		t.Implements(reflect.TypeOf((*encoding.TextMarshaler)(nil)).Elem())
 }
 
 // checkJSON finds what a node would reject or round. data is a valid, compact JSON object.
@@ -142,6 +244,8 @@ func checkNumber(number string) error {
 	return nil
 }
 
+const errorCharacters = 4096 // what the cluster keeps of an error
+
 // An Error is a failed operation: match on its Code. A handler returns one to answer with that code.
 type Error struct {
 	Code      string `json:"code"`
@@ -171,6 +275,19 @@ func findError(err error) *Error {
 	found := &Error{}
 	errors.As(err, &found)
 	return found
+}
+
+// errorText makes any message sendable.
+func errorText(message string) string {
+	return strings.ToValidUTF8(fmt.Sprintf("%.*s", errorCharacters, message), "\uFFFD")
+}
+
+// abruptEnd describes why a function did not return, given what recover returned.
+func abruptEnd(reason any) error {
+	if reason == nil {
+		return errors.New("runtime.Goexit or panic(nil)")
+	}
+	return fmt.Errorf("panic: %.1000s", fmt.Sprint(reason)) // Leaves room for a stack.
 }
 
 // errNotSent marks a request that was not written, so that another connection may carry it.
@@ -447,39 +564,48 @@ func (p *peer) serve(m message) {
 			delete(p.served, m.ID)
 		})
 		defer cancel()
-		if failure := p.reply(ctx, m, call.branch); failure != nil {
-			if err := p.fail(m.ID, failure); err != nil {
-				_ = p.fail(m.ID, handlerError(err)) // The error itself could not be encoded.
+		returned := false
+		// A panic or runtime.Goexit fails only this call.
+		defer func() {
+			if !returned {
+				err := abruptEnd(recover())
+				fmt.Fprintf(os.Stderr, "%v\n%s", err, debug.Stack())
+				p.fail(m.ID, handlerError(err))
 			}
+		}()
+		if failure := p.reply(ctx, m, call.branch); failure != nil {
+			p.fail(m.ID, failure)
 		}
+		returned = true
 	}()
 }
 
-// reply runs the handler and sends its reply. A panic fails only this call.
-func (p *peer) reply(ctx context.Context, m message, b *branch) (failure *Error) {
-	defer func() {
-		if reason := recover(); reason != nil {
-			fmt.Fprintf(os.Stderr, "panic: %v\n%s", reason, debug.Stack())
-			failure = handlerError(fmt.Errorf("panic: %v", reason))
-		}
-	}()
+// reply runs the handler and sends its reply.
+func (p *peer) reply(ctx context.Context, m message, b *branch) *Error {
 	body, err := p.participant.serve(ctx, b, m, p.handlers[m.Service])
 	reply := Fields{"type": "reply", "id": m.ID, "body": body}
 	if to, ok := body.(forward); ok && err == nil {
 		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")
 	}
-	if err == nil {
-		err = p.send(context.Background(), reply)
-	}
 	if err != nil {
 		return handlerError(err)
 	}
-	return nil
+	if err = p.send(context.Background(), reply); err == nil {
+		return nil
+	}
+	failure := *handlerError(err)
+	failure.Details = Fields{"invalidReply": m.Service}
+	return &failure
 }
 
-func (p *peer) fail(id uint64, failure *Error) error {
-	return p.send(context.Background(), Fields{"type": "error", "id": id, "code": failure.Code,
-		"message": failure.Message, "retryable": failure.Retryable, "details": failure.Details})
+func (p *peer) fail(id uint64, failure *Error) {
+	send := func(e *Error) error {
+		return p.send(context.Background(), Fields{"type": "error", "id": id, "code": e.Code,
+			"message": errorText(e.Message), "retryable": e.Retryable, "details": e.Details})
+	}
+	if err := send(failure); err != nil {
+		_ = send(handlerError(err)) // The error itself could not be encoded.
+	}
 }
 
 func handlerError(err error) *Error {

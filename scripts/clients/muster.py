@@ -8,12 +8,14 @@ Example:
 """
 
 from __future__ import annotations
+from collections import Counter
 from collections import deque
 from concurrent.futures import Future
 from contextlib import ExitStack, suppress
 from contextlib import asynccontextmanager
 from contextlib import closing
 from contextlib import closing, suppress
+from contextlib import contextmanager
 from contextlib import contextmanager, suppress
 from contextlib import suppress
 from contextvars import ContextVar
@@ -26,6 +28,7 @@ from typing import Any, Awaitable, Callable
 from typing import Any, Callable
 from typing import Any, Callable, Coroutine, NamedTuple
 from typing import Any, Callable, Dict, TypeVar, overload
+from typing import Any, Callable, Iterable, Iterator, NamedTuple
 from typing import Any, Callable, Iterable, Iterator, Protocol
 from typing import Any, Callable, Iterable, Literal, NamedTuple
 from typing import Any, Callable, Iterable, NamedTuple
@@ -37,9 +40,10 @@ from typing import Any, Iterator
 from typing import Any, Iterator, NamedTuple
 from typing import Any, Literal, NamedTuple
 from typing import Callable
+from typing import Iterator
 from typing import NamedTuple, Sequence
 from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Coroutine
-from typing import TYPE_CHECKING, Any, Callable, Coroutine, TypeVar
+from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, TypeVar
 import builtins
 import hashlib
 import inspect
@@ -50,6 +54,7 @@ import os
 import queue
 import re
 import selectors
+import signal
 import socket
 import ssl
 import sys
@@ -59,6 +64,7 @@ import traceback
 import weakref
 
 UNKNOWN = {"outcome": "unknown"}
+ERROR_CHARACTERS = 4_096  # What the cluster keeps of an error.
 
 
 class ClusterError(Exception):
@@ -101,6 +107,24 @@ def error_from(fields: dict[str, Any]) -> ClusterError:
         fields.get("details"),
         fields.get("started"),
     )
+
+
+def error_text(error: object) -> str:
+    """Describes anything that a handler raised, even if its own methods fail."""
+    try:
+        if isinstance(error, BaseException) and not isinstance(error, ClusterError):
+            return "".join(traceback.format_exception_only(type(error), error))[:ERROR_CHARACTERS]
+        return str(error)[:ERROR_CHARACTERS]
+    except BaseException:
+        return type(error).__name__
+
+
+def log_error(what: str, error: BaseException) -> None:
+    """Prints an error with its traceback, if it can."""
+    with suppress(Exception):
+        lines = traceback.format_exception(type(error), error, error.__traceback__)
+        text = "".join(line[:ERROR_CHARACTERS] for line in lines).rstrip()
+        sys.stderr.write(f"muster: {what}:\n{text}\n")
 
 
 def unwrap(answer: dict[str, Any]) -> Any:
@@ -196,7 +220,12 @@ _ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(","
 
 
 def encode(message: Message) -> bytes:
-    text = _ENCODER.encode(message)
+    try:
+        text = _ENCODER.encode(message)
+    except (TypeError, ValueError) as error:
+        if path := _path_of_fault(message, 1).lstrip("."):
+            error.args = (f"{error} at {path}",)
+        raise
     if _NEEDS_CHECK.search(text) or text.count("[") + text.count("{") > MESSAGE_DEPTH:
         _check_value(message, 1)
     # A lone surrogate is invalid UTF-8, but its backslash escape is valid JSON.
@@ -219,6 +248,19 @@ def decode(data: bytes) -> Message:
 
 def without_none(**fields: Any) -> Message:
     return {name: value for name, value in fields.items() if value is not None}
+
+
+def _path_of_fault(value: Any, depth: int) -> str:
+    """Returns the path of the first part of a value that cannot be encoded."""
+    if depth > MESSAGE_DEPTH or not isinstance(value, (dict, list, tuple)):
+        return ""
+    for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+        try:
+            _ENCODER.encode(item)
+        except (TypeError, ValueError):
+            step = f".{key:.60}" if isinstance(key, str) else f"[{key}]"
+            return step + _path_of_fault(item, depth + 1)
+    return ""
 
 
 def _check_value(value: Any, depth: int) -> None:
@@ -772,6 +814,10 @@ async def in_thread(operation: Callable[[], T], undo: Callable[[T], object] | No
         task_cancellation.set(cancelled)
         try:
             outcome.set_result(operation())
+        except StopIteration as error:  # An asyncio future would refuse it, and never complete.
+            failure = RuntimeError("The operation raised StopIteration")
+            failure.__cause__ = error
+            outcome.set_exception(failure)
         except BaseException as error:
             outcome.set_exception(error)
 
@@ -791,6 +837,33 @@ async def in_thread(operation: Callable[[], T], undo: Callable[[T], object] | No
         raise
 
 
+async def captured(coroutine: Awaitable[T]) -> Future[T]:
+    """Returns a coroutine's outcome. SystemExit must not leave a task: it would stop the loop."""
+    import asyncio
+
+    outcome: Future[T] = Future()
+    try:
+        outcome.set_result(await coroutine)
+    except asyncio.CancelledError:
+        raise
+    except BaseException as error:
+        if isinstance(error, KeyboardInterrupt) and is_main_thread():
+            raise  # It may be the user's Ctrl-C.
+        outcome.set_exception(error)
+    return outcome
+
+
+def is_main_thread() -> bool:
+    return threading.current_thread() is threading.main_thread()
+
+
+def _run_forever(loop: AbstractEventLoop) -> None:
+    """Goes on after a handler stops the loop, or one of its own tasks raises SystemExit."""
+    while not loop.is_closed():
+        with suppress(SystemExit, KeyboardInterrupt):
+            loop.run_forever()
+
+
 class CoroutineRunner:
     """Runs async handlers on one event loop: the given one, or its own from the first use on."""
 
@@ -804,14 +877,23 @@ class CoroutineRunner:
         with self._mutex:
             if self._loop is None:
                 self._loop = asyncio.new_event_loop()
-                spawn(self._loop.run_forever)
-        future = asyncio.run_coroutine_threadsafe(coroutine, self._loop)
+                spawn(partial(_run_forever, self._loop))
+        future = asyncio.run_coroutine_threadsafe(captured(coroutine), self._loop)
         done: queue.SimpleQueue[Any] = queue.SimpleQueue()
         future.add_done_callback(done.put)
         Deadline(None, cancelled).receive(done)
         if future.cancel():
             raise ClusterError("CANCELLED", "The call was cancelled")
-        return future.result()
+        return future.result().result()
+
+    def blocking(self, callback: Callable[..., Any]) -> Callable[..., Any]:
+        """Returns a function that calls `callback`, and waits for it if it is async."""
+
+        def call(*arguments: Any) -> Any:
+            result = callback(*arguments)
+            return self.run(result, Cancellation()) if inspect.iscoroutine(result) else result
+
+        return call
 
 
 # Fixed by the protocol.
@@ -1307,7 +1389,7 @@ class Peer:
         self.ended.set()
 
     def _serve(self, call: Call) -> None:
-        number = call.message["id"]
+        number, details = call.message["id"], None
         try:
             body = self._handle(call)
             if call.is_stream:  # A handler that was stopped must not look as if it had finished.
@@ -1315,9 +1397,10 @@ class Peer:
             reply = {"type": "reply", "id": number, "body": body}
             if isinstance(body, Forward):
                 reply.update(forward=body.service, body=body.body)
+            details = {"invalidReply": call.message["service"]}
             self.send(reply)
         except BaseException as error:
-            self._fail(number, error)
+            self._fail(call, error, details)
         del self.serving[number]
         self._close_if_drained()
 
@@ -1338,18 +1421,23 @@ class Peer:
             if op == "commit" and ending != op:
                 raise ClusterError("UNAVAILABLE", "The branch is busy")
 
-    def _fail(self, number: int, error: BaseException) -> None:
-        if not isinstance(error, ClusterError):
-            sys.stderr.write(traceback.format_exc())
-            reason = traceback.format_exception_only(type(error), error)[-1].strip()
-            error = ClusterError("HANDLER_FAILED", reason)
-        fields = {
-            name: getattr(error, name) for name in ("code", "message", "retryable", "details")
-        }
-        try:
-            self.send({"type": "error", "id": number, **fields})
-        except Exception as unsendable:
-            self._fail(number, unsendable)
+    def _fail(self, call: Call, error: BaseException, details: Message | None) -> None:
+        answer = {"type": "error", "id": call.message["id"], "details": details}
+        if isinstance(error, ClusterError):
+            try:
+                fields: Message = {
+                    "code": error.code,
+                    "message": str(error.message)[:ERROR_CHARACTERS],
+                }
+                fields.update(retryable=error.retryable, details=details or error.details)
+                self.send({**answer, **fields})
+                return
+            except BaseException as unsendable:
+                error = unsendable
+        trace = f" (trace {call.message['trace']})" if "trace" in call.message else ""
+        log_error(f'A call of "{call.message["service"]}"{trace} failed', error)
+        reason = error_text(error).strip()
+        self.send({**answer, "code": "HANDLER_FAILED", "message": reason, "retryable": False})
 
 
 _PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which has no name before Python 3.10
@@ -1990,7 +2078,8 @@ def _operation_result(result: Message, revision: int) -> Any:
     return revision if result["type"] == "put" else result
 
 
-JOB_ERROR_CHARACTERS = 4_096  # What the cluster keeps of an error.
+DRAIN_S = 10  # For running jobs at shutdown, and for the running steps of a failed attempt.
+NUMBERED_STEP = "muster.step:"  # Begins the key of a step that cannot be stored under its name.
 
 
 def milliseconds(seconds: float | None) -> int | None:
@@ -2054,22 +2143,33 @@ class Job:
         self._saves = 0
         self._is_settled = False
         self._is_timed_out = False
+        self._unstorable: tuple[BaseException, str] | None = None  # The last error, and of what.
+        self._steps_changed = threading.Condition()  # Guards the fields below.
+        self._step_counts: Counter[str] = Counter()
+        self._failed_steps: dict[str, list[str]] = {}  # Keys that the next steps of a name reuse.
+        self._running_steps = 0
 
     def step(self, name: str, action: Callable[[], Any]) -> Any:
-        """Runs `action` unless an earlier attempt did, and saves its JSON value."""
-        if self._needs_step(name):
-            self._save_step(name, action())
-        return self._step_value(name)
+        """Runs `action` unless an earlier attempt did, and saves its JSON value.
+
+        Steps with one name are matched in the order of their calls; one that raises does not count.
+        """
+        with self._stepping(name) as key:
+            if self._needs_step(key):
+                self._save_step(key, action())
+            return self._step_value(key)
 
     def save(self, checkpoint: Any) -> None:
         """Replaces the checkpoint, which later attempts receive."""
         with self._mutex:
-            self._save(checkpoint=checkpoint)
+            with self._storing("checkpoint"):
+                self._save(checkpoint=checkpoint)
             self.checkpoint = json.loads(json.dumps(checkpoint))
 
     def progress(self, progress: Any) -> None:
         """Reports progress, for `Queue.job` to show."""
-        self._save(progress=progress)
+        with self._storing("progress"):
+            self._save(progress=progress)
 
     def done(
         self,
@@ -2085,10 +2185,11 @@ class Job:
             "keys": [*keys],
             "jobs": [{"queue": self.queue, **job_fields(job)} for job in jobs],
         }
-        if any(then.values()):
-            self._end({"op": "complete", "token": self.token, "result": result, "then": then})
-        else:
-            self._settle(action="done", result=result)
+        with self._storing("result"):
+            if any(then.values()):
+                self._end({"op": "complete", "token": self.token, "result": result, "then": then})
+            else:
+                self._settle(action="done", result=result)
 
     def fail(self, error: object = "The handler failed") -> None:
         """Fails this attempt."""
@@ -2108,40 +2209,85 @@ class Job:
             self.cancelled.set()
             self._on_abort()
 
-    def _run(self, handler: Callable[[Job], Any]) -> None:
-        failure: BaseException | None = None
+    def _run(
+        self, handler: Callable[[Job], Any], on_failure: Callable[[BaseException, Job], object]
+    ) -> None:
         try:
             result = handler(self)
+            if inspect.iscoroutine(result):
+                result.close()
+                raise TypeError("The handler returned a coroutine: declare it with async def")
             # A handler that returns after an abort may have left its work unfinished.
             if not self.cancelled.is_set() and not self._is_settled:
                 self.done(result)
+            failure: BaseException = ClusterError("CANCELLED", "The job was told to stop")
         except BaseException as error:
             failure = error
+            # The next attempt must not repeat concurrent steps that are about to finish.
+            with self._steps_changed:
+                self._steps_changed.wait_for(lambda: not self._running_steps, DRAIN_S)
         if self._is_settled:
             return
         if self._is_timed_out:
-            self.fail("The job ran longer than its run timeout")
+            failure = ClusterError("TIMEOUT", "The job ran longer than its run timeout")
         elif self.cancelled.is_set():
-            self.release()
-        elif getattr(failure, "code", None) == "REJECT":
+            return self.release()
+        on_failure(failure, self)
+        if self._unstorable and self._unstorable[0] is failure:
+            self.dead(f"The {self._unstorable[1]} cannot be stored: {error_text(failure)}")
+        elif _is_rejection(failure):
             self.dead(failure)
         else:
             self.fail(failure)
 
-    def _needs_step(self, name: str) -> bool:
+    @contextmanager
+    def _storing(self, what: str) -> Iterator[None]:
+        """Notes an error that every attempt would meet: if the handler raises it, the job dies."""
+        try:
+            yield
+        except (TypeError, ValueError, RecursionError, ClusterError) as error:
+            if not isinstance(error, ClusterError) or error.code in ("TOO_LARGE", "BAD_REQUEST"):
+                self._unstorable = (error, what)
+            raise
+
+    @contextmanager
+    def _stepping(self, name: str) -> Iterator[str]:
+        """Yields the step's key in the checkpoint; see docs/reference/queue-protocol.md."""
+        if not isinstance(name, str):
+            raise TypeError("A step needs a string as its name")
+        with self._steps_changed:
+            if self._failed_steps.get(name):
+                key = self._failed_steps[name].pop(0)
+            else:
+                count = self._step_counts[name] = self._step_counts[name] + 1
+                is_plain = count == 1 and name != "__proto__" and not name.startswith(NUMBERED_STEP)
+                key = name if is_plain else f"{NUMBERED_STEP}{name}#{count}"
+            self._running_steps += 1
+        try:
+            yield key
+        except BaseException:
+            with self._steps_changed:
+                self._failed_steps.setdefault(name, []).append(key)
+            raise
+        finally:
+            with self._steps_changed:
+                self._running_steps -= 1
+                self._steps_changed.notify()
+
+    def _needs_step(self, key: str) -> bool:
         steps = {} if self.checkpoint is None else self.checkpoint
-        if not isinstance(steps, dict) or not isinstance(name, str):
-            raise TypeError("A step needs a string as its name, and a checkpoint that is a dict")
-        if name not in steps and self.cancelled.is_set():
+        if not isinstance(steps, dict):
+            raise TypeError("Steps need a checkpoint that is a dict")
+        if key not in steps and self.cancelled.is_set():
             raise ClusterError("CANCELLED", "The job was told to stop")
-        return name not in steps
+        return key not in steps
 
-    def _save_step(self, name: str, value: Any) -> None:
+    def _save_step(self, key: str, value: Any) -> None:
         with self._mutex:
-            self.save({**(self.checkpoint or {}), name: value})
+            self.save({**(self.checkpoint or {}), key: value})
 
-    def _step_value(self, name: str) -> Any:
-        return json.loads(json.dumps(self.checkpoint[name]))
+    def _step_value(self, key: str) -> Any:
+        return json.loads(json.dumps(self.checkpoint[key]))
 
     def _save(self, **fields: Any) -> None:
         with self._mutex:
@@ -2165,12 +2311,18 @@ class Job:
             self._is_settled = True
 
 
+def _is_rejection(error: BaseException) -> bool:
+    with suppress(BaseException):  # `code` may be a property that raises.
+        return bool(getattr(error, "code", None) == "REJECT")
+    return False
+
+
 def _error_text(error: object) -> str:
-    if not isinstance(error, BaseException) or isinstance(error, ClusterError):
-        return str(error)[:JOB_ERROR_CHARACTERS]
-    # The message comes first, since lists of jobs show only the beginning.
-    lines = traceback.format_exception_only(type(error), error)
-    return "".join(lines + traceback.format_tb(error.__traceback__))[:JOB_ERROR_CHARACTERS]
+    text = error_text(error)
+    if isinstance(error, BaseException) and not isinstance(error, ClusterError):
+        # The message comes first, since lists of jobs show only the beginning.
+        text += "".join(traceback.format_tb(error.__traceback__))
+    return text[:ERROR_CHARACTERS]
 
 
 class AsyncJob:
@@ -2196,12 +2348,13 @@ class AsyncJob:
 
     async def step(self, name: str, action: Callable[[], Any]) -> Any:
         """See `Job.step`. The action may be async."""
-        if self._job._needs_step(name):
-            value = action()
-            if inspect.isawaitable(value):
-                value = await value
-            await in_thread(lambda: self._job._save_step(name, value))
-        return self._job._step_value(name)
+        with self._job._stepping(name) as key:
+            if self._job._needs_step(key):
+                value = action()
+                if inspect.isawaitable(value):
+                    value = await value
+                await in_thread(lambda: self._job._save_step(key, value))
+            return self._job._step_value(key)
 
 
 def _awaitable(method: Callable[..., None]) -> Callable[..., Awaitable[None]]:
@@ -2219,7 +2372,7 @@ def blocking_job_handler(
         return await result if inspect.isawaitable(result) else result
 
     async def run(job: Job) -> Any:
-        task = asyncio.create_task(handle(job))
+        task = asyncio.create_task(captured(handle(job)))
 
         def cancel() -> None:
             with suppress(RuntimeError):  # The loop is closed.
@@ -2233,7 +2386,7 @@ def blocking_job_handler(
         except asyncio.CancelledError:  # The event loop is shutting down: that is no failure.
             job._on_abort = lambda: None
             job._abort()
-        return await task
+        return (await task).result()
 
     return lambda job: runner.run(run(job), Cancellation())
 
@@ -2519,6 +2672,16 @@ CONSUMER_MARGIN_S = 0.2  # The most that a stall of the master takes from a leas
 ABORT_GRACE_S = 1.0  # For aborted handlers at shutdown. Then their jobs are released anyway.
 
 
+def _call_back(name: str, callback: Callable[..., object], *arguments: object) -> None:
+    """Nothing that a callback raises may end the heartbeats or leave a job unsettled."""
+    try:
+        callback(*arguments)
+    except BaseException as error:
+        if isinstance(error, (KeyboardInterrupt, SystemExit)) and is_main_thread():
+            raise  # It may come from a signal handler, and ends `work` with a drain.
+        log_error(f"{name} failed", error)
+
+
 class JobWorker:
     """Runs a queue's jobs under one lease after another."""
 
@@ -2529,11 +2692,14 @@ class JobWorker:
         handler: Callable[[Job], Any],
         concurrency: int,
         on_error: Callable[[ClusterError], object],
+        on_failure: Callable[[BaseException, Job], object],
     ) -> None:
         self.session, self.queue, self.handler = session, queue, handler
         self.consumers: set[Consumer] = set()  # Includes lost ones whose handlers still run.
         self.slot_freed = Cancellation()
-        self._concurrency, self._on_error = concurrency, on_error
+        self.report = partial(_call_back, "on_error", on_error)
+        self.report_failure = partial(_call_back, "on_failure", on_failure)
+        self._concurrency = concurrency
 
     def run(self, deadline: Deadline, drain: float) -> None:
         try:
@@ -2567,12 +2733,6 @@ class JobWorker:
                 if not error.retryable or not deadline.remaining:
                     raise
                 self.report(error)
-
-    def report(self, error: ClusterError) -> None:
-        try:
-            self._on_error(error)
-        except Exception:  # It must not end the heartbeats.
-            traceback.print_exc()
 
     def _stop(self, drained: Deadline) -> None:
         consumers = self.consumers.copy()
@@ -2659,7 +2819,7 @@ class Consumer:
 
     def _run(self, job: Job) -> None:
         try:
-            job._run(self._worker.handler)
+            job._run(self._worker.handler, self._worker.report_failure)
         except ClusterError as error:
             if not self._reason:
                 self._worker.report(error)
@@ -2699,6 +2859,45 @@ class Consumer:
                         self.jobs[token]._abort()
         except ClusterError as error:
             self.abort(error)
+
+
+class SigtermDrain:
+    """Handles SIGTERM while the main thread runs workers, unless the application does."""
+
+    def __init__(self) -> None:
+        self.received = Cancellation()  # Stops the workers of all threads.
+        self._pid = 0
+        self._workers = 0
+
+    @contextmanager
+    def handling(self) -> Iterator[None]:
+        """Surrounds a worker. After SIGTERM the last one ends the process, as the signal asked."""
+        if not is_main_thread():  # Only that one can set a handler.
+            yield
+            return
+        if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
+            self._pid = os.getpid()
+            signal.signal(signal.SIGTERM, self._handle)
+        self._workers += 1
+        try:
+            yield
+        finally:
+            self._workers -= 1
+            if not self._workers and signal.getsignal(signal.SIGTERM) == self._handle:
+                signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        if not self._workers and self.received.is_set():
+            self.received = Cancellation()
+            raise SystemExit(0)
+
+    def _handle(self, *_: object) -> None:
+        if os.getpid() == self._pid:
+            self.received.set()
+        else:  # A child that a handler forked, such as with multiprocessing.
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+            os.kill(os.getpid(), signal.SIGTERM)
+
+
+SIGTERM_DRAIN = SigtermDrain()
 
 
 BATCH_JOBS = 1_000  # The most in one request, and that one consumer holds.
@@ -2755,6 +2954,10 @@ def _option_fields(options: Message) -> Message:
 
 def _print_error(error: ClusterError) -> None:
     print(f"muster: {error}", file=sys.stderr)
+
+
+def _print_failure(error: BaseException, job: Job) -> None:
+    log_error(f'Job {job.id} of queue "{job.queue}" failed on attempt {job.attempt}', error)
 
 
 class Queue:
@@ -2863,23 +3066,30 @@ class Queue:
         concurrency: int = 1,
         cancelled: Cancellation | None = None,
         *,
-        drain: float = 10,
+        drain: float = DRAIN_S,
         on_error: Callable[[ClusterError], object] = _print_error,
+        on_failure: Callable[[BaseException, Job], object] = _print_failure,
     ) -> None:
         """Calls `handler` with each `Job` (or `AsyncJob`) until cancelled or interrupted.
 
         Running jobs then get `drain` seconds, after which they are signalled and released. Outages
-        go to `on_error`; an error that will not pass, such as QUEUE_NOT_FOUND, is raised.
+        go to `on_error`; an error that will not pass, such as QUEUE_NOT_FOUND, is raised. Failed
+        attempts go to `on_failure`. In the main thread, SIGTERM drains and raises SystemExit(0),
+        unless the application handles that signal.
         """
         if not callable(handler):
             raise TypeError("The handler must be a function")
         if not 1 <= concurrency <= BATCH_JOBS:
             raise ValueError(f"Invalid concurrency {concurrency}: expected 1 to {BATCH_JOBS}")
-        if inspect.iscoroutinefunction(handler):
-            handler = blocking_job_handler(handler, CoroutineRunner())
+        runner = CoroutineRunner()
+        if any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__))):
+            handler = blocking_job_handler(handler, runner)
         session = self._session()
-        worker = JobWorker(session, self.name, handler, concurrency, on_error)
-        worker.run(session.deadline(None, cancelled), drain)
+        callbacks = runner.blocking(on_error), runner.blocking(on_failure)
+        worker = JobWorker(session, self.name, handler, concurrency, *callbacks)
+        with SIGTERM_DRAIN.handling():
+            deadline = session.deadline(None, cancelled).narrow(math.inf, SIGTERM_DRAIN.received)
+            worker.run(deadline, drain)
 
     def _ask(self, op: str, **fields: Any) -> Message:
         return queue_request(self._session(), op, queue=self.name, **fields)
@@ -3043,7 +3253,9 @@ def run_transaction(
 
     def abort(error: BaseException) -> Message:
         """Changes no decision, so its reply also tells what became of a failed commit request."""
-        reason = (str(error) or type(error).__name__)[:TX_REASON_CHARACTERS]
+        reason = type(error).__name__
+        with suppress(Exception):
+            reason = (str(error) or reason)[:TX_REASON_CHARACTERS]
         try:
             return ask("abort", Deadline(STATE_TIMEOUT_S), id=id, reason=reason)
         except ClusterError:
@@ -3555,8 +3767,12 @@ class AsyncQueue:
         """Runs the handler on this event loop until the task is cancelled; see `Queue.work`."""
         import asyncio
 
-        bound = blocking_job_handler(handler, CoroutineRunner(asyncio.get_running_loop()))
-        await in_thread(lambda: self._queue.work(bound, concurrency, **options))
+        runner = CoroutineRunner(asyncio.get_running_loop())
+        bound = blocking_job_handler(handler, runner)
+        for name in options.keys() & {"on_error", "on_failure"}:
+            options[name] = runner.blocking(options[name])
+        with SIGTERM_DRAIN.handling():
+            await in_thread(lambda: self._queue.work(bound, concurrency, **options))
 
 
 class AsyncSchedule:

@@ -599,6 +599,9 @@ type WorkOptions struct {
 	Concurrency int           // jobs at once, up to 1,000; the default is 1
 	Drain       time.Duration // how long running jobs may go on after ctx ends; the default is 10 s
 	OnError     func(error)   // told of outages and lost leases, from any goroutine; the default logs
+
+	// OnFailure is told why an attempt failed. The default logs the job's id and the error.
+	OnFailure func(error, *Job)
 }
 
 // A jobWorker runs a queue's jobs under one lease after another.
@@ -669,7 +672,38 @@ func (o WorkOptions) withDefaults() WorkOptions {
 	if o.OnError == nil {
 		o.OnError = func(err error) { log.Printf("muster: %v", err) }
 	}
+	if o.OnFailure == nil {
+		o.OnFailure = func(err error, job *Job) {
+			log.Printf("muster: Job %s of queue %q failed on attempt %d: %s",
+				job.ID, job.Queue, job.Attempt, errorText(fmt.Sprintf("%+v", err)))
+		}
+	}
+	onError := o.OnError
+	o.OnError = func(err error) { callBack("OnError", func() { onError(err) }) }
 	return o
+}
+
+// isolate runs a program's function, and returns a panic or runtime.Goexit in it as an error.
+func isolate(run func() error) error {
+	outcome := make(chan error, 1)
+	go func() {
+		returned := false
+		defer func() {
+			if !returned {
+				outcome <- fmt.Errorf("%w\n%s", abruptEnd(recover()), debug.Stack())
+			}
+		}()
+		outcome <- run()
+		returned = true
+	}()
+	return <-outcome
+}
+
+// callBack runs a callback, which must not end the heartbeats or leave a job unsettled.
+func callBack(name string, callback func()) {
+	if err := isolate(func() error { callback(); return nil }); err != nil {
+		log.Printf("muster: %s failed: %v", name, err)
+	}
 }
 
 // send retries a request until ctx ends, and reports an outage now and then.
@@ -906,11 +940,11 @@ func (c *credentials) verify(state tls.ConnectionState) error {
 	return nil
 }
 
-const jobErrorCharacters = 4096 // what the cluster keeps of an error
+const numberedStep = "muster.step:" // begins the key of a step that cannot be stored under its name
 
 // A JobHandler runs a job and returns its result. An error fails the attempt; with the code REJECT
-// the job is dead. ctx ends on cancellation, run timeout, loss of the lease or shutdown, and after
-// that returning no longer finishes the job.
+// the job is dead, as it is if its result or checkpoint cannot be stored. ctx ends on cancellation,
+// run timeout, loss of the lease or shutdown, and after that returning no longer finishes the job.
 type JobHandler func(ctx context.Context, job *Job) (any, error)
 
 // A Job is held by this process. Its methods retry until they are confirmed or the worker stops, so
@@ -927,6 +961,10 @@ type Job struct {
 	mutex    sync.Mutex // orders saves and settlements; guards Checkpoint and the fields below
 	saves    int
 	settled  bool
+
+	unstorable  error               // the last refusal that every attempt would meet
+	stepCounts  map[string]int      // by name
+	failedSteps map[string][]string // keys that the next steps of a name reuse
 }
 
 // JobEffects commit atomically with a job's completion, if all conditions of If hold.
@@ -936,14 +974,24 @@ type JobEffects struct {
 	Jobs []NewJob
 }
 
-// Step runs action unless an earlier attempt did, and saves its value in the checkpoint.
+// Step runs action unless an earlier attempt did, and saves its value in the checkpoint. Steps with
+// one name are matched in the order of their calls; one that fails does not count.
 func Step[T any](job *Job, name string, action func() (T, error)) (T, error) {
 	job.mutex.Lock()
+	key := job.stepKey(name)
 	steps, err := job.steps()
 	job.mutex.Unlock()
-	if saved, ok := steps[name]; ok || err != nil {
+	if saved, ok := steps[key]; ok || err != nil {
 		return As[T](saved, err)
 	}
+	isSaved := false
+	defer func() {
+		job.mutex.Lock()
+		defer job.mutex.Unlock()
+		if !isSaved {
+			job.failedSteps[name] = append(job.failedSteps[name], key)
+		}
+	}()
 	if job.running.Err() != nil {
 		return As[T](nil, contextError(job.running))
 	}
@@ -956,10 +1004,28 @@ func Step[T any](job *Job, name string, action func() (T, error)) (T, error) {
 	if steps, err = job.steps(); err != nil {
 		return value, err
 	}
-	if steps[name], err = json.Marshal(value); err != nil {
-		return value, err
+	if steps[key], err = marshal(value); err != nil {
+		return value, job.refused("checkpoint", err)
 	}
-	return As[T](steps[name], job.save("checkpoint", steps))
+	err = job.save("checkpoint", steps)
+	isSaved = err == nil
+	return As[T](steps[key], err)
+}
+
+// stepKey returns the next step's key in the checkpoint; see docs/reference/queue-protocol.md.
+func (j *Job) stepKey(name string) string {
+	if j.stepCounts == nil {
+		j.stepCounts, j.failedSteps = map[string]int{}, map[string][]string{}
+	}
+	if failed := j.failedSteps[name]; len(failed) > 0 {
+		j.failedSteps[name] = failed[1:]
+		return failed[0]
+	}
+	j.stepCounts[name]++
+	if j.stepCounts[name] == 1 && name != "__proto__" && !strings.HasPrefix(name, numberedStep) {
+		return name
+	}
+	return fmt.Sprintf("%s%s#%d", numberedStep, name, j.stepCounts[name])
 }
 
 // Save replaces the checkpoint, which later attempts receive.
@@ -978,7 +1044,7 @@ func (j *Job) Progress(progress any) error {
 
 // Done finishes the job together with its effects. After an error it is still held.
 func (j *Job) Done(result any, then JobEffects) error {
-	return j.end(Fields{"op": "complete", "token": j.Token, "result": result, "then": Fields{
+	return j.end(true, Fields{"op": "complete", "token": j.Token, "result": result, "then": Fields{
 		"if": append([]Condition{}, then.If...), "keys": append([]Op{}, then.Keys...),
 		"jobs": jobFields(then.Jobs, Fields{"queue": j.Queue})}})
 }
@@ -996,7 +1062,20 @@ func (j *Job) Release(delay time.Duration) error {
 
 // run calls the handler, and settles the job unless the handler did.
 func (j *Job) run(handler JobHandler) error {
-	err := j.attempt(handler)
+	isFinal := false
+	err := isolate(func() error {
+		result, err := handler(j.running, j)
+		if err == nil && j.running.Err() == nil {
+			err = j.settle("done", Fields{"result": result})
+		}
+		if err != nil {
+			_ = err.Error() // A nil pointer in an error panics here, where that is recovered.
+			j.mutex.Lock()
+			defer j.mutex.Unlock()
+			isFinal = Code(err) == "REJECT" || j.unstorable != nil && errors.Is(err, j.unstorable)
+		}
+		return err
+	})
 	j.mutex.Lock()
 	settled := j.settled
 	j.mutex.Unlock()
@@ -1004,26 +1083,24 @@ func (j *Job) run(handler JobHandler) error {
 	case settled:
 		return nil
 	case errors.Is(j.running.Err(), context.DeadlineExceeded):
-		return j.Fail(errors.New("the job ran longer than its run timeout"))
+		err, isFinal = errors.New("the job ran longer than its run timeout"), false
 	case j.running.Err() != nil:
 		return j.Release(0)
-	case Code(err) == "REJECT":
+	}
+	callBack("OnFailure", func() { j.consumer.OnFailure(err, j) })
+	if isFinal {
 		return j.Dead(err)
 	}
 	return j.Fail(err)
 }
 
-func (j *Job) attempt(handler JobHandler) (err error) {
-	defer func() {
-		if reason := recover(); reason != nil {
-			err = fmt.Errorf("panic: %v\n%s", reason, debug.Stack())
-		}
-	}()
-	result, err := handler(j.running, j)
-	if err != nil || j.running.Err() != nil {
+// refused notes an error that every attempt would meet: if the handler returns it, the job is dead.
+func (j *Job) refused(what string, err error) error {
+	if code := Code(err); err == nil || code != "" && code != "TOO_LARGE" && code != "BAD_REQUEST" {
 		return err
 	}
-	return j.settle("done", Fields{"result": result})
+	j.unstorable = fmt.Errorf("the %s cannot be stored: %w", what, err)
+	return j.unstorable
 }
 
 func (j *Job) steps() (map[string]json.RawMessage, error) {
@@ -1034,23 +1111,23 @@ func (j *Job) steps() (map[string]json.RawMessage, error) {
 }
 
 func (j *Job) save(field string, value any) error {
-	data, err := json.Marshal(value)
+	data, err := marshal(value)
 	if err != nil {
-		return err
+		return j.refused(field, err)
 	}
 	j.saves++
 	request := Fields{"op": "save", "token": j.Token, "version": j.saves, field: json.RawMessage(data)}
 	if _, err = j.consumer.send(j.consumer.open, request); err == nil && field == "checkpoint" {
 		j.Checkpoint = data
 	}
-	return err
+	return j.refused(field, err)
 }
 
 func (j *Job) settle(action string, fields Fields) error {
-	return j.end(Fields{"op": "settle", "settle": []Fields{fields.with(Fields{"token": j.Token, "action": action})}})
+	return j.end(action == "done", Fields{"op": "settle", "settle": []Fields{fields.with(Fields{"token": j.Token, "action": action})}})
 }
 
-func (j *Job) end(request Fields) error {
+func (j *Job) end(hasResult bool, request Fields) error {
 	j.mutex.Lock()
 	defer j.mutex.Unlock()
 	if j.settled {
@@ -1066,11 +1143,14 @@ func (j *Job) end(request Fields) error {
 		err = nil
 	}
 	j.settled = err == nil
+	if hasResult {
+		return j.refused("result", err)
+	}
 	return err
 }
 
 func errorField(cause error) Fields {
-	return Fields{"error": fmt.Sprintf("%.*s", jobErrorCharacters, fmt.Sprint(cause))}
+	return Fields{"error": errorText(fmt.Sprint(cause))}
 }
 
 // An Entry is a key with its value and metadata.
@@ -2386,7 +2466,7 @@ func (tx *Tx) run(s *session, work func(*Tx) error) (err error) {
 
 // abort changes no decision, so its reply also tells what became of a failed commit request.
 func (tx *Tx) abort(s *session, cause error) (txReply, error) {
-	reason := fmt.Sprintf("%.*s", txReasonCharacters, cause)
+	reason := errorText(fmt.Sprintf("%.*s", txReasonCharacters, cause))
 	return tx.ask(context.Background(), s, stateTimeout, Fields{"op": "abort", "id": tx.ID, "reason": reason})
 }
 

@@ -107,8 +107,13 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
     const failures = {
       fail: /failures.*boom/,
       reject: /rejected.*boom/,
-      huge: /65536/,
-      nan: /json/i,
+      odd: /failures/,
+      quit: /failures/,
+      // These would fail again, so they are dead after one attempt.
+      huge: /rejected.*cannot be stored.*65536/,
+      nan: /rejected.*cannot be stored.*(json|nan)/i,
+      opaque: /rejected.*cannot be stored.*files\[0\]/,
+      "huge step": /rejected.*cannot be stored.*65536/,
     };
     for (const [body, pattern] of Object.entries(failures)) {
       const { code, message } = await failureOf(jobs.run(body));
@@ -119,6 +124,35 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
       await jobs.put("release"),
       (job) => job.state === "delayed" && job.failures === 0,
     );
+  },
+
+  async "repeated steps are numbered alike in every language"(fixture) {
+    await using jobs = await workedQueue(fixture, { attempts: 1 });
+    // Each action fails once, and then returns its position and whether a checkpoint was delivered.
+    // The first run releases the job after its last step.
+    const names = [
+      "mail",
+      "mail",
+      "mail#2",
+      "mail",
+      "__proto__",
+      "constructor",
+      "muster.step:mail#2",
+    ];
+    const { id } = await jobs.queue.put(names);
+    const values = names.map((_, position) => [position, false]);
+    assertEquals(await jobs.result(id), {
+      values,
+      checkpoint: {
+        mail: values[0],
+        "muster.step:mail#2": values[1],
+        "mail#2": values[2],
+        "muster.step:mail#3": values[3],
+        "muster.step:__proto__#1": values[4],
+        constructor: values[5],
+        "muster.step:muster.step:mail#2#1": values[6],
+      } as unknown as Json,
+    } as Json);
   },
 
   async "lost replies neither repeat nor lose a job or its effects"({ node, start }) {

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ClusterError, connect, type Job, type Json, type QueueOptions } from "../../lib/mod.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { OtelCollector } from "../tracing/otel_collector.ts";
@@ -27,6 +27,47 @@ for (const where of ["node", "client"]) {
       });
       assertEquals(await queue.result((await queue.put("x")).id), ["x", 1, 2]);
       assertEquals((await queue.show()).durable, false);
+    });
+
+    await t.step("concurrent repeats keep their numbers, and finish before a retry", async () => {
+      const queue = await create("repeats");
+      const [sent, failed] = [[] as string[], Promise.withResolvers<void>()];
+      const failures: string[] = [];
+      await using _ = queue.work(
+        (job) =>
+          Promise.all(["a", "b", "c"].map((to) =>
+            job.step("mail", async () => {
+              if (to === "a" && job.attempt === 1) throw failed.resolve();
+              if (to === "b") await failed.promise.then(() => queue.show());
+              sent.push(to);
+              return to;
+            })
+          )),
+        {
+          onFailure: (error, { id, attempt }) => void failures.push(`${id} ${attempt} ${error}`),
+        },
+      );
+      const { id } = await queue.put(null);
+      assertEquals(await queue.result(id), ["a", "b", "c"]);
+      assertEquals([sent, failures], [["c", "b", "a"], [`${id} 1 undefined`]]);
+    });
+
+    await t.step("failed attempts and faulty callbacks are logged with their stacks", async () => {
+      const queue = await create("logged", { attempts: 1 });
+      const [lines, { error }] = [[] as string[], console];
+      console.error = (line) => lines.push(line);
+      try {
+        await using _ = queue.work(() => JSON.parse("{"));
+        const { id } = await queue.put(null);
+        await failureOf(queue.result(id));
+        assertMatch(String(lines[0]), new RegExp(`${id}.*SyntaxError[^]*api_test.ts`));
+        for (const onError of [() => JSON.parse("{"), () => Promise.reject(new Error("async"))]) {
+          await failureOf(api.queue("missing").work(() => {}, { onError }).closed);
+        }
+        assertEquals(lines.filter((line) => line.includes("onError")).length, 2);
+      } finally {
+        console.error = error;
+      }
     });
 
     await t.step("many jobs run once each, within the worker's concurrency", async () => {
@@ -128,6 +169,28 @@ for (const where of ["node", "client"]) {
     });
   });
 }
+
+Deno.test("a service's reply that cannot be stored makes its job dead at once", async () => {
+  await using cluster = new LocalCluster();
+  const node = await cluster.found({ volatileTransactions: true });
+  await using client = await connect({ clusterip: [node.address] });
+  const replies = [new Map(), "x".repeat(70_000), "x".repeat(2_000_000)] as Json[];
+  const reply = (index: unknown) => replies[index as number] as Json;
+  node.handle("local", reply, { transactional: true });
+  await using _ = await client.offer({ offered: reply }, { transactional: true });
+  await Promise.all(
+    ["local", "offered"].flatMap((to) =>
+      [false, true].map(async (transactional) => {
+        const queue = node.queue(`${to}-${transactional}`);
+        await queue.create({ to, transactional, backoffMs: 0 });
+        for (const { id } of await queue.putMany(replies.map((_, body) => ({ body })))) {
+          const { message } = await failureOf(queue.result(id));
+          assertMatch(message, /rejected.*cannot be stored/, `${queue.name}: ${message}`);
+        }
+      })
+    ),
+  );
+});
 
 Deno.test("one trace leads from a put to the service that runs the job", async () => {
   await using collector = new OtelCollector();

@@ -138,6 +138,7 @@ export class HandlerHost {
     context.enlist = context.enlist.bind(context);
     context.call = context.call.bind(context);
     this.#running.set(id, context);
+    let hasReturned = false;
     try {
       if (service !== BRANCH_SERVICE && !Object.hasOwn(this.#handlers, service)) {
         throw new ClusterError("UNKNOWN_SERVICE", `This program has no handler for "${service}"`);
@@ -145,6 +146,7 @@ export class HandlerHost {
       const reply = await (message["stream"] === true
         ? this.#runStream(id, body, context)
         : this.#run(body, context)) ?? null;
+      hasReturned = !(reply instanceof Forward);
       checkBody("The reply of", service, reply instanceof Forward ? reply.body : reply);
       if (!(reply instanceof Forward)) {
         return this.#channel.send({ type: "reply", id, body: reply });
@@ -156,7 +158,12 @@ export class HandlerHost {
       this.#channel.send(reply.toMessage(id));
     } catch (thrown) {
       if (!(thrown instanceof ClusterError || context.isAbandoned)) this.#channel.report?.(thrown);
-      this.#channel.send(errorMessage(sendableFailure(service, thrown), { id }));
+      this.#channel.send({
+        ...errorMessage(sendableFailure(service, thrown), { id }),
+        // A queue that feeds this service does not retry such a job.
+        ...hasReturned &&
+          { details: { ...(thrown as ClusterError)?.details, invalidReply: service } },
+      });
     } finally {
       this.#running.delete(id);
     }

@@ -86,7 +86,8 @@ export interface Queue<Body = Json> {
   purge(filter: JobFilter): Promise<number>;
   /**
    * Runs a handler for each job until the worker is closed. What it returns is the job's result; if
-   * it throws, the attempt fails, and with an error whose `code` is `REJECT` the job is dead.
+   * it throws, the attempt fails, and with an error whose `code` is `REJECT` the job is dead. So
+   * is a job whose result or checkpoint cannot be stored.
    */
   work(handler: (job: Job<Body>) => unknown, options?: WorkOptions): QueueWorker;
 }
@@ -97,6 +98,8 @@ export interface WorkOptions {
   concurrency?: number | undefined;
   /** Told of outages, lost leases, refused settlements, and the error that stops the worker. */
   onError?: ((error: ClusterError) => void) | undefined;
+  /** Told why an attempt failed. Default: print the job's id and the stack to stderr. */
+  onFailure?: ((error: unknown, job: Job<unknown>) => void) | undefined;
 }
 
 /** A consumer that runs jobs, and reconnects by itself. */
@@ -124,7 +127,10 @@ export interface Job<Body = Json> extends Readonly<Omit<Delivery, "body">> {
    * from the handler no longer marks the job done.
    */
   readonly signal: AbortSignal;
-  /** Runs `action` unless an earlier attempt did, and saves its JSON value in the checkpoint. */
+  /**
+   * Runs `action` unless an earlier attempt did, and saves its JSON value in the checkpoint. Steps
+   * with one name are matched in the order of their calls; a call that throws does not count.
+   */
   step<T>(name: string, action: () => T | Promise<T>): Promise<T>;
   /** Replaces the checkpoint, which later attempts receive. At most 64 KiB. */
   save(checkpoint: Json): Promise<void>;

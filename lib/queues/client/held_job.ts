@@ -1,4 +1,15 @@
-import { ClusterError, isJsonObject, type Json, messageOf, type Millis } from "../../core/mod.ts";
+import {
+  ClusterError,
+  copyToSend,
+  DRAIN_MS,
+  type ErrorCode,
+  isJsonObject,
+  type Json,
+  messageOf,
+  type Millis,
+  sleep,
+  stackOf,
+} from "../../core/mod.ts";
 import {
   type Delivery,
   JOB_ERROR_CHARACTERS,
@@ -7,6 +18,7 @@ import {
 } from "../protocol/mod.ts";
 import type { Job } from "./api.ts";
 import { copyRequest, type Requester } from "./requester.ts";
+import { StepKeys } from "./step_keys.ts";
 
 /** What a job needs of its consumer. */
 export interface JobHolder {
@@ -23,6 +35,18 @@ export function isAlreadySettled(
   { code, details }: Pick<ClusterError, "code"> & { details?: ClusterError["details"] },
 ): boolean {
   return code === "NOT_HELD" && details?.["settled"] === true;
+}
+
+/** A result or checkpoint that would be refused again, so that its job is dead at once. */
+export class Unstorable extends ClusterError {
+  /** Keeps the code of the refusal. */
+  constructor(what: string, cause: ClusterError) {
+    const { code, message, details } = cause;
+    super(code as ErrorCode, `The ${what} cannot be stored: ${message}`, {
+      cause,
+      ...details && { details },
+    });
+  }
 }
 
 /** One delivery in the process that runs it. */
@@ -54,6 +78,8 @@ export class HeldJob implements Job {
   #settling: Promise<void> | undefined;
   #saves = 0;
   #saving: Promise<unknown> | undefined;
+  #stepKeys: StepKeys | undefined;
+  #runningSteps: Set<Promise<void>> | undefined;
 
   /** Wraps a delivery. */
   constructor(holder: JobHolder, delivery: Delivery, deadline: Millis) {
@@ -76,40 +102,60 @@ export class HeldJob implements Job {
   }
 
   /** Runs a handler. Returns the settlement that follows, unless the handler made one itself. */
-  async run(handler: (job: HeldJob) => unknown): Promise<Settlement | undefined> {
+  async run(
+    handler: (job: HeldJob) => unknown,
+    onFailure: (error: unknown, job: HeldJob) => void,
+  ): Promise<Settlement | undefined> {
     const { token } = this;
-    let outcome: Settlement;
+    let outcome: Settlement | undefined;
+    let failure: unknown;
     try {
-      const result = await handler(this) as Json | undefined;
-      outcome = result === undefined
-        ? { token, action: "done" }
-        : this.#copy({ token, action: "done", result });
+      outcome = this.doneWith(await handler(this));
     } catch (error) {
-      const isRejected = isJsonObject(error) && error["code"] === "REJECT";
-      outcome = { token, action: isRejected ? "dead" : "fail", error: errorText(error) };
+      failure = error;
+      if (this.#runningSteps?.size) await this.#finishSteps(this.#runningSteps);
     }
     if (this.#saving !== undefined) await this.#saving;
     try {
       if (this.#settling !== undefined) return void await this.#settling;
     } catch (error) {
       // The handler did not wait for its own settlement, which failed.
-      outcome = { token, action: "fail", error: errorText(error) };
+      [outcome, failure] = [undefined, error];
     }
+    this.#settling = Promise.resolve();
     // A handler that returns after an abort may have left its work unfinished.
     const reason = this.#abortedBy;
-    if (reason?.code === "TIMEOUT") outcome = { token, action: "fail", error: reason.message };
-    else if (reason !== undefined) outcome = { token, action: "release" };
-    this.#settling = Promise.resolve();
-    return outcome;
+    if (reason?.code === "TIMEOUT") failure = reason;
+    else if (reason !== undefined) return { token, action: "release" };
+    else if (outcome !== undefined) return outcome;
+    onFailure(failure, this);
+    return { token, action: isFinal(failure) ? "dead" : "fail", error: errorText(failure) };
+  }
+
+  /** The settlement that stores a result. Throws {@linkcode Unstorable}. */
+  doneWith(result: unknown): Settlement {
+    const { token } = this;
+    if (result === undefined) return { token, action: "done" };
+    const settlement = { token, action: "done", result: result as Json } as const;
+    return storable("result", result, () => this.#copy(settlement));
   }
 
   async step<T>(name: string, action: () => T | Promise<T>): Promise<T> {
-    if (!Object.hasOwn(this.#steps(), name)) {
-      if (this.#abortedBy !== undefined) throw this.#abortedBy;
-      const value = await action() ?? null;
-      await this.save({ ...this.#steps(), [name]: value as Json });
+    const keys = this.#stepKeys ??= new StepKeys();
+    const key = keys.take(String(name));
+    if (!Object.hasOwn(this.#steps(), key)) {
+      const running = this.#runStep(key, action);
+      (this.#runningSteps ??= new Set()).add(running);
+      try {
+        await running;
+      } catch (error) {
+        keys.giveBack(String(name), key);
+        throw error;
+      } finally {
+        this.#runningSteps.delete(running);
+      }
     }
-    return structuredClone(this.#steps()[name]) as T;
+    return structuredClone(this.#steps()[key]) as T;
   }
 
   save(checkpoint: Json): Promise<void> {
@@ -122,11 +168,11 @@ export class HeldJob implements Job {
 
   done(result: Json = null, { then }: { then?: JobEffects } = {}): Promise<void> {
     const { queue, token, traceparent } = this;
-    if (then === undefined) return this.settle({ token, action: "done", result });
     return this.#once(async () => {
-      await this.#holder.requester.ask({ op: "complete", queue, token, result, then }, {
-        traceparent,
-      })
+      if (then === undefined) return await this.#holder.settle(this.doneWith(result));
+      const request = { op: "complete", queue, token, result, then } as const;
+      const copy = storable("result", result, () => copyRequest(request));
+      await this.#holder.requester.send(copy, { traceparent })
         .catch((error) => isAlreadySettled(error) || Promise.reject(error));
     });
   }
@@ -161,11 +207,27 @@ export class HeldJob implements Job {
   /** Saves go one after another, since the engine ignores one that was overtaken. */
   async #save(fields: { checkpoint?: Json; progress?: Json }): Promise<void> {
     const { queue, token } = this;
-    const request = copyRequest({ op: "save", queue, token, version: ++this.#saves, ...fields });
+    const [[what, value]] = Object.entries(fields) as [[string, Json]];
+    const save = { op: "save", queue, token, version: ++this.#saves, ...fields } as const;
+    const request = storable(what, value, () => copyRequest(save));
     if (request.checkpoint !== undefined) this.checkpoint = structuredClone(request.checkpoint);
     const saved = Promise.resolve(this.#saving).then(() => this.#holder.requester.send(request));
     this.#saving = saved.catch(() => {});
     await saved;
+  }
+
+  async #runStep(key: string, action: () => unknown): Promise<void> {
+    if (this.#abortedBy !== undefined) throw this.#abortedBy;
+    const value = await action() ?? null;
+    const steps = this.#steps();
+    await this.save(storable("checkpoint", value, () => ({ ...steps, [key]: value as Json })));
+  }
+
+  /** When one of several concurrent steps fails, the next attempt must not repeat the others. */
+  async #finishSteps(steps: Iterable<Promise<void>>): Promise<void> {
+    const finished = new AbortController();
+    void Promise.allSettled(steps).then(() => finished.abort());
+    await sleep(this.#holder.requester.clock, DRAIN_MS, finished.signal, this.signal);
   }
 
   #steps(): Record<string, Json> {
@@ -181,10 +243,27 @@ export class HeldJob implements Job {
   }
 }
 
+/** Returns the copy of a request that carries `value`, or throws {@linkcode Unstorable}. */
+function storable<Copy>(what: string, value: unknown, copy: () => Copy): Copy {
+  try {
+    // As a field of a request, a function would be omitted like a method.
+    if (typeof value === "function") copyToSend(value);
+    return copy();
+  } catch (error) {
+    throw new Unstorable(what, error as ClusterError);
+  }
+}
+
+/** Whether an error rules out further attempts. */
+function isFinal(error: unknown): boolean {
+  try {
+    return error instanceof Unstorable || (isJsonObject(error) && error["code"] === "REJECT");
+  } catch {
+    return false;
+  }
+}
+
 function errorText(error: unknown): string {
-  const stack = error instanceof Error && !(error instanceof ClusterError)
-    ? error.stack
-    : undefined;
-  const message = messageOf(error);
-  return (stack?.includes(message) ? stack : message).slice(0, JOB_ERROR_CHARACTERS);
+  const text = error instanceof ClusterError ? messageOf(error) : stackOf(error);
+  return text.slice(0, JOB_ERROR_CHARACTERS);
 }

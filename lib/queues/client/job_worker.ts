@@ -1,6 +1,6 @@
-import { ClusterError, DRAIN_MS, type Millis, sleep, type Timer } from "../../core/mod.ts";
-import type { Settlement } from "../protocol/mod.ts";
-import type { QueueWorker, WorkOptions } from "./api.ts";
+import { ClusterError, DRAIN_MS, type Millis, sleep, stackOf, type Timer } from "../../core/mod.ts";
+import { JOB_ERROR_CHARACTERS, type Settlement } from "../protocol/mod.ts";
+import type { Job, QueueWorker, WorkOptions } from "./api.ts";
 import { ConsumerSession, RETRY_PAUSE_MS, type SessionOwner } from "./consumer_session.ts";
 import type { HeldJob } from "./held_job.ts";
 import type { Requester } from "./requester.ts";
@@ -9,7 +9,7 @@ import type { Requester } from "./requester.ts";
 const ABORT_GRACE_MS = 1_000;
 
 /** What a worker does. */
-export interface WorkerPlan extends Pick<WorkOptions, "onError"> {
+export interface WorkerPlan extends Pick<WorkOptions, "onError" | "onFailure"> {
   /** The queue's name. */
   readonly queue: string;
   /** Runs one job. */
@@ -32,6 +32,8 @@ export class JobWorker implements QueueWorker, SessionOwner {
   readonly #sessions = new Set<ConsumerSession>();
   readonly #closing = new AbortController();
   readonly #timers: Timer[] = [];
+  readonly #failed = (error: unknown, job: Job): void =>
+    callBack("onFailure", () => (this.#plan.onFailure ?? logFailure)(error, job));
   #running = 0;
 
   /** Starts at once. */
@@ -53,15 +55,14 @@ export class JobWorker implements QueueWorker, SessionOwner {
 
   async run(job: HeldJob): Promise<Settlement | undefined> {
     this.#running++;
-    const settlement = await job.run(this.#plan.handler);
+    const settlement = await job.run(this.#plan.handler, this.#failed);
     this.#running--;
     if (this.#sessions.size > 1) this.refresh();
     return settlement;
   }
 
   report(error: ClusterError): void {
-    // An exception of the callback must not break the worker's bookkeeping.
-    queueMicrotask(() => this.#plan.onError?.(error));
+    callBack("onError", () => this.#plan.onError?.(error));
   }
 
   /** Looks for free slots again. */
@@ -125,4 +126,23 @@ export class JobWorker implements QueueWorker, SessionOwner {
     if (signal.aborted) session.retire();
     return await session.retired;
   }
+}
+
+/** Names a failed attempt, as the beginning of a log line. */
+export function failedAttempt({ id, queue, attempt }: Job<unknown>): string {
+  return `Job ${id} of queue "${queue}" failed on attempt ${attempt}`;
+}
+
+/** Prints a failed attempt with its stack. */
+export function logFailure(error: unknown, job: Job<unknown>): void {
+  log(failedAttempt(job), error);
+}
+
+/** Runs a program's callback later, so that nothing that it does can break the worker. */
+function callBack(name: string, callback: () => unknown): void {
+  Promise.resolve().then(callback).catch((error) => log(`${name} failed`, error));
+}
+
+function log(what: string, error: unknown): void {
+  console.error(`muster: ${what}: ${stackOf(error).slice(0, JOB_ERROR_CHARACTERS)}`);
 }

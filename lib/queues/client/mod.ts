@@ -10,12 +10,13 @@
  * | a worker: slots, reconnecting, closing    | `job_worker.ts`       |
  * | one lease: takes, settlements, heartbeats | `consumer_session.ts` |
  * | one delivery: signal, steps, outcome      | `held_job.ts`         |
+ * | the numbering of repeated steps           | `step_keys.ts`        |
  *
  * @module
  */
 export type * from "./api.ts";
-export type { HeldJob, JobHolder } from "./held_job.ts";
-export type { JobWorker, WorkerPlan } from "./job_worker.ts";
+export { type HeldJob, type JobHolder, Unstorable } from "./held_job.ts";
+export { failedAttempt, type JobWorker, logFailure, type WorkerPlan } from "./job_worker.ts";
 export { QueueClient } from "./queue_client.ts";
 export type { SessionOwner } from "./consumer_session.ts";
 export type { Requester } from "./requester.ts";

@@ -82,14 +82,21 @@ export class QueueClient implements QueueAccess {
       retry: (filter = { state: "dead" }) => this.#inBatches({ op: "retry", queue }, filter),
       move: (to, filter) => this.#inBatches({ op: "move", queue, to }, filter),
       purge: (filter) => this.#inBatches({ op: "purge", queue }, filter),
-      work: (handler, { concurrency = 1, onError } = {}) => {
+      work: (handler, { concurrency = 1, onError, onFailure } = {}) => {
         checkCallback("handler", handler);
         if (onError !== undefined) checkCallback("onError", onError);
+        if (onFailure !== undefined) checkCallback("onFailure", onFailure);
         if (!isInteger(concurrency, 1, BATCH_JOBS)) {
           throw new RangeError(`Invalid concurrency ${concurrency}: expected 1 to ${BATCH_JOBS}`);
         }
         const run = handler as (job: unknown) => unknown;
-        return this.startWorker({ queue, handler: run, concurrency: () => concurrency, onError });
+        return this.startWorker({
+          queue,
+          handler: run,
+          concurrency: () => concurrency,
+          onError,
+          onFailure,
+        });
       },
     };
   }

@@ -60,10 +60,17 @@ void muster_answer(muster_call *call) {
     if (!body && !call->error) {
         muster_fail(call, "HANDLER_FAILED", "The handler returned NULL without muster_fail");
     }
-    muster_error *unsent = send_answer(call, muster_final_body(call, body));
+    body = muster_final_body(call, body);
+    bool is_reply = !call->error;
+    muster_error *unsent = send_answer(call, body);
     if (!unsent) return;
     bool is_too_large = strcmp(unsent->code, "TOO_LARGE") == 0;
     muster_fail(call, is_too_large ? "TOO_LARGE" : "HANDLER_FAILED", "%.200s", unsent->message);
+    if (is_reply) {
+        call->error->details = muster_allocated(cJSON_CreateObject());
+        muster_put(call->error->details, "invalidReply",
+                   cJSON_CreateString(muster_string_at(call->message, "service")));
+    }
     muster_error_free(unsent);
     muster_error_free(send_answer(call, NULL));
 }

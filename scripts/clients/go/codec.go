@@ -2,9 +2,11 @@ package muster
 
 import (
 	"bytes"
+	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -74,7 +76,107 @@ func encode(fields Fields) ([]byte, error) {
 		return nil, &Error{Code: "TOO_LARGE",
 			Message: fmt.Sprintf("The message has %d bytes; the limit is %d", line.Len(), messageBytes)}
 	}
+	if err := checkLoss(fields, line.Bytes()); err != nil {
+		return nil, err
+	}
 	return line.Bytes(), checkJSON(line.Bytes())
+}
+
+// marshal is json.Marshal with the check of checkLoss.
+func marshal(value any) ([]byte, error) {
+	data, err := json.Marshal(value)
+	if err == nil {
+		err = checkLoss(value, data)
+	}
+	return data, err
+}
+
+// checkLoss finds what encoding/json has silently emptied or changed in data, the JSON of value.
+func checkLoss(value any, data []byte) error {
+	// Either loss leaves a mark, so most values need no reflection.
+	if !bytes.Contains(data, []byte("{}")) && !bytes.Contains(data, []byte(`\ufffd`)) {
+		return nil
+	}
+	if what, path := findLoss(reflect.ValueOf(value), messageDepth); what != "" {
+		return fmt.Errorf("muster: JSON cannot carry %s", strings.TrimSuffix(what+" at "+strings.TrimPrefix(path, "."), " at "))
+	}
+	return nil
+}
+
+func findLoss(v reflect.Value, levels int) (what, path string) {
+	if !v.IsValid() || levels < 0 || encodesItself(v) {
+		return "", ""
+	}
+	switch v.Kind() {
+	case reflect.String:
+		if !utf8.ValidString(v.String()) {
+			return "a string that is not UTF-8 (use []byte)", ""
+		}
+	case reflect.Interface, reflect.Pointer:
+		return findLoss(v.Elem(), levels)
+	case reflect.Slice, reflect.Array:
+		for i := 0; i < v.Len() && v.Type().Elem().Kind() != reflect.Uint8; i++ {
+			if what, path = findLoss(v.Index(i), levels-1); what != "" {
+				return what, fmt.Sprintf("[%d]%s", i, path)
+			}
+		}
+	case reflect.Map:
+		for entry := v.MapRange(); entry.Next(); {
+			if what, path = findLoss(entry.Key(), levels-1); what == "" {
+				what, path = findLoss(entry.Value(), levels-1)
+			}
+			if what != "" {
+				return what, fmt.Sprintf(".%.60s%s", fmt.Sprint(entry.Key()), path)
+			}
+		}
+	case reflect.Struct:
+		return findLossInStruct(v, levels)
+	}
+	return "", ""
+}
+
+func findLossInStruct(v reflect.Value, levels int) (what, path string) {
+	isOpaque := true
+	for _, field := range reflect.VisibleFields(v.Type()) {
+		if !field.IsExported() || field.Anonymous && reflect.Indirect(fieldOf(v, field)).Kind() == reflect.Struct {
+			continue
+		}
+		if isOpaque = false; isOmitted(v.Type(), field.Index) {
+			continue
+		}
+		if what, path = findLoss(fieldOf(v, field), levels-1); what != "" {
+			return what, "." + field.Name + path
+		}
+	}
+	if isOpaque && !v.IsZero() {
+		return fmt.Sprintf("%s (no exported fields)", v.Type()), ""
+	}
+	return "", ""
+}
+
+// fieldOf returns an invalid value for a field behind a nil pointer.
+func fieldOf(v reflect.Value, field reflect.StructField) reflect.Value {
+	value, _ := v.FieldByIndexErr(field.Index)
+	return value
+}
+
+// isOmitted reports whether a field, or a struct that embeds it, has the tag "-".
+func isOmitted(t reflect.Type, index []int) bool {
+	for end := range index {
+		if t.FieldByIndex(index[:end+1]).Tag.Get("json") == "-" {
+			return true
+		}
+	}
+	return false
+}
+
+func encodesItself(v reflect.Value) bool {
+	t := v.Type()
+	if v.CanAddr() && v.Kind() != reflect.Pointer && v.Kind() != reflect.Interface {
+		t = reflect.PointerTo(t)
+	}
+	return t.Implements(reflect.TypeOf((*json.Marshaler)(nil)).Elem()) ||
+		t.Implements(reflect.TypeOf((*encoding.TextMarshaler)(nil)).Elem())
 }
 
 // checkJSON finds what a node would reject or round. data is a valid, compact JSON object.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log"
+	"runtime/debug"
 	"sync"
 	"time"
 )
@@ -21,6 +22,9 @@ type WorkOptions struct {
 	Concurrency int           // jobs at once, up to 1,000; the default is 1
 	Drain       time.Duration // how long running jobs may go on after ctx ends; the default is 10 s
 	OnError     func(error)   // told of outages and lost leases, from any goroutine; the default logs
+
+	// OnFailure is told why an attempt failed. The default logs the job's id and the error.
+	OnFailure func(error, *Job)
 }
 
 // A jobWorker runs a queue's jobs under one lease after another.
@@ -91,7 +95,38 @@ func (o WorkOptions) withDefaults() WorkOptions {
 	if o.OnError == nil {
 		o.OnError = func(err error) { log.Printf("muster: %v", err) }
 	}
+	if o.OnFailure == nil {
+		o.OnFailure = func(err error, job *Job) {
+			log.Printf("muster: Job %s of queue %q failed on attempt %d: %s",
+				job.ID, job.Queue, job.Attempt, errorText(fmt.Sprintf("%+v", err)))
+		}
+	}
+	onError := o.OnError
+	o.OnError = func(err error) { callBack("OnError", func() { onError(err) }) }
 	return o
+}
+
+// isolate runs a program's function, and returns a panic or runtime.Goexit in it as an error.
+func isolate(run func() error) error {
+	outcome := make(chan error, 1)
+	go func() {
+		returned := false
+		defer func() {
+			if !returned {
+				outcome <- fmt.Errorf("%w\n%s", abruptEnd(recover()), debug.Stack())
+			}
+		}()
+		outcome <- run()
+		returned = true
+	}()
+	return <-outcome
+}
+
+// callBack runs a callback, which must not end the heartbeats or leave a job unsettled.
+func callBack(name string, callback func()) {
+	if err := isolate(func() error { callback(); return nil }); err != nil {
+		log.Printf("muster: %s failed: %v", name, err)
+	}
 }
 
 // send retries a request until ctx ends, and reports an outage now and then.

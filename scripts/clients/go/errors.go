@@ -3,7 +3,11 @@ package muster
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 )
+
+const errorCharacters = 4096 // what the cluster keeps of an error
 
 // An Error is a failed operation: match on its Code. A handler returns one to answer with that code.
 type Error struct {
@@ -34,6 +38,19 @@ func findError(err error) *Error {
 	found := &Error{}
 	errors.As(err, &found)
 	return found
+}
+
+// errorText makes any message sendable.
+func errorText(message string) string {
+	return strings.ToValidUTF8(fmt.Sprintf("%.*s", errorCharacters, message), "\uFFFD")
+}
+
+// abruptEnd describes why a function did not return, given what recover returned.
+func abruptEnd(reason any) error {
+	if reason == nil {
+		return errors.New("runtime.Goexit or panic(nil)")
+	}
+	return fmt.Errorf("panic: %.1000s", fmt.Sprint(reason)) // Leaves room for a stack.
 }
 
 // errNotSent marks a request that was not written, so that another connection may carry it.

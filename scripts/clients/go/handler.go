@@ -110,39 +110,48 @@ func (p *peer) serve(m message) {
 			delete(p.served, m.ID)
 		})
 		defer cancel()
-		if failure := p.reply(ctx, m, call.branch); failure != nil {
-			if err := p.fail(m.ID, failure); err != nil {
-				_ = p.fail(m.ID, handlerError(err)) // The error itself could not be encoded.
+		returned := false
+		// A panic or runtime.Goexit fails only this call.
+		defer func() {
+			if !returned {
+				err := abruptEnd(recover())
+				fmt.Fprintf(os.Stderr, "%v\n%s", err, debug.Stack())
+				p.fail(m.ID, handlerError(err))
 			}
+		}()
+		if failure := p.reply(ctx, m, call.branch); failure != nil {
+			p.fail(m.ID, failure)
 		}
+		returned = true
 	}()
 }
 
-// reply runs the handler and sends its reply. A panic fails only this call.
-func (p *peer) reply(ctx context.Context, m message, b *branch) (failure *Error) {
-	defer func() {
-		if reason := recover(); reason != nil {
-			fmt.Fprintf(os.Stderr, "panic: %v\n%s", reason, debug.Stack())
-			failure = handlerError(fmt.Errorf("panic: %v", reason))
-		}
-	}()
+// reply runs the handler and sends its reply.
+func (p *peer) reply(ctx context.Context, m message, b *branch) *Error {
 	body, err := p.participant.serve(ctx, b, m, p.handlers[m.Service])
 	reply := Fields{"type": "reply", "id": m.ID, "body": body}
 	if to, ok := body.(forward); ok && err == nil {
 		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")
 	}
-	if err == nil {
-		err = p.send(context.Background(), reply)
-	}
 	if err != nil {
 		return handlerError(err)
 	}
-	return nil
+	if err = p.send(context.Background(), reply); err == nil {
+		return nil
+	}
+	failure := *handlerError(err)
+	failure.Details = Fields{"invalidReply": m.Service}
+	return &failure
 }
 
-func (p *peer) fail(id uint64, failure *Error) error {
-	return p.send(context.Background(), Fields{"type": "error", "id": id, "code": failure.Code,
-		"message": failure.Message, "retryable": failure.Retryable, "details": failure.Details})
+func (p *peer) fail(id uint64, failure *Error) {
+	send := func(e *Error) error {
+		return p.send(context.Background(), Fields{"type": "error", "id": id, "code": e.Code,
+			"message": errorText(e.Message), "retryable": e.Retryable, "details": e.Details})
+	}
+	if err := send(failure); err != nil {
+		_ = send(handlerError(err)) // The error itself could not be encoded.
+	}
 }
 
 func handlerError(err error) *Error {

@@ -5,16 +5,16 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"runtime/debug"
+	"strings"
 	"sync"
 	"time"
 )
 
-const jobErrorCharacters = 4096 // what the cluster keeps of an error
+const numberedStep = "muster.step:" // begins the key of a step that cannot be stored under its name
 
 // A JobHandler runs a job and returns its result. An error fails the attempt; with the code REJECT
-// the job is dead. ctx ends on cancellation, run timeout, loss of the lease or shutdown, and after
-// that returning no longer finishes the job.
+// the job is dead, as it is if its result or checkpoint cannot be stored. ctx ends on cancellation,
+// run timeout, loss of the lease or shutdown, and after that returning no longer finishes the job.
 type JobHandler func(ctx context.Context, job *Job) (any, error)
 
 // A Job is held by this process. Its methods retry until they are confirmed or the worker stops, so
@@ -31,6 +31,10 @@ type Job struct {
 	mutex    sync.Mutex // orders saves and settlements; guards Checkpoint and the fields below
 	saves    int
 	settled  bool
+
+	unstorable  error               // the last refusal that every attempt would meet
+	stepCounts  map[string]int      // by name
+	failedSteps map[string][]string // keys that the next steps of a name reuse
 }
 
 // JobEffects commit atomically with a job's completion, if all conditions of If hold.
@@ -40,14 +44,24 @@ type JobEffects struct {
 	Jobs []NewJob
 }
 
-// Step runs action unless an earlier attempt did, and saves its value in the checkpoint.
+// Step runs action unless an earlier attempt did, and saves its value in the checkpoint. Steps with
+// one name are matched in the order of their calls; one that fails does not count.
 func Step[T any](job *Job, name string, action func() (T, error)) (T, error) {
 	job.mutex.Lock()
+	key := job.stepKey(name)
 	steps, err := job.steps()
 	job.mutex.Unlock()
-	if saved, ok := steps[name]; ok || err != nil {
+	if saved, ok := steps[key]; ok || err != nil {
 		return As[T](saved, err)
 	}
+	isSaved := false
+	defer func() {
+		job.mutex.Lock()
+		defer job.mutex.Unlock()
+		if !isSaved {
+			job.failedSteps[name] = append(job.failedSteps[name], key)
+		}
+	}()
 	if job.running.Err() != nil {
 		return As[T](nil, contextError(job.running))
 	}
@@ -60,10 +74,28 @@ func Step[T any](job *Job, name string, action func() (T, error)) (T, error) {
 	if steps, err = job.steps(); err != nil {
 		return value, err
 	}
-	if steps[name], err = json.Marshal(value); err != nil {
-		return value, err
+	if steps[key], err = marshal(value); err != nil {
+		return value, job.refused("checkpoint", err)
 	}
-	return As[T](steps[name], job.save("checkpoint", steps))
+	err = job.save("checkpoint", steps)
+	isSaved = err == nil
+	return As[T](steps[key], err)
+}
+
+// stepKey returns the next step's key in the checkpoint; see docs/reference/queue-protocol.md.
+func (j *Job) stepKey(name string) string {
+	if j.stepCounts == nil {
+		j.stepCounts, j.failedSteps = map[string]int{}, map[string][]string{}
+	}
+	if failed := j.failedSteps[name]; len(failed) > 0 {
+		j.failedSteps[name] = failed[1:]
+		return failed[0]
+	}
+	j.stepCounts[name]++
+	if j.stepCounts[name] == 1 && name != "__proto__" && !strings.HasPrefix(name, numberedStep) {
+		return name
+	}
+	return fmt.Sprintf("%s%s#%d", numberedStep, name, j.stepCounts[name])
 }
 
 // Save replaces the checkpoint, which later attempts receive.
@@ -82,7 +114,7 @@ func (j *Job) Progress(progress any) error {
 
 // Done finishes the job together with its effects. After an error it is still held.
 func (j *Job) Done(result any, then JobEffects) error {
-	return j.end(Fields{"op": "complete", "token": j.Token, "result": result, "then": Fields{
+	return j.end(true, Fields{"op": "complete", "token": j.Token, "result": result, "then": Fields{
 		"if": append([]Condition{}, then.If...), "keys": append([]Op{}, then.Keys...),
 		"jobs": jobFields(then.Jobs, Fields{"queue": j.Queue})}})
 }
@@ -100,7 +132,20 @@ func (j *Job) Release(delay time.Duration) error {
 
 // run calls the handler, and settles the job unless the handler did.
 func (j *Job) run(handler JobHandler) error {
-	err := j.attempt(handler)
+	isFinal := false
+	err := isolate(func() error {
+		result, err := handler(j.running, j)
+		if err == nil && j.running.Err() == nil {
+			err = j.settle("done", Fields{"result": result})
+		}
+		if err != nil {
+			_ = err.Error() // A nil pointer in an error panics here, where that is recovered.
+			j.mutex.Lock()
+			defer j.mutex.Unlock()
+			isFinal = Code(err) == "REJECT" || j.unstorable != nil && errors.Is(err, j.unstorable)
+		}
+		return err
+	})
 	j.mutex.Lock()
 	settled := j.settled
 	j.mutex.Unlock()
@@ -108,26 +153,24 @@ func (j *Job) run(handler JobHandler) error {
 	case settled:
 		return nil
 	case errors.Is(j.running.Err(), context.DeadlineExceeded):
-		return j.Fail(errors.New("the job ran longer than its run timeout"))
+		err, isFinal = errors.New("the job ran longer than its run timeout"), false
 	case j.running.Err() != nil:
 		return j.Release(0)
-	case Code(err) == "REJECT":
+	}
+	callBack("OnFailure", func() { j.consumer.OnFailure(err, j) })
+	if isFinal {
 		return j.Dead(err)
 	}
 	return j.Fail(err)
 }
 
-func (j *Job) attempt(handler JobHandler) (err error) {
-	defer func() {
-		if reason := recover(); reason != nil {
-			err = fmt.Errorf("panic: %v\n%s", reason, debug.Stack())
-		}
-	}()
-	result, err := handler(j.running, j)
-	if err != nil || j.running.Err() != nil {
+// refused notes an error that every attempt would meet: if the handler returns it, the job is dead.
+func (j *Job) refused(what string, err error) error {
+	if code := Code(err); err == nil || code != "" && code != "TOO_LARGE" && code != "BAD_REQUEST" {
 		return err
 	}
-	return j.settle("done", Fields{"result": result})
+	j.unstorable = fmt.Errorf("the %s cannot be stored: %w", what, err)
+	return j.unstorable
 }
 
 func (j *Job) steps() (map[string]json.RawMessage, error) {
@@ -138,23 +181,23 @@ func (j *Job) steps() (map[string]json.RawMessage, error) {
 }
 
 func (j *Job) save(field string, value any) error {
-	data, err := json.Marshal(value)
+	data, err := marshal(value)
 	if err != nil {
-		return err
+		return j.refused(field, err)
 	}
 	j.saves++
 	request := Fields{"op": "save", "token": j.Token, "version": j.saves, field: json.RawMessage(data)}
 	if _, err = j.consumer.send(j.consumer.open, request); err == nil && field == "checkpoint" {
 		j.Checkpoint = data
 	}
-	return err
+	return j.refused(field, err)
 }
 
 func (j *Job) settle(action string, fields Fields) error {
-	return j.end(Fields{"op": "settle", "settle": []Fields{fields.with(Fields{"token": j.Token, "action": action})}})
+	return j.end(action == "done", Fields{"op": "settle", "settle": []Fields{fields.with(Fields{"token": j.Token, "action": action})}})
 }
 
-func (j *Job) end(request Fields) error {
+func (j *Job) end(hasResult bool, request Fields) error {
 	j.mutex.Lock()
 	defer j.mutex.Unlock()
 	if j.settled {
@@ -170,9 +213,12 @@ func (j *Job) end(request Fields) error {
 		err = nil
 	}
 	j.settled = err == nil
+	if hasResult {
+		return j.refused("result", err)
+	}
 	return err
 }
 
 func errorField(cause error) Fields {
-	return Fields{"error": fmt.Sprintf("%.*s", jobErrorCharacters, fmt.Sprint(cause))}
+	return Fields{"error": errorText(fmt.Sprint(cause))}
 }

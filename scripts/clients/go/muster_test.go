@@ -3,9 +3,13 @@ package muster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"math/rand"
+	"runtime"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 )
 
 func TestAnOlderMemberGetsNoCallOfATransaction(t *testing.T) {
@@ -60,5 +64,54 @@ func TestAnUnansweredWriteHoldsTheWindow(t *testing.T) {
 	numbers.release(slow, nil)
 	if next, ok := numbers.take(); !ok || numbers.stamp(next)["acknowledged"] != next {
 		t.Fatal("the window did not move")
+	}
+}
+
+func TestEncodeRefusesWhatJSONWouldEmptyOrChange(t *testing.T) {
+	type hidden struct{ count int }
+	type order struct {
+		sync.Mutex
+		hidden
+		Note    string
+		Skipped error `json:"-"`
+		At      time.Time
+		Set     map[string]struct{}
+	}
+	fine := &order{hidden: hidden{1}, Note: "\uFFFD", Skipped: errNotSent, At: time.Now(), Set: map[string]struct{}{"a": {}}}
+	if _, err := encode(Fields{"body": []any{fine, []byte{0xff}, hidden{}}}); err != nil {
+		t.Fatal(err)
+	}
+	for path, value := range map[string]any{
+		"body[0]": errNotSent, "body[0].a": Fields{"a": &hidden{1}}, "body[0].Note": &order{Note: "\xff"},
+	} {
+		if _, err := encode(Fields{"body": []any{value}}); err == nil || !strings.HasSuffix(err.Error(), path) {
+			t.Errorf("%s: %v", path, err)
+		}
+	}
+}
+
+func TestACallIsAnsweredHoweverItsHandlerEnds(t *testing.T) {
+	for want, end := range map[string]func() error{
+		"Goexit":       func() error { runtime.Goexit(); return nil },
+		"nil":          func() error { panic(nil) },
+		"nil pointer":  func() error { return (*Error)(nil) },
+		"long":         func() error { return errors.New(strings.Repeat("long\xff", messageBytes)) },
+		"invalidReply": func() error { return nil },
+	} {
+		end, answers := end, make(chan []byte, 1)
+		handler := func(context.Context, json.RawMessage) (any, error) { return errNotSent, end() }
+		p := newPeer(map[string]Handler{"s": handler}, func(_ context.Context, line []byte) error {
+			answers <- line
+			return nil
+		})
+		p.serve(message{Type: "call", ID: 1, Service: "s"})
+		select {
+		case line := <-answers:
+			if text := string(line); !strings.Contains(text, "HANDLER_FAILED") || !strings.Contains(text, want) {
+				t.Errorf("%s: %.200s", want, text)
+			}
+		case <-time.After(20 * time.Second):
+			t.Errorf("%s: no answer", want)
+		}
 	}
 }

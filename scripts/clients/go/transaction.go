@@ -144,7 +144,7 @@ func (tx *Tx) run(s *session, work func(*Tx) error) (err error) {
 
 // abort changes no decision, so its reply also tells what became of a failed commit request.
 func (tx *Tx) abort(s *session, cause error) (txReply, error) {
-	reason := fmt.Sprintf("%.*s", txReasonCharacters, cause)
+	reason := errorText(fmt.Sprintf("%.*s", txReasonCharacters, cause))
 	return tx.ask(context.Background(), s, stateTimeout, Fields{"op": "abort", "id": tx.ID, "reason": reason})
 }
 

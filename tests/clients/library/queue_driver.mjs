@@ -14,6 +14,21 @@ export function queueOperations(cluster) {
       const first = await job.step("first", () => attempt);
       return attempt === 1 ? job.fail() : [first, await job.step("second", () => attempt)];
     }
+    if (body === "odd") {
+      throw Object.defineProperty(Object.create(null), "code", { get: () => null.code });
+    }
+    if (body === "quit") throw Object.assign(new Error(), { stack: 1 });
+    if (body === "huge step") await job.step("huge", () => "x".repeat(70_000));
+    if (Array.isArray(body)) {
+      const [isResumed, values] = [job.checkpoint !== undefined, []];
+      for (const [position, name] of body.entries()) {
+        values.push(
+          await job.step(name, () => Promise.reject(new Error("once")))
+            .catch(() => job.step(name, () => [position, isResumed])),
+        );
+      }
+      return isResumed ? { values, checkpoint: job.checkpoint } : job.release();
+    }
     if (body === "release") return job.release({ delayMs });
     if (body === "then") {
       return job.done("committed", {
@@ -26,7 +41,7 @@ export function queueOperations(cluster) {
     }
     if (body === "hang") await Promise.all([once(job.signal, "abort"), job.progress("hanging")]);
     if (body === "hang" || body === "gate") return cluster.call(queue, id, { timeoutMs: 60_000 });
-    return { huge: "x".repeat(70_000), nan: NaN }[body] ?? body;
+    return { huge: "x".repeat(70_000), nan: NaN, opaque: { files: [new Set()] } }[body] ?? body;
   }
 
   return {
@@ -35,7 +50,7 @@ export function queueOperations(cluster) {
       cluster.queue(name).put(null, { id, key: id, priority: 3, at, ttlMs: 60_000, traceparent }),
     result: (name, id, timeoutMs) => cluster.queue(name).result(id, { timeoutMs }),
     work(name, concurrency, timeoutMs) {
-      const worker = cluster.queue(name).work(handle, { concurrency });
+      const worker = cluster.queue(name).work(handle, { concurrency, onFailure() {} });
       stop.set(name, () => void worker.close({ timeoutMs }));
       return worker.closed;
     },

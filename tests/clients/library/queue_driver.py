@@ -1,6 +1,26 @@
 """The Python operations of queue_cases.ts."""
 
+import sys
+
 import muster
+
+
+class OddError(muster.ClusterError):
+    def __init__(self):
+        pass
+
+    def __str__(self):
+        raise ValueError
+
+
+def repeat_steps(job):
+    is_resumed, values = job.checkpoint is not None, []
+    for position, name in enumerate(job.body):
+        try:
+            values.append(job.step(name, lambda: 1 / 0))
+        except ZeroDivisionError:
+            values.append(job.step(name, [position, is_resumed].copy))
+    return {"values": values, "checkpoint": job.checkpoint} if is_resumed else job.release()
 
 
 def queue_operations(client):
@@ -16,6 +36,16 @@ def queue_operations(client):
             return (
                 job.fail() if job.attempt == 1 else [first, job.step("second", lambda: job.attempt)]
             )
+        if job.body == "odd":
+            raise OddError
+        if job.body == "quit":
+            raise SystemExit
+        if job.body == "huge step":
+            job.step("huge", lambda: "x" * 70_000)
+        if job.body == "opaque":
+            return {"files": [b"a"]}
+        if isinstance(job.body, list):
+            return repeat_steps(job)
         if job.body == "release":
             return job.release(3600)
         if job.body == "then":
@@ -34,9 +64,11 @@ def queue_operations(client):
 
     def work(name, concurrency, drain_ms):
         stop[name] = muster.Cancellation()
-        client.queue(name).work(
-            handle, concurrency, stop[name], drain=drain_ms / 1000, on_error=lambda _: None
-        )
+        quiet = {
+            "on_error": lambda _: None,
+            "on_failure": lambda _, job: job.body == "quit" and sys.exit(),
+        }
+        client.queue(name).work(handle, concurrency, stop[name], drain=drain_ms / 1000, **quiet)
 
     def administer(name, other):
         queue, schedule = client.queue(name), client.schedule(name)

@@ -1,14 +1,17 @@
 """What is particular to Python. python_library_test.ts supplies a cluster in MUSTER_CLUSTERIP."""
 
 import asyncio
+import io
 import os
 import pickle
 import random
 import resource
 import ssl
+import subprocess
+import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, redirect_stderr, suppress
 from hashlib import sha256
 
 import muster
@@ -182,6 +185,90 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(await asyncio.wait_for(events.get(), 30), "cancelled")
         serving.cancel()
         await asyncio.wait([call, serving])
+
+
+WORKER = """
+import asyncio, muster, multiprocessing, os, signal, sys, time
+mode = sys.argv[1]
+stop = muster.Cancellation()
+def handle(job):
+    child = multiprocessing.Process(target=time.sleep, args=(600,))
+    if mode != "own":
+        child.start()
+    while child.is_alive():  # It must not inherit the drain.
+        child.terminate()
+        child.join(0.05)
+    os.kill(os.getpid(), signal.SIGTERM)
+    job.progress("signalled")
+    return "drained"
+async def main():
+    async with muster.AsyncClient() as client:
+        work = lambda name: client.queue(name).work(lambda job: asyncio.to_thread(handle, job._job))
+        await asyncio.gather(work(mode), work("idle"))
+if mode == "asyncio":
+    asyncio.run(main())
+if mode == "own":
+    signal.signal(signal.SIGTERM, lambda *_: stop.set())
+muster.Client().queue(mode).work(handle, 1, stop)
+sys.exit(7)
+"""
+
+
+class Handlers(unittest.TestCase):
+    def setUp(self):
+        self.client, self.stop = muster.Client(ADDRESS), muster.Cancellation()
+        self.pool = ThreadPoolExecutor()
+        self.addCleanup(self.client.close)
+        self.addCleanup(self.pool.shutdown)
+        self.addCleanup(self.stop.set)
+
+    def test_sigterm_drains_and_exits_unless_the_application_handles_it(self):
+        self.client.queue("idle").create()
+        for mode, status in {"threads": 0, "asyncio": 0, "own": 7}.items():
+            queue = self.client.queue(mode)
+            queue.create()
+            job = queue.put(None)
+            worker = subprocess.run([sys.executable, "-Bc", WORKER, mode], timeout=60, check=False)
+            self.assertEqual(worker.returncode, status, mode)
+            self.assertEqual(queue.result(job.id, timeout=30), "drained")
+
+    def test_whatever_an_async_handler_does_fails_only_its_call_or_job(self):
+        class Odd(muster.ClusterError):
+            def __init__(self):
+                pass
+
+        async def fail(error):
+            raise error
+
+        errors = [SystemExit(3), KeyboardInterrupt(), asyncio.CancelledError(), StopIteration()]
+        errors += [GeneratorExit(), Odd(), ValueError("\ud800" * 2_000_000)]
+
+        async def handle(body, _call=None):
+            if body == "stop":
+                asyncio.get_running_loop().stop()
+                return "alive"
+            await (asyncio.gather(fail(SystemExit())) if body == "task" else fail(errors[body]))
+
+        async def run_job(job):
+            return await handle(job.body)
+
+        queue, failures = self.client.queue("raising"), []
+        queue.create(attempts=1)
+        self.pool.submit(self.client.serve, {"raising": handle}, 1, cancelled=self.stop)
+        self.pool.submit(queue.work, run_job, 1, self.stop)
+        while "raising" not in self.client.members()[0]["services"]:
+            pass
+        with redirect_stderr(io.StringIO()) as log:
+            for body in [*range(len(errors)), "task"]:
+                with self.assertRaisesRegex(muster.ClusterError, "^(HANDLER_FAILED|CANCELLED)"):
+                    self.client.call("raising", body, 20)
+                failures.append(queue.put(body).id)
+                with self.assertRaisesRegex(muster.ClusterError, "^JOB_FAILED"):
+                    queue.result(failures[-1], timeout=20)
+        for _ in range(2):
+            self.assertEqual(self.client.call("raising", "stop", 20), "alive")
+            self.assertEqual(queue.result(queue.put("stop").id, timeout=20), "alive")
+        self.assertRegex(log.getvalue(), f"(?s)Job {failures[0]} .*in fail.*SystemExit: 3")
 
 
 class Parsing(unittest.TestCase):

@@ -16,6 +16,7 @@ from ._lock import Lock
 from ._participant import ParticipantHooks
 from ._peer import Handlers
 from ._queue import Queue, Schedule
+from ._sigterm import SIGTERM_DRAIN
 from ._stream import AsyncStream, Stream
 from ._threads import CoroutineRunner, T, in_thread
 from ._transaction import AsyncTransaction, Committed, Transaction
@@ -153,8 +154,12 @@ class AsyncQueue:
         """Runs the handler on this event loop until the task is cancelled; see `Queue.work`."""
         import asyncio
 
-        bound = blocking_job_handler(handler, CoroutineRunner(asyncio.get_running_loop()))
-        await in_thread(lambda: self._queue.work(bound, concurrency, **options))
+        runner = CoroutineRunner(asyncio.get_running_loop())
+        bound = blocking_job_handler(handler, runner)
+        for name in options.keys() & {"on_error", "on_failure"}:
+            options[name] = runner.blocking(options[name])
+        with SIGTERM_DRAIN.handling():
+            await in_thread(lambda: self._queue.work(bound, concurrency, **options))
 
 
 class AsyncSchedule:

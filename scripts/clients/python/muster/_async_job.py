@@ -8,7 +8,7 @@ from typing import Any, Awaitable, Callable
 
 from ._deadline import Cancellation
 from ._job import Job
-from ._threads import CoroutineRunner, in_thread
+from ._threads import CoroutineRunner, captured, in_thread
 
 
 class AsyncJob:
@@ -34,12 +34,13 @@ class AsyncJob:
 
     async def step(self, name: str, action: Callable[[], Any]) -> Any:
         """See `Job.step`. The action may be async."""
-        if self._job._needs_step(name):
-            value = action()
-            if inspect.isawaitable(value):
-                value = await value
-            await in_thread(lambda: self._job._save_step(name, value))
-        return self._job._step_value(name)
+        with self._job._stepping(name) as key:
+            if self._job._needs_step(key):
+                value = action()
+                if inspect.isawaitable(value):
+                    value = await value
+                await in_thread(lambda: self._job._save_step(key, value))
+            return self._job._step_value(key)
 
 
 def _awaitable(method: Callable[..., None]) -> Callable[..., Awaitable[None]]:
@@ -57,7 +58,7 @@ def blocking_job_handler(
         return await result if inspect.isawaitable(result) else result
 
     async def run(job: Job) -> Any:
-        task = asyncio.create_task(handle(job))
+        task = asyncio.create_task(captured(handle(job)))
 
         def cancel() -> None:
             with suppress(RuntimeError):  # The loop is closed.
@@ -71,6 +72,6 @@ def blocking_job_handler(
         except asyncio.CancelledError:  # The event loop is shutting down: that is no failure.
             job._on_abort = lambda: None
             job._abort()
-        return await task
+        return (await task).result()
 
     return lambda job: runner.run(run(job), Cancellation())

@@ -19,7 +19,12 @@ _ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(","
 
 
 def encode(message: Message) -> bytes:
-    text = _ENCODER.encode(message)
+    try:
+        text = _ENCODER.encode(message)
+    except (TypeError, ValueError) as error:
+        if path := _path_of_fault(message, 1).lstrip("."):
+            error.args = (f"{error} at {path}",)
+        raise
     if _NEEDS_CHECK.search(text) or text.count("[") + text.count("{") > MESSAGE_DEPTH:
         _check_value(message, 1)
     # A lone surrogate is invalid UTF-8, but its backslash escape is valid JSON.
@@ -42,6 +47,19 @@ def decode(data: bytes) -> Message:
 
 def without_none(**fields: Any) -> Message:
     return {name: value for name, value in fields.items() if value is not None}
+
+
+def _path_of_fault(value: Any, depth: int) -> str:
+    """Returns the path of the first part of a value that cannot be encoded."""
+    if depth > MESSAGE_DEPTH or not isinstance(value, (dict, list, tuple)):
+        return ""
+    for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+        try:
+            _ENCODER.encode(item)
+        except (TypeError, ValueError):
+            step = f".{key:.60}" if isinstance(key, str) else f"[{key}]"
+            return step + _path_of_fault(item, depth + 1)
+    return ""
 
 
 def _check_value(value: Any, depth: int) -> None:

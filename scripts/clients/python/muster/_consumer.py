@@ -5,23 +5,32 @@ from __future__ import annotations
 import math
 import threading
 import time
-import traceback
 from contextlib import suppress
 from functools import partial
 from typing import Any, Callable
 
 from ._codec import Message
 from ._deadline import Cancellation, Deadline
-from ._errors import ClusterError
+from ._errors import ClusterError, log_error
 from ._job import Job
 from ._session import STATE_TIMEOUT_S, Session
-from ._threads import spawn
+from ._threads import is_main_thread, spawn
 
 QUEUE_SERVICE = "muster.queue"
 HEARTBEAT_S = 1.0  # Also the time until a running job hears of its cancellation.
 TAKE_WAIT_MS = 5_000  # Also how long a lost reply can go unnoticed.
 CONSUMER_MARGIN_S = 0.2  # The most that a stall of the master takes from a lease.
 ABORT_GRACE_S = 1.0  # For aborted handlers at shutdown. Then their jobs are released anyway.
+
+
+def _call_back(name: str, callback: Callable[..., object], *arguments: object) -> None:
+    """Nothing that a callback raises may end the heartbeats or leave a job unsettled."""
+    try:
+        callback(*arguments)
+    except BaseException as error:
+        if isinstance(error, (KeyboardInterrupt, SystemExit)) and is_main_thread():
+            raise  # It may come from a signal handler, and ends `work` with a drain.
+        log_error(f"{name} failed", error)
 
 
 class JobWorker:
@@ -34,11 +43,14 @@ class JobWorker:
         handler: Callable[[Job], Any],
         concurrency: int,
         on_error: Callable[[ClusterError], object],
+        on_failure: Callable[[BaseException, Job], object],
     ) -> None:
         self.session, self.queue, self.handler = session, queue, handler
         self.consumers: set[Consumer] = set()  # Includes lost ones whose handlers still run.
         self.slot_freed = Cancellation()
-        self._concurrency, self._on_error = concurrency, on_error
+        self.report = partial(_call_back, "on_error", on_error)
+        self.report_failure = partial(_call_back, "on_failure", on_failure)
+        self._concurrency = concurrency
 
     def run(self, deadline: Deadline, drain: float) -> None:
         try:
@@ -72,12 +84,6 @@ class JobWorker:
                 if not error.retryable or not deadline.remaining:
                     raise
                 self.report(error)
-
-    def report(self, error: ClusterError) -> None:
-        try:
-            self._on_error(error)
-        except Exception:  # It must not end the heartbeats.
-            traceback.print_exc()
 
     def _stop(self, drained: Deadline) -> None:
         consumers = self.consumers.copy()
@@ -164,7 +170,7 @@ class Consumer:
 
     def _run(self, job: Job) -> None:
         try:
-            job._run(self._worker.handler)
+            job._run(self._worker.handler, self._worker.report_failure)
         except ClusterError as error:
             if not self._reason:
                 self._worker.report(error)

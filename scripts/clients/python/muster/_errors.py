@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import sys
+import traceback
+from contextlib import suppress
 from typing import Any
 
 UNKNOWN = {"outcome": "unknown"}
+ERROR_CHARACTERS = 4_096  # What the cluster keeps of an error.
 
 
 class ClusterError(Exception):
@@ -47,6 +51,24 @@ def error_from(fields: dict[str, Any]) -> ClusterError:
         fields.get("details"),
         fields.get("started"),
     )
+
+
+def error_text(error: object) -> str:
+    """Describes anything that a handler raised, even if its own methods fail."""
+    try:
+        if isinstance(error, BaseException) and not isinstance(error, ClusterError):
+            return "".join(traceback.format_exception_only(type(error), error))[:ERROR_CHARACTERS]
+        return str(error)[:ERROR_CHARACTERS]
+    except BaseException:
+        return type(error).__name__
+
+
+def log_error(what: str, error: BaseException) -> None:
+    """Prints an error with its traceback, if it can."""
+    with suppress(Exception):
+        lines = traceback.format_exception(type(error), error, error.__traceback__)
+        text = "".join(line[:ERROR_CHARACTERS] for line in lines).rstrip()
+        sys.stderr.write(f"muster: {what}:\n{text}\n")
 
 
 def unwrap(answer: dict[str, Any]) -> Any:

@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
+import inspect
 import json
 import math
 import threading
 import time
 import traceback
+from collections import Counter
+from contextlib import contextmanager, suppress
 from datetime import datetime
-from typing import Any, Callable, Iterable, NamedTuple
+from typing import Any, Callable, Iterable, Iterator, NamedTuple
 
 from ._codec import Message, without_none
 from ._deadline import Cancellation
-from ._errors import ClusterError, error_from
+from ._errors import ERROR_CHARACTERS, ClusterError, error_from, error_text
 from ._kv import Compare
 
-JOB_ERROR_CHARACTERS = 4_096  # What the cluster keeps of an error.
+DRAIN_S = 10  # For running jobs at shutdown, and for the running steps of a failed attempt.
+NUMBERED_STEP = "muster.step:"  # Begins the key of a step that cannot be stored under its name.
 
 
 def milliseconds(seconds: float | None) -> int | None:
@@ -79,22 +83,33 @@ class Job:
         self._saves = 0
         self._is_settled = False
         self._is_timed_out = False
+        self._unstorable: tuple[BaseException, str] | None = None  # The last error, and of what.
+        self._steps_changed = threading.Condition()  # Guards the fields below.
+        self._step_counts: Counter[str] = Counter()
+        self._failed_steps: dict[str, list[str]] = {}  # Keys that the next steps of a name reuse.
+        self._running_steps = 0
 
     def step(self, name: str, action: Callable[[], Any]) -> Any:
-        """Runs `action` unless an earlier attempt did, and saves its JSON value."""
-        if self._needs_step(name):
-            self._save_step(name, action())
-        return self._step_value(name)
+        """Runs `action` unless an earlier attempt did, and saves its JSON value.
+
+        Steps with one name are matched in the order of their calls; one that raises does not count.
+        """
+        with self._stepping(name) as key:
+            if self._needs_step(key):
+                self._save_step(key, action())
+            return self._step_value(key)
 
     def save(self, checkpoint: Any) -> None:
         """Replaces the checkpoint, which later attempts receive."""
         with self._mutex:
-            self._save(checkpoint=checkpoint)
+            with self._storing("checkpoint"):
+                self._save(checkpoint=checkpoint)
             self.checkpoint = json.loads(json.dumps(checkpoint))
 
     def progress(self, progress: Any) -> None:
         """Reports progress, for `Queue.job` to show."""
-        self._save(progress=progress)
+        with self._storing("progress"):
+            self._save(progress=progress)
 
     def done(
         self,
@@ -110,10 +125,11 @@ class Job:
             "keys": [*keys],
             "jobs": [{"queue": self.queue, **job_fields(job)} for job in jobs],
         }
-        if any(then.values()):
-            self._end({"op": "complete", "token": self.token, "result": result, "then": then})
-        else:
-            self._settle(action="done", result=result)
+        with self._storing("result"):
+            if any(then.values()):
+                self._end({"op": "complete", "token": self.token, "result": result, "then": then})
+            else:
+                self._settle(action="done", result=result)
 
     def fail(self, error: object = "The handler failed") -> None:
         """Fails this attempt."""
@@ -133,40 +149,85 @@ class Job:
             self.cancelled.set()
             self._on_abort()
 
-    def _run(self, handler: Callable[[Job], Any]) -> None:
-        failure: BaseException | None = None
+    def _run(
+        self, handler: Callable[[Job], Any], on_failure: Callable[[BaseException, Job], object]
+    ) -> None:
         try:
             result = handler(self)
+            if inspect.iscoroutine(result):
+                result.close()
+                raise TypeError("The handler returned a coroutine: declare it with async def")
             # A handler that returns after an abort may have left its work unfinished.
             if not self.cancelled.is_set() and not self._is_settled:
                 self.done(result)
+            failure: BaseException = ClusterError("CANCELLED", "The job was told to stop")
         except BaseException as error:
             failure = error
+            # The next attempt must not repeat concurrent steps that are about to finish.
+            with self._steps_changed:
+                self._steps_changed.wait_for(lambda: not self._running_steps, DRAIN_S)
         if self._is_settled:
             return
         if self._is_timed_out:
-            self.fail("The job ran longer than its run timeout")
+            failure = ClusterError("TIMEOUT", "The job ran longer than its run timeout")
         elif self.cancelled.is_set():
-            self.release()
-        elif getattr(failure, "code", None) == "REJECT":
+            return self.release()
+        on_failure(failure, self)
+        if self._unstorable and self._unstorable[0] is failure:
+            self.dead(f"The {self._unstorable[1]} cannot be stored: {error_text(failure)}")
+        elif _is_rejection(failure):
             self.dead(failure)
         else:
             self.fail(failure)
 
-    def _needs_step(self, name: str) -> bool:
+    @contextmanager
+    def _storing(self, what: str) -> Iterator[None]:
+        """Notes an error that every attempt would meet: if the handler raises it, the job dies."""
+        try:
+            yield
+        except (TypeError, ValueError, RecursionError, ClusterError) as error:
+            if not isinstance(error, ClusterError) or error.code in ("TOO_LARGE", "BAD_REQUEST"):
+                self._unstorable = (error, what)
+            raise
+
+    @contextmanager
+    def _stepping(self, name: str) -> Iterator[str]:
+        """Yields the step's key in the checkpoint; see docs/reference/queue-protocol.md."""
+        if not isinstance(name, str):
+            raise TypeError("A step needs a string as its name")
+        with self._steps_changed:
+            if self._failed_steps.get(name):
+                key = self._failed_steps[name].pop(0)
+            else:
+                count = self._step_counts[name] = self._step_counts[name] + 1
+                is_plain = count == 1 and name != "__proto__" and not name.startswith(NUMBERED_STEP)
+                key = name if is_plain else f"{NUMBERED_STEP}{name}#{count}"
+            self._running_steps += 1
+        try:
+            yield key
+        except BaseException:
+            with self._steps_changed:
+                self._failed_steps.setdefault(name, []).append(key)
+            raise
+        finally:
+            with self._steps_changed:
+                self._running_steps -= 1
+                self._steps_changed.notify()
+
+    def _needs_step(self, key: str) -> bool:
         steps = {} if self.checkpoint is None else self.checkpoint
-        if not isinstance(steps, dict) or not isinstance(name, str):
-            raise TypeError("A step needs a string as its name, and a checkpoint that is a dict")
-        if name not in steps and self.cancelled.is_set():
+        if not isinstance(steps, dict):
+            raise TypeError("Steps need a checkpoint that is a dict")
+        if key not in steps and self.cancelled.is_set():
             raise ClusterError("CANCELLED", "The job was told to stop")
-        return name not in steps
+        return key not in steps
 
-    def _save_step(self, name: str, value: Any) -> None:
+    def _save_step(self, key: str, value: Any) -> None:
         with self._mutex:
-            self.save({**(self.checkpoint or {}), name: value})
+            self.save({**(self.checkpoint or {}), key: value})
 
-    def _step_value(self, name: str) -> Any:
-        return json.loads(json.dumps(self.checkpoint[name]))
+    def _step_value(self, key: str) -> Any:
+        return json.loads(json.dumps(self.checkpoint[key]))
 
     def _save(self, **fields: Any) -> None:
         with self._mutex:
@@ -190,9 +251,15 @@ class Job:
             self._is_settled = True
 
 
+def _is_rejection(error: BaseException) -> bool:
+    with suppress(BaseException):  # `code` may be a property that raises.
+        return bool(getattr(error, "code", None) == "REJECT")
+    return False
+
+
 def _error_text(error: object) -> str:
-    if not isinstance(error, BaseException) or isinstance(error, ClusterError):
-        return str(error)[:JOB_ERROR_CHARACTERS]
-    # The message comes first, since lists of jobs show only the beginning.
-    lines = traceback.format_exception_only(type(error), error)
-    return "".join(lines + traceback.format_tb(error.__traceback__))[:JOB_ERROR_CHARACTERS]
+    text = error_text(error)
+    if isinstance(error, BaseException) and not isinstance(error, ClusterError):
+        # The message comes first, since lists of jobs show only the beginning.
+        text += "".join(traceback.format_tb(error.__traceback__))
+    return text[:ERROR_CHARACTERS]

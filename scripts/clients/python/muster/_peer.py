@@ -7,14 +7,21 @@ import queue
 import sys
 import threading
 import time
-import traceback
 from functools import partial
 from typing import Any, Callable, Mapping
 
 from ._channel import Channel
 from ._codec import Message, decode, encode
 from ._deadline import Cancellation, Deadline, task_cancellation
-from ._errors import UNKNOWN, ClusterError, NotSentError, unwrap
+from ._errors import (
+    ERROR_CHARACTERS,
+    UNKNOWN,
+    ClusterError,
+    NotSentError,
+    error_text,
+    log_error,
+    unwrap,
+)
 from ._participant import BRANCH_SERVICE, Branch, Participant
 from ._stream import AsyncStream, Stream, StreamEnd
 from ._threads import T, in_thread, spawn
@@ -303,7 +310,7 @@ class Peer:
         self.ended.set()
 
     def _serve(self, call: Call) -> None:
-        number = call.message["id"]
+        number, details = call.message["id"], None
         try:
             body = self._handle(call)
             if call.is_stream:  # A handler that was stopped must not look as if it had finished.
@@ -311,9 +318,10 @@ class Peer:
             reply = {"type": "reply", "id": number, "body": body}
             if isinstance(body, Forward):
                 reply.update(forward=body.service, body=body.body)
+            details = {"invalidReply": call.message["service"]}
             self.send(reply)
         except BaseException as error:
-            self._fail(number, error)
+            self._fail(call, error, details)
         del self.serving[number]
         self._close_if_drained()
 
@@ -334,15 +342,20 @@ class Peer:
             if op == "commit" and ending != op:
                 raise ClusterError("UNAVAILABLE", "The branch is busy")
 
-    def _fail(self, number: int, error: BaseException) -> None:
-        if not isinstance(error, ClusterError):
-            sys.stderr.write(traceback.format_exc())
-            reason = traceback.format_exception_only(type(error), error)[-1].strip()
-            error = ClusterError("HANDLER_FAILED", reason)
-        fields = {
-            name: getattr(error, name) for name in ("code", "message", "retryable", "details")
-        }
-        try:
-            self.send({"type": "error", "id": number, **fields})
-        except Exception as unsendable:
-            self._fail(number, unsendable)
+    def _fail(self, call: Call, error: BaseException, details: Message | None) -> None:
+        answer = {"type": "error", "id": call.message["id"], "details": details}
+        if isinstance(error, ClusterError):
+            try:
+                fields: Message = {
+                    "code": error.code,
+                    "message": str(error.message)[:ERROR_CHARACTERS],
+                }
+                fields.update(retryable=error.retryable, details=details or error.details)
+                self.send({**answer, **fields})
+                return
+            except BaseException as unsendable:
+                error = unsendable
+        trace = f" (trace {call.message['trace']})" if "trace" in call.message else ""
+        log_error(f'A call of "{call.message["service"]}"{trace} failed', error)
+        reason = error_text(error).strip()
+        self.send({**answer, "code": "HANDLER_FAILED", "message": reason, "retryable": False})

@@ -13,9 +13,10 @@ from ._async_job import blocking_job_handler
 from ._codec import Message, without_none
 from ._consumer import QUEUE_SERVICE, JobWorker
 from ._deadline import Cancellation
-from ._errors import ClusterError
-from ._job import NewJob, job_fields, milliseconds
+from ._errors import ClusterError, log_error
+from ._job import DRAIN_S, Job, NewJob, job_fields, milliseconds
 from ._session import STATE_TIMEOUT_S, Session
+from ._sigterm import SIGTERM_DRAIN
 from ._threads import CoroutineRunner
 
 BATCH_JOBS = 1_000  # The most in one request, and that one consumer holds.
@@ -72,6 +73,10 @@ def _option_fields(options: Message) -> Message:
 
 def _print_error(error: ClusterError) -> None:
     print(f"muster: {error}", file=sys.stderr)
+
+
+def _print_failure(error: BaseException, job: Job) -> None:
+    log_error(f'Job {job.id} of queue "{job.queue}" failed on attempt {job.attempt}', error)
 
 
 class Queue:
@@ -180,23 +185,30 @@ class Queue:
         concurrency: int = 1,
         cancelled: Cancellation | None = None,
         *,
-        drain: float = 10,
+        drain: float = DRAIN_S,
         on_error: Callable[[ClusterError], object] = _print_error,
+        on_failure: Callable[[BaseException, Job], object] = _print_failure,
     ) -> None:
         """Calls `handler` with each `Job` (or `AsyncJob`) until cancelled or interrupted.
 
         Running jobs then get `drain` seconds, after which they are signalled and released. Outages
-        go to `on_error`; an error that will not pass, such as QUEUE_NOT_FOUND, is raised.
+        go to `on_error`; an error that will not pass, such as QUEUE_NOT_FOUND, is raised. Failed
+        attempts go to `on_failure`. In the main thread, SIGTERM drains and raises SystemExit(0),
+        unless the application handles that signal.
         """
         if not callable(handler):
             raise TypeError("The handler must be a function")
         if not 1 <= concurrency <= BATCH_JOBS:
             raise ValueError(f"Invalid concurrency {concurrency}: expected 1 to {BATCH_JOBS}")
-        if inspect.iscoroutinefunction(handler):
-            handler = blocking_job_handler(handler, CoroutineRunner())
+        runner = CoroutineRunner()
+        if any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__))):
+            handler = blocking_job_handler(handler, runner)
         session = self._session()
-        worker = JobWorker(session, self.name, handler, concurrency, on_error)
-        worker.run(session.deadline(None, cancelled), drain)
+        callbacks = runner.blocking(on_error), runner.blocking(on_failure)
+        worker = JobWorker(session, self.name, handler, concurrency, *callbacks)
+        with SIGTERM_DRAIN.handling():
+            deadline = session.deadline(None, cancelled).narrow(math.inf, SIGTERM_DRAIN.received)
+            worker.run(deadline, drain)
 
     def _ask(self, op: str, **fields: Any) -> Message:
         return queue_request(self._session(), op, queue=self.name, **fields)

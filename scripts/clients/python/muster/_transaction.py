@@ -127,7 +127,9 @@ def run_transaction(
 
     def abort(error: BaseException) -> Message:
         """Changes no decision, so its reply also tells what became of a failed commit request."""
-        reason = (str(error) or type(error).__name__)[:TX_REASON_CHARACTERS]
+        reason = type(error).__name__
+        with suppress(Exception):
+            reason = (str(error) or reason)[:TX_REASON_CHARACTERS]
         try:
             return ask("abort", Deadline(STATE_TIMEOUT_S), id=id, reason=reason)
         except ClusterError:

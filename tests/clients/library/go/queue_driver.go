@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"runtime"
 	"strings"
 	"time"
 
@@ -28,7 +29,12 @@ func init() {
 		working, stop := context.WithCancel(ctx)
 		held.Store(a[0], &stop)
 		return nil, client.Queue(a.text(0)).Work(working, handleJob, muster.WorkOptions{
-			Concurrency: int(a.integer(1)), Drain: a.duration(2), OnError: func(error) {}})
+			Concurrency: int(a.integer(1)), Drain: a.duration(2), OnError: func(error) {},
+			OnFailure: func(_ error, job *muster.Job) {
+				if string(job.Body) == `"quit"` {
+					runtime.Goexit()
+				}
+			}})
 	}
 	operations["stop"] = func(a arguments) (any, error) {
 		(*find[context.CancelFunc](a[0]))()
@@ -46,7 +52,18 @@ func must[T any](value T, err error) T {
 
 func handleJob(running context.Context, job *muster.Job) (any, error) {
 	attempt := func() (int, error) { return job.Attempt, nil }
+	if names, _ := muster.As[[]string](job.Body, nil); len(names) > 0 {
+		return repeatSteps(job, names)
+	}
 	switch must(muster.As[any](job.Body, nil)) {
+	case "odd":
+		return nil, (*muster.Error)(nil)
+	case "quit":
+		runtime.Goexit()
+	case "huge step":
+		return muster.Step(job, "huge", func() (string, error) { return strings.Repeat("x", 70_000), nil })
+	case "opaque":
+		return muster.Fields{"files": []any{errors.New("lost")}}, nil
 	case "fail":
 		panic(strings.Repeat("boom", 500_000))
 	case "reject":
@@ -79,6 +96,21 @@ func handleJob(running context.Context, job *muster.Job) (any, error) {
 		return math.NaN(), nil
 	}
 	return job.Body, nil
+}
+
+func repeatSteps(job *muster.Job, names []string) (any, error) {
+	isResumed, values := job.Checkpoint != nil, []any{}
+	for position, name := range names {
+		value, err := muster.Step(job, name, func() (any, error) { return nil, errors.New("once") })
+		if err != nil {
+			value = must(muster.Step(job, name, func() (any, error) { return []any{position, isResumed}, nil }))
+		}
+		values = append(values, value)
+	}
+	if !isResumed {
+		return nil, job.Release(0)
+	}
+	return muster.Fields{"values": values, "checkpoint": job.Checkpoint}, nil
 }
 
 func administer(a arguments) (any, error) {

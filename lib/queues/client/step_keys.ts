@@ -1,0 +1,22 @@
+/** Begins the checkpoint key of a step that cannot be stored under its own name. */
+const NUMBERED = "muster.step:";
+
+/** Gives each step of one run its key in the checkpoint; see docs/reference/queue-protocol.md. */
+export class StepKeys {
+  readonly #byName = new Map<string, { count: number; readonly returned: string[] }>();
+
+  /** The key of the next step with that name. */
+  take(name: string): string {
+    const used = this.#byName.get(name) ?? { count: 0, returned: [] };
+    this.#byName.set(name, used);
+    const retried = used.returned.shift();
+    if (retried !== undefined) return retried;
+    const isPlain = ++used.count === 1 && name !== "__proto__" && !name.startsWith(NUMBERED);
+    return isPlain ? name : `${NUMBERED}${name}#${used.count}`;
+  }
+
+  /** A step that threw does not count: the next one with its name is its retry. */
+  giveBack(name: string, key: string): void {
+    this.#byName.get(name)?.returned.push(key);
+  }
+}
