@@ -1,7 +1,7 @@
 import { ClusterError, messageOf, type Millis, sleep, type SqlConnection } from "../core/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import type { FinishResult, Verdict } from "./coordinator/mod.ts";
-import type { AskMaster, Lingering } from "./members.ts";
+import type { AskMaster } from "./members.ts";
 import {
   BUSY_RECOVERY_MS,
   type Decision,
@@ -23,7 +23,7 @@ export interface Resource {
   committed(gids: readonly string[]): Promise<string[]>;
   /** Tries to finish a prepared branch. Success proves nothing. */
   finish(gid: string, decision: Decision): Promise<void>;
-  /** The branches that a participant's session has open. */
+  /** The branches that a participant's session has open, or that another user has prepared. */
   sessions(): Promise<string[]>;
   /** Ends the session that has a branch, and no other. An error says what an operator can do. */
   endSession(gid: string): Promise<void>;
@@ -46,8 +46,8 @@ export class ResourceKeeper {
   readonly #node: NodeContext;
   readonly #isPrepared: (gid: string) => Promise<boolean>;
   readonly #isCommitted: (gid: string) => Promise<boolean>;
-  /** The decided branches whose sessions the last sweep tried to end. */
-  #ended: ReadonlySet<string> = new Set();
+  /** The branches that the last sweep tried to finish or end. */
+  #tried: ReadonlyMap<string, unknown> = new Map();
   #hasReported = false;
 
   constructor(node: NodeContext, name: string, resource: Resource) {
@@ -93,9 +93,9 @@ export class ResourceKeeper {
     const { clock } = this.#node.ports;
     let pruneAt = clock.now() + OUTCOME_MS;
     while (!signal.aborted) {
-      const earlier = this.#ended;
+      const earlier = this.#tried;
       await this.#sweep(askMaster, signal).catch(() => {});
-      const isBusy = [...this.#ended].some((gid) => !earlier.has(gid));
+      const isBusy = [...this.#tried.keys()].some((gid) => !earlier.has(gid));
       if (clock.now() >= pruneAt) {
         pruneAt = Infinity;
         void this.#prune(askMaster).catch(() => {}).then(() => pruneAt = clock.now() + OUTCOME_MS);
@@ -106,62 +106,65 @@ export class ResourceKeeper {
 
   /** Lists first and asks second, so that the ledger knows every transaction on the list. */
   async #sweep(askMaster: AskMaster, signal: AbortSignal): Promise<void> {
-    let prepared: string[], sessions: string[];
+    let prepared: string[], sessions: string[] = [];
     try {
       if (this.problem !== undefined) await this.resource.check();
       prepared = await this.resource.prepared();
     } catch (error) {
       return signal.aborted ? undefined : this.#report(error);
     }
-    await this.#settle(askMaster, prepared, true, (gid, decision) => this.finish(gid, decision));
     try {
       sessions = await this.resource.sessions();
       this.problem = undefined;
     } catch (error) {
-      return signal.aborted ? undefined : this.#report(error);
+      if (!signal.aborted) this.#report(error);
     }
-    await this.#endSessions(askMaster, sessions);
+    // Silent hosts, hung handlers and blocked statements keep their sessions open.
+    const end = (gid: string) =>
+      this.resource.endSession(gid).then(() => "its session was told to end, and is rolling back");
+    const finish = async (gid: string, decision: Decision) =>
+      (await this.finish(gid, decision)).detail;
+    await this.#reportLingering(
+      askMaster,
+      new Map([
+        ...await this.#settle(askMaster, prepared, true, finish),
+        ...await this.#settle(askMaster, sessions, false, end),
+      ]),
+    );
   }
 
-  /** Frees what silent hosts, hung handlers and blocked statements hold, and reports the rest. */
-  async #endSessions(askMaster: AskMaster, gids: string[]): Promise<void> {
-    const ended = new Set<string>();
-    const sessions: Lingering[] = [];
-    await this.#settle(askMaster, gids, false, async (gid) => {
-      ended.add(gid);
-      const detail = await this.resource.endSession(gid).then(
-        () => this.#ended.has(gid) ? "its session was told to end, and is rolling back" : undefined,
-        messageOf,
-      );
-      // A committed branch holds no rows, and its outcome may be gone from the ledger.
-      if (detail !== undefined && !await this.#isCommitted(gid)) sessions.push({ gid, detail });
-    });
-    this.#ended = ended;
+  /** Tells the master of the branches that two sweeps in a row have had to act on. */
+  async #reportLingering(askMaster: AskMaster, tried: Map<string, string>): Promise<void> {
+    const again = [...tried].filter(([gid]) => this.#tried.has(gid)).slice(0, TX_BATCH);
+    this.#tried = tried;
+    // A committed branch holds no rows, and the ledger may have dropped its outcome.
+    const committed = await Promise.all(again.map(([gid]) => this.#isCommitted(gid)));
+    const sessions = again.filter((_, index) => !committed[index])
+      .map(([gid, detail]) => ({ gid, detail }));
     if (sessions.length === 0 && !this.#hasReported) return;
     this.#hasReported = sessions.length > 0;
-    await askMaster({
-      op: "lingering",
-      resource: this.#name,
-      sessions: sessions.slice(0, TX_BATCH),
-    });
+    await askMaster({ op: "lingering", resource: this.#name, sessions });
   }
 
-  /** Acts on those of the branches that are decided, and that the coordinator is not finishing. */
+  /** Acts on the decided branches that the coordinator is not finishing, and returns the results. */
   async #settle(
     askMaster: AskMaster,
     listed: string[],
     isPrepared: boolean,
-    act: (gid: string, decision: Decision) => Promise<unknown>,
-  ): Promise<void> {
+    act: (gid: string, decision: Decision) => Promise<string>,
+  ): Promise<Map<string, string>> {
+    const results = new Map<string, string>();
     const gids = [...new Set(listed)].filter(parseGid);
     while (gids.length > 0) {
       const branches = gids.splice(0, TX_BATCH).map((gid) => ({ gid, resource: this.#name }));
       const verdicts = await askMaster<Verdict[]>({ op: "judge", branches, isPrepared });
-      await Promise.allSettled(branches.map(({ gid }, index) => {
+      await Promise.all(branches.map(async ({ gid }, index) => {
         const verdict = verdicts[index];
-        return (verdict === "commit" || verdict === "abort") && act(gid, verdict);
+        if (verdict !== "commit" && verdict !== "abort") return;
+        results.set(gid, await act(gid, verdict).catch(messageOf));
       }));
     }
+    return results;
   }
 
   async #prune(askMaster: AskMaster): Promise<void> {

@@ -45,10 +45,13 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
   const open = (name: Name, url: string): Promise<pg.Client> =>
     name === "orders" ? new pg.Client(url).connect() : mysql.createConnection(url) as never;
   const UPDATE = "update item set n = n + 1 where id = 1";
+  let running = 0;
   /** Without a URL, it uses the node's own driver. */
   for (const name of NAMES) {
     node.handle(name, async (url: string | null, { enlist }) => {
-      await (url ? await enlist(name, () => open(name, url)) : await enlist(name)).query(UPDATE);
+      const db = url ? await enlist(name, () => open(name, url)) : await enlist(name);
+      running++;
+      await db.query(UPDATE).finally(() => running--);
     }, { transactional: true });
   }
   let beforeVote = (): unknown => null;
@@ -115,14 +118,14 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
     }
     await until(async () => await waiting() === 0);
     const error = await failureOf(node.transact(async (tx) => {
-      const blocked = Promise.all(NAMES.map((name) => tx.call(name, null, HOUR)));
+      const blocked = Promise.all(NAMES.map((name) => tx.call(name, servers[name].url, HOUR)));
       blocked.catch(() => {});
       await until(async () => await waiting() === 2);
       await node.call("muster.tx", { op: "abort", id: tx.id });
       await blocked;
     }, HOUR));
     assertEquals([error.code, error.details?.["reason"]], ["TX_ABORTED", "CANCELLED"]);
-    await until(async () => await waiting() === 0);
+    await until(async () => await waiting() === 0 && running === 0);
     for (const holder of holders) await holder.end();
   });
 
@@ -133,7 +136,6 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
       statement_timeout: 9_000,
     });
     const maria = mysql.createPool({ uri: stock.url, connectionLimit: 1 });
-    await maria.query("set wait_timeout = 777, innodb_lock_wait_timeout = 19");
     const settings = async (a: pg.Pool | pg.PoolClient, b: mysql.Connection) => ({
       ...(await a.query(
         "select pg_backend_pid(), current_setting('application_name') as name, " +
@@ -149,10 +151,14 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
         await enlist("orders", () => postgres.connect()),
         await enlist("stock", () => maria.getConnection()),
       ), { transactional: true });
-    const before = await settings(postgres, maria);
-    const { value } = await node.transact((tx) => tx.call<typeof before>("pooled"));
-    assertEquals([value.statement, value.wait], ["9s", 19]);
-    assertEquals(await settings(postgres, maria), before);
+    // On a stalled machine, the node may rightly replace a connection.
+    await until(async () => {
+      await maria.query("set wait_timeout = 777, innodb_lock_wait_timeout = 19");
+      const before = await settings(postgres, maria);
+      const { value } = await node.transact((tx) => tx.call<typeof before>("pooled"));
+      assertEquals([value.statement, value.wait], ["9s", 19]);
+      return JSON.stringify(await settings(postgres, maria)) === JSON.stringify(before);
+    });
     await postgres.end();
     await maria.end();
   });
@@ -166,7 +172,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
     `create user other identified by '${DATABASE_PASSWORD}'; grant all on app.* to other`,
     stock.adminUrl,
   );
-  const asOther = ({ url }: DatabaseLink) => url.replace("app:", "other:");
+  const asOther = ({ url }: { url: string }) => url.replace("app:", "other:");
 
   await t.step("the database's own timeouts free what the node cannot", async () => {
     node.handle("both", async (_, { enlist }) => {
@@ -187,11 +193,17 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
       silence();
       await tx.call("absent");
     }, HOUR));
+    const orphan = `muster_${id}_9_0`;
+    await orders.query(`begin; prepare transaction '${orphan}'`, asOther(orders));
     await until(async () => (await list()).find((each) => each.id === id)?.resources.length === 2);
+    await until(async () => (await show(id)).branches.length === 3);
     assertEquals((await show(id)).state, "aborting");
     for (const { resource, status } of (await show(id)).branches) {
       const db = servers[resource as Name];
-      await db.query(/Run (.*?) as/.exec(status)?.[1] as string, db.adminUrl);
+      await db.query(
+        /Run (.*?) as/.exec(status)?.[1] as string,
+        db.adminUrl.replace(/postgres$/, "app"),
+      );
     }
     await untilValue(11);
     await until(async () => (await list()).length === 0);

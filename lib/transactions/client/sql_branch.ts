@@ -131,6 +131,7 @@ interface DriverConnection {
   end(): Promise<void>;
   release?(shouldClose?: boolean): void;
   destroy?(): void;
+  connection?: { stream?: { destroy(error: Error): void } };
 }
 
 /**
@@ -154,7 +155,11 @@ export function adaptConnection(given: unknown): SqlConnection {
     dialect: has("escapeLiteral") ? "postgres" : "mysql",
     query: (text) => driver.query(text),
     release(shouldClose) {
-      if (shouldClose && driver.destroy !== undefined) return driver.destroy();
+      if (shouldClose && driver.destroy !== undefined) {
+        // By itself, mysql2 would leave the handler waiting for ever for a statement in flight.
+        driver.connection?.stream?.destroy(new Error("The database connection is closed"));
+        return driver.destroy();
+      }
       if (driver.release === undefined) return void driver.end().catch(ignore);
       if (!shouldClose) driver.off("error", ignore);
       driver.release(shouldClose);

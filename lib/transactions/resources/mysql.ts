@@ -17,6 +17,7 @@ export class MysqlResource extends SqlResource {
     "set autocommit = 1, completion_type = 'NO_CHAIN', sql_mode = '', time_zone = '+00:00', " +
     "sql_select_limit = 4294967295, wait_timeout = 30, " +
     `innodb_lock_wait_timeout = ${STATEMENT_MS / 1_000}`,
+    "set session transaction isolation level repeatable read",
   ];
   /** No open branch has begun before this time. */
   #openSince: Millis | undefined;

@@ -12,6 +12,9 @@ const PREPARED = `select gid from pg_prepared_xacts where database = current_dat
 const SESSIONS = `select split_part(application_name, ' ', 1) as gid, pid, usename
   from pg_stat_activity where datname = current_database() and application_name like 'muster_%'`;
 
+const OF_OTHERS = `select gid, owner from pg_prepared_xacts where database = current_database()
+  and owner <> current_user and current_setting('is_superuser') = 'off'`;
+
 /** The roles that can change the application's tables, but not insert markers. */
 const WRITERS = `select quote_ident(rolname) as name from pg_roles r
   where current_setting('is_superuser') = 'on' and rolname !~ '^pg_'
@@ -67,10 +70,22 @@ export class PostgresResource extends SqlResource {
   }
 
   sessions(): Promise<string[]> {
-    return this.gids(SESSIONS);
+    return this.gids(`select gid from (${SESSIONS}) a union select gid from (${OF_OTHERS}) b`);
   }
 
   async endSession(gid: string): Promise<void> {
+    const [prepared] = await this.query<{ owner: string }>(
+      `${OF_OTHERS} and gid = ${gidLiteral(gid)}`,
+    );
+    if (prepared !== undefined) {
+      throw new ClusterError(
+        "UNAVAILABLE",
+        `${prepared.owner} has prepared it. Run ROLLBACK PREPARED ${
+          gidLiteral(gid)
+        } as that user, ` +
+          "and let handlers log in as the nodes' user",
+      );
+    }
     const session = `from (${SESSIONS}) sessions where gid = ${gidLiteral(gid)}`;
     try {
       await this.query(
