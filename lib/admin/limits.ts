@@ -20,7 +20,7 @@ export const WHY_MASTER_MS = 1_000;
 export const DRAIN_REST_MS = 3_000;
 /**
  * Milliseconds after which a leave without a drain timeout kills its programs: its jobs have had
- * `DRAIN_MS` and its daemons their stop timeout, and the service files' 45 s leave time for the rest.
+ * `DRAIN_MS` and its daemons their stop timeout, and the service files allow 45 s in all.
  */
 export const PROGRAMS_END_MS = 28_000;
 /** Milliseconds beyond `DRAIN_MS` that it waits for jobs: aborted handlers get one to stop. */
@@ -37,3 +37,7 @@ export const LAST_ANSWER_MS = 1_000;
 export const MISSING_AFTER_MS = 2_000;
 /** Recorded changes of master, for `why master`: a bad night of elections, 8 kB. */
 export const LEADER_CHANGES = 64;
+/** Milliseconds that a majority of voters is suspected before clients are sent away: no hiccup. */
+export const ISOLATED_MS = 2_500;
+/** Times that they are, at doubling intervals: if the voters are really down, it only disturbs. */
+export const ISOLATION_NOTICES = 3;

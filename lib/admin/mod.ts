@@ -13,12 +13,14 @@
  * | requests that a voter relays        | `relayed_requests.ts` |
  * | a member is removed                 | `remove_member.ts`  |
  * | who listens to what happens         | `events.ts`         |
+ * | clients of a node that is cut off   | `isolation.ts`      |
  * | the way out, in order               | `leave.ts`          |
  * | bounds                              | `limits.ts`         |
  *
  * @module
  */
 export { Events } from "./events.ts";
+export { Isolation } from "./isolation.ts";
 export { LeaderReport } from "./leader_report.ts";
 export { MembersReport } from "./members_report.ts";
 export { checkDrainTimeout, Leave, type LeaveParts, type LeavingWorkers } from "./leave.ts";

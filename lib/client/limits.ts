@@ -1,8 +1,8 @@
 /** The bounds of a client, with their units and why those numbers. */
 
 /**
- * Milliseconds of silence after which a client gives its member up, a third more at worst: two pings
- * were not answered, and its work goes on elsewhere within 10 s.
+ * Milliseconds of silence after which a client gives its member up, a third more at worst: two
+ * pings were not answered, and its work goes on elsewhere within 10 s.
  */
 export const CLIENT_SILENCE_MS = 6_000;
 /** Bytes of an upload that earn a member one more ping: what 1 Mbit/s carries between two. */

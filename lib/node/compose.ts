@@ -1,5 +1,6 @@
 import {
   AdminApi,
+  Isolation,
   LeaderReport,
   MembersReport,
   nodeInfo,
@@ -163,6 +164,7 @@ export function compose(
     new ServiceStats(node.ports.clock, registry, parts.services),
     parts.members,
     parts.admin,
+    new Isolation(node, parts),
     parts.bootstrap,
     parts.reception,
     parts.tutorial,

@@ -28,7 +28,7 @@ export const LAST_WORDS_CHARACTERS = 200;
 export const WORKER_LINES_PER_SECOND = 1_000;
 /** Milliseconds that any phase of a worker's life may be given: an hour, as any call. */
 export const PHASE_MAX_MS = 3_600_000;
-/** Milliseconds from SIGTERM to SIGKILL by default, for a worker: its calls are answered by then. */
+/** Milliseconds from SIGTERM to SIGKILL by default, for a worker: its calls are over by then. */
 export const WORKER_STOP_MS = 5_000;
 /**
  * Milliseconds likewise for a daemon, which only hears of its end by that signal: a queue consumer
