@@ -228,6 +228,8 @@ function composeParts(
   // Upwards parts speak by subscription, and by what is set here once.
   acceptor.gatekeeper = reception;
   registry.chooser = services;
+  workers.isOfferedElsewhere = (service) =>
+    node.phase === "member" && membership.directory.offering(service).some((id) => id !== node.id);
   pubsub.store = queues.bindings;
   policies.onChange.subscribe((all) => services.follow(all));
   routes.existedBeforeRestart = kept?.routed !== undefined;

@@ -80,6 +80,8 @@ export class Workers implements Part {
   };
   /** Reads anew which programs are to run here; set where a file names them. */
   readPlans: ReadPlans | undefined;
+  /** Whether another member offers a service; set by the node. */
+  isOfferedElsewhere: (service: string) => boolean = () => false;
   readonly #node: NodeContext;
   readonly #rpc: ServingRpc;
   readonly #calls: CallingPart;
@@ -185,6 +187,11 @@ export class Workers implements Part {
   async #offered(): Promise<ClientOffers> {
     const { ClientOffers } = await import("./offers/mod.ts");
     const { registry, calls } = this.#rpc;
-    return this.#offers ??= new ClientOffers(this.#node.ports.clock, registry, calls);
+    return this.#offers ??= new ClientOffers(
+      this.#node.ports.clock,
+      registry,
+      calls,
+      this.isOfferedElsewhere,
+    );
   }
 }

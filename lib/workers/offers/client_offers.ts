@@ -13,6 +13,7 @@ import { accessFault, type Connection } from "../../transport/mod.ts";
 import { errorMessage, numberOf } from "../../wire/mod.ts";
 import { CALLS_PER_WORKER } from "../limits.ts";
 import { type Offerer, OfferPool } from "./offer_pool.ts";
+import { watchOfferer } from "./offer_watch.ts";
 
 /** What one connection offers. */
 class Offered {
@@ -25,15 +26,20 @@ export class ClientOffers {
   readonly #clock: Clock;
   readonly #registry: Pick<ServiceRegistry, "handle" | "transactions">;
   readonly #calls: ConnectionCalls;
-  /** By the service, with what withdraws it. */
-  readonly #pools = new Map<string, { readonly pool: OfferPool; readonly withdraw: () => void }>();
+  readonly #isOfferedElsewhere: (service: string) => boolean;
+  /** By the service. */
+  readonly #pools = new Map<string, OfferPool>();
+  /** What withdraws each of those that the registry has: all but those of silent clients. */
+  readonly #withdrawals = new Map<OfferPool, () => void>();
 
   /** Nobody offers anything yet. */
   constructor(
     clock: Clock,
     registry: Pick<ServiceRegistry, "handle" | "transactions">,
     calls: ConnectionCalls,
+    isOfferedElsewhere: (service: string) => boolean = () => false,
   ) {
+    this.#isOfferedElsewhere = isOfferedElsewhere;
     this.#clock = clock;
     this.#registry = registry;
     this.#calls = calls;
@@ -105,7 +111,26 @@ export class ClientOffers {
       for (const service of offered.services) this.#remove(offered, service);
     });
     connection.peer.rights?.onChange.subscribe(() => this.#judgeAgain(connection, offered));
+    this.#watch(offered, offered.offerer);
     return offered.offerer;
+  }
+
+  #watch({ services }: Offered, offerer: Offerer): void {
+    const pools = () => Array.from(services, (service) => this.#poolOf(service));
+    const isReplaceable = () =>
+      pools().every((pool) => pool.isServed(offerer) || this.#isOfferedElsewhere(pool.service));
+    watchOfferer(this.#clock, offerer.connection, isReplaceable, (isPassedOver) => {
+      offerer.isPassedOver = isPassedOver;
+      for (const pool of pools()) {
+        try {
+          this.#register(pool);
+        } catch {
+          // The node itself has taken the name meanwhile.
+          offerer.connection.close(`"${pool.service}" is now served by the node`);
+        }
+      }
+      for (const settled of offerer.settled) settled();
+    });
   }
 
   /** What a program may no longer offer is withdrawn, and the program is told. */
@@ -127,6 +152,7 @@ export class ClientOffers {
         this.#poolOf(service).add(offerer);
         offered.services.add(service);
         added.push(service);
+        this.#register(this.#poolOf(service));
       }
     } catch (error) {
       for (const service of added) this.#remove(offered, service);
@@ -135,27 +161,34 @@ export class ClientOffers {
   }
 
   #poolOf(service: string): OfferPool {
-    const known = this.#pools.get(service);
-    if (known !== undefined) return known.pool;
-    const pool = new OfferPool(service, this.#clock, this.#calls);
+    const pool = this.#pools.get(service) ?? new OfferPool(service, this.#clock, this.#calls);
+    this.#pools.set(service, pool);
+    return pool;
+  }
+
+  /** Has a service in the registry exactly while a client serves it. */
+  #register(pool: OfferPool): void {
+    const withdraw = this.#withdrawals.get(pool);
+    if (!pool.isServed()) {
+      this.#withdrawals.delete(pool);
+      pool.refuseWaiting();
+      return withdraw?.();
+    }
+    if (withdraw !== undefined) return;
     try {
-      const withdraw = this.#registry.handle(service, pool.serve, pool.options);
-      this.#pools.set(service, { pool, withdraw });
+      this.#withdrawals.set(pool, this.#registry.handle(pool.service, pool.serve, pool.options));
     } catch (error) {
       // The name is taken by this node's own handlers or programs, or is not a name.
       throw bad(messageOf(error));
     }
-    return pool;
   }
 
   #remove(offered: Offered, service: string): void {
-    const known = this.#pools.get(service);
-    if (!offered.services.delete(service) || known === undefined) return;
-    const { pool, withdraw } = known;
+    const pool = this.#pools.get(service);
+    if (!offered.services.delete(service) || pool === undefined) return;
     pool.remove(offered.offerer as Offerer);
-    if (!pool.isEmpty) return;
-    this.#pools.delete(service);
-    withdraw();
+    if (pool.isEmpty) this.#pools.delete(service);
+    if (!pool.isServed()) this.#register(pool);
   }
 }
 

@@ -32,6 +32,8 @@ export interface Offerer {
   readonly concurrency: number;
   /** Calls that it has, of all services. */
   running: number;
+  /** Whether it gets no calls for now, because it is silent. */
+  isPassedOver?: boolean;
   /** Told when it may have time for another call. */
   readonly settled: Set<() => void>;
 }
@@ -75,6 +77,11 @@ export class OfferPool implements Swept {
     return this.#offerers.size === 0;
   }
 
+  /** Whether a client that is not passed over offers it, other than `except`. */
+  isServed(except?: Offerer): boolean {
+    return [...this.#offerers].some((each) => each !== except && !each.isPassedOver);
+  }
+
   /** What the registry is told of it. */
   get options(): QueueingOptions {
     const offerers = this.#offerers;
@@ -104,13 +111,16 @@ export class OfferPool implements Swept {
     offerer.settled.add(this.#next);
   }
 
-  /** A client gets no more of its calls; what waits is refused when it was the last. */
+  /** A client gets no more of its calls. */
   remove(offerer: Offerer): void {
     this.#offerers.delete(offerer);
     offerer.settled.delete(this.#next);
     for (const [pipe, servedBy] of this.#streams) if (servedBy === offerer) this.#drain(pipe);
-    if (!this.isEmpty) return;
-    this.#sweep.stop();
+  }
+
+  /** Nobody serves it here for now: what waits may be tried elsewhere. */
+  refuseWaiting(): void {
+    if (this.isEmpty) this.#sweep.stop();
     this.#refuseAll("UNAVAILABLE", `Nobody offers "${this.service}" here any more`);
   }
 
@@ -218,6 +228,7 @@ export class OfferPool implements Swept {
     for (const offerer of this.#offerers) {
       const { running, concurrency, connection } = offerer;
       if (running >= concurrency || connection.isOver || connection.isClosing) continue;
+      if (offerer.isPassedOver) continue;
       if (free === undefined || running < free.running) free = offerer;
     }
     return free;

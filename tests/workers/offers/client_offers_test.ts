@@ -88,3 +88,21 @@ Deno.test("an offer that makes no sense is refused whole", async () => {
   }
   assertEquals(a.members[0]?.services.toSorted(), ["mine", "taken"]);
 });
+
+Deno.test("a silent client gets no calls while another offers its service", async () => {
+  await using cluster = new LocalCluster();
+  const [a, b] = await cluster.start("a", "b") as [Node, Node];
+  using silent = await offering(a, "both");
+  using alone = await offering(a, "only");
+  b.handle("both", () => "from b");
+  const offers = (service: string) =>
+    b.members.some(({ id, services }) => id === a.id && services.includes(service));
+  await eventually("b knows of the offers", () => offers("both") && offers("only"), [b]);
+  await eventually("the silent client is passed over", () => !offers("both"), [b]);
+  assertEquals(await a.call("both"), "from b");
+  const only = a.call("only");
+  await answerNext(alone, "it may only have been busy");
+  assertEquals(await only, "it may only have been busy");
+  await silent.send({ type: "pong" });
+  await eventually("it is back", () => offers("both"), [b]);
+});
