@@ -146,7 +146,7 @@ export class ResourceKeeper {
     await askMaster({ op: "lingering", resource: this.#name, sessions });
   }
 
-  /** Acts on the decided branches that the coordinator is not finishing, and returns the results. */
+  /** Acts on the decided branches that the coordinator is not finishing. Returns the results. */
   async #settle(
     askMaster: AskMaster,
     listed: string[],
