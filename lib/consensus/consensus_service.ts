@@ -234,7 +234,7 @@ export class ConsensusService implements Leadership {
       member: (voter) => this.#membership.member(voter),
       members: this.#membership.members(),
       unheard: this.hasCopyHere ? this.raft.status().missingVoters : [],
-      isYoung: this.#leaders.youth.isYoung,
+      isYoung: this.#leaders.startupGrace.isYoung,
     });
   }
 

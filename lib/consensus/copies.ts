@@ -19,7 +19,7 @@ export interface SecondCopySeen {
   readonly id: NodeId;
   readonly isDurable: boolean;
   readonly status: Pick<ConsensusStatus, "config" | "lastIndex">;
-  readonly told: ToldCounts;
+  readonly told: ReportedCounts;
   nameOf(node: NodeId): string;
 }
 
@@ -59,7 +59,7 @@ export function keptHere(second: SecondCopyView | undefined): string | undefined
  * The latest replication level that a master reported. It comes in `master` messages, which may
  * arrive before or after Raft identifies that master.
  */
-export class ToldCounts {
+export class ReportedCounts {
   #latest: LeaderInfo | undefined;
 
   /** Records a report received directly from a master. */
@@ -72,7 +72,7 @@ export class ToldCounts {
    * Records a master's report. Returns `view` with the new counts, or `undefined` if the report
    * changes nothing or is from another master or term.
    */
-  countedAnew(told: LeaderInfo, view: LeaderInfo): LeaderInfo | undefined {
+  updateView(told: LeaderInfo, view: LeaderInfo): LeaderInfo | undefined {
     this.receive(told);
     const { leader, term, counts } = view;
     if (told.counts === undefined || told.leader !== leader || told.term !== term) return undefined;

@@ -12,10 +12,10 @@ import {
   leadershipMessage,
   roleIn,
 } from "./leader_info.ts";
-import { isMajorityDead, Youth } from "./missing_voters.ts";
+import { isMajorityDead, StartupGrace } from "./missing_voters.ts";
 import type { RaftNode } from "./raft_node.ts";
 import type { Counts } from "./raft/mod.ts";
-import { ToldCounts } from "./copies.ts";
+import { ReportedCounts } from "./copies.ts";
 import type { VoterNames } from "./voter_names.ts";
 
 /**
@@ -26,9 +26,9 @@ export class LeaderTracker {
   /** Emitted when the view changes. */
   readonly onChange: Signal<[view: LeaderInfo, previous: LeaderInfo, reason: string]> =
     new Signal();
-  readonly told: ToldCounts = new ToldCounts();
+  readonly told: ReportedCounts = new ReportedCounts();
   /** The startup grace period, which ends once a master is known. */
-  readonly youth: Youth;
+  readonly startupGrace: StartupGrace;
   readonly #id: NodeId;
   readonly #names: VoterNames;
   readonly #membership: Pick<MembershipService, "member" | "record" | "send" | "broadcast">;
@@ -41,7 +41,7 @@ export class LeaderTracker {
     membership: Pick<MembershipService, "member" | "record" | "send" | "broadcast">,
     raft: RaftNode,
   ) {
-    this.youth = new Youth(ports.clock);
+    this.startupGrace = new StartupGrace(ports.clock);
     this.#id = id;
     this.#names = names;
     this.#membership = membership;
@@ -107,7 +107,7 @@ export class LeaderTracker {
   receive(from: NodeId, told: LeaderInfo): void {
     if (told.leader === from && from !== this.#id) {
       // Raft does not carry the replication level, so replicas take it from this message too.
-      const counted = this.told.countedAnew(told, this.#view);
+      const counted = this.told.updateView(told, this.#view);
       if (counted !== undefined) this.#adopt(counted, "announced by the master");
     }
     if (told.leader === undefined) {
@@ -155,7 +155,7 @@ export class LeaderTracker {
   #adopt(view: LeaderInfo, reason: string): void {
     const previous = this.#view;
     this.#view = view;
-    if (view.leader !== undefined) this.youth.end();
+    if (view.leader !== undefined) this.startupGrace.end();
     this.onChange.emit(view, previous, reason);
   }
 }

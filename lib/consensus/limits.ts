@@ -13,7 +13,7 @@ export const SNAPSHOT_ENTRIES_MOST = 100_000;
  * Milliseconds after startup during which a node that has seen no master does not suggest
  * `--force-new-cluster`. Machines that start together do so within seconds.
  */
-export const YOUTH_MS = 10_000;
+export const STARTUP_GRACE_MS = 10_000;
 /** Milliseconds between the master's checks of its voters: below every profile's `deadMs`. */
 export const AUTOPILOT_MS = 500;
 /**

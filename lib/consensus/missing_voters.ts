@@ -1,6 +1,6 @@
 import type { Clock, Millis, NodeId } from "../core/mod.ts";
 import { isLive, isObserver, type Member } from "../membership/swim/mod.ts";
-import { YOUTH_MS } from "./limits.ts";
+import { STARTUP_GRACE_MS } from "./limits.ts";
 import { type ConsensusStatus, majority } from "./raft/mod.ts";
 import { nameAndAddress, type VoterName, type VoterNames } from "./voter_names.ts";
 
@@ -19,16 +19,16 @@ export interface MissingVoters {
 }
 
 /**
- * The startup grace period, until a master is known or `YOUTH_MS` has passed. Nodes that start
- * together miss each other at first, so it is too early to suggest forced recovery.
+ * The startup grace period, until a master is known or `STARTUP_GRACE_MS` has passed. Nodes that
+ * start together miss each other at first, so it is too early to suggest forced recovery.
  */
-export class Youth {
+export class StartupGrace {
   readonly #clock: Clock;
   #until: Millis;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#until = clock.now() + YOUTH_MS;
+    this.#until = clock.now() + STARTUP_GRACE_MS;
   }
 
   get isYoung(): boolean {

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { ToldCounts } from "../../lib/consensus/copies.ts";
+import { ReportedCounts } from "../../lib/consensus/copies.ts";
 import type { LeaderInfo } from "../../lib/consensus/leader_info.ts";
 
 /** What a master says of a term, and of so many copies if it says that. */
@@ -9,7 +9,7 @@ function viewOf(leader: string, term: number, copies?: number): LeaderInfo {
 }
 
 Deno.test("what a master says of copies holds for it and its term, until a later one says more", () => {
-  const told = new ToldCounts();
+  const told = new ReportedCounts();
   assertEquals(told.of(viewOf("a", 2)), undefined);
   told.receive(viewOf("a", 2, 3));
   assertEquals(told.of(viewOf("a", 2)), { copies: 3, disks: 3 });
@@ -27,8 +27,8 @@ Deno.test("what a master says of copies holds for it and its term, until a later
 });
 
 Deno.test("numbers are news once, and of the master that is known alone", () => {
-  const told = new ToldCounts();
-  const news = (said: LeaderInfo, known: LeaderInfo) => told.countedAnew(said, known)?.counts;
+  const told = new ReportedCounts();
+  const news = (said: LeaderInfo, known: LeaderInfo) => told.updateView(said, known)?.counts;
   assertEquals(news(viewOf("a", 1, 2), viewOf("a", 1)), { copies: 2, disks: 2 });
   assertEquals(news(viewOf("a", 1, 2), viewOf("a", 1, 2)), undefined);
   assertEquals(news(viewOf("a", 1, 1), viewOf("a", 1, 2)), { copies: 1, disks: 1 });

@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
 import type { Member } from "../../lib/membership/swim/mod.ts";
-import { YOUTH_MS } from "../../lib/consensus/limits.ts";
-import { keptHere, secondCopyOf, ToldCounts } from "../../lib/consensus/copies.ts";
-import { missingAdvice, missingVoters, Youth } from "../../lib/consensus/missing_voters.ts";
+import { STARTUP_GRACE_MS } from "../../lib/consensus/limits.ts";
+import { keptHere, ReportedCounts, secondCopyOf } from "../../lib/consensus/copies.ts";
+import { missingAdvice, missingVoters, StartupGrace } from "../../lib/consensus/missing_voters.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 import { type VoterName, VoterNames } from "../../lib/consensus/voter_names.ts";
 import { quorumWarnings, type VotersView } from "../../lib/consensus/quorum_warnings.ts";
@@ -147,16 +147,16 @@ Deno.test("to found the cluster anew is no advice while it is stopped in order",
 
 Deno.test("nor while nodes start, until one knows a master or the others had their time", () => {
   const clock = new ManualClock();
-  const youth = new Youth(clock);
+  const startupGrace = new StartupGrace(clock);
   const advice = () => {
-    const { isYoung } = youth;
+    const { isYoung } = startupGrace;
     const seen = { self: "a", voters: ["a", "b"], names: new VoterNames(), unheard: ["b"] };
     return missingAdvice(missingVoters({ ...seen, member: () => undefined, isYoung }));
   };
   assertEquals(advice().includes("--force-new-cluster"), false);
-  clock.advance(YOUTH_MS);
+  clock.advance(STARTUP_GRACE_MS);
   assertEquals(advice().includes("--force-new-cluster"), true);
-  const led = new Youth(clock);
+  const led = new StartupGrace(clock);
   led.end();
   assertEquals(led.isYoung, false);
 });
@@ -271,7 +271,7 @@ Deno.test("the second of two says what its folder has, and no more than it can k
 });
 
 Deno.test("a second copy takes the voter's word only when it is the only one", () => {
-  const told = new ToldCounts();
+  const told = new ReportedCounts();
   const seen = (learners: string[], memory: string[] = [], isDurable = true) =>
     secondCopyOf({
       id: "b",

@@ -3,7 +3,7 @@ import { APPEND_ENTRIES, PROMOTE_LAG } from "./limits.ts";
 import { changeConfig } from "./config_history.ts";
 import type { RefusalCode } from "./effect.ts";
 import type { Index, Term } from "./entry.ts";
-import { backtrack, Feeding } from "./feeding.ts";
+import { backtrack, Replication } from "./replication.ts";
 import type { Change, Proposal, RequestId } from "./input.ts";
 import type { Appended } from "./messages.ts";
 import { Pace } from "./pace.ts";
@@ -24,7 +24,7 @@ export class Leader {
   readonly reads: LeaderReads;
   readonly #replica: Replica;
   readonly #progress = new Map<NodeId, Progress>();
-  readonly #feeding: Feeding;
+  readonly #replication: Replication;
   /** Removed nodes, with the index that removed them. They get appends until they commit it. */
   readonly #departing = new Map<NodeId, Index>();
   /** The index of this term's no-op. */
@@ -42,7 +42,7 @@ export class Leader {
     this.#replica = replica;
     this.term = replica.term;
     this.reads = new LeaderReads(replica);
-    this.#feeding = new Feeding(replica, this.#progress);
+    this.#replication = new Replication(replica, this.#progress);
     this.#heartbeatAt = replica.now;
     const next = replica.log.lastIndex + 1;
     // The duration of the election is the first round-trip estimate.
@@ -73,7 +73,7 @@ export class Leader {
   get deadline(): Millis {
     return Math.min(
       this.#heartbeatAt,
-      this.#feeding.newsAt,
+      this.#replication.commitUpdateAt,
       this.#servesUntil(),
       this.#second.deadline,
       this.#transfer?.deadline ?? Infinity,
@@ -297,7 +297,7 @@ export class Leader {
     if (isHeartbeat || isReadRound) this.#round++;
     if (isHeartbeat) this.#beat();
     if (isReadRound) this.reads.begin(this.#round);
-    this.#feeding.feedAll(this.#round, isHeartbeat || isReadRound);
+    this.#replication.sendAll(this.#round, isHeartbeat || isReadRound);
     this.#confirmReads();
     for (const [node, index] of this.#departing) {
       const isTold = (this.#progress.get(node)?.toldCommit ?? Infinity) >= index;
@@ -413,7 +413,7 @@ export class Leader {
     const replica = this.#replica;
     const { index } = replica.configs.latest;
     if (replica.isVoter || index > replica.commitIndex) return false;
-    this.#feeding.feedAll(this.#round, false, true);
+    this.#replication.sendAll(this.#round, false, true);
     // A configuration always has a voter, and this node is not one.
     const heir = mostAdvancedVoter(replica, this.#progress) as NodeId;
     replica.send(heir, { type: "timeout-now", term: this.term });

@@ -9,7 +9,7 @@ export const CANDIDATES_A_TIMEOUT = 25;
  * Milliseconds before a new commit index is sent in an append of its own. A client that writes
  * sequentially has sent its next write by then, which carries the index and halves the messages.
  */
-export const COMMIT_NEWS_MS = 2;
+export const COMMIT_UPDATE_MS = 2;
 /** Entries per append. Bounds the work caused by one message. */
 export const APPEND_ENTRIES = 1_024;
 /** Bytes of entries per append, unless a single entry is larger: a quarter of a frame. */

@@ -1,6 +1,10 @@
 import { assertEquals } from "@std/assert";
 import type { Consensus, ConsensusEffect, Entry } from "../../../lib/consensus/raft/mod.ts";
-import { APPEND_ENTRIES, COMMIT_NEWS_MS, PROMOTE_LAG } from "../../../lib/consensus/raft/limits.ts";
+import {
+  APPEND_ENTRIES,
+  COMMIT_UPDATE_MS,
+  PROMOTE_LAG,
+} from "../../../lib/consensus/raft/limits.ts";
 import { RaftLog } from "../../../lib/consensus/raft/log.ts";
 import {
   appendedOf,
@@ -135,7 +139,7 @@ Deno.test("a node that is removed is fed until it knows, and one that comes back
       change("add-learner");
       tell(leader, 1_411, "n2", appendedOf(leader));
     }
-    const news = leader.handle(1_411 + COMMIT_NEWS_MS, { type: "tick" });
+    const news = leader.handle(1_411 + COMMIT_UPDATE_MS, { type: "tick" });
     assertEquals(sentTo(news, "n4").length, 1);
     assertEquals(nodes(), isBack ? ["n2", "n3", "n4"] : ["n2", "n3"]);
   }

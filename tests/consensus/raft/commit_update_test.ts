@@ -1,9 +1,9 @@
 import { assert, assertEquals } from "@std/assert";
-import { APPENDS_IN_FLIGHT, COMMIT_NEWS_MS } from "../../../lib/consensus/raft/limits.ts";
+import { APPENDS_IN_FLIGHT, COMMIT_UPDATE_MS } from "../../../lib/consensus/raft/limits.ts";
 import { Cluster, type ClusterNode } from "./cluster.ts";
 import { THREE } from "./single_machine.ts";
 
-const WAY_MS = COMMIT_NEWS_MS / 4;
+const WAY_MS = COMMIT_UPDATE_MS / 4;
 
 /** Three nodes near each other, whose leader has told them all. */
 function settled(): { cluster: Cluster; leader: ClusterNode; followers: ClusterNode[] } {
@@ -36,7 +36,7 @@ Deno.test("a node that writes one thing after the other has the news of each go 
     assert(followers.every(({ applied }) => applied.at(-1)?.data !== `v${at}`));
   }
   assertEquals(newsOf(leader), before);
-  cluster.run(COMMIT_NEWS_MS + WAY_MS);
+  cluster.run(COMMIT_UPDATE_MS + WAY_MS);
   assertEquals(newsOf(leader), before + followers.length);
   for (const { applied } of followers) assertEquals(applied.at(-1)?.data, "v20");
 });
@@ -45,19 +45,19 @@ Deno.test("news that nobody else brings comes once, and soon, and then no timer 
   const { cluster, leader, followers } = settled();
   write(cluster, leader, "alone");
   const committedAt = cluster.now;
-  assertEquals(leader.machine.nextDeadline(), committedAt + COMMIT_NEWS_MS);
+  assertEquals(leader.machine.nextDeadline(), committedAt + COMMIT_UPDATE_MS);
   const isKnown = () => followers.every(({ applied }) => applied.at(-1)?.data === "alone");
   assert(cluster.until(isKnown, 100), "it was never told");
-  assertEquals(cluster.now, committedAt + COMMIT_NEWS_MS + WAY_MS);
-  assert((leader.machine.nextDeadline() ?? 0) > cluster.now + COMMIT_NEWS_MS);
+  assertEquals(cluster.now, committedAt + COMMIT_UPDATE_MS + WAY_MS);
+  assert((leader.machine.nextDeadline() ?? 0) > cluster.now + COMMIT_UPDATE_MS);
 });
 
 Deno.test("a follower that takes no more is not told again and again of what it was not sent", () => {
   const { cluster, leader, followers: [silent] } = settled();
   cluster.isolate(silent?.id as string);
   for (let at = 0; at < APPENDS_IN_FLIGHT + 10; at++) write(cluster, leader, `v${at}`);
-  cluster.run(5 * COMMIT_NEWS_MS);
+  cluster.run(5 * COMMIT_UPDATE_MS);
   const before = newsOf(leader);
-  cluster.run(10 * COMMIT_NEWS_MS);
+  cluster.run(10 * COMMIT_UPDATE_MS);
   assertEquals(newsOf(leader), before);
 });

@@ -1,16 +1,16 @@
 import type { Millis, NodeId } from "../../core/mod.ts";
-import { APPEND_BYTES, COMMIT_NEWS_MS } from "./limits.ts";
+import { APPEND_BYTES, COMMIT_UPDATE_MS } from "./limits.ts";
 import type { Entry, Index } from "./entry.ts";
 import type { Appended } from "./messages.ts";
 import type { Progress } from "./progress.ts";
 import type { Replica } from "./replica.ts";
 
 /** Sends the leader's entries and commit index to the other nodes. */
-export class Feeding {
+export class Replication {
   readonly #replica: Replica;
   readonly #progress: ReadonlyMap<NodeId, Progress>;
   /** When to send the commit index to followers that have not received it with entries by then. */
-  newsAt: Millis = Infinity;
+  commitUpdateAt: Millis = Infinity;
 
   constructor(replica: Replica, progress: ReadonlyMap<NodeId, Progress>) {
     this.#replica = replica;
@@ -22,26 +22,32 @@ export class Feeding {
    *
    * @param round the current confirmation round.
    * @param isRound whether to request a reply even from followers that need no entries.
-   * @param isNewsDue whether to send a new commit index even without entries.
+   * @param isUpdateDue whether to send a new commit index even without entries.
    */
-  feedAll(round: number, isRound: boolean, isNewsDue = this.#replica.now >= this.newsAt): void {
+  sendAll(
+    round: number,
+    isRound: boolean,
+    isUpdateDue = this.#replica.now >= this.commitUpdateAt,
+  ): void {
     const { now } = this.#replica;
-    const occasion = { round, isRound, isNewsDue };
-    let hasNews = false;
+    const occasion = { round, isRound, isUpdateDue };
+    let isUpdatePending = false;
     for (const [node, progress] of this.#progress) {
-      if (feed(this.#replica, node, progress, occasion)) hasNews = true;
+      if (replicateTo(this.#replica, node, progress, occasion)) isUpdatePending = true;
     }
-    if (!hasNews) this.newsAt = Infinity;
-    else if (isNewsDue || this.newsAt === Infinity) this.newsAt = now + COMMIT_NEWS_MS;
+    if (!isUpdatePending) this.commitUpdateAt = Infinity;
+    else if (isUpdateDue || this.commitUpdateAt === Infinity) {
+      this.commitUpdateAt = now + COMMIT_UPDATE_MS;
+    }
   }
 }
 
 /** Returns whether the node still needs a commit index update. */
-function feed(
+function replicateTo(
   replica: Replica,
   node: NodeId,
   progress: Progress,
-  { round, isRound, isNewsDue }: { round: number; isRound: boolean; isNewsDue: boolean },
+  { round, isRound, isUpdateDue }: { round: number; isRound: boolean; isUpdateDue: boolean },
 ): boolean {
   const { log, commitIndex, appendEntries } = replica;
   let isSilent = true;
@@ -59,14 +65,14 @@ function feed(
       progress.sent(last, log.bytesBetween(progress.next, last));
     }
   }
-  if (isSilent && (isRound || (isNewsDue && hasNews(progress, commitIndex)))) {
+  if (isSilent && (isRound || (isUpdateDue && needsCommitUpdate(progress, commitIndex)))) {
     send(replica, node, progress, [], isRound ? round : 0);
   }
-  return hasNews(progress, commitIndex);
+  return needsCommitUpdate(progress, commitIndex);
 }
 
 /** A follower can only commit entries that were sent to it. */
-function hasNews({ state, toldCommit, next }: Progress, commitIndex: Index): boolean {
+function needsCommitUpdate({ state, toldCommit, next }: Progress, commitIndex: Index): boolean {
   return state === "replicate" && toldCommit < Math.min(commitIndex, next - 1);
 }
 
