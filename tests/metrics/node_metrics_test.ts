@@ -33,7 +33,8 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     await founder.call("greet");
     await founder.serve("idle", { command: [Deno.execPath(), "--version"] });
     await founder.kv.put("color", "blue");
-    await founder.queue("mail").create();
+    await founder.queue("mail").create({ to: "send" });
+    await founder.schedule("digest").set({ queue: "mail", cron: "@yearly" });
     await founder.subscribe("unread");
     for (let count = 0; count < 300; count++) {
       founder.publish("unread", "x".repeat(60_000));
