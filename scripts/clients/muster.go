@@ -54,19 +54,20 @@ func (f Fields) with(more ...Fields) Fields {
 
 // A message is anything that a node sends.
 type message struct {
-	Type        string
-	ID          uint64
-	Cluster     string
-	Services    []string
-	Service     string
-	Body        json.RawMessage
-	TimeoutMs   int64
-	Traceparent string
-	Inbox       string
-	Tracestate  string
-	Tx, Branch  string
-	Stream      bool
-	Bytes       int64
+	Type            string
+	ID              uint64
+	Cluster         string
+	Services        []string
+	Service         string
+	Body            json.RawMessage
+	TimeoutMs       int64
+	Traceparent     string
+	Inbox           string
+	Tracestate      string
+	Tx, Branch      string
+	BranchTimeoutMs int64
+	Stream          bool
+	Bytes           int64
 	Error
 	raw json.RawMessage
 }
@@ -1235,6 +1236,7 @@ type participant struct {
 
 type branch struct {
 	id        string
+	timeout   time.Duration
 	calls     callTracker
 	users     int // handlers and requests of the node; the last to leave ends the branch
 	ending    string
@@ -1270,7 +1272,10 @@ func (p *participant) enter(m message) *branch {
 	defer p.mutex.Unlock()
 	b := p.branches[request.Branch]
 	if b == nil {
-		b = &branch{id: request.Branch}
+		b = &branch{id: request.Branch, timeout: time.Duration(m.BranchTimeoutMs) * time.Millisecond}
+		if b.timeout == 0 {
+			b.timeout = longestTransaction
+		}
 		if request.Op != "" {
 			b.calls.failure = "it has lost its work"
 		}
@@ -1340,7 +1345,7 @@ func (p *participant) enlist(ctx context.Context, b *branch, resource string, db
 	if err != nil {
 		return nil, err
 	}
-	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn}
+	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn, timeout: b.timeout}
 	b.databases = append(b.databases, database)
 	return conn, database.run(ctx, "begin")
 }
@@ -1413,27 +1418,50 @@ func (p *participant) disconnect() {
 // branchTimeout bounds the statements that end a branch. A node waits no longer for them.
 const branchTimeout = 10 * time.Second
 
-const markBranch = "insert into muster_branches (gid) values (GID)"
+// longestTransaction is for a node that does not send branchTimeoutMs.
+const longestTransaction = time.Hour
+
+const (
+	markBranch = "insert into muster_branches (gid) values (GID)"
+	// tagSession names the session for the nodes and lowers its timeouts, until the transaction ends.
+	tagSession = "select set_config('application_name', " +
+		"concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
+		"set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, " +
+		"SECONDS * 1000)::int::text, true) " +
+		"from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
+	// fenceSession waits for a node that is ending this session, which must not hit its next user.
+	fenceSession = "begin; select pg_advisory_xact_lock_shared(1836413812, 0); commit"
+	// lockSession and unlockSession do the same in MySQL, whose settings last until they are restored.
+	lockSession = "set @muster = get_lock(GID, 0), " +
+		"@muster_idle = @@wait_timeout, @muster_wait = @@innodb_lock_wait_timeout, " +
+		"wait_timeout = cast(least(@@wait_timeout, SECONDS) as unsigned), " +
+		"innodb_lock_wait_timeout = cast(least(@@innodb_lock_wait_timeout, SECONDS) as unsigned)"
+	unlockSession = "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @muster_wait, " +
+		"@muster = get_lock(concat(GID, '!'), 5), @muster = release_lock(GID), " +
+		"@muster = release_lock(concat(GID, '!'))"
+)
 
 // A dialect has the statements of each step: "rollback" comes before the vote, "abort" after it.
 type dialect map[string][]string
 
 var postgresDialect = dialect{
 	// COMMIT evaluates the cursor and fails, so a handler cannot commit its part alone.
+	// Without the savepoint, a failed statement would undo the tag.
 	"begin": {"begin; declare muster_branch cursor with hold for " +
-		"select current_setting('a handler must not commit'); " + markBranch},
-	"prepare":  {"close muster_branch; prepare transaction GID"},
-	"rollback": {"rollback"},
+		"select current_setting('a handler must not commit'); " +
+		tagSession + "; " + markBranch + "; savepoint muster_branch"},
+	"prepare":  {"close muster_branch; prepare transaction GID; " + fenceSession},
+	"rollback": {"rollback; " + fenceSession},
 	"commit":   {"commit prepared GID"},
 	"abort":    {"rollback prepared GID"},
 }
 
 var mysqlDialect = dialect{
-	"begin":    {"do get_lock(GID, 0)", "xa start GID", markBranch},
+	"begin":    {lockSession, "xa start GID", markBranch},
 	"prepare":  {"xa end GID", "xa prepare GID"},
-	"rollback": {"xa end GID", "xa rollback GID", "do release_lock(GID)"},
-	"commit":   {"xa commit GID", "do release_lock(GID)"},
-	"abort":    {"xa rollback GID", "do release_lock(GID)"},
+	"rollback": {"xa end GID", "xa rollback GID", unlockSession},
+	"commit":   {"xa commit GID", unlockSession},
+	"abort":    {"xa rollback GID", unlockSession},
 }
 
 // dialectOf asks the server, because tracing wrappers hide the driver's type.
@@ -1452,11 +1480,15 @@ type sqlBranch struct {
 	dialect       dialect
 	conn          *sql.Conn
 	prepared      bool
+	timeout       time.Duration // of its transaction
 }
 
 func (s *sqlBranch) run(ctx context.Context, step string) error {
+	// The database's timeouts come a second after the transaction's.
+	seconds := strconv.FormatInt((s.timeout.Milliseconds()+1999)/1000, 10)
 	for _, statement := range s.dialect[step] {
-		if _, err := s.conn.ExecContext(ctx, strings.ReplaceAll(statement, "GID", "'"+s.gid+"'")); err != nil {
+		statement = strings.ReplaceAll(strings.ReplaceAll(statement, "SECONDS", seconds), "GID", "'"+s.gid+"'")
+		if _, err := s.conn.ExecContext(ctx, statement); err != nil {
 			s.discard()
 			return err
 		}

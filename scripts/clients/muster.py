@@ -532,6 +532,28 @@ _MARK = "insert into muster_branches (gid) values (GID)"
 _GUARD = (
     "declare muster_branch cursor with hold for select current_setting('a handler must not commit')"
 )
+# Names the session for the nodes and lowers its timeouts, until the transaction ends.
+_TAG = (
+    "select set_config('application_name', "
+    "concat(GID, ' ', current_setting('application_name')::varchar(20)), true), "
+    "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, "
+    "SECONDS * 1000)::int::text, true) "
+    "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
+)
+# Waits for a node that is ending this session, so that it cannot hit the session's next user.
+_FENCE = "begin; select pg_advisory_xact_lock_shared(1836413812, 0); commit"
+# The same two for MySQL, whose settings last until they are restored.
+_LOCK = (
+    "set @muster = get_lock(GID, 0), "
+    "@muster_idle = @@wait_timeout, @muster_wait = @@innodb_lock_wait_timeout, "
+    "wait_timeout = cast(least(@@wait_timeout, SECONDS) as unsigned), "
+    "innodb_lock_wait_timeout = cast(least(@@innodb_lock_wait_timeout, SECONDS) as unsigned)"
+)
+_UNLOCK = (
+    "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @muster_wait, "
+    "@muster = get_lock(concat(GID, '!'), 5), @muster = release_lock(GID), "
+    "@muster = release_lock(concat(GID, '!'))"
+)
 
 
 class SqlBranch:
@@ -544,7 +566,7 @@ class SqlBranch:
         self._release = release
         self._is_prepared = False
 
-    def begin(self) -> None:
+    def begin(self, timeout_s: int) -> None:
         raise NotImplementedError
 
     def prepare(self) -> None:
@@ -574,18 +596,22 @@ class SqlBranch:
 
 
 class _PostgresBranch(SqlBranch):
-    def begin(self) -> None:
+    def begin(self, timeout_s: int) -> None:
         # The driver sends BEGIN, and would again after a handler's rollback.
         self._autocommit = self.connection.autocommit
         self.connection.autocommit = False
-        self._run(f"{_GUARD}; {_MARK}")
+        tag = _TAG.replace("SECONDS", str(timeout_s))
+        # Without the savepoint, a failed statement would undo the tag.
+        self._run(f"{_GUARD}; {tag}; {_MARK}; savepoint muster_branch")
 
     def prepare(self) -> None:
-        self._run("close muster_branch; prepare transaction GID")
+        self._run(f"close muster_branch; prepare transaction GID; {_FENCE}")
         self._is_prepared = True
 
     def _finish(self, verb: str) -> None:
-        self.connection.rollback()  # After PREPARE, this only resets the driver's own state.
+        if not self._is_prepared:
+            self._run(f"rollback; {_FENCE}")
+        self.connection.rollback()  # This only resets the driver's own state.
         if self._is_prepared:
             self.connection.autocommit = True
             self._run(f"{verb} prepared GID")
@@ -593,8 +619,8 @@ class _PostgresBranch(SqlBranch):
 
 
 class _MysqlBranch(SqlBranch):
-    def begin(self) -> None:
-        self._run("do get_lock(GID, 0)", "xa start GID", _MARK)
+    def begin(self, timeout_s: int) -> None:
+        self._run(_LOCK.replace("SECONDS", str(timeout_s)), "xa start GID", _MARK)
 
     def prepare(self) -> None:
         self._run("xa end GID", "xa prepare GID")
@@ -603,7 +629,7 @@ class _MysqlBranch(SqlBranch):
     def _finish(self, verb: str) -> None:
         if not self._is_prepared:
             self._run("xa end GID")
-        self._run(f"xa {verb} GID", "do release_lock(GID)")
+        self._run(f"xa {verb} GID", _UNLOCK)
 
 
 def branch_class(connection: Any) -> type[SqlBranch]:
@@ -622,6 +648,7 @@ def branch_class(connection: Any) -> type[SqlBranch]:
 
 BRANCH_SERVICE = "muster.branch"
 BRANCH_DATABASES = 8  # Their number is one digit of a gid.
+BRANCH_TIMEOUT_MS = 3_600_000  # The longest, for a node that does not send `branchTimeoutMs`.
 
 # The codes of calls that never started.
 _REFUSALS = (
@@ -677,8 +704,9 @@ class CallTracker:
 class Branch:
     """What a participant holds of one transaction."""
 
-    def __init__(self, id: str) -> None:
+    def __init__(self, id: str, timeout_ms: float) -> None:
         self.id = id
+        self._timeout_s = int(timeout_ms + 1_999) // 1_000  # The database's, a second later.
         self.calls = CallTracker()
         self.users = 0  # Handlers and requests of the node. The last to leave ends the branch.
         self.ending: str | None = None
@@ -700,7 +728,7 @@ class Branch:
                 gid, connection = f"{self.id}_{len(self._databases)}", connect()
                 self._databases[resource] = branch_class(connection)(gid, connection, release)
                 try:
-                    self._databases[resource].begin()
+                    self._databases[resource].begin(self._timeout_s)
                 except BaseException:
                     self._databases.pop(resource).end("release")
                     raise
@@ -746,7 +774,7 @@ class Participant:
             return None
         with self._mutex:
             if id not in self._branches:
-                self._branches[id] = Branch(id)
+                self._branches[id] = Branch(id, call.get("branchTimeoutMs", BRANCH_TIMEOUT_MS))
                 self._branches[id].has_voted = request is not call
             self._branches[id].users += 1
             return self._branches[id]

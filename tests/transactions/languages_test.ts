@@ -13,6 +13,23 @@ import { buildCProgram, buildGoProgram, PYTHON_PROGRAM, SQL_NEEDS } from "./prog
 import { hooks, until } from "./support.ts";
 
 const PATIENT = { timeoutMs: 30_000 };
+const SLEEP = "do 'begin perform pg_sleep(3600); end'";
+/** Steps that fail unless their sessions are set up for a transaction of 40 s. */
+const SETTINGS_CHECK = [
+  [
+    "orders",
+    `do $$ begin
+    assert current_setting('application_name') ~ '^muster_';
+    assert current_setting('statement_timeout')::interval between '10s' and '41s';
+    assert current_setting('idle_in_transaction_session_timeout')::interval between '10s' and '41s';
+  end $$`,
+  ],
+  [
+    "stock",
+    "set @ok = (select 1 union select 2 from dual where " +
+    "greatest(@@wait_timeout, @@innodb_lock_wait_timeout) not between 10 and 41)",
+  ],
+];
 
 /** Plays the node, and commits a branch that another request still occupies. */
 async function checkOverlappingCommit([program, ...args]: string[], cwd: string, member: string) {
@@ -136,6 +153,31 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     });
   }
 
+  async function checkSessions(name: string) {
+    const sessions = async () => [
+      ...await orders.query("select pid from pg_stat_activity where application_name ~ '^muster_'"),
+      ...await stock.query(
+        "select id from information_schema.processlist where info like 'do sl%'",
+      ),
+    ];
+    await t.step(`${name} is freed from statements that outlast their transactions`, async () => {
+      const slow = [["orders", SLEEP], ["stock", "do sleep(3600)"]];
+      const errors = await Promise.all(
+        slow.map((step) =>
+          failureOf(node.transact((tx) => call(tx, name, [...insert(), step]), { timeoutMs: 500 }))
+        ),
+      );
+      for (const { code, details } of errors) {
+        assertEquals([code, details?.["reason"]], ["TX_ABORTED", "TIMEOUT"]);
+      }
+      await until(async () => (await sessions()).length === 0);
+      await expectRows(0);
+    });
+    await t.step(`${name} names its session, and sets the database's timeouts`, async () => {
+      await node.transact((tx) => call(tx, name, SETTINGS_CHECK), { timeoutMs: 40_000 });
+    });
+  }
+
   async function checkRecovery(name: string) {
     for (const commits of [true, false]) {
       let branch = "";
@@ -198,6 +240,7 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     );
     const program = await serve(name, command);
     await checkParticipant(name);
+    await checkSessions(name);
     if (name === "c") await program.stop();
     await serve(`${name}-hooks`, command, { HOOKS: "1" });
     await t.step(`${name} is killed after its vote`, () => checkRecovery(`${name}-hooks`));
@@ -213,6 +256,7 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     });
     await until(() => node.call(name, []).then(() => true, () => false));
     await checkParticipant(name);
+    await node.transact((tx) => call(tx, name, SETTINGS_CHECK), { timeoutMs: 40_000 });
     await t.step(`${name} rolls back when it loses its connection`, async () => {
       void proxy.dropNext('"prepare"');
       assertEquals(await reasonOf(node.transact((tx) => call(tx, name, insert()))), "VOTED_NO");

@@ -4,35 +4,59 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { DATABASES = 8, GID_BYTES = 64, STATEMENTS_IN_STEP = 3, STATEMENT_BYTES = 320 };
+enum { DATABASES = 8, GID_BYTES = 64, STATEMENTS_IN_STEP = 3, STATEMENT_BYTES = 1024 };
+/* For a node that does not send "branchTimeoutMs". */
+enum { LONGEST_TIMEOUT_MS = 3600000 };
 
 /* ROLLBACK comes before the vote, and ABORT after it. RELEASE closes without finishing. */
 typedef enum step { NONE, BEGIN, PREPARE, ROLLBACK, COMMIT, ABORT, RELEASE } step;
 
-#define MARK "insert into muster_branches (gid) values ('%s')"
-#define UNLOCK "do release_lock('%s')"
+/* In the statements, %1$s is the gid and %2$d the timeout in seconds. None of them returns rows. */
+#define MARK "insert into muster_branches (gid) values ('%1$s')"
 /* COMMIT evaluates this cursor and fails, so a handler cannot commit its part alone. */
 #define GUARD                                                                                      \
     "declare muster_branch cursor with hold for "                                                  \
     "select current_setting('a handler must not commit')"
+/* Names the session for the nodes and lowers its timeouts, until the transaction ends. Without the
+ * savepoint, a failed statement would undo that. */
+#define TAG                                                                                        \
+    "do $$ begin perform set_config('application_name', "                                          \
+    "concat('%1$s ', current_setting('application_name')::varchar(20)), true), "                   \
+    "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) "       \
+    "* 1000, %2$d * 1000)::int::text, true) "                                                      \
+    "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name; end $$"
+#define SAVEPOINT "savepoint muster_branch"
+/* Waits for a node that is ending this session, so that it cannot hit the session's next user. */
+#define FENCE "do $$ begin perform pg_advisory_xact_lock_shared(1836413812, 0); end $$"
+/* The same two for MySQL, whose settings last until they are restored. */
+#define LOCK                                                                                       \
+    "set @muster = get_lock('%1$s', 0), "                                                          \
+    "@muster_idle = @@wait_timeout, @muster_wait = @@innodb_lock_wait_timeout, "                   \
+    "wait_timeout = cast(least(@@wait_timeout, %2$d) as unsigned), "                                                 \
+    "innodb_lock_wait_timeout = cast(least(@@innodb_lock_wait_timeout, %2$d) as unsigned)"
+#define UNLOCK                                                                                     \
+    "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @muster_wait, "                   \
+    "@muster = get_lock('%1$s!', 5), @muster = release_lock('%1$s'), "                             \
+    "@muster = release_lock('%1$s!')"
 
 static const char *const statements[][RELEASE][STATEMENTS_IN_STEP] = {
-    [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " GUARD "; " MARK},
-                         [PREPARE] = {"close muster_branch; prepare transaction '%s'"},
-                         [ROLLBACK] = {"rollback"},
-                         [COMMIT] = {"commit prepared '%s'"},
-                         [ABORT] = {"rollback prepared '%s'"}},
-    [MUSTER_MYSQL] = {[BEGIN] = {"do get_lock('%s', 0)", "xa start '%s'", MARK},
-                      [PREPARE] = {"xa end '%s'", "xa prepare '%s'"},
-                      [ROLLBACK] = {"xa end '%s'", "xa rollback '%s'", UNLOCK},
-                      [COMMIT] = {"xa commit '%s'", UNLOCK},
-                      [ABORT] = {"xa rollback '%s'", UNLOCK}},
+    [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " GUARD "; " TAG "; " MARK "; " SAVEPOINT},
+                         [PREPARE] = {"close muster_branch; prepare transaction '%1$s'; " FENCE},
+                         [ROLLBACK] = {"rollback; " FENCE},
+                         [COMMIT] = {"commit prepared '%1$s'"},
+                         [ABORT] = {"rollback prepared '%1$s'"}},
+    [MUSTER_MYSQL] = {[BEGIN] = {LOCK, "xa start '%1$s'", MARK},
+                      [PREPARE] = {"xa end '%1$s'", "xa prepare '%1$s'"},
+                      [ROLLBACK] = {"xa end '%1$s'", "xa rollback '%1$s'", UNLOCK},
+                      [COMMIT] = {"xa commit '%1$s'", UNLOCK},
+                      [ABORT] = {"xa rollback '%1$s'", UNLOCK}},
 };
 
 typedef struct database {
     const muster_resource *resource;
     void *connection; /* NULL once it is released */
     char gid[GID_BYTES + 1];
+    int timeout_s;
     bool is_prepared;
 } database;
 
@@ -58,7 +82,7 @@ static muster_error *run(database *db, step which) {
     const char *const *formats = statements[db->resource->dialect][which];
     for (size_t i = 0; i < STATEMENTS_IN_STEP && formats[i]; i++) {
         char sql[STATEMENT_BYTES];
-        snprintf(sql, sizeof sql, formats[i], db->gid);
+        snprintf(sql, sizeof sql, formats[i], db->gid, db->timeout_s);
         const char *reason =
             db->connection ? db->resource->execute(db->connection, sql) : "there is no connection";
         if (reason) {
@@ -72,7 +96,8 @@ static muster_error *run(database *db, step which) {
     return NULL;
 }
 
-static muster_error *add_database(muster_branch *branch, const muster_resource *resource) {
+static muster_error *add_database(const muster_call *call, const muster_resource *resource) {
+    muster_branch *branch = call->branch;
     if (branch->count == DATABASES) {
         return muster_error_new("HANDLER_FAILED", "A handler can enlist at most %d resources",
                                 DATABASES);
@@ -83,6 +108,9 @@ static muster_error *add_database(muster_branch *branch, const muster_resource *
         return muster_error_new("BAD_MESSAGE", "Invalid branch id");
     }
     branch->count++;
+    double timeout_ms = muster_number_at(call->message, "branchTimeoutMs");
+    if (!(timeout_ms > 0 && timeout_ms < LONGEST_TIMEOUT_MS)) timeout_ms = LONGEST_TIMEOUT_MS;
+    db->timeout_s = ((int)timeout_ms + 1999) / 1000; /* a second after the transaction's */
     db->resource = resource;
     db->connection = resource->connect(resource->data);
     return run(db, BEGIN);
@@ -95,7 +123,7 @@ void *muster_enlist(muster_call *call, const muster_resource *resource) {
         const database *db = &branch->databases[i];
         if (strcmp(db->resource->name, resource->name) == 0) return db->connection;
     }
-    muster_error *error = add_database(branch, resource);
+    muster_error *error = add_database(call, resource);
     return error ? muster_fail_with(call, error) : branch->databases[branch->count - 1].connection;
 }
 

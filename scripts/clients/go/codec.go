@@ -34,19 +34,20 @@ func (f Fields) with(more ...Fields) Fields {
 
 // A message is anything that a node sends.
 type message struct {
-	Type        string
-	ID          uint64
-	Cluster     string
-	Services    []string
-	Service     string
-	Body        json.RawMessage
-	TimeoutMs   int64
-	Traceparent string
-	Inbox       string
-	Tracestate  string
-	Tx, Branch  string
-	Stream      bool
-	Bytes       int64
+	Type            string
+	ID              uint64
+	Cluster         string
+	Services        []string
+	Service         string
+	Body            json.RawMessage
+	TimeoutMs       int64
+	Traceparent     string
+	Inbox           string
+	Tracestate      string
+	Tx, Branch      string
+	BranchTimeoutMs int64
+	Stream          bool
+	Bytes           int64
 	Error
 	raw json.RawMessage
 }

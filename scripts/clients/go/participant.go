@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"sync"
+	"time"
 )
 
 const (
@@ -83,6 +84,7 @@ type participant struct {
 
 type branch struct {
 	id        string
+	timeout   time.Duration
 	calls     callTracker
 	users     int // handlers and requests of the node; the last to leave ends the branch
 	ending    string
@@ -118,7 +120,10 @@ func (p *participant) enter(m message) *branch {
 	defer p.mutex.Unlock()
 	b := p.branches[request.Branch]
 	if b == nil {
-		b = &branch{id: request.Branch}
+		b = &branch{id: request.Branch, timeout: time.Duration(m.BranchTimeoutMs) * time.Millisecond}
+		if b.timeout == 0 {
+			b.timeout = longestTransaction
+		}
 		if request.Op != "" {
 			b.calls.failure = "it has lost its work"
 		}
@@ -188,7 +193,7 @@ func (p *participant) enlist(ctx context.Context, b *branch, resource string, db
 	if err != nil {
 		return nil, err
 	}
-	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn}
+	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn, timeout: b.timeout}
 	b.databases = append(b.databases, database)
 	return conn, database.run(ctx, "begin")
 }

@@ -14,6 +14,7 @@ from ._sql_branch import SqlBranch, branch_class
 
 BRANCH_SERVICE = "muster.branch"
 BRANCH_DATABASES = 8  # Their number is one digit of a gid.
+BRANCH_TIMEOUT_MS = 3_600_000  # The longest, for a node that does not send `branchTimeoutMs`.
 
 # The codes of calls that never started.
 _REFUSALS = (
@@ -69,8 +70,9 @@ class CallTracker:
 class Branch:
     """What a participant holds of one transaction."""
 
-    def __init__(self, id: str) -> None:
+    def __init__(self, id: str, timeout_ms: float) -> None:
         self.id = id
+        self._timeout_s = int(timeout_ms + 1_999) // 1_000  # The database's, a second later.
         self.calls = CallTracker()
         self.users = 0  # Handlers and requests of the node. The last to leave ends the branch.
         self.ending: str | None = None
@@ -92,7 +94,7 @@ class Branch:
                 gid, connection = f"{self.id}_{len(self._databases)}", connect()
                 self._databases[resource] = branch_class(connection)(gid, connection, release)
                 try:
-                    self._databases[resource].begin()
+                    self._databases[resource].begin(self._timeout_s)
                 except BaseException:
                     self._databases.pop(resource).end("release")
                     raise
@@ -138,7 +140,7 @@ class Participant:
             return None
         with self._mutex:
             if id not in self._branches:
-                self._branches[id] = Branch(id)
+                self._branches[id] = Branch(id, call.get("branchTimeoutMs", BRANCH_TIMEOUT_MS))
                 self._branches[id].has_voted = request is not call
             self._branches[id].users += 1
             return self._branches[id]
