@@ -16,7 +16,7 @@ function warnings(events: readonly NodeEvent[]): string[] {
   );
 }
 
-Deno.test("a node that names an address that nobody can dial is let in, and both sides say --advertise", async () => {
+Deno.test("a node with an undialable address is admitted, and both sides suggest --advertise", async () => {
   await using cluster = new LocalCluster();
   const [heard, told]: [NodeEvent[], NodeEvent[]] = [[], []];
   const a = await cluster.found({ name: "a", onEvent: (event) => heard.push(event) });
@@ -63,7 +63,7 @@ Deno.test("a node that names an address that nobody can dial is let in, and both
   assert(counts.every(({ suspicions = 0 }) => suspicions <= 2), JSON.stringify(counts));
 });
 
-Deno.test("a founder that nobody can dial where it says hears so, and where it was reached", async () => {
+Deno.test("a founder with an undialable address is warned, and told where it was reached", async () => {
   await using cluster = new LocalCluster();
   const [heard, told]: [NodeEvent[], NodeEvent[]] = [[], []];
   const advertise = deadAddress();
@@ -143,7 +143,7 @@ class Way implements Disposable {
   }
 }
 
-Deno.test("what a member hears of dials of its own address is in its record, and of no other", () => {
+Deno.test("only checks of a member's current address change its undialable flag", () => {
   const self = { id: "n1", name: "ada", address: "10.0.0.1:8001" };
   const warned: string[] = [];
   const described: boolean[] = [];
@@ -196,7 +196,7 @@ function checking(houses: House[]) {
   return { street, houses, member, context, check, warned, pass };
 }
 
-Deno.test("an address that refuses is told at once and again, and warned of once, until it answers", async () => {
+Deno.test("a refusing address is reported on every check and logged once, until it answers", async () => {
   const { street, houses, warned, pass } = checking([GONE]);
   assertEquals(await pass(100), [false]);
   assertEquals(await pass(ADDRESS_RECHECK_MS), [false]);
@@ -208,7 +208,7 @@ Deno.test("an address that refuses is told at once and again, and warned of once
   assertEquals(await checking([MEMBER]).pass(3 * ADDRESS_RECHECK_MS), []);
 });
 
-Deno.test("the member that let a node in hears once whether it was reached where it says", async () => {
+Deno.test("the admitting member is told once whether its advertised address works", async () => {
   const { check, member, pass, street } = checking([MEMBER]);
   await pass(100);
   check.checkHost(idOf(0), member.address, { host: "10.0.0.0", port: 8001 });
@@ -218,7 +218,7 @@ Deno.test("the member that let a node in hears once whether it was reached where
   assertEquals(await pass(3 * ADDRESS_RECHECK_MS), []);
 });
 
-Deno.test("a machine that is silent while it starts is not said to be out of reach", async () => {
+Deno.test("a few timeouts at startup do not mark a member as undialable", async () => {
   const { houses, warned, pass } = checking(["silent"]);
   const eachMs = ADDRESS_RECHECK_MS + DIAL_MS;
   assertEquals(await pass((ADDRESS_SILENCES - 1) * eachMs + DIAL_MS - 200), []);
@@ -227,7 +227,7 @@ Deno.test("a machine that is silent while it starts is not said to be out of rea
   assertEquals(await pass(eachMs), [true]);
 });
 
-Deno.test("another node at the address is not the member, and who has gone or moved is not looked for", async () => {
+Deno.test("another node at the address fails the check, and checks end for gone or moved members", async () => {
   const node = { id: idOf(7), name: "eve", address: "10.0.0.0:8001" };
   const stranger: House = { afterMs: 10, says: { type: "welcome", protocol: 1, node } };
   const { warned, pass } = checking([stranger]);

@@ -38,7 +38,7 @@ async function codeOf(asked: Json): Promise<string> {
   return verdict instanceof ClusterError ? verdict.code : "admitted";
 }
 
-Deno.test("a request to join has sound fields, each at its bounds, or is refused", async () => {
+Deno.test("join request fields are accepted up to their limits and refused beyond them", async () => {
   const full = METADATA_BYTES - metadataBytes({ k: "" }, []);
   const sound: Record<string, Json[]> = {
     name: ["n", "x".repeat(NAME_CHARACTERS)],
@@ -67,7 +67,7 @@ Deno.test("a request to join has sound fields, each at its bounds, or is refused
   for (const asked of [null, [], "x", {}]) assertEquals(await codeOf(asked), "BAD_MESSAGE");
 });
 
-Deno.test("a newcomer begins with the incarnation that it asks for, if that is one, and is alive", async () => {
+Deno.test("a new member is alive and starts at its requested incarnation, if that is valid", async () => {
   const expected = { ...ASKED, name: "caf\u00e9", incarnation: 1, state: "alive" };
   assertEquals(await judged({ ...ASKED, name: "cafe\u0301" }), expected as never);
   for (const [incarnation, first] of [[2, 2], [INCARNATION_JUMP, INCARNATION_JUMP]] as const) {
@@ -80,7 +80,7 @@ Deno.test("a newcomer begins with the incarnation that it asks for, if that is o
   }
 });
 
-Deno.test("an address of another member is asked who listens there, and a doubted holder is waited for", async () => {
+Deno.test("an address in use is verified by a dial, and a suspect holder makes the refusal retryable", async () => {
   const taken = (code: string, state: string) => ({
     ok: false,
     code,
@@ -109,7 +109,7 @@ Deno.test("an address of another member is asked who listens there, and a doubte
   }
 });
 
-Deno.test("a refusal is answered and the link closed, and a mistake of ours is no refusal", async () => {
+Deno.test("a refusal is sent and closes the connection; an internal error is not a refusal", async () => {
   const { ports } = new Street([]);
   const answered = (machine: Membership, leadership = { leader: "m", voters: ["m"] }) => {
     const link = new FakeLink();

@@ -6,7 +6,7 @@ import { type House, Street } from "../support/street.ts";
 
 const MEMBER: House = { afterMs: 10 };
 
-Deno.test("an address is asked one thing, in its time, and nothing stays open behind it", async () => {
+Deno.test("askAddress sends one request with a timeout and leaves nothing open", async () => {
   const answer: Message = { type: "gather", id: 1, expected: 3 };
   const table: [says: (link: FakeLink) => void, answer: Message | undefined, atMs: number][] = [
     [(link) => link.receive(answer), answer, 10],
@@ -30,7 +30,7 @@ Deno.test("an address is asked one thing, in its time, and nothing stays open be
   }
 });
 
-Deno.test("a node that only wants to know who is there asks nothing, and may give up", async () => {
+Deno.test("askAddress without a question sends no request, and can be cancelled", async () => {
   const street = new Street([MEMBER, "silent"]);
   const [address, silent] = street.addresses;
   const [asked, at] = await street.comesTo(

@@ -15,7 +15,7 @@ Deno.test("a secured cluster is founded on no other cluster's state", async () =
   assertEquals((await failureOf(found(certified))).code, "OTHER_CLUSTER");
 });
 
-Deno.test("a state whose cluster runs is not founded on again, and one that is left over is", async () => {
+Deno.test("external state is refused while its cluster runs, and taken over once it is gone", async () => {
   const [runs, gone]: House[] = [{ afterMs: 10 }, { kind: "refused", message: "nobody" }];
   const table: [house: House | undefined, cluster: string, self: string, comes: string][] = [
     [runs, idOf(99), "10.0.0.9:8001", "OTHER_CLUSTER"],
@@ -36,7 +36,7 @@ Deno.test("a state whose cluster runs is not founded on again, and one that is l
   }
 });
 
-Deno.test("a folder goes with the state of its own cluster alone", () => {
+Deno.test("a data directory works only with its own cluster's external state", () => {
   checkOwner({ cluster: idOf(1), where: "It" }, idOf(1));
   const check = () => checkOwner({ cluster: idOf(1), where: "It" }, idOf(2));
   assertEquals(assertThrows(check, ClusterError).code, "OTHER_CLUSTER");

@@ -44,7 +44,7 @@ class Machine implements AsyncDisposable {
   }
 }
 
-Deno.test("a node with a folder does not ask at the usual address, where another cluster may be", async () => {
+Deno.test("a node with a data directory does not dial the default address", async () => {
   await using others = new LocalCluster();
   const stranger = await others.found();
   await using machine = new Machine(stranger);
@@ -61,7 +61,7 @@ Deno.test("a node with a folder does not ask at the usual address, where another
   assertEquals(machine.dialled.filter((address) => address === USUAL), []);
 });
 
-Deno.test("a new folder and no member named: nobody is asked, and the error says what to name", async () => {
+Deno.test("with a new data directory and no address, nothing is dialled and the error says what to pass", async () => {
   await using others = new LocalCluster();
   await using machine = new Machine(await others.found());
   const error = await failureOf(machine.start({}));
@@ -70,7 +70,7 @@ Deno.test("a new folder and no member named: nobody is asked, and the error says
   assertEquals(machine.dialled, []);
 });
 
-Deno.test("what is named counts, with a folder or without; the usual address does without one", async () => {
+Deno.test("given addresses are always used; the default address only without a data directory", async () => {
   await using others = new LocalCluster();
   const usual = await others.found();
   await using machine = new Machine(usual);

@@ -61,7 +61,7 @@ const refusedBefore: Comes = async (dial, end) => {
   await end();
 };
 
-Deno.test("a node that is ended on its way into a cluster gets into none, whatever succeeds later", async () => {
+Deno.test("a node stopped while joining never becomes a member, whatever succeeds later", async () => {
   const founds = { join: [THERE], makeMasterOnError: true };
   const table: [what: string, options: NodeOptions, isKept: boolean, comes: Comes][] = [
     ["a member lets it in", { join: [THERE] }, false, letIn],

@@ -103,7 +103,7 @@ Deno.test("a node that dies while it waits is replaced by its next life, and the
   await leaveAll(nodes);
 });
 
-Deno.test("the progress names who waits for another number, and does not count it", async () => {
+Deno.test("progress names a node with a different --expect count, and does not count it", async () => {
   const all = freeAddresses(3) as [Address, Address, Address];
   const ports = [new KillablePorts(), new KillablePorts()] as const;
   const said: string[][] = [[], []];
@@ -142,7 +142,7 @@ Deno.test("a list that cannot be the expected nodes is refused, and says what it
   );
 });
 
-Deno.test("many gatherings with starts apart by chance found one cluster each", async () => {
+Deno.test("--expect creates exactly one cluster under random start times", async () => {
   for (let round = 0; round < 5; round++) {
     const all = freeAddresses(3);
     const nodes = await Promise.all(all.map(async (at) => {

@@ -26,7 +26,7 @@ function forced(stored: object | undefined, revision = 1) {
   return { said: forceNewCluster(store as never, "a"), written };
 }
 
-Deno.test("a forced node goes on behind the last entry that it has, as the only voter", () => {
+Deno.test("a forced node continues after its last entry as the only voter", () => {
   const snapshot = { index: 7, term: 2, config: { voters: ["a", "b", "c"], learners: [] } };
   const table: [entries: object[], lost: string[], lastIndex: number][] = [
     [[], ["b", "c"], 7],
@@ -51,7 +51,7 @@ Deno.test("a forced node goes on behind the last entry that it has, as the only 
   }
 });
 
-Deno.test("what too large to advance is refused, and the last revision and term that do are not", () => {
+Deno.test("a term or revision too large to advance is refused, and the largest valid ones are not", () => {
   const last = HIGHEST_REVISION - REGAINED_REVISIONS;
   const entries = [configOf(1, "a", "b"), put(2), put(3, "advance")];
   const before = last - entries.length - REGAINED_REVISIONS;

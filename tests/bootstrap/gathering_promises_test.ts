@@ -70,7 +70,7 @@ Deno.test("a node promises once, and only to one that it sees and that expects a
   assertEquals(node.promises(idOf(1)), true);
 });
 
-Deno.test("the progress says for whom a node waits that promised, once that one is gone and not before", async () => {
+Deno.test("progress names the holder of a node's promise only once that holder is gone", async () => {
   await using node = new Waiting();
   const all = "3 of 3 nodes are here: self, node0, node1";
   await node.look();

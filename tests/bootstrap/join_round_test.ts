@@ -28,7 +28,7 @@ function refuse(code: string, details?: Message["details"], retryable = false): 
   return { afterMs: 10, says: details === undefined ? said : { ...said, details } } as House;
 }
 
-Deno.test("each answer to a join says what it means for the next try", async () => {
+Deno.test("each reply to a join is classified for the next attempt", async () => {
   const nobody = (reason: string, isCertain: boolean) => ({
     outcome: "no-answer",
     reason,
@@ -69,7 +69,7 @@ Deno.test("each answer to a join says what it means for the next try", async () 
   }
 });
 
-Deno.test("this very node in another process is no round without an answer: it ends the join", async () => {
+Deno.test("finding this node's id in another process ends the join", async () => {
   const twin = refuse("SELF", { life: idOf(52) });
   const street = new Street([twin, REFUSED]);
   const [answers] = await street.comesTo(
@@ -83,7 +83,7 @@ Deno.test("this very node in another process is no round without an answer: it e
   );
 });
 
-Deno.test("a round over no address is over at once, and sets no timer", async () => {
+Deno.test("a round with no addresses ends at once, and sets no timer", async () => {
   const street = new Street([]);
   assertEquals(await street.comesTo(joinRound(street.ports, planOf(street), { withinMs: 1_000 })), [
     [],
@@ -92,7 +92,7 @@ Deno.test("a round over no address is over at once, and sets no timer", async ()
   assertEquals(street.clock.due, []);
 });
 
-Deno.test("a round that is over leaves no timer, no dial, and no link but the one it joined over", async () => {
+Deno.test("a finished round leaves no timer, dial or connection but the one it joined over", async () => {
   const member: House = { afterMs: 10 };
   // One refuses and is to be dialled again, two welcome, one is silent, one is not dialled yet.
   const street = new Street([REFUSED, member, member, "silent", "silent"]);
@@ -165,7 +165,7 @@ async function returnTo(
   return [what, street.dialled.length];
 }
 
-Deno.test("a node that came back tries on while nobody is there, and ends at what is final", async () => {
+Deno.test("a restarted node retries while no member answers, and stops at a permanent refusal", async () => {
   const denied: LinkFailure = { kind: "unpermitted", message: "--allow-net" };
   const member: House = { afterMs: 10 };
   const table: [first: House, later: House | "company", comes: [string, number]][] = [
@@ -181,7 +181,7 @@ Deno.test("a node that came back tries on while nobody is there, and ends at wha
   }
 });
 
-Deno.test("another cluster where it was told to look does not end a node whose own members come", async () => {
+Deno.test("a foreign cluster at a listed address is not fatal if the node's own members appear", async () => {
   for (const code of ["OTHER_CLUSTER", "WRONG_AUTHORITY"] as const) {
     assertEquals(await returnTo(refuse(code), "company", true), ["over", 1]);
     const [alone, asked] = await returnTo(refuse(code), refuse(code), true);
@@ -241,7 +241,7 @@ async function joinThrough(houses: House[], otherwise: JoinPlan["otherwise"]) {
   return { isJoined, at: at - begunAt, told };
 }
 
-Deno.test("a join through somebody who is mute is told of in seconds, and ends after a minute", async () => {
+Deno.test("a silent address is reported within seconds, and the join fails after a minute", async () => {
   const { isJoined, at, told } = await joinThrough([busyFor(600_000)], "fail");
   assertEquals([isJoined, Math.round(at / 1_000)], [false, 60]);
   const early = told.filter(([when]) => when < 10_000);
@@ -255,7 +255,7 @@ Deno.test("a join through somebody who is mute is told of in seconds, and ends a
   );
 });
 
-Deno.test("no cluster is founded beside somebody who may be a busy member", async () => {
+Deno.test("no cluster is created while an address may be a busy member", async () => {
   const table: [houses: House[], isJoined: boolean, seconds: number][] = [
     [[busyFor(600_000)], false, 60],
     [[REFUSED, busyFor(600_000)], false, 60],
@@ -273,7 +273,7 @@ Deno.test("no cluster is founded beside somebody who may be a busy member", asyn
   }
 });
 
-Deno.test("of two nodes that would found beside a mute address one does after a minute, and the other waits", async () => {
+Deno.test("of two would-be founders with a silent address, one creates the cluster after a minute", async () => {
   const other = (node: number): House =>
     refuse("NOT_A_MEMBER", { node: idOf(node), founds: true }, true);
   const first = await joinThrough([busyFor(600_000), other(70)], "found");
@@ -285,7 +285,7 @@ Deno.test("of two nodes that would found beside a mute address one does after a 
   assertMatch(failure?.message ?? "", /within (?:6[7-9]|70)\d{3} ms/);
 });
 
-Deno.test("where a program may not ask there may be a cluster: it says so, and founds none", async () => {
+Deno.test("a forbidden address is reported, and prevents creating a cluster", async () => {
   const denied: House = { kind: "unpermitted", message: "--allow-net" };
   const where = "10.0.0.0:8001 (--allow-net)";
   const table: [houses: House[], otherwise: JoinPlan["otherwise"], comes: string][] = [

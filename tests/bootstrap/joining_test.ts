@@ -52,7 +52,7 @@ Deno.test("without a cluster and without the flag a node says what it tried and 
   }
 });
 
-Deno.test("a node that reaches itself has had no answer", async () => {
+Deno.test("reaching itself counts as no answer", async () => {
   const address = deadAddress();
   const port = Number(address.split(":")[1]);
   const error = await failureOf(join({ port, clusterip: [address] }));
@@ -113,7 +113,7 @@ Deno.test("a node that advertises the address of another is refused", async () =
   }
 });
 
-Deno.test("a node started anew at its port and name takes over from the one that crashed", async () => {
+Deno.test("a node restarted with the same port and name replaces the one that crashed", async () => {
   await using cluster = new LocalCluster();
   const [a] = await cluster.start("a", "b");
   assert(a);
@@ -129,7 +129,7 @@ Deno.test("a node started anew at its port and name takes over from the one that
   }
 });
 
-Deno.test("members of two clusters refuse each other, whatever node stands where another stood", async () => {
+Deno.test("members of two clusters refuse each other, even at a former member's address", async () => {
   await using ours = new LocalCluster();
   await using theirs = new LocalCluster();
   const [a] = await ours.start("a");

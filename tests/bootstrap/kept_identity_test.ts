@@ -31,7 +31,7 @@ function storeOf(identity: Json | undefined, hasLog = false, isDurable = true): 
   return { isDurable, identity: () => identity, load: () => hasLog ? {} : undefined } as never;
 }
 
-Deno.test("what changes is saved once, a while later, and for the last time when the node stops", () => {
+Deno.test("changes are saved once after a delay, and again when the node stops", () => {
   const clock = new ManualClock();
   const saved: number[] = [];
   const store = { isDurable: true, saveIdentity: () => void saved.push(clock.now()) };
@@ -55,7 +55,7 @@ Deno.test("what changes is saved once, a while later, and for the last time when
   assertEquals([saved.length, clock.due], [2, []]);
 });
 
-Deno.test("a node stops of a store that fails, but for its last word, and a memory store keeps nothing", () => {
+Deno.test("a failed save stops the node, except the final one; a memory store saves nothing", () => {
   const clock = new ManualClock();
   const failures: unknown[] = [];
   const full = new ClusterError("STORE_FAILED", "full");
@@ -77,7 +77,7 @@ Deno.test("a node stops of a store that fails, but for its last word, and a memo
   assertEquals(clock.due, []);
 });
 
-Deno.test("an identity is read whole or refused, and a log without one as well", () => {
+Deno.test("a malformed identity is refused, and so is a log without one", () => {
   assertEquals(readIdentity(storeOf(IDENTITY as unknown as Json)), IDENTITY);
   assertEquals(readIdentity(storeOf(IDENTITY as unknown as Json, true, false)), undefined);
   assertEquals(readIdentity(storeOf(undefined)), undefined);
@@ -120,7 +120,7 @@ Deno.test("a folder tells whether its node, or the backup that it was made from,
   }
 });
 
-Deno.test("a node remembers others that may be there when it comes back, the living first", () => {
+Deno.test("a node stores the members that may be there after a restart, live ones first", () => {
   const records = [
     recordOf(1),
     recordOf(2, { state: "dead" }),
@@ -135,7 +135,7 @@ Deno.test("a node remembers others that may be there when it comes back, the liv
   assertEquals(worthRemembering(many, recordOf(1).id).length, REMEMBERED_MEMBERS);
 });
 
-Deno.test("a node that comes back and has met nobody yet forgets nobody", () => {
+Deno.test("a restarted node keeps its stored members until it has met one", () => {
   const before = { ...IDENTITY, members: ["those of before"] };
   const { id, name, address } = recordOf(1);
   const membersOf = (others: number, kept?: KeptIdentity) => {
@@ -150,7 +150,7 @@ Deno.test("a node that comes back and has met nobody yet forgets nobody", () => 
   assertEquals([membersOf(0, before), membersOf(2, before), membersOf(0)], [1, 2, 0]);
 });
 
-Deno.test("a folder goes with the engine that it had, and a restored one with none", () => {
+Deno.test("a data directory requires its original backend, and a restored one the embedded backend", () => {
   const [etcd, other] = ["1", "2"].map((id) => ({ kind: "etcd", id }));
   const restored = { restored: { isSecured: false } };
   const table: [identity: Json, kept: typeof etcd, node: typeof etcd, isSound: boolean][] = [
@@ -168,7 +168,7 @@ Deno.test("a folder goes with the engine that it had, and a restored one with no
   }
 });
 
-Deno.test("a folder that only says who may come in is nobody's yet", () => {
+Deno.test("a data directory with only a pending admission has no identity", () => {
   assertEquals(readIdentity(storeOf({ admitting: {} })), undefined);
   for (const kept of [{ admitting: {}, id: idOf(1) }, { other: {} }]) {
     assertThrows(() => readIdentity(storeOf(kept)), ClusterError);

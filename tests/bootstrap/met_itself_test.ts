@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { StandingNode } from "../support/standing_node.ts";
 import { idOf } from "../support/street.ts";
 
-Deno.test("a node that is dialled by itself looks for its twin, if that is elsewhere in its cluster", async () => {
+Deno.test("a hello with the node's own id from another address of its cluster starts a twin check", async () => {
   const node = new StandingNode({ join: [], makeMasterOnError: true });
   await node.run();
   const { bootstrap, membership } = node.parts;

@@ -55,7 +55,7 @@ function someMembership(): { membership: Membership } {
 }
 
 for (const name of ["master", "Master", "MASTER"]) {
-  Deno.test(`${name} is the name of no node: at the flag, to a program, in a join, in gossip`, async () => {
+  Deno.test(`${name} is refused as a node name in the flag, the API, a join and gossip`, async () => {
     assertThrows(() => completeOptions({ name }), TypeError, "master");
     const { code, err } = await run(["--name", name, "--myport", "0"]);
     assertEquals(code, 2);

@@ -31,7 +31,7 @@ function meeting(startedAs: object = {}, isDurable = false) {
   return { clock, warnings, members, others, dialledBy };
 }
 
-Deno.test("a person hears once an hour of another cluster, and sees it noted while it is met", () => {
+Deno.test("warnings about a foreign cluster are rate-limited, and its note lasts while it keeps dialling", () => {
   const { clock, warnings, others, dialledBy } = meeting();
   dialledBy(2);
   dialledBy(2, "10.0.0.8:8001");
@@ -49,7 +49,7 @@ Deno.test("a person hears once an hour of another cluster, and sees it noted whi
   assertEquals(warnings.length, 2);
 });
 
-Deno.test("the other clusters that were met last are noted", () => {
+Deno.test("only the most recently seen foreign clusters are noted", () => {
   const { others, dialledBy } = meeting();
   for (let cluster = 2; cluster < OTHER_CLUSTERS + 2; cluster++) dialledBy(cluster);
   dialledBy(2);
@@ -75,7 +75,7 @@ Deno.test("a node of another cluster where a member was is noted until a member 
   assertStringIncludes(warnings[1] ?? "", `a node of another cluster, ${idOf(3)}, is listening`);
 });
 
-Deno.test("the command that rejoins starts the node as it was, but for its way into a cluster", () => {
+Deno.test("the suggested rejoin command keeps the node's flags, except those for joining", () => {
   const advertise: Address = { host: "10.0.0.1", port: 8001 };
   const table: [startedAs: object, isDurable: boolean, flags: string][] = [
     [{}, false, "muster --myport 8001 --clusterip"],

@@ -6,7 +6,7 @@ import { RateLimitedWarnings } from "../../lib/transport/mod.ts";
 import { FakeLink } from "../support/fake_link.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 
-Deno.test("a machine that is refused for good and dials on is reported once an hour", () => {
+Deno.test("a permanently refused machine that keeps dialling is reported once an hour", () => {
   const clock = new ManualClock();
   const told: string[] = [];
   const emit = (event: object) => void told.push((event as { code: string }).code);
@@ -90,7 +90,7 @@ Deno.test("refusals are reported, unless they concern nobody, or another part re
   }
 });
 
-Deno.test("a node that is refused for good is remembered, so many of them, and one that may come again is not", () => {
+Deno.test("only permanent refusals are remembered, up to a limit", () => {
   const { door, told } = doorOf("member");
   const dial = (number: number, retryable = false) => {
     const node = { id: `${number}`, name: "n", address: "10.0.0.1:1" };
@@ -105,7 +105,7 @@ Deno.test("a node that is refused for good is remembered, so many of them, and o
   assertEquals([dial(1), dial(0)], [0, 1], "the first gave way");
 });
 
-Deno.test("a link that broke the protocol is told, and one that closed is not", () => {
+Deno.test("a connection closed for a protocol violation is reported, and a normal close is not", () => {
   const { door, told } = doorOf("member");
   for (const kind of ["closed", "reset", "rejected"] as const) {
     door.disconnected({ link: new FakeLink() } as never, { kind, message: "m" });

@@ -33,7 +33,7 @@ async function watched(node: Node, fromRevision: number): Promise<string> {
   return (await failureOf(watch.next())).code;
 }
 
-Deno.test("a forced cluster goes on far above the revisions and terms that were lost, and again", async () => {
+Deno.test("each forced recovery continues far above the lost revisions and terms", async () => {
   const all = await durableCluster(3);
   const [first, second, third] = all as [DurableNode, DurableNode, DurableNode];
   // The third misses what the others agree on now.
@@ -120,7 +120,7 @@ async function restored(backup: { term: unknown; chunks: Json[] }): Promise<Dura
   return made;
 }
 
-Deno.test("a restored cluster goes on far above its backup, and one restored of it higher still", async () => {
+Deno.test("a restored cluster continues far above its backup, and a restore of that one higher still", async () => {
   const [first] = await durableCluster(1) as [DurableNode];
   await first.node.kv.put("colour", "blue");
   // It held elections: a term that the backup must not fall behind.
@@ -174,7 +174,7 @@ Deno.test("a later restore of one backup begins higher, and an absurd clock is i
   }
 });
 
-Deno.test("a backup that does not say its term is restored above all that can have been", async () => {
+Deno.test("a backup without a term is restored above any term that it could have had", async () => {
   const [first] = await durableCluster(1) as [DurableNode];
   const { chunks } = await backupOf(first.node);
   const second = await restored({ term: undefined, chunks });
@@ -185,7 +185,7 @@ Deno.test("a backup that does not say its term is restored above all that can ha
   for (const node of [first, second, third]) await node.end();
 });
 
-Deno.test("what too large to advance for another restore is refused in words", async () => {
+Deno.test("a backup too large to advance again is refused with a message", async () => {
   const folder = Deno.makeTempDirSync();
   const store = await openDataFolder(folder);
   const at = (revision: number) => [

@@ -32,7 +32,7 @@ class SeenStore extends MemoryStore {
   }
 }
 
-Deno.test("a backup is restored into a folder of nobody alone", () => {
+Deno.test("a backup is restored only into an unused data directory", () => {
   const restore = (store: SeenStore) =>
     restoreState(store, systemPorts(), { term: 3, chunks: CHUNKS });
   const log = { term: 1, votedFor: null, entries: [] };
@@ -59,7 +59,7 @@ Deno.test("a restored directory records whether the cluster was secured", () => 
   assertEquals(isJsonObject(store.saved) && store.saved["restored"], { isSecured: true, roles });
 });
 
-Deno.test("a node that comes back and is refused hears of which cluster its folder is, where that helps", () => {
+Deno.test("the refusal of a restarted node names its data directory's cluster, where that helps", () => {
   const removed = refusedReturn(new ClusterError("REMOVED", "it was removed"), idOf(9));
   assertEquals([removed.code, removed.message.includes(idOf(9))], ["REMOVED", true]);
   const taken = new ClusterError("NAME_TAKEN", "another has it");

@@ -98,7 +98,7 @@ Deno.test("a founder that left in order and is started again joins those that ar
   assertEquals(node.cluster, all.others[0]?.cluster);
 });
 
-Deno.test("a member that left in order and names others is free: it founds, or hears where it was", async () => {
+Deno.test("a member that left gracefully and lists other addresses is not pulled back into its cluster", async () => {
   await using all = await Bereaved.of(2);
   // An earlier life at that address ended otherwise: the last one counts.
   await all.kill();
@@ -113,7 +113,7 @@ Deno.test("a member that left in order and names others is free: it founds, or h
   assert(node.cluster !== all.others[0]?.cluster);
 });
 
-Deno.test("a member that left in order and names itself by another address of its own joins them", async () => {
+Deno.test("a member that left gracefully and lists only another address of its own rejoins", async () => {
   await using all = await Bereaved.of(2);
   await all.founder.leave();
   const node = await all.again({ clusterip: [`localhost:${all.port}`] });
@@ -137,7 +137,7 @@ Deno.test("a node that expects others but names no living one joins through memb
   assertEquals(node?.cluster, all.others[0]?.cluster);
 });
 
-Deno.test("a founder at a port that nobody can know does not wait, and one at a known port waits once", async () => {
+Deno.test("a founder on a random port does not wait, and one on a known port waits once", async () => {
   const begun = performance.now();
   await using first = await join({ port: 0, clusterip: [], makeMasterOnError: true });
   const unknownMs = performance.now() - begun;

@@ -5,7 +5,7 @@ import { DIAL_MS, OCCUPANT_REDIAL_MS, sleep } from "../../lib/core/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 import { idOf } from "../support/street.ts";
 
-Deno.test("a member that dials for ever, and is mute itself, is waited for once", async () => {
+Deno.test("a member that keeps dialling but never answers is waited for once", async () => {
   const clock = new ManualClock();
   const seekers = new Seekers(clock, () => false);
   const address = "10.0.0.7:8001";
@@ -39,7 +39,7 @@ function seekersOf(namesOthers = false) {
   return { clock, seekers, call };
 }
 
-Deno.test("only members of a cluster count, and those that this node left only if it names nobody else", () => {
+Deno.test("only cluster members count as seekers, and former fellows only if no other address is listed", () => {
   const table: [more: object, namesOthers: boolean, counts: boolean, passedBy: number][] = [
     [{}, true, true, 0],
     [{ cluster: undefined }, false, false, 0],
@@ -55,7 +55,7 @@ Deno.test("only members of a cluster count, and those that this node left only i
   }
 });
 
-Deno.test("so many seekers are remembered, and given once to those that wait for them", async () => {
+Deno.test("seekers are remembered up to a limit, and each is returned once", async () => {
   const { clock, seekers, call } = seekersOf(true);
   for (let number = 0; number < SEEKERS + 2; number++) {
     call(number);

@@ -95,7 +95,7 @@ Deno.test("a frozen process whose place another one has taken stops, once that o
   }
 });
 
-Deno.test("a refusal for being oneself is of a twin when another life says it", () => {
+Deno.test("a SELF refusal indicates a twin only if it comes from another process", () => {
   const refusal = (code: "SELF" | "REMOVED", details?: Record<string, unknown>) =>
     isOfTwin(new ClusterError(code, "no", details === undefined ? {} : { details }), own);
   assertEquals(
@@ -110,7 +110,7 @@ Deno.test("a refusal for being oneself is of a twin when another life says it", 
   );
 });
 
-Deno.test("a node that moved shows itself where it was, whenever its twin runs there", async () => {
+Deno.test("a moved node sends a hello to its former address whenever its twin runs there", async () => {
   const node = { id: SELF, name: "ada", address: "10.0.0.0:8001" };
   const welcome: Message = { type: "welcome", protocol: 1, cluster: CLUSTER, node, life: EARLIER };
   const table: [house: House, dials: number][] = [

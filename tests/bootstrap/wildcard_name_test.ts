@@ -3,7 +3,7 @@ import { parseAddress } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 
-Deno.test("a founder on a wildcard is called by what it listens on, and dialled on this machine", async () => {
+Deno.test("a founder on a wildcard host is named after it, and dialled on this machine", async () => {
   for (const host of ["0.0.0.0", "::"]) {
     await using node = await startNode(systemPorts(), {
       host,

@@ -28,7 +28,7 @@ const LEFT: Member = {
   isSelf: false,
 };
 
-Deno.test("where one member's word takes no vote, who is said to have left may still object", () => {
+Deno.test("where gossip is not trusted, a voter reported as left counts as dead", () => {
   assertEquals(candidate(LEFT, true).state, "left");
   assertEquals(candidate(LEFT, true, false).state, "dead");
   // Whom the cluster itself removed has no say.
@@ -78,7 +78,7 @@ function steering(voters: string[], all = voters) {
   return { runner, raft, clock, steps, member, after, readCount: () => reads };
 }
 
-Deno.test("a leader looks at its voters again and again, until it is stopped", () => {
+Deno.test("the leader checks its voters periodically until it is stopped", () => {
   const { runner, raft, clock, steps, after } = steering(["n1"], ["n1", "n2", "n3"]);
   runner.start();
   assertEquals([after(AUTOPILOT_MS - 1), after(1)], [[], ["add-learner n2"]]);
@@ -97,7 +97,7 @@ Deno.test("a leader looks at its voters again and again, until it is stopped", (
   assertEquals([steps, runner.leaves("n2")], [[], []]);
 });
 
-Deno.test("a voter that wants to go is let go soon, and stays when it says so no more", async () => {
+Deno.test("a leaving voter is released soon, and stays if it stops asking", async () => {
   const { runner, raft, steps, after, readCount } = steering(["n1", "n2", "n3"]);
   raft.silent = ["n3"];
   runner.start();

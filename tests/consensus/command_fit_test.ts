@@ -40,7 +40,7 @@ function isLetIn(data: Json): boolean {
   return true;
 }
 
-Deno.test("what is let into the log fits an append, to the last byte and level", () => {
+Deno.test("an accepted command fits an append, at the exact size and depth limits", () => {
   const sized = (bytes: number) => ({ junk: "x".repeat(bytes - '{"junk":""}'.length) });
   assertEquals(isLetIn(sized(1_044_480)), true);
   assertEquals(isLetIn(sized(1_044_481)), false);
@@ -51,7 +51,7 @@ Deno.test("what is let into the log fits an append, to the last byte and level",
   assertThrows(() => new FrameEncoder().add({ type: "append", junk: sized(1_048_576) }));
 });
 
-Deno.test("a command that no follower could be sent ends neither its master nor the others' log", async () => {
+Deno.test("a command too large to replicate neither stops the master nor blocks the log", async () => {
   await using cluster = new LocalCluster();
   const founder = await cluster.found();
   const { code } = await failureOf(founder.kv.put("big", "x".repeat(2_000_000)));

@@ -3,7 +3,7 @@ import { ConsensusCounts } from "../../lib/consensus/consensus_counts.ts";
 import type { LatencyHistogram, LogChange, Store } from "../../lib/core/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 
-Deno.test("how long a disk takes is counted, and of a store without one nothing", () => {
+Deno.test("sync latency is measured only for a durable store", () => {
   const clock = new ManualClock();
   const counts = new ConsensusCounts(clock);
   const kept: LogChange[] = [];
@@ -22,7 +22,7 @@ Deno.test("how long a disk takes is counted, and of a store without one nothing"
   assertEquals([kept.length, sumMs], [3, 10]);
 });
 
-Deno.test("each term that somebody leads is a change of master, once", () => {
+Deno.test("each term with a leader counts as one master change", () => {
   const counts = new ConsensusCounts(new ManualClock());
   const changes = () => [...counts.metrics()][0]?.[1];
   assertEquals(changes(), 0);

@@ -8,7 +8,7 @@ function viewOf(leader: string, term: number, copies?: number): LeaderInfo {
   return { leader, term, voters: [leader], learners: [], ...counts };
 }
 
-Deno.test("what a master says of copies holds for it and its term, until a later one says more", () => {
+Deno.test("reported counts apply to their master and term, until a later report", () => {
   const told = new ReportedCounts();
   assertEquals(told.of(viewOf("a", 2)), undefined);
   told.receive(viewOf("a", 2, 3));
@@ -26,7 +26,7 @@ Deno.test("what a master says of copies holds for it and its term, until a later
   ]);
 });
 
-Deno.test("numbers are news once, and of the master that is known alone", () => {
+Deno.test("counts update the view only if they changed and come from the known master", () => {
   const told = new ReportedCounts();
   const news = (said: LeaderInfo, known: LeaderInfo) => told.updateView(said, known)?.counts;
   assertEquals(news(viewOf("a", 1, 2), viewOf("a", 1)), { copies: 2, disks: 2 });

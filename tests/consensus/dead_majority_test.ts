@@ -46,7 +46,7 @@ function heldBy(
   return service;
 }
 
-Deno.test("a majority is dead when fewer live than it takes: who is suspect lives, who left does not", () => {
+Deno.test("suspect voters count towards a live majority, and voters that left do not", () => {
   const table: [states: State[], isDead: boolean][] = [
     [[], false],
     [["alive"], false],
@@ -71,7 +71,7 @@ Deno.test("a majority is dead when fewer live than it takes: who is suspect live
   assertEquals(heldBy(["v0", "v1", "v2"], { v0: "alive" }).isMajorityDead(), true);
 });
 
-Deno.test("the master that is told is one as long as it lives", () => {
+Deno.test("an announced master counts only while it is live", () => {
   for (const [state, leader] of [["alive", "a"], ["suspect", "a"], ["dead", undefined]] as const) {
     const service = heldBy(["a", "b"], { a: state, b: "alive", l: "alive", m: "alive" }, "a");
     const roles = ["a", "b", "l", "m"].map((id) => service.roleOf(id));

@@ -36,7 +36,7 @@ Deno.test("a contradiction ends the node, names the other and says what to do", 
   }
 });
 
-Deno.test("a stranger, or a former member, ends no node", () => {
+Deno.test("a non-member or removed member cannot stop a node", () => {
   for (const by of ["stranger", "gone"]) {
     const { divergence, seen } = noticing({ isLeader: false });
     const claim: Contradiction = { type: "contradicted", by, index: 7, how: "other-entry" };

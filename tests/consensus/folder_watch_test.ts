@@ -34,7 +34,7 @@ Deno.test("a node whose data folder is removed says so once in its log, and in i
   assertEquals([keepsNothing(self.tags), self.tags["zone"]], [true, "eu"]);
 });
 
-Deno.test("nobody looks after a store that has no files, or once the node has ended", () => {
+Deno.test("no check runs for a store without files, or after the node has stopped", () => {
   const [memory, ended] = [nodeOn({}), nodeOn({ isRemoved: false })];
   memory.watch.start();
   ended.watch.start();

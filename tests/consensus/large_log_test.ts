@@ -2,7 +2,7 @@ import { assert } from "@std/assert";
 import { SNAPSHOT_BYTES, SNAPSHOT_CHUNKS } from "../../lib/consensus/limits.ts";
 import { Founder } from "./founder.ts";
 
-Deno.test("few entries that are large are followed by a snapshot, and the log lets go of them", async () => {
+Deno.test("a few large entries trigger a snapshot, and are compacted from the log", async () => {
   const founder = new Founder();
   const { raft } = founder;
   const value = "x".repeat(500_000);

@@ -77,7 +77,7 @@ Deno.test("a node that knows the master asks it every five seconds, in large clu
   discovery.stop();
 });
 
-Deno.test("a master that denies it is asked who leads, a silent one's voters are, ten times a second at most", () => {
+Deno.test("a failed call queries the master if it denied, else a voter, at most ten times a second", () => {
   const asker = new Asker();
   asker.leader = "n2";
   const { discovery } = asker;

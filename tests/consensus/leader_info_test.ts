@@ -22,7 +22,7 @@ function led(leader: NodeId | undefined, term: number): LeaderInfo {
   return { leader, term, voters: [SELF, A, B], learners: [] };
 }
 
-Deno.test("a later term is news, and in the same term the word of its leader", () => {
+Deno.test("a report is adopted if its term is later, or it comes from the same term's leader", () => {
   const table: [told: LeaderInfo, from: NodeId, known: LeaderInfo, is: boolean][] = [
     [led(B, 4), B, led(A, 3), true],
     [led(B, 4), C, led(A, 3), true],
@@ -53,7 +53,7 @@ Deno.test("a node that is wrongly taken for the master denies it, in the term of
   assertEquals(ask({ master: SELF, term: 3 }, { ...known, voters: [] }), undefined);
 });
 
-Deno.test("a word on who leads is read whole or not at all", () => {
+Deno.test("a malformed master message is rejected as a whole", () => {
   const told = { ...led(A, 5), counts: { copies: 2, disks: 1 } };
   const message = leadershipMessage(told);
   assertEquals(parseLeadership(message), told);
@@ -93,7 +93,7 @@ function tracking() {
   return { hear };
 }
 
-Deno.test("a master tells all others that it leads, and that it does no more, but not of its successor", () => {
+Deno.test("a master broadcasts that it leads and that it stepped down, but not its successor", () => {
   const { hear } = tracking();
   assertEquals(hear(led(SELF, 3)), [SELF, 3, 1]);
   assertEquals(hear(led(undefined, 3)), [undefined, 3, 1]);
@@ -114,7 +114,7 @@ Deno.test("a node outside consensus learns nothing of the leader from its log, n
   assertEquals(hear({ ...led(A, 4), voters: [A, B] }), [B, 3, 0]);
 });
 
-Deno.test("a member is what the configuration says, or what it says of itself", () => {
+Deno.test("a member's role comes from the configuration, or else from its own tags", () => {
   const view = { ...led(A, 3), learners: [C] };
   const member = (tags: Record<string, string>) => ({ tags }) as unknown as Member;
   const stranger = idOf(9);
@@ -124,7 +124,7 @@ Deno.test("a member is what the configuration says, or what it says of itself", 
   assertEquals(roleIn(view, stranger, undefined), "member");
 });
 
-Deno.test("a node that asks who leads says whom it takes for the master, if it does", () => {
+Deno.test("a master query names the presumed master, if there is one", () => {
   assertEquals(leaderQuery(led(A, 3)), { type: "master-query", master: A, term: 3 });
   assertEquals(leaderQuery(led(undefined, 3)), { type: "master-query" });
 });

@@ -4,7 +4,7 @@ import { VoterNames } from "../../lib/consensus/voter_names.ts";
 import { Signal } from "../../lib/core/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 
-Deno.test("why the master changed is said in the words of those who read it", () => {
+Deno.test("reasons for a master change use user-facing wording", () => {
   const TABLE: [reason: Parameters<typeof reasonText>[0], said: string][] = [
     ["started", "this node has just started"],
     [{ granted: 1, voters: 1, cause: "no leader was heard" }, "it is the only voter"],

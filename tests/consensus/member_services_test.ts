@@ -6,7 +6,7 @@ import { SNAPSHOT_SERVICE } from "../../lib/consensus/snapshot_transfer.ts";
 import { ServedCall } from "../../lib/rpc/mod.ts";
 import { ReplicatedState } from "../support/replicated_state.ts";
 
-Deno.test("a handover takes a name and nothing else, a snapshot comes from members alone", async () => {
+Deno.test("a transfer accepts only a string target, and only members may send snapshots", async () => {
   const wanted: unknown[] = [];
   const raft = {
     receive: () => new ReplicatedState().restore(),

@@ -58,7 +58,7 @@ function governed(told?: LeaderInfo) {
   return { governance, membership, changed, changes, sent, connection };
 }
 
-Deno.test("a master that stepped down is not talked into being it again by who has not heard of it", () => {
+Deno.test("a master that stepped down ignores outdated reports that it leads", () => {
   const deposed = { leader: undefined, term: 1, voters: [SELF, OTHER], learners: [] };
   const { governance, changes, connection } = governed(deposed);
   const tell = (leader: string, term: number) =>
@@ -71,7 +71,7 @@ Deno.test("a master that stepped down is not talked into being it again by who h
   governance.stop();
 });
 
-Deno.test("a new learner believes in the voters that it was told of until its own log names some", async () => {
+Deno.test("a new learner uses the reported voters until its own log has a configuration", async () => {
   const told = { leader: OTHER, term: 1, voters: [OTHER], learners: [SELF] };
   const { governance, changes, connection } = governed(told);
   // Its log is empty: it hears who leads, and can take no entry yet.
@@ -82,7 +82,7 @@ Deno.test("a new learner believes in the voters that it was told of until its ow
   governance.stop();
 });
 
-Deno.test("a master tells once more who is back: a link may outlive that it seemed dead", () => {
+Deno.test("a master announces itself to a member that returns from the dead or reconnects", () => {
   const { governance, changed, sent, connection } = governed();
   sent.length = 0;
   const told = leadershipMessage(governance.view);
@@ -120,7 +120,7 @@ Deno.test("a former master denies that it leads, in the term that it is asked ab
   asker.governance.stop();
 });
 
-Deno.test("a node that hears a master by consensus hears what it says of copies, and no news twice", async () => {
+Deno.test("a Raft follower takes counts from the master's announcement, and ignores repeats", async () => {
   const told = { leader: OTHER, term: 1, voters: [OTHER], learners: [SELF] };
   const { governance, changes, connection } = governed({
     ...told,
@@ -140,7 +140,7 @@ Deno.test("a node that hears a master by consensus hears what it says of copies,
   governance.stop();
 });
 
-Deno.test("a node tells how far its copy is, if it has one and is in a cluster", () => {
+Deno.test("status shows the log position only for a member with a copy of the state", () => {
   const told = { leader: OTHER, term: 4, voters: [OTHER], learners: [] };
   const founder = governed();
   const guest = governed(told);
@@ -159,7 +159,7 @@ Deno.test("a node tells how far its copy is, if it has one and is in a cluster",
   for (const { governance } of [founder, guest]) governance.stop();
 });
 
-Deno.test("what a stranger says of who leads counts for nothing, and it is told nothing", () => {
+Deno.test("a non-member's master reports are ignored, and its queries unanswered", () => {
   const view = { leader: undefined, term: 1, voters: [SELF, OTHER], learners: [] };
   const { governance, changes, sent } = governed(view);
   const stranger = PORTS.ids.next();

@@ -32,7 +32,7 @@ Deno.test("voters whose round trips take more than a third of the election timeo
   assertEquals(wanted(adviceOf("wan", 900)), "wan is for up to 833 ms");
 });
 
-Deno.test("it is said once a minute while it is so, and not otherwise", () => {
+Deno.test("the distance warning repeats once a minute, only while it applies", () => {
   const clock = new ManualClock();
   const said: number[] = [];
   const [near, far] = [1, 400];
@@ -58,7 +58,7 @@ Deno.test("it is said once a minute while it is so, and not otherwise", () => {
   assertEquals(clock.due, []);
 });
 
-Deno.test("without a majority for that reason nobody is told to found the cluster anew", () => {
+Deno.test("forced recovery is not suggested when distance costs the quorum", () => {
   const missing = {
     silent: [{ id: "2", name: "n2", address: "10.0.0.2:8001" }],
     left: [],

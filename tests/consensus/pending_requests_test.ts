@@ -37,7 +37,7 @@ for (const [what, ask] of KINDS) {
   });
 }
 
-Deno.test("what was proposed at a node that ends may be done all the same", async () => {
+Deno.test("a proposal pending at shutdown has an unknown outcome", async () => {
   const answers = new PendingRequests(new ConsensusCounts(new ManualClock()));
   const [asked, accepted] = [answers.next(), answers.next()];
   // An entry goes to the others before this node has its place on its own disk.
@@ -80,7 +80,7 @@ Deno.test("a transfer that took place names the new master, one that did not is 
   }
 });
 
-Deno.test("a proposal is answered by what applying it came to, if it was that one", async () => {
+Deno.test("a proposal resolves to its apply result only if its own entry was committed", async () => {
   const counts = new ConsensusCounts(new ManualClock());
   const answers = new PendingRequests(counts);
   const propose = (index: number) => {

@@ -129,13 +129,13 @@ const CASES: readonly (readonly [what: string, view: VotersView, beginnings: str
   ],
 ];
 
-Deno.test("status says who votes when a crash would end the writing, or has", () => {
+Deno.test("status names the voters when a crash would stop writes, or has stopped them", () => {
   for (const [what, view, beginnings] of CASES) {
     assertEquals(quorumWarnings(view).map((note) => note.split(";")[0]), beginnings, what);
   }
 });
 
-Deno.test("to found the cluster anew is no advice while it is stopped in order", () => {
+Deno.test("forced recovery is not suggested during a graceful shutdown", () => {
   const view = { members: [ADA], leader: undefined, voters: ["a", "b", "c"], hasCopy: true };
   const [silent, left] = [[voter(GRACE)], [voter(ALAN)]];
   for (const missing of [{ silent: [], left }, { silent, left }]) {
@@ -145,7 +145,7 @@ Deno.test("to found the cluster anew is no advice while it is stopped in order",
   assertEquals(note?.includes("--force-new-cluster"), true);
 });
 
-Deno.test("nor while nodes start, until one knows a master or the others had their time", () => {
+Deno.test("forced recovery is not suggested during the startup grace period", () => {
   const clock = new ManualClock();
   const startupGrace = new StartupGrace(clock);
   const advice = () => {
@@ -173,7 +173,7 @@ Deno.test("a voter that runs again without its folder is missed all the same, an
   }
 });
 
-Deno.test("a request that nobody is known to miss is told no names, and no advice for them", () => {
+Deno.test("NO_QUORUM has no names or advice when no voter is known to be missing", () => {
   const { message } = noQuorum({ silent: [], left: [] }, undefined);
   assertEquals(message, "No majority of the voters agrees on a master: none is elected yet");
 });
@@ -242,7 +242,7 @@ Deno.test("with two members status says who has what, in one sentence each", () 
   assertEquals(quorumWarnings({ ...alone, learners: [], counts: { copies: 1, disks: 1 } }), []);
 });
 
-Deno.test("the second of two says what its folder has, and no more than it can know", () => {
+Deno.test("the second of two members reports what it stores, and claims no more than it can know", () => {
   const missing = { silent: [voter(ADA)], left: [] };
   const members = [{ ...ADA, state: "dead" }, GRACE] as const;
   const view = { members, leader: undefined, voters: ["a"], missing, hasCopy: true };
@@ -270,7 +270,7 @@ Deno.test("the second of two says what its folder has, and no more than it can k
   );
 });
 
-Deno.test("a second copy takes the voter's word only when it is the only one", () => {
+Deno.test("a second copy trusts the voter's count only if it is the only learner with a data directory", () => {
   const told = new ReportedCounts();
   const seen = (learners: string[], memory: string[] = [], isDurable = true) =>
     secondCopyOf({
@@ -309,7 +309,7 @@ Deno.test("NO_QUORUM says what the folder of the second copy has", () => {
   assertEquals([code, message.endsWith(`; ${kept}`)], ["NO_QUORUM", true]);
 });
 
-Deno.test("the first that left in order, started again alone, is told whom it waits for", () => {
+Deno.test("the first node to leave, restarted alone, lists the members that it waits for", () => {
   const member = (id: string, changes: Partial<Member> = {}) =>
     ({ id, name: id, address: `${id}:1`, state: "dead", tags: {}, ...changes }) as Member;
   const members = [

@@ -133,7 +133,7 @@ Deno.test("the appends that come in one turn share one sync, and are answered af
   raft.stop();
 });
 
-Deno.test("what is not a message is taken in its turn: behind the messages that came before it", async () => {
+Deno.test("other inputs are handled after the messages that arrived before them", async () => {
   const { raft, take, hear } = raftNodeOf();
   const heard = hear("b", append(0, 1));
   raft.step({ type: "link-broken", node: "b" });
@@ -153,7 +153,7 @@ Deno.test("a leader's entries are on their way to the others before it waits for
   await outcome.catch(() => {});
 });
 
-Deno.test("without a disk to wait for, what one turn sends shares its write", async () => {
+Deno.test("without a disk, one turn's messages share one socket write", async () => {
   const leader = raftNodeOf({ isDurable: false });
   await elect(leader);
   const outcome = leader.raft.propose({ type: "compact", revision: 1 });
@@ -163,7 +163,7 @@ Deno.test("without a disk to wait for, what one turn sends shares its write", as
   await outcome.catch(() => {});
 });
 
-Deno.test("in how many places writes are goes with the news of who leads, and is told when it changes", async () => {
+Deno.test("the replication level is reported with the leader, and again when it changes", async () => {
   const leader = raftNodeOf();
   await elect(leader);
   // The first that is told of this master says it: nobody hears of one whose copies are unknown.
@@ -208,7 +208,7 @@ Deno.test("a node stops at a committed command of a table that it does not know,
   assertEquals(machine.state.appliedIndex, 1);
 });
 
-Deno.test("a leader has the answer of a node before that applies what may take long", async () => {
+Deno.test("a follower sends its reply before it applies entries", async () => {
   const machine = new ReplicatedState();
   const { take, hear } = raftNodeOf({ machine, isDurable: false });
   const apply = machine.apply.bind(machine);
@@ -222,7 +222,7 @@ Deno.test("a leader has the answer of a node before that applies what may take l
   assertEquals(toldBefore.slice(-2), ["appended to b", "flush"]);
 });
 
-Deno.test("a node that knows a table says so, and applies what an entry names it for", async () => {
+Deno.test("a node reports support for a table, and applies that table's entries", async () => {
   const machine = new ReplicatedState(new TableRegistry([TALLY]));
   const { raft, hear, sent } = raftNodeOf({ machine });
   const data = { type: "tally-add", name: "a", by: 3 };
@@ -252,7 +252,7 @@ Deno.test("a leader does not propose a command of a table before all have said t
   leader.raft.stop();
 });
 
-Deno.test("the store hears what is committed, for the next start", async () => {
+Deno.test("the commit index is stored for the next start", async () => {
   const { raft, store, hear } = raftNodeOf();
   await hear("b", append(0, 1, 2, 3));
   assertEquals(store.commit, 0);
@@ -261,7 +261,7 @@ Deno.test("the store hears what is committed, for the next start", async () => {
   raft.stop();
 });
 
-Deno.test("leadership goes to whom it is meant for", async () => {
+Deno.test("leadership is transferred to the requested node", async () => {
   for (const heir of ["b", "c"]) {
     const leader = raftNodeOf();
     await elect(leader);
@@ -285,7 +285,7 @@ Deno.test("a node that has stopped takes nothing more, and says why", async () =
   assertEquals((await failureOf(leader.raft.transfer("b"))).code, "SHUTTING_DOWN");
 });
 
-Deno.test("a founder says whether it keeps anything, and tells what of its voters has changed", async () => {
+Deno.test("a founder records whether it is in-memory, and reports configuration changes", async () => {
   for (const isDurable of [false, true]) {
     const { raft } = new Founder(Object.assign(new MemoryStore(), { isDurable }));
     const memory = isDurable ? {} : { memory: ["a"] };

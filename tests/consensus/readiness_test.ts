@@ -28,7 +28,7 @@ Deno.test("a copy may be read when it is known to be one that the cluster had", 
   }
 });
 
-Deno.test("one that may not says why, until something is applied", () => {
+Deno.test("a copy that is not ready says why, until something is applied", () => {
   const why = (store?: Restored) => {
     const readiness = new Readiness(store);
     const { code, message } = assertThrows(() => readiness.check(), ClusterError);

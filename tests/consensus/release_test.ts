@@ -77,7 +77,7 @@ class Mastery {
   }
 }
 
-Deno.test("a voter is let go at once when the others can do without it, and else within the time that is given", async () => {
+Deno.test("a voter is released at once if a quorum remains, and otherwise waits up to the timeout", async () => {
   const refused = { ok: false, silent: [SILENT] };
   const table: [forMs: Json, isDone: boolean, comes: Json, at: number][] = [
     [5_000, true, { ok: true }, 0],
@@ -97,7 +97,7 @@ Deno.test("a voter is let go at once when the others can do without it, and else
   }
 });
 
-Deno.test("a node that only asks releases nobody, and is told by what was acknowledged since", async () => {
+Deno.test("a release check changes nothing, and uses only acknowledgements since it began", async () => {
   const mastery = new Mastery();
   mastery.silent = [];
   mastery.confirmed.resolve();
@@ -131,7 +131,7 @@ Deno.test("only the master lets voters go, and only those that are named", async
   assertEquals(await mastery.comesTo(serving), ["NOT_MASTER", 0]);
 });
 
-Deno.test("a member that cannot be done without stays, and the error says whom that waits for", async () => {
+Deno.test("a member needed for the quorum stays, and the error names the blocking voters", async () => {
   const cost = "Without its vote no majority of the voters is left";
   const price = "or remove it anyway (--force)";
   const table: [silent: string[], leader: string, missing: string[], words: string][] = [
@@ -159,7 +159,7 @@ Deno.test("a member that cannot be done without stays, and the error says whom t
   }
 });
 
-Deno.test("a voter that missed that it was let go hears so from the master, and leaves", async () => {
+Deno.test("a voter that missed its release learns of it from the master, and leaves", async () => {
   const comes = async (answer: Json, isForced = false) => {
     const mastery = new Mastery();
     let asked = 0;
@@ -172,7 +172,7 @@ Deno.test("a voter that missed that it was let go hears so from the master, and 
   assertEquals(await comes({ ok: false, silent: [] }, true), [undefined, 0]);
 });
 
-Deno.test("a node that is removed by force goes, and what that costs is said", async () => {
+Deno.test("a forced removal proceeds, with a warning of its cost", async () => {
   for (const [isForced, code] of [[true, undefined], [false, "NO_QUORUM"]] as const) {
     const mastery = new Mastery();
     const removing = mastery.departures.remove(VOTER, isForced);
@@ -184,7 +184,7 @@ Deno.test("a node that is removed by force goes, and what that costs is said", a
   }
 });
 
-Deno.test("a node that is master meanwhile is asked to let a voter go, until there is no time left", async () => {
+Deno.test("a release is retried with each new master until the timeout", async () => {
   const mastery = new Mastery();
   const asked: Json[] = [];
   const answers: (Json | Error)[] = [

@@ -13,7 +13,7 @@ function master(answeredAt: Record<string, number>, role = "leader"): ConsensusS
   } as unknown as ConsensusStatus;
 }
 
-Deno.test("a master misses those that have not answered since, if they are too many", () => {
+Deno.test("a master reports silent voters only if they cost it the majority", () => {
   const table: [status: ConsensusStatus, now: number, silent: string[]][] = [
     [master({ n2: 900, n3: 950 }), 1_300, ["n2", "n3"]],
     [master({ n2: 1_000, n3: 950 }), 1_300, []],

@@ -68,7 +68,7 @@ Deno.test("a snapshot with a table that this version does not know takes the pla
   assertEquals(machine.state.appliedIndex, 0);
 });
 
-Deno.test("what a master has sent in part is kept until another leads, and no longer", async () => {
+Deno.test("a partial snapshot is kept until another node leads", async () => {
   const receiver = receiverOf(new ReplicatedState());
   const bodies = await bodiesOf(chunksOfState());
   const sent = () => {

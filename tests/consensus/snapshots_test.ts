@@ -24,7 +24,7 @@ class CountingStore extends MemoryStore {
   }
 }
 
-Deno.test("what is applied while a snapshot is taken is behind it, and no other begins meanwhile", async () => {
+Deno.test("a snapshot excludes entries applied while it is taken, and only one runs at a time", async () => {
   const store = new CountingStore();
   const founder = new Founder(store);
   const { raft, machine } = founder;
@@ -117,7 +117,7 @@ Deno.test("a snapshot that is installed takes the place of the one that is being
   assertEquals(store.latestSnapshot(), { meta, chunks });
 });
 
-Deno.test("a snapshot that comes is given up when another is begun, and is not looked at when it is old", async () => {
+Deno.test("an incoming snapshot is aborted by a new one, and ignored if it is old", async () => {
   const clock = new ManualClock();
   const store = new CountingStore();
   const snapshots = new Snapshots(clock, store, { call: () => Promise.resolve(null) });
@@ -174,7 +174,7 @@ function writing(chunks: Iterable<Json>) {
   return { told, clock, store, turn, abandon: () => abandoning.abort() };
 }
 
-Deno.test("a state is written one chunk a turn, made when its turn has come, and others have theirs in between", async () => {
+Deno.test("a snapshot is generated and written one chunk per turn, yielding in between", async () => {
   let state = "before";
   function* chunks() {
     for (let part = 0; part < 2; part++) yield state;

@@ -39,14 +39,14 @@ function voterAmong(states: Readonly<Record<string, MemberState>>) {
   return { drain, sent, awaited, silent, clock, pass };
 }
 
-Deno.test("a voter that leaves is missed by who is there or may be, but by nobody who is dead or has left", () => {
+Deno.test("a leaving voter is needed only while a live or suspect member stays", () => {
   for (const state of ["alive", "suspect", "dead", "left"] as const) {
     const { drain } = voterAmong({ other: state, dead: "dead" });
     assertEquals(drain.isNeeded(), state === "alive" || state === "suspect", state);
   }
 });
 
-Deno.test("a node that leaves as well misses nobody, also while it is suspected", () => {
+Deno.test("a member that is also leaving does not keep a voter, even while it is suspect", () => {
   for (const state of ["alive", "suspect"] as const) {
     const { drain } = voterAmong({ other: state, third: "left" });
     drain.onVoterLeaving("other");
@@ -57,7 +57,7 @@ Deno.test("a node that leaves as well misses nobody, also while it is suspected"
   assertEquals(drain.isNeeded(), false);
 });
 
-Deno.test("one that is only suspected hears that a voter leaves", async () => {
+Deno.test("a suspect voter is notified that another is leaving", async () => {
   const { drain, sent } = voterAmong({ other: "suspect", third: "dead" });
   const parting = drain.run(0.001, () => {});
   drain.stop();
@@ -77,7 +77,7 @@ Deno.test("the others hear once that a voter leaves, however often something cha
   assertEquals((await parting).ok, true);
 });
 
-Deno.test("a voter that nobody lets go says it again and again, and why, and gives up in time", async () => {
+Deno.test("a voter that is not released repeats its request, reports why, and times out", async () => {
   const { drain, sent, silent, clock, pass } = voterAmong({ other: "alive" });
   silent.push("other");
   const waits: string[][] = [];
@@ -99,7 +99,7 @@ Deno.test("a voter that nobody lets go says it again and again, and why, and giv
   assertEquals(await again, { ok: false, silent: [] });
 });
 
-Deno.test("what the master says and what changes count at once", async () => {
+Deno.test("the master's reply and changes of members take effect at once", async () => {
   const { drain, awaited, silent, pass } = voterAmong({ other: "alive", third: "dead" });
   let outcome: unknown;
   void drain.run(60_000, () => {}).then((done) => outcome = done);

@@ -51,7 +51,7 @@ Deno.test("a member is found by its id, its name, its address and the beginning 
   assertEquals(other.find("0289").name, "n2");
 });
 
-Deno.test("what means nobody is unknown, and a beginning that means several is refused", () => {
+Deno.test("an unmatched name is unknown, and an ambiguous id prefix is refused", () => {
   const [found] = directory(record(2), record(3));
   for (const text of ["n9", "018", ""]) {
     assertEquals(assertThrows(() => found.find(text), ClusterError).code, "UNKNOWN_MEMBER");

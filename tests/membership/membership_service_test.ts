@@ -77,7 +77,7 @@ Deno.test("the newer of two members dials, and the links of one that is gone are
   service.stop();
 });
 
-Deno.test("what a member tells that cannot be is a warning that names the member", () => {
+Deno.test("an invalid message causes a warning that names its sender", () => {
   const { service, hear, events } = joined();
   hear(recordOf(1));
   assertEquals(events, []);
@@ -147,7 +147,7 @@ Deno.test("a node that joins knows nobody yet, and one that has left nobody any 
   assertEquals(codeOf(), "SHUTTING_DOWN");
 });
 
-Deno.test("links are told where a member is, whether it is gone, and whether it left in order", () => {
+Deno.test("the peer pool can look up a member's address, and whether it is gone or left gracefully", () => {
   const { service, hear, addressBook } = joined();
   hear(recordOf(1), recordOf(3), recordOf(4), recordOf(5));
   hear(recordOf(3, { state: "dead" }), recordOf(4, { state: "left" }));
@@ -168,7 +168,7 @@ Deno.test("links are told where a member is, whether it is gone, and whether it 
   service.stop();
 });
 
-Deno.test("links to all are opened up to so many members, and to those alone that live", () => {
+Deno.test("connections to all live members are opened only up to the size limit", () => {
   for (const [others, isLinked] of [[LINKS_TO_ALL - 1, true], [LINKS_TO_ALL, false]] as const) {
     const { service, hear, take } = joined();
     crowd(hear, others - 1);
@@ -232,7 +232,7 @@ for (
   });
 }
 
-Deno.test("the parts above hear of a twin, of the end, and of being put out", () => {
+Deno.test("subscribers are notified of a twin, a completed leave, and being forced out", () => {
   const heard: string[] = [];
   const listening = () => {
     const played = joined();
@@ -250,7 +250,7 @@ Deno.test("the parts above hear of a twin, of the end, and of being put out", ()
   assertEquals(heard.length, 2);
 });
 
-Deno.test("what this node says of itself counts at once where members are looked up", () => {
+Deno.test("changes of this node's own record show in the directory at once", () => {
   const { service, hear } = joined();
   hear(recordOf(1, { services: ["greet"] }));
   assertEquals(service.directory.offering("greet"), [idOf(1)]);
@@ -283,7 +283,7 @@ Deno.test("the parts above add their fields to the answer of a join, and read th
   service.stop();
 });
 
-Deno.test("members are told of by name however many have died under other names", () => {
+Deno.test("live members keep their metrics however many have died under other names", () => {
   const { service, hear } = joined();
   hear(recordOf(1));
   for (let number = 3; number <= 400; number++) {
@@ -300,7 +300,7 @@ Deno.test("members are told of by name however many have died under other names"
   service.stop();
 });
 
-Deno.test("each member is told of by name up to so many of them, with its round trips", () => {
+Deno.test("per-member metrics, with round trips, are reported up to a limit", () => {
   for (const [others, named] of [[255, 256], [256, 0]] as const) {
     const { service, hear, sent, clock } = joined();
     crowd(hear, others);
@@ -325,7 +325,7 @@ function record(id: string, state: MemberState, tag = ""): MemberRecord {
   return { id, name: id, address: "127.0.0.1:1", incarnation: 1, state, tags, services: [] };
 }
 
-Deno.test("a newcomer is told first who answers it, then who lives, then who is gone", () => {
+Deno.test("a join reply lists the replying node, then live members, then gone ones", () => {
   const records = [record("x", "left"), record("a", "alive"), record("y", "dead")];
   records.push(record("self", "alive"), record("b", "suspect"));
   const told = joinRecords(records, "self").map(({ id }) => id);

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { namesakeNotes, namesakeText } from "../../lib/membership/namesakes.ts";
 import type { Member } from "../../lib/membership/swim/mod.ts";
 
-Deno.test("members that live under one name are noted, and no earlier life of one", () => {
+Deno.test("live members with one name are noted, but not an earlier run of the same node", () => {
   const members = (...given: [name: string, address: string, state?: string][]) =>
     given.map(([name, address, state = "alive"]) => ({ name, address, state }) as Member);
   const both = members(["ada", "a:1"], ["grace", "a:2"], ["ada", "a:3", "suspect"]);

@@ -19,7 +19,7 @@ Deno.test("nothing is noted of members that can be dialled, or are gone", () => 
   assertEquals(reachNotes([member("a", { isSelf: true }), member("b"), member("c", gone)]), []);
 });
 
-Deno.test("a node that cannot be dialled is told so of itself, and apart from it of others", () => {
+Deno.test("this node's own undialable address is noted separately from other members'", () => {
   const ada = member("ada", { isSelf: true, isUndialable: true });
   const grace = member("grace", { isUndialable: true, state: "suspect" });
   assertEquals(reachNotes([ada]), [undialableSelfText(ada.address)]);
@@ -29,7 +29,7 @@ Deno.test("a node that cannot be dialled is told so of itself, and apart from it
   assert(others?.includes("ada") === false);
 });
 
-Deno.test("a member that is out of our reach is noted once, as what it is to everybody where it is that", () => {
+Deno.test("a member that is both out of reach and undialable is noted once, as undialable", () => {
   const far = member("far", { isOutOfReach: true });
   const both = member("both", { isOutOfReach: true, isUndialable: true });
   assertEquals(reachNotes([far]), [outOfReachText([far])]);

@@ -3,7 +3,7 @@ import { readMemberMetrics } from "../../lib/wire/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 
-Deno.test("how long probes of the living take is told in seconds, by name", async () => {
+Deno.test("round-trip times of live members are reported in seconds, by name", async () => {
   await using cluster = new LocalCluster();
   const [ada, bob] = await cluster.start("ada", "bob");
   assert(ada !== undefined && bob !== undefined);

@@ -183,7 +183,7 @@ Deno.test("the right one of several candidates is taken, or none yet", () => {
   }
 });
 
-Deno.test("the autopilot is patient to the millisecond", () => {
+Deno.test("the autopilot's delays are exact to the millisecond", () => {
   const stepAfter = (ageMs: number, state: AutopilotMember["state"], voters: string) => {
     const id = state === "alive" ? "n2" : "n3";
     const letters = { n1: "am", n2: "am", n3: "am" };
@@ -219,7 +219,7 @@ Deno.test("the autopilot is patient to the millisecond", () => {
   assertEquals(leaving(leaveMs, ["n1"], "n1"), "add-learner", "the only voter waits on");
 });
 
-Deno.test("a node that has answered in the very moment that counts is not awaited", () => {
+Deno.test("a voter that acknowledged exactly at the cutoff is not awaited", () => {
   const members = { n1: "a", n2: "l", n3: "a" };
   const status = situation(["n1", "n2", "n3"], [], members);
   const answeredAt = status.progress["n3"]?.answeredAt as number;

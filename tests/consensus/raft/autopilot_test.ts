@@ -373,7 +373,7 @@ const SITUATIONS: Situation[] = [
   },
 ];
 
-Deno.test("each situation has its step", () => {
+Deno.test("the autopilot chooses the expected step in each situation", () => {
   for (const { says, voters, learners = "", members, vacant, step } of SITUATIONS) {
     const status = situation(
       voters.split(" "),

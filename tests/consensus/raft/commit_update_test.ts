@@ -28,7 +28,7 @@ function newsOf({ effects }: ClusterNode): number {
   ).length;
 }
 
-Deno.test("a node that writes one thing after the other has the news of each go with the next", () => {
+Deno.test("with sequential writes, each commit index travels with the next append", () => {
   const { cluster, leader, followers } = settled();
   const before = newsOf(leader);
   for (let at = 1; at <= 20; at++) {
@@ -41,7 +41,7 @@ Deno.test("a node that writes one thing after the other has the news of each go 
   for (const { applied } of followers) assertEquals(applied.at(-1)?.data, "v20");
 });
 
-Deno.test("news that nobody else brings comes once, and soon, and then no timer is left for it", () => {
+Deno.test("a commit update with no entries to carry it is sent once, soon, and leaves no timer", () => {
   const { cluster, leader, followers } = settled();
   write(cluster, leader, "alone");
   const committedAt = cluster.now;
@@ -52,7 +52,7 @@ Deno.test("news that nobody else brings comes once, and soon, and then no timer 
   assert((leader.machine.nextDeadline() ?? 0) > cluster.now + COMMIT_UPDATE_MS);
 });
 
-Deno.test("a follower that takes no more is not told again and again of what it was not sent", () => {
+Deno.test("a follower with a full window gets no repeated commit updates for unsent entries", () => {
   const { cluster, leader, followers: [silent] } = settled();
   cluster.isolate(silent?.id as string);
   for (let at = 0; at < APPENDS_IN_FLIGHT + 10; at++) write(cluster, leader, `v${at}`);

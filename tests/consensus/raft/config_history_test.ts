@@ -18,7 +18,7 @@ function places(history: ConfigHistory, ...indexes: number[]): number[] {
   return indexes.map((index) => history.at(index).index);
 }
 
-Deno.test("a configuration holds from its entry on, and the first of all before it", () => {
+Deno.test("a configuration applies from its entry on, and the base configuration before that", () => {
   const history = new ConfigHistory({ index: 5, config: votersOf(1) });
   const command: Entry = { index: 6, term: 1, type: "command", data: "x" };
   history.append([command, entryOf(7, 2), entryOf(9, 3)]);
@@ -28,7 +28,7 @@ Deno.test("a configuration holds from its entry on, and the first of all before 
   assertEquals([index, config.voters], [0, []]);
 });
 
-Deno.test("with its entry a configuration goes, and never that on which the log rests", () => {
+Deno.test("truncating an entry drops its configuration, but never the base", () => {
   const history = new ConfigHistory({ index: 5, config: votersOf(1) });
   history.append([entryOf(7, 2), entryOf(9, 3)]);
   history.truncateFrom(10);
@@ -39,7 +39,7 @@ Deno.test("with its entry a configuration goes, and never that on which the log 
   assertEquals(history.latest, { index: 5, config: votersOf(1) });
 });
 
-Deno.test("what held before the log begins is forgotten", () => {
+Deno.test("compaction drops configurations from before the log's start", () => {
   const history = new ConfigHistory({ index: 5, config: votersOf(1) });
   history.append([entryOf(7, 2), entryOf(9, 3)]);
   history.compactThrough(6);
@@ -50,7 +50,7 @@ Deno.test("what held before the log begins is forgotten", () => {
   assertEquals(places(history, 5, 7, 9), [9, 9, 9]);
 });
 
-Deno.test("each step makes the configuration that it says, and keeps what else it says", () => {
+Deno.test("each change gives the expected configuration, and keeps the other fields", () => {
   const two: Config = { voters: ["a", "b"], learners: ["c"], memory: ["b"] };
   const vacant: Config = { ...two, vacant: true };
   const table: [from: Config, change: Change, to: Config][] = [
@@ -87,7 +87,7 @@ Deno.test("each step makes the configuration that it says, and keeps what else i
   }
 });
 
-Deno.test("a configuration takes so many nodes and no more, voters and learners together", () => {
+Deno.test("a configuration's size limit counts voters and learners together", () => {
   const full = (count: number): Config => {
     const { voters } = votersOf(count);
     return { voters: voters.slice(0, 3), learners: voters.slice(3) };
@@ -97,7 +97,7 @@ Deno.test("a configuration takes so many nodes and no more, voters and learners 
   assertEquals(add(CONFIG_NODES), `A configuration has at most ${CONFIG_NODES} nodes`);
 });
 
-Deno.test("a step that the configuration has no room for is refused with the reason", () => {
+Deno.test("an invalid configuration change is refused with the reason", () => {
   const two: Config = { voters: ["a", "b"], learners: ["c"] };
   const one: Config = { voters: ["a"], learners: ["c"] };
   const table: [from: Config, change: Change, reason: string][] = [

@@ -47,7 +47,7 @@ Deno.test("a leader with another entry where one is committed contradicts it, al
   assertEquals(effects.filter(({ type }) => type === "send"), []);
 });
 
-Deno.test("another entry where none is committed takes its place", () => {
+Deno.test("a conflicting entry replaces an uncommitted one", () => {
   const machine = committedTo(3, [1, 1, 1, 1]);
   const other = { previousIndex: 3, previousTerm: 1, entries: [command(4, 2)] };
   assertEquals(contradictions(hear(machine, other)), []);
@@ -60,7 +60,7 @@ Deno.test("an append behind a committed entry of another term contradicts it", (
   assertEquals(contradictions(hear(machine, other)), [["n2", 3, "other-entry"]]);
 });
 
-Deno.test("a term that another life of its leader has begun is contradicted where that is committed", () => {
+Deno.test("a term repeated by another process of its leader is a contradiction if committed", () => {
   const terms = [1, 1, { term: 2, life: "first" }, 2];
   const again = { previousIndex: 4, previousTerm: 2, entries: [command(5, 2)] };
   for (const life of ["first", undefined]) {
@@ -117,7 +117,7 @@ Deno.test("a snapshot of another term where one is committed contradicts it", ()
   assertEquals(effects.some(({ type }) => type === "discard-snapshot"), true);
 });
 
-Deno.test("where a term began is forgotten with the log that a snapshot takes the place of", () => {
+Deno.test("installing a snapshot forgets which process began the term", () => {
   const machine = machineOf([{ term: 2, life: "before" }], { term: 2 });
   machine.handle(0, { type: "tick" });
   const snapshot = { index: 5, term: 2, config: { voters: THREE, learners: [] } };

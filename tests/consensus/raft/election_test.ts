@@ -65,7 +65,7 @@ Deno.test("a candidate asks each other voter, with the end of its log", () => {
   assertEquals(sent(bold.handle(BEGIN, { type: "tick" })), second);
 });
 
-Deno.test("missing voters are known a heartbeat after the first question, by what came lately", () => {
+Deno.test("missing voters are known one heartbeat after the first vote request, from recent replies", () => {
   const machine = asking();
   const missing = (now: number) => {
     machine.handle(now, { type: "tick" });
@@ -95,7 +95,7 @@ Deno.test("nobody is missing yet where the leader has just handed over", () => {
   assertEquals(machine.status().missingVoters, []);
 });
 
-Deno.test("only the leader of now hands over, and only to a voter", () => {
+Deno.test("timeout-now works only from the current leader, and only on a voter", () => {
   const table: [from: string, term: number, restored: Restored, role: string][] = [
     ["n2", 1, {}, "candidate"],
     ["n3", 1, {}, "follower"],
@@ -124,7 +124,7 @@ Deno.test("a learner whose leader falls silent waits for another, and asks nobod
   assertEquals([machine.status().leader, machine.nextDeadline()], [undefined, undefined]);
 });
 
-Deno.test("only the leader's broken link counts, and a refused question is answered once", () => {
+Deno.test("only the leader's disconnect counts, and a refused pre-vote is reconsidered once", () => {
   const machine = machineOf([], { chance: 0 });
   tell(machine, 100, "n3", appendOf());
   machine.handle(101, { type: "link-broken", node: "n2" });
@@ -136,7 +136,7 @@ Deno.test("only the leader's broken link counts, and a refused question is answe
   assertEquals(answers(breaks(105)), []);
 });
 
-Deno.test("a refused question counts for as long as its voter waits for the others, a vote never", () => {
+Deno.test("a refused pre-vote is reconsidered only within the campaign stagger, and a vote never", () => {
   const answered = (afterMs: number, request: ConsensusMessage) => {
     const machine = machineOf([], { chance: 0 });
     tell(machine, 100, "n3", appendOf());
@@ -165,7 +165,7 @@ Deno.test("a node that lost its leader waits for another candidate, and asks aga
   assertEquals(waits, [[soonest, soonest], [latest, latest]]);
 });
 
-Deno.test("a link that broke long ago makes nobody hurry", () => {
+Deno.test("an old disconnect does not speed up elections", () => {
   for (const [agoMs, waits] of [[0, 20], [-1, 1]] as const) {
     const machine = machineOf([], { chance: 0 });
     tell(machine, 100, "n3", appendOf());
@@ -176,7 +176,7 @@ Deno.test("a link that broke long ago makes nobody hurry", () => {
   }
 });
 
-Deno.test("a candidate that is refused asks again soon: another stands, too", () => {
+Deno.test("a refused candidate retries soon, since the vote was split", () => {
   const waits = ([0, 1] as const).map((chance) => {
     const machine = machineOf([], { chance });
     machine.handle(2_000, { type: "tick" });
@@ -195,7 +195,7 @@ Deno.test("a candidate that is refused asks again soon: another stands, too", ()
   assertEquals(waitOf(machine, BEGIN), electionTimeoutMs);
 });
 
-Deno.test("a vote once given is written once, and a candidate stays one in its own term", () => {
+Deno.test("a vote is persisted once, and a candidate stays a candidate in its own term", () => {
   const machine = machineOf([], { chance: 0 });
   const types = () => tell(machine, 2_000, "n2", requestOf(1, false)).map(({ type }) => type);
   assertEquals(types(), ["persist", "send", "role"]);
@@ -207,13 +207,13 @@ Deno.test("a vote once given is written once, and a candidate stays one in its o
   assertEquals(candidate.status().role, "candidate");
 });
 
-Deno.test("whether there would be a vote is judged by the term that is asked about", () => {
+Deno.test("a pre-vote is granted only for a higher term", () => {
   const would = (term: number) =>
     answers(tell(machineOf([], { term: 5 }), 2_000, "n2", requestOf(term, true)));
   assertEquals([5, 6].map(would), [[false], [true]]);
 });
 
-Deno.test("only voters' answers to the question of now are counted, and a yes stays one", () => {
+Deno.test("only voters' replies to the current request count, and a granted vote stays granted", () => {
   const early = asking();
   // The first is an answer to another question, the second comes from a stranger.
   tell(early, BEGIN, "n2", voteOf(5, true, true));

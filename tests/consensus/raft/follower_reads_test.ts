@@ -36,7 +36,7 @@ function reply(machine: Consensus, read: number, index: number, { from = "n2", o
   return outcomes(tell(machine, 120, from, { type: "read-reply", term: 1, read, ok, index }));
 }
 
-Deno.test("a follower reads once it has what its leader had, and from no other's word", () => {
+Deno.test("a follower reads once it has applied the read index, which only its leader can give", () => {
   const machine = following();
   const read = ask(machine);
   assertEquals(reply(machine, read, 1, { from: "n3" }), []);
@@ -74,7 +74,7 @@ Deno.test("a read waits for one election timeout, or until another leads", () =>
   assertEquals(outcomes(tell(confirmed, 131, "n3", other(3))), [[1, 3]]);
 });
 
-Deno.test("so many reads of a follower wait and no more, and those that are over make room", () => {
+Deno.test("a follower's pending reads are bounded, and finished ones free their slots", () => {
   const machine = following();
   const many = (count: number) => {
     const inputs = Array.from({ length: count }, () => ({ type: "read" as const, request: 5 }));

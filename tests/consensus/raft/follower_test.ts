@@ -14,14 +14,14 @@ function answerTo(terms: number[], fields: Partial<Append>): ConsensusMessage | 
 
 const ANSWER = { type: "appended", term: 4, round: 1, sentAt: 5 } as const;
 
-Deno.test("a follower that has nothing takes what a leader says who knows nothing of it", () => {
+Deno.test("a follower with an empty log accepts appends from index 0", () => {
   const agreed = { ...ANSWER, ok: true, index: 0, hintIndex: 0, hintTerm: 0 };
   assertEquals(answerTo([], { sentAt: 5 }), agreed);
   const entries: Entry[] = [{ index: 1, term: 4, type: "command", data: "x" }];
   assertEquals(answerTo([], { sentAt: 5, entries }), { ...agreed, index: 1 });
 });
 
-Deno.test("a follower answers what is more than news, and news never", () => {
+Deno.test("a follower acknowledges entries and rounds, but not a bare commit update", () => {
   const entries: Entry[] = [{ index: 1, term: 4, type: "command", data: "x" }];
   const isAnswered = (fields: Partial<Append>) => answerTo([], fields) !== undefined;
   assertEquals(isAnswered({ round: 0 }), false);
@@ -29,7 +29,7 @@ Deno.test("a follower answers what is more than news, and news never", () => {
   assertEquals(isAnswered({ round: 0, entries }), true);
 });
 
-Deno.test("each leader is told once which further tables this node knows", () => {
+Deno.test("each leader is told once which newer tables this node supports", () => {
   const machine = machineOf();
   machine.tables = ["tally"];
   const told = (from: string, term: number, round: number) =>
@@ -42,7 +42,7 @@ Deno.test("each leader is told once which further tables this node knows", () =>
   ]);
 });
 
-Deno.test("a refusal says where both logs can agree at the latest, and this one's term there", () => {
+Deno.test("a rejection hints at the last possible match, and the follower's term there", () => {
   const table: [previous: [index: number, term: number], hint: [index: number, term: number]][] = [
     // The log ends before that.
     [[9, 3], [5, 2]],
@@ -60,7 +60,7 @@ Deno.test("a refusal says where both logs can agree at the latest, and this one'
   }
 });
 
-Deno.test("a leader of the past hears of the term alone", () => {
+Deno.test("a stale leader gets only the current term in reply", () => {
   const machine = machineOf([1], { term: 4 });
   const past = appendOf({ term: 3, previousIndex: 1, previousTerm: 1, round: 7, sentAt: 9 });
   const answer = { ok: false, index: 1, hintIndex: 0, hintTerm: 0, round: 7, sentAt: 9 };
@@ -68,7 +68,7 @@ Deno.test("a leader of the past hears of the term alone", () => {
   assertEquals(machine.status().leader, undefined);
 });
 
-Deno.test("a snapshot that arrived is answered as no round and no time of its own", () => {
+Deno.test("the reply to a snapshot has no round or send time", () => {
   const machine = machineOf([1], { term: 4 });
   const snapshot = { index: 5, term: 2, config: { voters: THREE, learners: [] } };
   const effects = machine.handle(9, { type: "snapshot-received", from: "n2", term: 4, snapshot });
@@ -76,7 +76,7 @@ Deno.test("a snapshot that arrived is answered as no round and no time of its ow
   assertEquals(sent(effects), [{ ...agreed, round: 0, sentAt: 0 }]);
 });
 
-Deno.test("a term that another life has begun is contradicted up to the very commit index", () => {
+Deno.test("a term repeated by another process is a contradiction up to exactly the commit index", () => {
   const terms = [1, { term: 2, life: "first" }];
   const again = appendOf({ term: 2, previousIndex: 2, previousTerm: 2, life: "second" });
   const contradicts = (commit: number) =>

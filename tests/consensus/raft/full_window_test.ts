@@ -35,7 +35,7 @@ function isCaughtUp(cluster: Cluster, { machine }: ClusterNode, id: string): boo
 
 for (const isCompacted of [false, true]) {
   const where = isCompacted ? "and of which the log has nothing left" : "which the log still has";
-  Deno.test(`a follower catches up whose window is full of what was lost, ${where}`, () => {
+  Deno.test(`a follower whose window is full of lost appends catches up, ${where}`, () => {
     const { cluster, leader, lost } = starved(isCompacted);
     assert(
       cluster.until(() => isCaughtUp(cluster, leader, lost), CAUGHT_UP_MS),
@@ -45,7 +45,7 @@ for (const isCompacted of [false, true]) {
   });
 }
 
-Deno.test("over a new link nothing counts as under way: what is new is sent with what was lost", () => {
+Deno.test("a new connection resets the window, and lost entries are resent with new ones", () => {
   const { cluster, leader, lost } = starved(false);
   cluster.give(leader.id, { type: "link-made", node: lost });
   assertEquals(leader.machine.status().progress[lost]?.state, "probe");

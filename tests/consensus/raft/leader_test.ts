@@ -33,7 +33,7 @@ function refusals(effects: readonly ConsensusEffect[]): string[] {
   return effects.flatMap((effect) => effect.type === "refused" ? [effect.code] : []);
 }
 
-Deno.test("an answer counts for the term and for the rounds that there are", () => {
+Deno.test("a reply counts only for the current term and for rounds that have started", () => {
   const known = (fields: Parameters<typeof appendedOf>[1]) => {
     const leader = leaderOf([1]);
     tell(leader, 1_405, "n2", appendedOf(leader, fields));
@@ -95,7 +95,7 @@ Deno.test("a transfer ends to the millisecond when its voter does not take over"
   assertEquals([leader.status().transferTarget, refusals(propose(leader, "x"))], [undefined, []]);
 });
 
-Deno.test("what is not agreed on may take so many bytes, and room comes with what is", () => {
+Deno.test("uncommitted bytes are bounded, and commits free them", () => {
   const entry: Entry = { index: 1, term: 1, type: "command", data: "x" };
   const leader = settled([], { uncommittedBytes: 3 * new RaftLog(0, 0, [entry]).bytesAt(1) });
   assertEquals(refusals(propose(leader, "x", "x", "x", "x", "x")), ["OVERLOADED", "OVERLOADED"]);
@@ -105,7 +105,7 @@ Deno.test("what is not agreed on may take so many bytes, and room comes with wha
   }
 });
 
-Deno.test("a command of a further table is refused while a node has not said that it knows it", () => {
+Deno.test("a command of a newer table is refused until every node has reported support", () => {
   const leader = settled();
   const ask = (more: object) => {
     const proposals = [{ request: 1, data: "x", table: "tally", ...more }];
@@ -114,7 +114,7 @@ Deno.test("a command of a further table is refused while a node has not said tha
   assertEquals([ask({}), ask({ isTableUsed: true })], [["NOT_READY"], []]);
 });
 
-Deno.test("a learner gets its vote once it lacks no more than so many entries", () => {
+Deno.test("a learner is promoted only once its lag is within the limit", () => {
   const promoted = (index: number) => {
     const leader = settled(Array(PROMOTE_LAG + 1).fill(1), { learners: ["n4"] });
     tell(leader, 1_405, "n4", appendedOf(leader, { index }));
@@ -125,7 +125,7 @@ Deno.test("a learner gets its vote once it lacks no more than so many entries", 
   assertEquals(promoted(2), ["persist", "config", "accepted"]);
 });
 
-Deno.test("a node that is removed is fed until it knows, and one that comes back meanwhile is fed on", () => {
+Deno.test("a removed node gets appends until it knows, and keeps getting them if it is added again", () => {
   for (const isBack of [false, true]) {
     const leader = settled([], { learners: ["n4"] });
     tell(leader, 1_405, "n4", appendedOf(leader));
@@ -145,7 +145,7 @@ Deno.test("a node that is removed is fed until it knows, and one that comes back
   }
 });
 
-Deno.test("a node that is removed and silent is fed for as long as one append could tell it", () => {
+Deno.test("a removed, silent node is dropped after one append's worth of entries", () => {
   const leader = settled([], { learners: ["n4"] });
   const change = { type: "remove", node: "n4" } as const;
   leader.handle(1_410, { type: "change", request: 1, change });
@@ -157,7 +157,7 @@ Deno.test("a node that is removed and silent is fed for as long as one append co
   assertEquals([isFed(...Array(APPEND_ENTRIES).fill("x")), isFed("x")], [true, false]);
 });
 
-Deno.test("only nodes of the configuration are told from which index on they may read", () => {
+Deno.test("only nodes of the configuration get a read index", () => {
   const leader = leaderOf([], { voters: ["n1"], learners: ["n2"] });
   tell(leader, 1_400, "n2", appendedOf(leader));
   const ask = (from: string) =>
@@ -167,7 +167,7 @@ Deno.test("only nodes of the configuration are told from which index on they may
   assertEquals(ask("n2"), [{ type: "read-reply", term: 1, read: 5, ok: true, index: 1 }]);
 });
 
-Deno.test("nothing is agreed on before it is told that it is in fewer places from here on", () => {
+Deno.test("a lower replication level is reported before anything commits at it", () => {
   const leader = leaderOf([], { voters: ["n1"], learners: ["n2"] });
   tell(leader, 1_400, "n2", appendedOf(leader));
   assertEquals(leader.status().counts, { copies: 2, disks: 2 });
@@ -183,14 +183,14 @@ Deno.test("nothing is agreed on before it is told that it is in fewer places fro
   assertEquals(gone.status().progress["n2"]?.isInStep, false);
 });
 
-Deno.test("more than one voter waits for no learner", () => {
+Deno.test("with several voters, commits wait for no learner", () => {
   const leader = settled([], { learners: ["n4"] });
   propose(leader, "x");
   tell(leader, 1_411, "n2", appendedOf(leader));
   assertEquals(leader.status().commitIndex, 2);
 });
 
-Deno.test("a node that is named no heir is followed by the voter that has most of the log", () => {
+Deno.test("a transfer without a target goes to the voter with the longest log", () => {
   for (const [ahead, behind] of [["n2", "n3"], ["n3", "n2"]] as const) {
     const leader = leaderOf([1, 1]);
     tell(leader, 1_400, behind, appendedOf(leader, { index: 1 }));

@@ -99,7 +99,7 @@ Deno.test("a compacted and truncated log agrees with a plain list of terms", () 
   );
 });
 
-Deno.test("a log behind a base has the same as a whole one, and nothing before it", () => {
+Deno.test("a compacted log matches a whole one after its base, and has nothing before it", () => {
   const entries = entriesOf([1, 1, 2, 2, 3, 3, 3]).map((entry): Entry => ({
     ...entry,
     data: "x".repeat(7 * entry.index),
@@ -135,7 +135,7 @@ Deno.test("a log behind a base has the same as a whole one, and nothing before i
   }
 });
 
-Deno.test("a log that is reset begins anew behind a snapshot", () => {
+Deno.test("a reset log starts after the snapshot", () => {
   const log = new RaftLog(0, 0, entriesOf([1, 1, 2]));
   log.reset(9, 4);
   assertEquals([log.firstIndex, log.lastIndex, log.lastTerm, log.termAt(9)], [10, 9, 4, 4]);

@@ -93,7 +93,7 @@ Deno.test("a vote is persisted before it is sent, and given once a term", () => 
   assertEquals(granted("n2"), true);
 });
 
-Deno.test("a candidate of a term that is over gets no vote, and takes none from those that follow", () => {
+Deno.test("a candidate of a stale term gets no vote, and does not use up a later term's", () => {
   const machine = machineOf([], { term: 5 });
   const ask = (from: string, term: number) => {
     const request = { type: "vote-request", term, pre: false, lastIndex: 9, lastTerm: 4 } as const;
@@ -178,7 +178,7 @@ Deno.test("a turn's proposals are one persist and one append per follower, the a
   for (const node of cluster.nodes.values()) assertEquals(node.applied.at(-1)?.data, "y");
 });
 
-Deno.test("a leader that no majority answers takes a bounded amount, and more once that is agreed on", () => {
+Deno.test("a leader without acknowledgements accepts bounded bytes, and more once they commit", () => {
   const cluster = elected();
   const leader = cluster.leader!;
   const refusals = () =>
@@ -289,7 +289,7 @@ Deno.test("reads of one turn share one round, also those that a follower forward
   assertEquals(ready(follower), [commitIndex, commitIndex, commitIndex]);
 });
 
-Deno.test("so many reads wait for the next round and no more, and all that wait succeed", () => {
+Deno.test("reads waiting for the next round are bounded, and all accepted ones succeed", () => {
   const cluster = elected();
   const leader = cluster.leader!;
   const read = (request: number) => ({ type: "read" as const, request });
@@ -392,7 +392,7 @@ Deno.test("a learner that has not caught up is not promoted, nor are two changes
   assertEquals(refusal("promote", "n4"), undefined);
 });
 
-Deno.test("what a node says of itself survives a restart with what it persisted", () => {
+Deno.test("a node's persisted state survives a restart", () => {
   const machine = machineOf([1, 2, 2], { term: 4 });
   const { term, lastIndex, config, commitIndex } = machine.status();
   assertEquals([term, lastIndex, commitIndex, config.voters], [4, 3, 0, THREE]);

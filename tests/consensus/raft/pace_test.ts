@@ -11,7 +11,7 @@ import { type Message, SeededRandom } from "../../../lib/core/mod.ts";
 import type { Replica } from "../../../lib/consensus/raft/replica.ts";
 import { appendOf, tell } from "./single_machine.ts";
 
-Deno.test("one stall among a node's answers counts for nothing, a longer way counts soon", () => {
+Deno.test("one stall does not move the median round trip, but a lasting increase soon does", () => {
   const trips = new RoundTrips();
   assertEquals(trips.median, Infinity);
   for (let i = 0; i < 8; i++) trips.add(2);
@@ -113,7 +113,7 @@ function answerTo(message: ConsensusMessage): ConsensusMessage | undefined {
   return { type: "appended", term, ok: true, index, hintIndex: 0, hintTerm: 0, round, sentAt };
 }
 
-Deno.test("a leader whose voters answer after 400 ms stays, if it may take the time, and tells them", () => {
+Deno.test("a leader with 400 ms round trips survives by raising and announcing its timeout", () => {
   const fixed = lead(400);
   assert(fixed.deposed > 5, `${fixed.deposed}`);
   assertEquals(new Set(fixed.told), new Set([undefined]));
@@ -125,7 +125,7 @@ Deno.test("a leader whose voters answer after 400 ms stays, if it may take the t
   assertEquals(new Set(lead(20, 2_500).told), new Set([undefined]));
 });
 
-Deno.test("voters that answered evenly for a while wait less for a silent leader, until one is late", () => {
+Deno.test("stable latency shortens the election timeout, until a reply is late", () => {
   const even = { leastMs: 500, forMs: EVEN_MS + 2_000 };
   const calm = lead(20, 2_500, even);
   assertEquals(new Set(calm.told), new Set([undefined, 500]));
@@ -138,7 +138,7 @@ Deno.test("voters that answered evenly for a while wait less for a silent leader
   assertEquals(lead(200, 2_500, even).told.at(-1), undefined);
 });
 
-Deno.test("a leader stops before voters that heard it evenly may elect another, when all fall silent", () => {
+Deno.test("with the shortened timeout, a partitioned leader still stops before another is elected", () => {
   for (let silentAt = EVEN_MS + 1_500; silentAt < EVEN_MS + 1_700; silentAt += 10) {
     const even = { leastMs: 500, forMs: EVEN_MS + 3_000, silentAt };
     const { deposed, servedMs } = lead(20, 2_500, even);
@@ -147,12 +147,12 @@ Deno.test("a leader stops before voters that heard it evenly may elect another, 
   }
 });
 
-Deno.test("a node that has nobody to hear from takes no other time than the usual", () => {
+Deno.test("a single voter keeps the default election timeout", () => {
   const { machine } = lead(0, 2_500, { leastMs: 500, forMs: 2 * EVEN_MS, nodes: ["n1"] });
   assertEquals([machine.isLeader, machine.status().electionTimeoutMs], [true, 700]);
 });
 
-Deno.test("a follower waits as long as its leader takes, within its own bounds, until it is told otherwise", () => {
+Deno.test("a follower adopts its leader's timeout, within its own bounds", () => {
   const machine = new Consensus({
     id: "n2",
     random: new SeededRandom(1),
@@ -183,7 +183,7 @@ Deno.test("the median of round trips is the smaller middle one, of the last eigh
   assertEquals(seen, [5, 1, 5, 3, 5, 5, 7, 7, 7, 7, 3, 2, 2]);
 });
 
-Deno.test("followers of an even leader wait for its shorter time, and chance adds a fifth of it", () => {
+Deno.test("at stable latency followers use the shorter timeout, with a fifth as jitter", () => {
   const waits = Array.from({ length: 50 }, (_, seed) => {
     const machine = new Consensus({
       id: "n2",
@@ -212,7 +212,7 @@ function paced() {
   return { replica, pace: new Pace(replica as unknown as Replica) };
 }
 
-Deno.test("answers are even for as long as none took more than a heartbeat and a half", () => {
+Deno.test("latency is stable while no reply takes over one and a half heartbeats", () => {
   const { replica, pace } = paced();
   const timeoutAt = (now: number, waitedMs: number) => {
     replica.now = now;
@@ -224,7 +224,7 @@ Deno.test("answers are even for as long as none took more than a heartbeat and a
   assertEquals(timeoutAt(2 * EVEN_MS + 1, 0), 500);
 });
 
-Deno.test("a leader counts on the shortest time that a voter may have been told since it answered", () => {
+Deno.test("a leader assumes the shortest timeout that a voter may still use", () => {
   const { replica, pace } = paced();
   const random = new SeededRandom(7);
   /** The timeouts of each moment, as somebody would who forgets none. */

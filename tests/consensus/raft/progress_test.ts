@@ -29,7 +29,7 @@ Deno.test("the window is full at its bytes, and has room again one byte below", 
   assertEquals(progress.hasRoom, true);
 });
 
-Deno.test("what was under way when a link broke takes no room of the next window", () => {
+Deno.test("appends in flight at a disconnect do not occupy the next window", () => {
   const progress = replicating();
   const ways: [what: string, leave: () => void][] = [
     ["a broken link", () => progress.probe()],
@@ -45,7 +45,7 @@ Deno.test("what was under way when a link broke takes no room of the next window
   }
 });
 
-Deno.test("each state begins without what the one before had under way", () => {
+Deno.test("each state starts with nothing in flight", () => {
   const progress = new Progress(5, 0);
   const seen = () => {
     const { state, match, next, isProbing, pendingSnapshot } = progress;
@@ -75,7 +75,7 @@ Deno.test("each state begins without what the one before had under way", () => {
   assertEquals(seen(), ["probe", 7, 8, false, 0]);
 });
 
-Deno.test("an answer frees what it is about, and no more", () => {
+Deno.test("an acknowledgement frees only the appends that it covers", () => {
   const progress = replicating();
   for (let at = 1; at <= APPENDS_IN_FLIGHT; at++) progress.sent(10 * at, 1);
   progress.agreed(9);

@@ -30,7 +30,7 @@ function leading() {
   return { machine, said, answer };
 }
 
-Deno.test("so many reads of other nodes wait at a leader and no more, and those answered make room", () => {
+Deno.test("followers' pending reads at the leader are bounded, and answered ones free their slots", () => {
   const { machine, said, answer } = leading();
   const ask = (first: number, count: number) => {
     const inputs = Array.from({ length: count }, (_, at) => ({

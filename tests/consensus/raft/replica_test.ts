@@ -44,7 +44,7 @@ function written(effects: readonly ConsensusEffect[]): unknown[] {
   });
 }
 
-Deno.test("a follower writes what is new, and from where on it has other entries than before", () => {
+Deno.test("a follower persists new entries, and the index from which it truncates", () => {
   const write = (...inputs: Single[]) =>
     written(machineOf([1, 1, 1, 1], { term: 2 }).handle(10, { type: "batch", inputs }));
   assertEquals(write(append("n2", 2, [4, 1])), []);
@@ -66,7 +66,7 @@ Deno.test("a follower writes what is new, and from where on it has other entries
   ]);
 });
 
-Deno.test("a node that waits for an entry hears once that another took its place, and nobody else does", () => {
+Deno.test("only the proposer of a replaced entry is notified, and only once", () => {
   const leader = leaderOf();
   const proposals = [1, 2, 3, 4].map((request) => ({ request, data: "x" }));
   leader.handle(1_410, { type: "propose", proposals });
@@ -82,7 +82,7 @@ Deno.test("a node that waits for an entry hears once that another took its place
   assertEquals(failed({ ...received, snapshot: { ...snapshot, index: 12 } }), []);
 });
 
-Deno.test("behind an installed snapshot all begins anew, after what was written before it", () => {
+Deno.test("an install restarts the log, after the writes that preceded it", () => {
   const machine = machineOf([1, 1, 1], { term: 2, commit: 2 });
   assertEquals(machine.sinceSnapshot.bytes > 0, true);
   const config = { voters: [...THREE, "n4"], learners: [] };
@@ -101,7 +101,7 @@ Deno.test("behind an installed snapshot all begins anew, after what was written 
   assertEquals(machine.sinceSnapshot.bytes, 0);
 });
 
-Deno.test("a configuration is told when it begins to hold, and again when it is taken back", () => {
+Deno.test("a configuration is reported when it takes effect, and again when it is undone", () => {
   const machine = machineOf([1], { term: 2 });
   const told = (input: Single) =>
     machine.handle(10, input).flatMap((effect) =>
@@ -114,7 +114,7 @@ Deno.test("a configuration is told when it begins to hold, and again when it is 
   assertEquals(told(append("n3", 3, [1, 1], entryOf(2, 3))), [[0, THREE]]);
 });
 
-Deno.test("nothing goes out before the write on which it rests", () => {
+Deno.test("no message precedes the write that it depends on", () => {
   const first = (effects: readonly ConsensusEffect[]) => typesOf(effects)[0];
   const command: Single = { type: "propose", proposals: [{ request: 1, data: "x" }] };
   const change: Single = {
@@ -135,7 +135,7 @@ Deno.test("nothing goes out before the write on which it rests", () => {
   assertEquals(first(alone.handle(0, { type: "tick" })), "persist");
 });
 
-Deno.test("a term is taken from the member that began it, also where that has just come over the link", () => {
+Deno.test("a term repeated by another process replaces the uncommitted entries of the first", () => {
   const machine = machineOf([], { term: 2, life: "own" });
   const hear = (life: string | undefined, previous: number, ...entries: Entry[]) => {
     const fields = { term: 2, previousIndex: previous, previousTerm: 2 * Math.sign(previous) };
@@ -150,7 +150,7 @@ Deno.test("a term is taken from the member that began it, also where that has ju
   assertEquals([hear("second", 0, entryOf(1, 2)), hear("second", 1)], [1, 1]);
 });
 
-Deno.test("a leader that is heard again, or another, ends the hurry of a broken link", () => {
+Deno.test("an append from any leader ends the fast elections after a disconnect", () => {
   const broken = () => {
     const machine = machineOf([], { chance: 0 });
     tell(machine, 100, "n3", appendOf());
@@ -169,7 +169,7 @@ Deno.test("a leader that is heard again, or another, ends the hurry of a broken 
   assertEquals(voted.nextDeadline(), at + TIMING.electionTimeoutMs);
 });
 
-Deno.test("a node that founds a cluster says in the first configuration who keeps nothing", () => {
+Deno.test("a founder's initial configuration lists the in-memory nodes", () => {
   const founded = (memory?: string[]) =>
     new Consensus({
       id: "b",

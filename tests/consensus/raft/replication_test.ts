@@ -19,7 +19,7 @@ function refuse(leader: Consensus, fields: Partial<Appended>, from = "n2"): Cons
   return tell(leader, 1_410, from, appendedOf(leader, { ok: false, ...fields }));
 }
 
-Deno.test("a heartbeat says who leads, where its log agrees, and what it was told", () => {
+Deno.test("a heartbeat carries the leader's term, previous entry and commit index", () => {
   for (const life of [undefined, "this one"]) {
     const leader = leaderOf([1, 1], life === undefined ? {} : { life });
     tell(leader, 1_410, "n3", appendedOf(leader));
@@ -32,7 +32,7 @@ Deno.test("a heartbeat says who leads, where its log agrees, and what it was tol
   }
 });
 
-Deno.test("a refusal leads to where both logs can agree, if it is that of the last question", () => {
+Deno.test("only the rejection of the latest probe moves next back to a possible match", () => {
   // The leader's log is 1 1 1 2 2 and its own no-op; it asked behind the fifth.
   const table: [refusal: Partial<Appended>, next: number][] = [
     [{ index: 5, hintIndex: 3, hintTerm: 1 }, 4],
@@ -51,7 +51,7 @@ Deno.test("a refusal leads to where both logs can agree, if it is that of the la
   }
 });
 
-Deno.test("an old refusal by a following node changes nothing; another one has it asked again", () => {
+Deno.test("a stale rejection changes nothing, and a current one restarts probing", () => {
   for (const [index, expected] of [[2, "replicate"], [3, "replicate"], [4, "probe"]] as const) {
     const leader = leaderOf([1, 1]);
     tell(leader, 1_405, "n2", appendedOf(leader));
@@ -61,7 +61,7 @@ Deno.test("an old refusal by a following node changes nothing; another one has i
   }
 });
 
-Deno.test("one append brings so many entries at most, and the next goes on behind them", () => {
+Deno.test("an append has a bounded number of entries, and the next continues after them", () => {
   const leader = leaderOf(Array(APPEND_ENTRIES + 5).fill(1));
   const hint = { index: APPEND_ENTRIES + 5, hintIndex: 0, hintTerm: 0 };
   const counts = (effects: ConsensusEffect[]) =>
@@ -78,7 +78,7 @@ function offering() {
   return { leader, offers: effects.filter(({ type }) => type === "send-snapshot") };
 }
 
-Deno.test("a node that lacks compacted entries gets the snapshot, and signs of life meanwhile", () => {
+Deno.test("a node that lacks compacted entries gets the snapshot, and heartbeats meanwhile", () => {
   const { leader, offers } = offering();
   const snapshot = { index: 5, term: 1, config: { voters: THREE, learners: [] } };
   assertEquals(offers, [{ type: "send-snapshot", to: "n2", term: 2, snapshot }]);
@@ -96,7 +96,7 @@ Deno.test("a node that lacks compacted entries gets the snapshot, and signs of l
   }
 });
 
-Deno.test("behind a snapshot that arrived the log goes on", () => {
+Deno.test("replication continues after a delivered snapshot", () => {
   const sentOver = offering();
   sentOver.leader.handle(1_420, { type: "snapshot-sent", to: "n2", index: 5 });
   assertEquals(fed(sentOver.leader), ["probe", 6]);
@@ -116,7 +116,7 @@ Deno.test("a snapshot that could not be sent is not offered again at once", () =
   assertEquals(again.map(({ type }) => type), []);
 });
 
-Deno.test("what is said of a snapshot that nobody waits for changes nothing", () => {
+Deno.test("the outcome of a snapshot that is no longer awaited is ignored", () => {
   const { leader } = offering();
   const before = fed(leader, "n3");
   assertEquals(before, ["probe", 6]);
@@ -127,7 +127,7 @@ Deno.test("what is said of a snapshot that nobody waits for changes nothing", ()
   assertEquals(fed(leader, "n3"), before);
 });
 
-Deno.test("over a new link a node is asked at once where it is", () => {
+Deno.test("a node is probed at once on a new connection", () => {
   const leader = leaderOf([1, 1]);
   tell(leader, 1_405, "n2", appendedOf(leader));
   assertEquals(fed(leader)[0], "replicate");

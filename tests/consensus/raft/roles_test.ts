@@ -36,7 +36,7 @@ function following(): Consensus {
   return machine;
 }
 
-Deno.test("a follower says who leads to everybody who wants something of a leader", () => {
+Deno.test("a follower names the leader when it refuses a leader-only request", () => {
   const effects = following().handle(1, { type: "batch", inputs: REQUESTS });
   const refused = "NOT_MASTER: n2 leads";
   assertEquals(answersOf(effects), [1, 2, 3, 4].map((request) => `${request} ${refused}`));
@@ -50,7 +50,7 @@ Deno.test("a follower tells another node that it cannot confirm a read", () => {
   assertEquals(sent(effects), [{ type: "read-reply", term: 2, read: 7, ok: false, index: 0 }]);
 });
 
-Deno.test("a node tells what it knows, and no more than that", () => {
+Deno.test("status reports exactly the node's Raft state", () => {
   const config = { voters: THREE, learners: [] };
   const known = {
     id: "n1",
@@ -101,7 +101,7 @@ Deno.test("a node tells what it knows, and no more than that", () => {
   });
 });
 
-Deno.test("a leader that nobody answers takes nothing more, whatever comes first", () => {
+Deno.test("a leader that has lost its quorum refuses whichever input comes first", () => {
   for (const input of REQUESTS) {
     const leader = leaderOf();
     const effects = leader.handle(5_000, input);
@@ -153,7 +153,7 @@ Deno.test("what makes no sense is rejected with the reason, and changes nothing"
   assertEquals(machine.status(), before);
 });
 
-Deno.test("a leader that hears of a higher term follows it, if a node of its own says so", () => {
+Deno.test("a leader steps down for a higher term only from a node that it tracks", () => {
   const leader = leaderOf();
   const refusal = appendedOf(leader, { term: 7, ok: false });
   tell(leader, 1_401, "stranger", refusal);

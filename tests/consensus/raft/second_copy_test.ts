@@ -31,7 +31,7 @@ function propose(leader: Consensus, now: number, count = 1): void {
   leader.handle(now, { type: "propose", proposals });
 }
 
-Deno.test("a learner falls out of step after an election timeout of silence", () => {
+Deno.test("a learner falls out of sync after an election timeout of silence", () => {
   const leader = copied();
   const end = BEGIN + electionTimeoutMs;
   assertEquals(inStepAt(leader, end - 1), [true]);
@@ -43,7 +43,7 @@ Deno.test("a learner falls out of step after an election timeout of silence", ()
   assertEquals(inStepAt(unheard, end - 1, end), [true, false]);
 });
 
-Deno.test("it falls out of step, too, when it lacks for as long what the log has", () => {
+Deno.test("a learner falls out of sync when it lags for an election timeout", () => {
   // What is added soon after another entry counts as added with it.
   for (const [proposedAt, countsFrom] of [[1_443, BEGIN], [1_444, 1_444]] as const) {
     const leader = copied();
@@ -56,7 +56,7 @@ Deno.test("it falls out of step, too, when it lacks for as long what the log has
   }
 });
 
-Deno.test("it comes back into step when it has kept up for a while without a break", () => {
+Deno.test("a learner is back in sync after keeping up for a while without interruption", () => {
   const leader = copied();
   leader.handle(1_500, { type: "link-broken", node: "n2" });
   assertEquals(isInStep(leader), false);
@@ -70,7 +70,7 @@ Deno.test("it comes back into step when it has kept up for a while without a bre
   assertEquals(inStepAt(leader, 2_110 + STEADY_MS - 1, 2_110 + STEADY_MS), [false, true]);
 });
 
-Deno.test("what is younger than half an election timeout need not be there yet", () => {
+Deno.test("a learner may lack entries newer than half an election timeout", () => {
   const leader = copied();
   leader.handle(1_500, { type: "link-broken", node: "n2" });
   tell(leader, 1_510, "n2", appendedOf(leader));
@@ -117,7 +117,7 @@ Deno.test("a voter that is demoted is in step at once, a learner that is added i
   assertEquals([isInStep(leader), leader.status().counts], [undefined, { copies: 1, disks: 1 }]);
 });
 
-Deno.test("a learner beside several voters wakes nobody", () => {
+Deno.test("with several voters, a learner sets no deadline", () => {
   const leader = leaderOf([], { learners: ["n4"] });
   for (const node of ["n2", "n3", "n4"]) tell(leader, BEGIN, node, appendedOf(leader));
   for (const now of [1_900, 2_099]) {

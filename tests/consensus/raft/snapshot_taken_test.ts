@@ -99,7 +99,7 @@ Deno.test("the next snapshot counts the entries and bytes behind the index of th
   assertEquals(machine.sinceSnapshot, { entries: 0, bytes: 0 });
 });
 
-Deno.test("a snapshot of what is not applied, or older than the latest, counts for nothing", () => {
+Deno.test("a snapshot of an unapplied index, or older than the latest, is ignored", () => {
   const { cluster, leader } = working();
   const { appliedIndex } = leader.machine.status();
   assertEquals(taken(cluster, leader, appliedIndex + 1), undefined);
@@ -110,7 +110,7 @@ Deno.test("a snapshot of what is not applied, or older than the latest, counts f
   assertEquals(leader.machine.status().snapshot?.index, appliedIndex);
 });
 
-Deno.test("a snapshot that an installed one overtook counts for nothing", () => {
+Deno.test("a snapshot superseded by an installed one is ignored", () => {
   const { cluster, leader } = working();
   const slow = cluster.node(THREE.find((id) => id !== leader.id) as string);
   const { appliedIndex: index } = slow.machine.status();

@@ -37,7 +37,7 @@ function appliedAt(cluster: Cluster, id: string): (string | undefined)[] {
   return cluster.node(id).applied.filter(({ data }) => data === "add").map(({ table }) => table);
 }
 
-Deno.test("a command of a further table is proposed once every node has said that it knows it", () => {
+Deno.test("a command of a newer table is proposed once every node has reported support", () => {
   const cluster = clusterOf(VOTERS);
   assertEquals(propose(cluster), undefined);
   cluster.run(500);
@@ -63,7 +63,7 @@ Deno.test("a learner that does not know the table keeps its commands out of the 
   assertEquals(propose(cluster), { code: "NOT_READY", missing: ["n4"] });
 });
 
-Deno.test("a node that has not answered this leader yet has said nothing, until it does", () => {
+Deno.test("a node that has not replied to this leader counts as lacking the table", () => {
   const cluster = clusterOf(VOTERS);
   const [away] = VOTERS.filter((id) => id !== cluster.leader!.id) as [string];
   cluster.give(cluster.leader!.id, { type: "link-broken", node: away });
@@ -71,7 +71,7 @@ Deno.test("a node that has not answered this leader yet has said nothing, until 
   assert(cluster.until(() => propose(cluster) === undefined, 1_000));
 });
 
-Deno.test("a table of which a command was applied is asked of nobody any more", () => {
+Deno.test("support is no longer checked once a command of the table was applied", () => {
   const cluster = clusterOf(VOTERS);
   cluster.crash(VOTERS.find((id) => id !== cluster.leader!.id)!);
   cluster.run(100);
@@ -79,7 +79,7 @@ Deno.test("a table of which a command was applied is asked of nobody any more", 
   assertEquals(propose(cluster, true), undefined);
 });
 
-Deno.test("a node that knows no further table says nothing of it, and one that does says it once a round", () => {
+Deno.test("a node reports its newer tables once per round, and nothing if it has none", () => {
   for (const [knowing, most] of [[[], 0], [VOTERS, 2]] as const) {
     const cluster = new Cluster({
       voters: VOTERS,

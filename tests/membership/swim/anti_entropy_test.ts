@@ -79,7 +79,7 @@ function records(count: number, changes: Partial<MemberRecord> = {}): MemberReco
   return Array.from({ length: count }, (_, at) => knownOf(100 + at, changes));
 }
 
-Deno.test("two that differ in a few records tell each other little more than these", () => {
+Deno.test("two views that differ in a few records exchange little more than those", () => {
   const [a, b] = [new Partner(1), new Partner(2)];
   a.learn(...records(1_000));
   b.learn(...records(1_000));
@@ -92,7 +92,7 @@ Deno.test("two that differ in a few records tell each other little more than the
   assert(bytes < 20_000, `${bytes} bytes`);
 });
 
-Deno.test("two that believe the same exchange one number", () => {
+Deno.test("two equal views exchange only one digest", () => {
   const [a, b] = [new Partner(1), new Partner(2)];
   for (const partner of [a, b]) partner.learn(a.machine.selfRecord(), b.machine.selfRecord());
   for (const partner of [a, b]) partner.learn(...records(1_000));
@@ -150,7 +150,7 @@ Deno.test("a page ends after its number of records, and the next begins with the
   assertEquals(both, { ids: [...one.slice(200), ...other], rest: undefined });
 });
 
-Deno.test("a digest is one of what is believed, in whatever order it was learned", () => {
+Deno.test("a digest depends on the view, not on the order of updates", () => {
   const known = records(100);
   const whole = digestOf(known);
   assertEquals(digestOf(shuffle(new SeededRandom(3), known.slice())), whole);

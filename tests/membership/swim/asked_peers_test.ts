@@ -11,7 +11,7 @@ function sent(effects: readonly MembershipEffect[]): [type: string, to: number][
   return sendsOf(effects).map(({ to, message }) => [message.type, numberOf(to)]);
 }
 
-Deno.test("a helper that only others reach the target through takes the asker's word for a refusal", () => {
+Deno.test("a helper that cannot reach the target confirms a requester's refusal", () => {
   const asked = (refused: boolean, changes: object = {}) => {
     const played = new PlayedMachine(4);
     const first = played.input({ type: "unreachable", node: idOf(3), kind: "refused" });
@@ -31,14 +31,14 @@ Deno.test("a helper that only others reach the target through takes the asker's 
   assertEquals(asked(true, { undialable: true }), [["probe"]]);
 });
 
-Deno.test("where all others are doubtful, too, one of them is asked all the same", () => {
+Deno.test("a helper is chosen even if all candidates are being probed", () => {
   const played = new PlayedMachine(2);
   const broken = (n: number) => played.input({ type: "link-broken", node: idOf(n), kind: "reset" });
   assertEquals(sent(broken(2)), [["probe", 2], ["probe-request", 3]]);
   assertEquals(sent(broken(3)), [["probe", 3], ["probe-request", 2]]);
 });
 
-Deno.test("a dial that has no answer has helpers asked at once, if there is a question", () => {
+Deno.test("a dial timeout asks helpers at once, if a probe is in flight", () => {
   const played = new PlayedMachine(3);
   const late = (n: number) =>
     sendsOf(played.input({ type: "unreachable", node: idOf(n), kind: "timeout" }), "probe-request");
@@ -63,7 +63,7 @@ Deno.test("a helper without an answer accuses nobody, and one that was refused d
   }
 });
 
-Deno.test("what listens where a dead member was stands once in its history", () => {
+Deno.test("a foreign listener at a dead member's address is recorded once in its history", () => {
   const played = new PlayedMachine(2);
   played.hear(2, recordOf(3, { state: "dead" }));
   const causes = () => played.machine.history(idOf(3)).map(({ cause }) => cause).slice(2);
@@ -94,7 +94,7 @@ Deno.test("views that are equal are compared and no more, others share by share 
   assertEquals(ids, Array.from({ length: 41 }, (_, at) => at + 1));
 });
 
-Deno.test("a leap counts for so much, and the next of the same kind only after its pause", () => {
+Deno.test("a leap is capped, and the next of its kind is accepted only after a pause", () => {
   const counted = (by: Leap["by"], agoMs: number) =>
     countedIncarnation(10 ** 12, { known: 1, leaptAt: 0, by }, agoMs);
   const most = 1 + INCARNATION_JUMP;
@@ -105,7 +105,7 @@ Deno.test("a leap counts for so much, and the next of the same kind only after i
   assertEquals(countedIncarnation(2, { known: 1, leaptAt: 0, by: "another" }, 1), 2);
 });
 
-Deno.test("a node does not begin with what the others would refuse", () => {
+Deno.test("a node does not start with a record that others would reject", () => {
   const begin = (self: object) => () =>
     new Membership({
       self: { id: idOf(1), name: "n1", address: "10.0.0.1:1", ...self },

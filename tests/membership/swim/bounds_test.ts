@@ -6,7 +6,7 @@ import { parseMessage } from "../../../lib/membership/swim/parse.ts";
 import { PlayedMachine, sendsOf, type Sent } from "./played_machine.ts";
 import { idOf, recordOf } from "./records.ts";
 
-Deno.test("a message is full at its number of records, the word for whom it is sent counted in", () => {
+Deno.test("a message's record limit includes the accused recipient's own record", () => {
   const played = new PlayedMachine(3 * GOSSIP_RECORDS);
   // Somebody is accused: its next probe begins with that word, and news fills up the rest.
   played.hear(2, recordOf(3, { state: "suspect", by: [idOf(2)] }));
@@ -32,7 +32,7 @@ Deno.test("a message is full at its number of records, the word for whom it is s
   assertEquals(Math.max(...counts), GOSSIP_RECORDS);
 });
 
-Deno.test("a member's links are made anew at the very ack that is the last to be borne", () => {
+Deno.test("connections are replaced exactly at the limit of indirect acks", () => {
   const played = new PlayedMachine(4);
   let relayed = 0;
   const relinkedAt: number[] = [];
@@ -91,7 +91,7 @@ Deno.test("a node that hears in the answer to its join that it was removed says 
   assertEquals(played.wait(20_000).filter(({ type }) => type === "send"), []);
 });
 
-Deno.test("what no honest member says is rejected with the reason, and changes nothing", () => {
+Deno.test("invalid claims are rejected with the reason, and change nothing", () => {
   /** A member that probes the third for the second, and the number of that probe. */
   const helping = () => {
     const played = new PlayedMachine(4);
@@ -136,7 +136,7 @@ Deno.test("a member that is asked to probe this very node for another answers at
   ]);
 });
 
-Deno.test("nobody is sent gossip that has no news, also when it runs out among those drawn", () => {
+Deno.test("no empty gossip is sent, even if updates run out during a round", () => {
   const played = new PlayedMachine(8);
   played.wait(10_000, played.answering());
   const told: number[] = [];
@@ -156,7 +156,7 @@ Deno.test("nobody is sent gossip that has no news, also when it runs out among t
   assertEquals([told.length > 3 * 38, new Set(told)], [true, new Set([1])]);
 });
 
-Deno.test("only a probe that looks for a member that is gone is marked as such a search", () => {
+Deno.test("only probes of gone members are marked as reconnects", () => {
   const played = new PlayedMachine(3);
   const effects = [
     ...played.hear(3, recordOf(2, { state: "dead" })),
@@ -172,7 +172,7 @@ Deno.test("only a probe that looks for a member that is gone is marked as such a
   assertEquals(sends.some(isSearch), true);
 });
 
-Deno.test("with nobody to ask besides, one silence is held for slowness of this node, too", () => {
+Deno.test("with no helpers, a failed probe worsens the local health score", () => {
   const played = new PlayedMachine(1);
   while (played.state(2) === "alive") played.wait(10);
   assertEquals(played.machine.healthScore(), 1);

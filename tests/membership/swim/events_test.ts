@@ -14,7 +14,7 @@ function told(...claims: Partial<MemberRecord>[]) {
   );
 }
 
-Deno.test("each change of a member is told as what it is, with its cause and who said so", () => {
+Deno.test("each change of a member emits an event with its type, cause and reporters", () => {
   const refused = { by: [idOf(2)], refused: [idOf(2)] };
   const table: [claims: Partial<MemberRecord>[], event: unknown[] | undefined][] = [
     [[{}], undefined],
@@ -49,7 +49,7 @@ Deno.test("each change of a member is told as what it is, with its cause and who
   }
 });
 
-Deno.test("a member that is new is told of when it lives, and who is gone already is not", () => {
+Deno.test("a newly learned member emits an event only if it is live", () => {
   const played = new PlayedMachine(2);
   const types = (record: MemberRecord) =>
     eventsOf(played.hear(2, record)).map(({ type, previous }) => [type, previous]);

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { PlayedMachine } from "./played_machine.ts";
 import { idOf, recordOf } from "./records.ts";
 
-Deno.test("a rumour of more refused observers than decide a death is taken, and does no more", () => {
+Deno.test("gossip with more refusals than a verdict needs declares the member dead without error", () => {
   const played = new PlayedMachine(5);
   played.hear(2, recordOf(6, { state: "suspect", by: [idOf(2)] }));
   assertEquals(played.state(6), "suspect");

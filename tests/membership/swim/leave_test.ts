@@ -53,7 +53,7 @@ Deno.test("a silent member is told of a leave again and again, for as long as th
   assertEquals(leftIn(wait(1)), [[1, 2]]);
 });
 
-Deno.test("nobody waits for who dies, and who leaves as well is no witness", () => {
+Deno.test("a leave does not wait for a member that dies, and a leaving member is no witness", () => {
   const dying = leaving(2);
   assertEquals(leftIn(dying.ack(2)), []);
   assertEquals(leftIn(dying.played.hear(2, recordOf(3, { state: "dead" }))), [[1, 2]]);
@@ -78,7 +78,7 @@ Deno.test("a member that is alone has left at once, and one that has begun does 
   assertEquals(told(played.input({ type: "leave" })), []);
 });
 
-Deno.test("a member that leaves describes itself no more, and lets nobody in", () => {
+Deno.test("a leaving member sends nothing for metadata changes, disconnects or admissions", () => {
   const { played } = leaving(2);
   const before = played.machine.self();
   const inputs: MembershipInput[] = [
@@ -94,7 +94,7 @@ Deno.test("a member that leaves describes itself no more, and lets nobody in", (
   assertEquals(sendsOf(admitted), []);
 });
 
-Deno.test("what a member says anew of itself is told to all, with its next incarnation", () => {
+Deno.test("a member's own update goes to all, with its next incarnation", () => {
   const played = new PlayedMachine(2);
   const { incarnation } = played.machine.self();
   const told = (input: MembershipInput) =>
@@ -117,7 +117,7 @@ Deno.test("what a member says anew of itself is told to all, with its next incar
   assertEquals([played.machine.self().name, played.machine.memberByName("x")?.isSelf], ["x", true]);
 });
 
-Deno.test("what others would refuse a member does not say of itself", () => {
+Deno.test("a member refuses its own update if others would reject it", () => {
   const played = new PlayedMachine(1);
   const before = played.machine.self();
   const tags = { big: "x".repeat(10_000) };
@@ -144,7 +144,7 @@ Deno.test("a member that is let in is told to all, and a stranger's record is re
   );
 });
 
-Deno.test("up to so many members all are told, and of more a few", () => {
+Deno.test("a leave goes to all members up to the size limit, and to a few above it", () => {
   const few = leaving(LINKS_TO_ALL - 1);
   assertEquals(few.told(few.begun).length, LINKS_TO_ALL - 1);
   const { told, begun } = leaving(LINKS_TO_ALL);

@@ -22,7 +22,7 @@ function expectWhole(cluster: Cluster, withinMs: Millis, what: string): void {
   assert(tookMs !== undefined, `${what}: ${cluster.views(VICTIM)}`);
 }
 
-Deno.test("two lies in one message do not put a member out of everybody's reach", () => {
+Deno.test("two false claims in one message cannot exclude a member permanently", () => {
   for (const state of ["suspect", "dead", "left"] as const) {
     for (const to of [1, VICTIM]) {
       const cluster = Cluster.of(MEMBERS);

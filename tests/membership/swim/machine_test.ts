@@ -20,7 +20,7 @@ function rejections(effects: MembershipEffect[]): string[] {
   return effects.filter((effect) => effect.type === "rejected").map((effect) => effect.reason);
 }
 
-Deno.test("a word against itself is refuted beyond the accused incarnation, and all are told", () => {
+Deno.test("an accusation is refuted with a higher incarnation, sent to all members", () => {
   const table = [["suspect", 1, 2], ["dead", 1, 2], ["suspect", 7, 8], ["left", 3, 4]] as const;
   for (const [state, accused, refuted] of table) {
     const played = new PlayedMachine(3);
@@ -34,7 +34,7 @@ Deno.test("a word against itself is refuted beyond the accused incarnation, and 
   }
 });
 
-Deno.test("an old word against itself is answered to its teller alone, who missed the refutation", () => {
+Deno.test("an outdated accusation is answered only to its sender, who missed the refutation", () => {
   const played = new PlayedMachine(2);
   played.hear(2, recordOf(1, { state: "suspect", incarnation: 4 }));
   const effects = played.hear(3, recordOf(1, { state: "dead", incarnation: 4 }));
@@ -75,7 +75,7 @@ Deno.test("a silent member is asked for through helpers, then suspected, and dea
   assertStringIncludes(causes.at(-1) ?? "", "no answer to a probe, nor through 3 helpers");
 });
 
-Deno.test("a member that twice in a row only helpers reach has its links made anew", () => {
+Deno.test("connections are replaced after two consecutive probes that only helpers answer", () => {
   const played = new PlayedMachine(4);
   const relayed: (sent: Sent) => void = (sent) => {
     played.answering(3)(sent);
@@ -110,7 +110,7 @@ Deno.test("a member that only others reach is out of this node's reach, until it
   assertEquals(isOutOfReach(), false);
 });
 
-Deno.test("what a member that was cut off says of others is doubted, and it says so no more", () => {
+Deno.test("deaths reported by a partitioned member are doubted, and it stops gossiping them", () => {
   const played = new PlayedMachine(4);
   played.hear(2, recordOf(4, { state: "dead" }));
   played.hear(4, recordOf(3, { state: "dead" }));
@@ -335,7 +335,7 @@ Deno.test("a refusal that was refuted is no evidence any more, for a helper's as
   assertEquals(sendsOf(effects).map(({ message }) => message.type), ["probe"]);
 });
 
-Deno.test("a word against this node that is as new as can be is refuted with one that others take", () => {
+Deno.test("an accusation at the highest accepted incarnation gets a refutation that others accept", () => {
   const played = new PlayedMachine(2);
   played.hear(2, recordOf(1, { state: "dead", incarnation: 1 + INCARNATION_JUMP }));
   const other = new PlayedMachine(2, { self: 5 });
@@ -388,7 +388,7 @@ Deno.test("gossip about itself under another name is named, refuted and not beli
   assertEquals(rejections(played.hear(2, ...said)), []);
 });
 
-Deno.test("a flood of lies is counted whole and named a few times a second", () => {
+Deno.test("a flood of false claims is fully counted, but reported only a few times a second", () => {
   const played = new PlayedMachine(1);
   let named = 0;
   for (let i = 0; i < 1_000; i++) named += rejections(played.receive(2, { type: "probe" })).length;
@@ -452,7 +452,7 @@ Deno.test("a dead record brings its age along, so that no exchange makes it youn
   assertEquals(wire?.ageMs, 23 * hour);
 });
 
-Deno.test("members that only this one did not know are not news, and the one that tells of itself is", () => {
+Deno.test("members that only this node did not know are not gossiped, but one that introduces itself is", () => {
   const played = new PlayedMachine(2);
   played.wait(5_000, played.answering());
   played.receive(2, { type: "sync-records", members: [recordOf(7), recordOf(8)] });
@@ -613,7 +613,7 @@ Deno.test("new metadata raises the incarnation and is told to all", () => {
   );
 });
 
-Deno.test("another address of its own is one word more of the same member, told to all", () => {
+Deno.test("a new address is announced to all as the same member's next incarnation", () => {
   const played = new PlayedMachine(2);
   const readdress = { name: "here", address: "10.0.0.9:8001", cause: "a link showed it" };
   const effects = played.input({ type: "readdress", ...readdress });
@@ -637,7 +637,7 @@ Deno.test("another address of its own is one word more of the same member, told 
   );
 });
 
-Deno.test("a member that is said to be elsewhere is asked to look there", () => {
+Deno.test("a current claim that this node is at another address emits a twin effect", () => {
   const played = new PlayedMachine(2);
   const places = (incarnation: number, fields: Partial<MemberRecord> = {}) =>
     played.hear(2, recordOf(1, { incarnation, address: "10.0.0.9:8001", ...fields }))
@@ -657,7 +657,7 @@ Deno.test("others' new metadata is an update, once", () => {
   assertEquals(played.hear(2, told).filter((effect) => effect.type === "notify"), []);
 });
 
-Deno.test("a node that returns with the id of an earlier life outdoes what is said of that", () => {
+Deno.test("a restarted node overrides the claims about its earlier run", () => {
   const played = new PlayedMachine(0);
   played.input({
     type: "join",

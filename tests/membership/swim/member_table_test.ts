@@ -14,7 +14,7 @@ function toldOf(effects: readonly MembershipEffect[], n: number): number[] {
     .map(({ to }) => numberOf(to)).toSorted();
 }
 
-Deno.test("where the cluster itself knows who was removed, no member is believed that", () => {
+Deno.test("in a secured cluster, gossip alone cannot remove a member", () => {
   const removed = new Set([idOf(4)]);
   const played = new PlayedMachine(3, { isRemoved: (id) => removed.has(id) });
   played.hear(2, recordOf(5, { state: "dead" }));
@@ -27,7 +27,7 @@ Deno.test("where the cluster itself knows who was removed, no member is believed
   assertEquals(played.machine.member(idOf(4))?.removed, true);
 });
 
-Deno.test("where members show certificates nobody loses its name or address to a record", () => {
+Deno.test("in a secured cluster, no record can take a member's name or address", () => {
   const played = new PlayedMachine(3, { isRemoved: () => false });
   for (const [n, of] of [[7, 1], [8, 3]] as const) {
     const address = `10.0.0.1:${of}`;
@@ -45,7 +45,7 @@ Deno.test("where members show certificates nobody loses its name or address to a
   assertEquals([played.state(2), played.state(9)], ["dead", "alive"]);
 });
 
-Deno.test("where members show certificates a newcomer gives way to an older namesake that it hears itself", () => {
+Deno.test("in a secured cluster, a new member yields its name to an older one that contacts it", () => {
   const forcedOut = (effects: readonly MembershipEffect[]) =>
     effects.flatMap((effect) => effect.type === "forced-out" ? [effect.code] : []);
   const namesake = (n: number) => recordOf(n, { name: "n5" });
@@ -69,7 +69,7 @@ Deno.test("where members show certificates a newcomer gives way to an older name
   assertEquals(toldOf(played.hear(2, before), 5), []);
 });
 
-Deno.test("whom the cluster has not let in is no member by another's word", () => {
+Deno.test("gossip cannot introduce a node that the cluster has not admitted", () => {
   const played = new PlayedMachine(3, { isRemoved: () => false, wasLetIn: (id) => id !== idOf(8) });
   played.hear(2, recordOf(7), recordOf(8));
   assertEquals([played.state(7), played.state(8)], ["alive", undefined]);
@@ -104,7 +104,7 @@ Deno.test("a member that we hold for dead is told so, once a probe timeout", () 
   assertEquals(told(), [3]);
 });
 
-Deno.test("a new incarnation is a step in a member's history, and no news for the node", () => {
+Deno.test("a new incarnation alone adds to a member's history, but emits no event", () => {
   const played = new PlayedMachine(2);
   const steps = () => played.machine.history(idOf(2)).length;
   const before = steps();
@@ -151,7 +151,7 @@ Deno.test("a suspicion counts as refused only those whom the address has refused
   assertEquals([played.state(5), played.state(6)], ["suspect", "dead"]);
 });
 
-Deno.test("refused dials of where a member was say nothing of where it is", () => {
+Deno.test("refused dials of a member's old address do not count against its new one", () => {
   const isOutOfReach = (changes: object) => {
     const played = new PlayedMachine(3);
     played.input({ type: "unreachable", node: idOf(2), kind: "refused" });

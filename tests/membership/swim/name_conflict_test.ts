@@ -41,7 +41,7 @@ function expectReplaced(cluster: Cluster, old: number, replacement: number): voi
 for (const [old, replacement] of [[1, 90], [90, 1]] as const) {
   const order = old < replacement ? "a greater id" : "a smaller id";
 
-  Deno.test(`who was frozen while its name was given away yields, to ${order}`, () => {
+  Deno.test(`a member paused while its name was reassigned yields, to ${order}`, () => {
     const cluster = clusterWith(old);
     cluster.stop(old);
     assert(cluster.runUntil(() => cluster.isSeenBy("dead", old), 60_000) !== undefined);
@@ -53,7 +53,7 @@ for (const [old, replacement] of [[1, 90], [90, 1]] as const) {
 
   for (const companion of [false, true]) {
     const whom = companion ? "with another" : "alone";
-    Deno.test(`who was cut off ${whom} while its name was given away yields, to ${order}`, () => {
+    Deno.test(`a member cut off ${whom} while its name was reassigned yields, to ${order}`, () => {
       const cluster = clusterWith(old);
       const away = [old, ...(companion ? [12] : [])];
       const others = cluster.processes.filter(({ number }) => !away.includes(number));
@@ -72,7 +72,7 @@ for (const [old, replacement] of [[1, 90], [90, 1]] as const) {
     });
   }
 
-  Deno.test(`who comes back with its folder when its name was given away yields, to ${order}`, () => {
+  Deno.test(`a member restarted from its data directory after its name was reassigned yields, to ${order}`, () => {
     const cluster = clusterWith(old);
     cluster.kill(old);
     assert(cluster.runUntil(() => cluster.isSeenBy("dead", old), 60_000) !== undefined);
@@ -84,14 +84,14 @@ for (const [old, replacement] of [[1, 90], [90, 1]] as const) {
     expectReplaced(cluster, old, replacement);
   });
 
-  Deno.test(`it yields also where nobody remembers that it died, to ${order}`, () => {
+  Deno.test(`a restarted member yields even if no member remembers its death, to ${order}`, () => {
     const cluster = clusterWith(replacement);
     const process = cluster.add(old, { name: NAME, incarnation: 7 });
     cluster.input(process, { type: "join", members: cluster.process(10).machine.snapshot() });
     expectReplaced(cluster, old, replacement);
   });
 
-  Deno.test(`who takes a name with a folder of its own keeps it, with ${order}`, () => {
+  Deno.test(`a member that takes a name with its own data directory keeps it, with ${order}`, () => {
     const cluster = clusterWith(old);
     cluster.stop(old);
     assert(cluster.runUntil(() => cluster.isSeenBy("dead", old), 60_000) !== undefined);

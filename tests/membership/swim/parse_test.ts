@@ -101,7 +101,7 @@ Deno.test("what is as large as its limit is taken, and what is one larger is not
   assert(parseMessage(all).ok && !parseMessage({ ...all, shares: [0, 1, 1] }).ok);
 });
 
-Deno.test("what says nothing of a member in its state is left out, and what is said twice is once", () => {
+Deno.test("fields that do not apply to a record's state are dropped, and duplicates merged", () => {
   const read = (changes: Record<string, unknown>) => {
     const parsed = parseRecord({ ...RECORD, ...changes });
     assert(parsed.ok, JSON.stringify(parsed));

@@ -26,7 +26,7 @@ Deno.test("without helpers silence alone is the cause of a suspicion", () => {
   assertEquals(played.machine.history(idOf(2)).at(-1)?.cause, "no answer to a probe");
 });
 
-Deno.test("for refused dials a member is suspected once a period, however often it objects", () => {
+Deno.test("refused dials make a member suspect once a period, however often it refutes", () => {
   const played = new PlayedMachine(4);
   let incarnation = 1;
   const refuse = () => {
@@ -42,7 +42,7 @@ Deno.test("for refused dials a member is suspected once a period, however often 
   assertEquals(refuse(), "suspect");
 });
 
-Deno.test("an address that refuses is dialled again soon, and so often at most", () => {
+Deno.test("a refusing address is redialled soon, a bounded number of times", () => {
   const played = new PlayedMachine(4);
   const refuse = () => played.input({ type: "unreachable", node: idOf(3), kind: "refused" });
   refuse();
@@ -57,7 +57,7 @@ Deno.test("an address that refuses is dialled again soon, and so often at most",
   assertEquals(retries, REFUSED_RETRIES);
 });
 
-Deno.test("a member that has just objected is dialled again when it may be suspected again, and not before", () => {
+Deno.test("a member that has just refuted is redialled only once it may be suspected again", () => {
   const played = new PlayedMachine(4);
   const refuse = () => played.input({ type: "unreachable", node: idOf(3), kind: "refused" });
   refuse();
@@ -74,7 +74,7 @@ Deno.test("a member that has just objected is dialled again when it may be suspe
   assertEquals(dialled, [mayAgainAt]);
 });
 
-Deno.test("each answer takes back one step of doubt in this node itself, and helpers are asked once", () => {
+Deno.test("each ack improves the local health score by one, and helpers are asked once", () => {
   const played = new PlayedMachine(4);
   played.hear(2, recordOf(1, { state: "suspect", incarnation: 1 }));
   played.hear(2, recordOf(1, { state: "suspect", incarnation: 2 }));

@@ -26,7 +26,7 @@ function toldOutOfReach(cluster: Cluster): number {
 }
 
 for (const count of [3, 5, 9]) {
-  Deno.test(`of ${count} members two that refuse each other end in peace, and say so once`, () => {
+  Deno.test(`of ${count} members, two that refuse each other both stay alive, and warn once`, () => {
     for (let seed = 1; seed <= 5; seed++) {
       const cluster = Cluster.of(count, seed);
       cluster.run(2_000);
@@ -57,7 +57,7 @@ Deno.test("a member that refuses one way only is out of reach that way, and hear
   assert(length <= 4 * SECONDS + 10, `${length} changes`);
 });
 
-Deno.test("a way that refused serves again when it is mended", () => {
+Deno.test("a path that refused works again once it is fixed", () => {
   const cluster = Cluster.of(4);
   refuse(cluster, 2, 3);
   cluster.run(10_000);
@@ -67,7 +67,7 @@ Deno.test("a way that refused serves again when it is mended", () => {
   assert(cluster.isWhole());
 });
 
-Deno.test("a member killed behind a way that refuses is known dead as quickly as another", () => {
+Deno.test("a member killed behind a refusing path is declared dead as quickly as any other", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const cluster = Cluster.of(3, seed);
     refuse(cluster, 2, 3);
@@ -95,7 +95,7 @@ Deno.test("refused dials are no evidence against a member that says that nobody 
   assert(cluster.processes.every(({ machine }) => !machine.member(idOf(3))?.isUndialable));
 });
 
-Deno.test("a member that hears at once that two were refused holds the member for dead, and not of one", () => {
+Deno.test("gossip with two refusals declares a member dead, and with one only suspect", () => {
   const played = new PlayedMachine(5);
   const suspect = (n: number, ...by: string[]) =>
     recordOf(n, { state: "suspect", by, refused: by });

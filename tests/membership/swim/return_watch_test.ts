@@ -37,7 +37,7 @@ function longestGap(dials: readonly number[], from: number, to: number): number 
 
 for (const profile of ["lan", "wan", "local"] as const) {
   for (const survivors of [1, 2, 3, 5, 9]) {
-    Deno.test(`somebody dials who went twice within the wait of a founder: ${profile}, ${survivors} are left`, () => {
+    Deno.test(`a gone member is dialled twice within a founder's wait: ${profile}, ${survivors} are left`, () => {
       const cluster = Cluster.of(survivors + 1, survivors, PROFILES[profile]);
       cluster.kill(1);
       assert(cluster.runUntil(() => cluster.isSeenBy("dead", 1), 20_000) !== undefined);
@@ -88,7 +88,7 @@ Deno.test("the last of several lives at one address is dialled, and an undialabl
   assert(dialsOf(cluster, 2, 5_000).length < 20);
 });
 
-Deno.test("many that went are looked after at a bounded cost for each member, and in all", () => {
+Deno.test("the cost of dialling many gone members is bounded per member and per cluster", () => {
   const cluster = Cluster.of(9, 3);
   for (let number = 4; number <= 9; number++) cluster.kill(number);
   cluster.run(10_000);
@@ -101,7 +101,7 @@ Deno.test("many that went are looked after at a bounded cost for each member, an
   for (const sent of counts.slice(0, 3)) assert(sent <= looks + 20, `${sent} in 5 s`);
 });
 
-Deno.test("those that stay share the looking for many that went, and do less of it later", () => {
+Deno.test("live members share the dialling of gone ones, and slow down later", () => {
   const cluster = Cluster.of(12);
   for (let number = 5; number <= 12; number++) cluster.kill(number);
   cluster.run(10_000);
@@ -139,21 +139,21 @@ Deno.test("an address is not dialled for who was there either where members show
   assertEquals(probes.filter(({ to }) => to === idOf(3)).length, 0);
 });
 
-Deno.test("after an hour the gone are dialled as seldom as ever", () => {
+Deno.test("after an hour, gone members are dialled only at the normal rate", () => {
   const cluster = Cluster.of(3);
   cluster.kill(1);
   cluster.run(RETURN_WATCH_MS + 10_000);
   assert(dialsOf(cluster, 1, 20_000).length < 40);
 });
 
-Deno.test("past as many members as have links to all nobody is dialled more often", () => {
+Deno.test("above LINKS_TO_ALL members, gone members get no extra dials", () => {
   const cluster = Cluster.of(LINKS_TO_ALL + 3);
   cluster.kill(1);
   cluster.run(10_000);
   assert(dialsOf(cluster, 1, 5_000).length < 60);
 });
 
-Deno.test("two sides that were cut off for so long that each forgot the other find together", () => {
+Deno.test("a partition heals even after each side has forgotten the other", () => {
   const cluster = Cluster.of(2);
   cluster.cuts.partition([[1], [2]]);
   cluster.run(DEAD_RECORD_MS + 3_600_000);

@@ -52,7 +52,7 @@ Deno.test("a member is seen as its record says, and since when it is in its stat
   assertEquals(roster.view(roster.self).isSelf, true);
 });
 
-Deno.test("a member that is gone is counted apart, leads from no address, and can be forgotten", () => {
+Deno.test("a gone member is counted separately, leaves the address index, and can be forgotten", () => {
   const roster = rosterOf(recordOf(2), recordOf(3), recordOf(4, { state: "dead" }));
   const counts = () => [roster.size, roster.liveCount, roster.goneCount];
   assertEquals(counts(), [4, 3, 1]);
@@ -81,7 +81,7 @@ Deno.test("the latest steps of a member's history are kept", () => {
   assertEquals(last as object, step);
 });
 
-Deno.test("a record says how old it is while its member is new, and of one that is gone since when", () => {
+Deno.test("a record carries its age while its member is new or gone", () => {
   const roster = rosterOf(recordOf(2));
   const { entry } = roster.put(recordOf(3, { state: "dead" }), 400);
   assertEquals(roster.toWire(entry, 1_000.4).ageMs, 600);

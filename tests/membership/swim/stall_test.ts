@@ -11,7 +11,7 @@ import {
   STALL_MAX_MS,
 } from "../../../lib/membership/swim/limits.ts";
 
-Deno.test("a member that finds that it was stopped says so, and what it says next says nothing of it", () => {
+Deno.test("a paused member announces the pause in one record only", () => {
   const cluster = Cluster.of(5);
   cluster.stop(3);
   cluster.run(3_000);
@@ -28,7 +28,7 @@ Deno.test("a member that finds that it was stopped says so, and what it says nex
   assertEquals(own().stalledMs, undefined);
 });
 
-Deno.test("a pause that is nothing to speak of is not spoken of", () => {
+Deno.test("a short pause is not announced", () => {
   const cluster = Cluster.of(5);
   cluster.stop(3);
   cluster.run(900);
@@ -44,7 +44,7 @@ Deno.test("a suspicion lasts longer by what its member was stopped for", () => {
   assertEquals(suspicion.deadline, usualMs + 3_000);
 });
 
-Deno.test("a member that was stopped once is borne with the next time, for a minute and not for ever", () => {
+Deno.test("a member that was paused gets extra suspicion time for one minute", () => {
   const deadAfter = (calmMs: number) => {
     const cluster = Cluster.of(5);
     cluster.stop(3);
@@ -126,7 +126,7 @@ Deno.test("a member that says something new of itself is not a newcomer again", 
   assertEquals(ageOf(3), 0);
 });
 
-Deno.test("a newcomer is as old as its coming, whatever was said of it since", () => {
+Deno.test("a new member's age counts from its arrival, whatever updates follow", () => {
   const played = new PlayedMachine(3);
   const ageOf = () => played.machine.snapshot().find(({ id }) => id === idOf(9))?.ageMs;
   played.hear(2, recordOf(9));

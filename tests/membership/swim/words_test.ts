@@ -28,7 +28,7 @@ function toldIn(effects: readonly MembershipEffect[]): MemberRecord[] {
   return effects.flatMap((effect) => effect.type === "send" ? effect.message.gossip : []);
 }
 
-Deno.test("what is heard of a member says why, as its teller knows it or as the kind of word it is", () => {
+Deno.test("an event's cause comes from the record, or else from its state and evidence", () => {
   const table: [told: Partial<MemberRecord>, cause: string][] = [
     [{ state: "suspect", by: [idOf(3)] }, "it does not answer, n2 said"],
     [
@@ -46,7 +46,7 @@ Deno.test("what is heard of a member says why, as its teller knows it or as the 
   }
 });
 
-Deno.test("a newer word that says the same of a member is not an event, and one that says more is", () => {
+Deno.test("a newer record emits an event only if more than the incarnation changed", () => {
   const played = new PlayedMachine(4, { seed: SEED });
   assertEquals(eventsOf(played.hear(2, recordOf(3, { incarnation: 2 }))), []);
   const changes: [changes: Partial<MemberRecord>, type: MemberEvent["type"]][] = [
@@ -102,7 +102,7 @@ Deno.test("a confirmation that can change the verdict is passed on, and one too 
   assert(told.some(({ refused = [] }) => refused.includes(idOf(7))), "the refusal is passed on");
 });
 
-Deno.test("views are compared again and again, and the dead are visited again and again", () => {
+Deno.test("syncs and probes of dead members repeat periodically", () => {
   const played = new PlayedMachine(3, { seed: SEED });
   played.hear(2, recordOf(4, { state: "dead" }));
   // An hour later nobody looks after its address any more but the rounds themselves.
@@ -125,7 +125,7 @@ Deno.test("a member that learns of its removal from a question answers nothing m
   assertEquals(effects.map(({ type }) => type), ["forced-out"]);
 });
 
-Deno.test("one word names all whom a node has replaced, and it is one word more", () => {
+Deno.test("one new incarnation lists all the members that a node has replaced", () => {
   const played = new PlayedMachine(3, { seed: SEED });
   const { incarnation } = played.machine.self();
   played.hear(
@@ -155,7 +155,7 @@ Deno.test("digests are the same in every version: members of several compare the
   assertNotEquals(shareDigests([recordOf(1)]), shareDigests([recordOf(1, { state: "dead" })]));
 });
 
-Deno.test("a member is shown with its round trip once it has answered, each answer an eighth of it", () => {
+Deno.test("a member's round-trip time appears after its first ack, smoothed with a gain of 1/8", () => {
   const played = new PlayedMachine(1, { seed: SEED });
   const shown = () => played.machine.member(idOf(2))?.roundTripMs;
   const answerAfter = (ms: number) => {
@@ -213,7 +213,7 @@ function probedIn(effects: readonly MembershipEffect[]): string[] {
   );
 }
 
-Deno.test("a member that went lately is looked after by one live member, and not all by the same", () => {
+Deno.test("each recently gone member is dialled by one live member, and the work is spread", () => {
   const members = [1, 3, 5, 7];
   const watchersOf = (gone: number, suspect?: number) =>
     members.filter((self) => {
@@ -239,7 +239,7 @@ Deno.test("a member that went lately is looked after by one live member, and not
   assert(all.size > 1, "one has all to do");
 });
 
-Deno.test("when nobody went lately nothing wakes a member but its rounds", () => {
+Deno.test("with no recently gone members, only the regular timers run", () => {
   const played = new PlayedMachine(4, { seed: SEED });
   played.hear(2, recordOf(9, { state: "dead", address: "10.0.0.1:2" }));
   waitAnswering(played, 60_000);
@@ -250,7 +250,7 @@ Deno.test("when nobody went lately nothing wakes a member but its rounds", () =>
   assert(ticks < 250, `${ticks} in a minute`);
 });
 
-Deno.test("what was heard goes to a few at each interval, what is our own to all at once", () => {
+Deno.test("others' updates go to a few members per interval, and our own to all at once", () => {
   const played = new PlayedMachine(20, { seed: SEED });
   waitAnswering(played, 30_000);
   const told = (effects: readonly MembershipEffect[]) =>
@@ -266,7 +266,7 @@ Deno.test("what was heard goes to a few at each interval, what is our own to all
   assertEquals(new Set(told(own)).size, 20);
 });
 
-Deno.test("a member that is dead again while it is probed is visited as one of the dead", () => {
+Deno.test("a member that dies while it is probed is then probed as a dead one", () => {
   const played = new PlayedMachine(3, { seed: SEED });
   const effects = played.input({ type: "link-broken", node: idOf(3), kind: "reset" });
   const [first] = effects.flatMap((effect) =>
