@@ -15,7 +15,7 @@
  * `ADDRESS_TAKEN`, `REMOVED`, `NOT_A_MEMBER`). Each attempt emits a `join-attempt` event. The
  * node's identity is on disk before it votes or acknowledges anything.
  *
- * | job | files |
+ * | owns | file |
  * |---|---|
  * | choosing the way in; its options | `bootstrap.ts`, `bootstrap_plan.ts` |
  * | joining: all rounds, and one round | `join.ts`, `join_round.ts` |

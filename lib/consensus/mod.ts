@@ -20,7 +20,7 @@
  * **Blobs** (job bodies) are stored once, beside the snapshots, which hold only their ids. New ones
  * are written before the chunks, and dropped ones are deleted after the snapshot is the latest.
  *
- * | job | files |
+ * | owns | file |
  * |---|---|
  * | the interface that both backends implement | `leadership.ts` |
  * | the part, and its system services | `consensus_service.ts`, `member_services.ts` |

@@ -14,7 +14,7 @@
  * **Joining.** `lib/bootstrap` sends `join` to a member and gets `joined`, to which other parts can
  * add fields (`addJoinAnswer`). Then `enter` creates the state machine, once per process.
  *
- * | job | file |
+ * | owns | file |
  * |---|---|
  * | running the state machine; change events | `membership_service.ts` |
  * | members by name, address, id or service | `directory.ts` |

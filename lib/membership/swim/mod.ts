@@ -146,7 +146,7 @@
  * - A leap in incarnation is capped at what its member can still refute, and further leaps are
  *   ignored for 30 s. Otherwise two false claims could exclude a member permanently.
  *
- * | job | files |
+ * | owns | file |
  * |---|---|
  * | the state machine; its inputs and effects | `membership.ts`, `interface.ts` |
  * | dispatching messages | `receiver.ts` |
