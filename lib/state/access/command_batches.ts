@@ -1,8 +1,8 @@
 import { type Clock, ClusterError, isInDoubt, type Millis, type NodeId } from "../../core/mod.ts";
-import type { Command, Outcome } from "../store/mod.ts";
+import { type Command, jsonBytes, type Outcome } from "../store/mod.ts";
 import type { AnswerTo, ApplyAllRequest, ApplyRequest } from "./engine.ts";
 import { sendInDoubt } from "./doubt.ts";
-import { COMMANDS_TOGETHER, SINGLY_MS } from "./limits.ts";
+import { BYTES_TOGETHER, COMMANDS_TOGETHER, SINGLY_MS } from "./limits.ts";
 
 /** Sends a request to a node, once; it rejects when there is no answer. */
 export type SendCommands = <Request extends ApplyRequest | ApplyAllRequest>(
@@ -17,6 +17,7 @@ interface Batch {
   readonly timeoutMs: Millis;
   readonly commands: Command[];
   readonly waiting: PromiseWithResolvers<Outcome>[];
+  bytes: number;
 }
 
 /**
@@ -41,8 +42,13 @@ export class CommandBatches {
 
   /** Sends a command that has a number, with the others of this turn that have as much time. */
   apply(node: NodeId, command: Command, timeoutMs: Millis): Promise<Outcome> {
-    if (this.#open?.timeoutMs !== timeoutMs || this.#open.node !== node) this.flush();
+    const bytes = command.type === "put" ? jsonBytes(command.value) ?? 0 : 0;
+    const open = this.#open;
+    if (
+      open?.timeoutMs !== timeoutMs || open.node !== node || open.bytes + bytes > BYTES_TOGETHER
+    ) this.flush();
     const batch = this.#open ??= this.#begin(node, timeoutMs);
+    batch.bytes += bytes;
     const waiting = Promise.withResolvers<Outcome>();
     batch.commands.push(command);
     batch.waiting.push(waiting);
@@ -61,7 +67,7 @@ export class CommandBatches {
   }
 
   #begin(node: NodeId, timeoutMs: Millis): Batch {
-    const batch = { node, timeoutMs, commands: [], waiting: [] };
+    const batch = { node, timeoutMs, commands: [], waiting: [], bytes: 0 };
     queueMicrotask(() => {
       if (this.#open === batch) this.flush();
     });

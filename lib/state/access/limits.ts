@@ -14,6 +14,8 @@ export const ANSWER_MARGIN_MS = 100;
 export const SESSION_COMMANDS = 512;
 /** Commands in one request at the most: what they share costs each of them hardly anything then. */
 export const COMMANDS_TOGETHER = 128;
+/** Bytes of their values, unless the first alone is larger: the request fits a frame. */
+export const BYTES_TOGETHER = 524_288;
 /**
  * Milliseconds for which each command is sent by itself after several in one request were refused:
  * a member of an earlier version does so, and it is replaced within minutes.

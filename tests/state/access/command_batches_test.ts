@@ -107,3 +107,12 @@ Deno.test("what may pass, or may have been done, is told to each and sent by nob
     assertEquals(leader.asked, ["n [a,b] 50"]);
   }
 });
+
+Deno.test("a request stays below a frame, since one that is refused would be overtaken", async () => {
+  const leader = new Leader();
+  const value = "x".repeat(100_000);
+  await Promise.all(
+    [..."abcdefghijkl"].map((key) => leader.batches.apply("n", { type: "put", key, value }, 50)),
+  );
+  assertEquals(leader.asked, ["n [a,b,c,d,e] 50", "n [f,g,h,i,j] 50", "n [k,l] 50"]);
+});
