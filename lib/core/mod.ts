@@ -13,6 +13,7 @@
  * | loading the rest of a node before it is asked for    | `load_soon.ts`                    |
  * | how a part tells those above it                      | `signal.ts`                       |
  * | a body that is encoded once for many receivers       | `encoded_json.ts`                 |
+ * | listings that may exceed a frame                     | `listing.ts`                      |
  * | JSON pointers                                        | `json_pointer.ts`                 |
  * | waiting for one thing after another, until an end    | `ending.ts`                       |
  * | randomness that a seed repeats                       | `random.ts`                       |
@@ -51,6 +52,7 @@ export * from "./json.ts";
 export * from "./json_fault.ts";
 export * from "./json_pointer.ts";
 export * from "./limits.ts";
+export * from "./listing.ts";
 export * from "./load_soon.ts";
 export type * from "./link_security.ts";
 export * from "./loop_lag.ts";

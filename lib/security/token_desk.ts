@@ -4,6 +4,7 @@ import {
   isNonEmptyString,
   type Json,
   type JsonObject,
+  listing,
   type Millis,
 } from "../core/mod.ts";
 import type { AgreedTable, MasterLog } from "../state/mod.ts";
@@ -118,7 +119,10 @@ export class TokenDesk {
     body: JsonObject,
   ): Promise<Json> {
     const table = await this.#table.read();
-    if (op === "token-list") return { tokens: [...table.tokens.values()].map(shown) as Json[] };
+    if (op === "token-list") {
+      const tokens = [...table.tokens.values()].map(shown);
+      return listing("tokens", tokens, ({ id }) => id as string, body["after"]) as Json;
+    }
     if (op === "token-revoke") return await this.#revoke(table, body["id"]);
     if (op === "role-list") {
       return {

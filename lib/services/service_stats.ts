@@ -4,6 +4,7 @@ import {
   isJsonObject,
   type Json,
   LatencyHistogram,
+  listing,
   type Metric,
   type Millis,
   OPERATE_NEEDS,
@@ -34,7 +35,7 @@ export class ServiceStats implements Part {
     [STATS_SERVICE]: {
       from: "anyone",
       needs: () => SEE_NEEDS,
-      serve: () => this.stats() as unknown as Json,
+      serve: (body) => this.#page(body),
     },
     // Like logs, error messages may contain anything.
     "muster.errors": {
@@ -74,6 +75,13 @@ export class ServiceStats implements Part {
       };
     });
     return { served, called: this.#calls.stats() };
+  }
+
+  #page(body: Json): Json {
+    const { served, called } = this.stats();
+    const after = isJsonObject(body) ? body["after"] : undefined;
+    const page = listing("called", [...called], ({ service }) => service, after);
+    return { served, ...page } as unknown as Json;
   }
 
   #errors(body: Json): Json {

@@ -1,4 +1,4 @@
-import { formatAge, type Metric } from "../core/mod.ts";
+import { fitPage, formatAge, type Metric } from "../core/mod.ts";
 import type { TxRecord } from "./coordinator/mod.ts";
 import { type Master, needsOperator } from "./master.ts";
 import type { Lingering } from "./members.ts";
@@ -28,7 +28,7 @@ export function listTransactions(
   const all = unfinished(master).filter((summary) => !inDoubt || needsOperator(summary))
     .filter(({ resources }) => resource === undefined || resources.includes(resource))
     .sort((a, b) => b.ageMs - a.ageMs);
-  return { transactions: all.slice(0, TX_BATCH), total: all.length };
+  return { transactions: fitPage(all.slice(0, TX_BATCH)), total: all.length };
 }
 
 /** A transaction with what it waits for, and what to do about it. */

@@ -32,8 +32,8 @@ export interface LogLine {
 
 /** What the system service `muster.serving` is asked. */
 export type ServingRequest =
-  /** Answered with `{ programs: ProgramView[], groups: GroupView[] }`. */
-  | { op: "ps" }
+  /** Answered with `{ programs: ProgramView[], groups: GroupView[] }`; in pages with `after`. */
+  | { op: "ps"; after?: string }
   /**
    * Lines behind `after`, or the last `lines` (default 20); waits for one for up to `waitMs`.
    * Answered with `{ lines: LogLine[], next: number }`: `next` is the `after` to go on with.

@@ -5,7 +5,7 @@ import { CLIENT_FLAGS, durationOf, integerOf } from "../arguments/flag_values.ts
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { askSecurity } from "../access/security_request.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
-import { isInteger, isJsonObject, type JsonObject } from "../../core/mod.ts";
+import { isInteger, isJsonObject, type JsonObject, readListing } from "../../core/mod.ts";
 import { isPrivileged, scopeFault } from "../../security/rules/mod.ts";
 
 /** `muster token …`: who may come into a secured cluster, and use it. */
@@ -114,7 +114,10 @@ const tokenListCommand: Command = {
   examples: [["muster token list", "secrets are never shown"]],
   arguments: [0, 0],
   async run(args, context) {
-    const answer = await askSecurity(args, context, { op: "token-list" });
+    const answer = await readListing(
+      "tokens",
+      (page) => askSecurity(args, context, { op: "token-list", ...page }),
+    );
     if (args.isOn("json")) context.output.out(jsonLine(answer));
     else {
       const tokens = Array.isArray(answer["tokens"]) ? answer["tokens"].filter(isJsonObject) : [];

@@ -5,6 +5,7 @@ import {
   type JsonObject,
   type Millis,
   nearestOf,
+  readListing,
 } from "../../core/mod.ts";
 import type {
   AskedMember,
@@ -75,8 +76,14 @@ export async function askServing(
   request: ServingRequest,
   timeoutMs: Millis,
 ): Promise<JsonObject> {
-  const body = request as unknown as Json;
-  const answer = await client.call({ service: "muster.serving", node: id, body, timeoutMs });
+  const ask = (page: object): Promise<Json> =>
+    client.call({
+      service: "muster.serving",
+      node: id,
+      body: { ...request, ...page } as Json,
+      timeoutMs,
+    });
+  const answer = await (request.op === "ps" ? readListing("programs", ask) : ask({}));
   return isJsonObject(answer) ? answer : {};
 }
 

@@ -1,3 +1,4 @@
+import { readListing } from "../../core/mod.ts";
 import { type ProgramView, readPrograms } from "../../wire/mod.ts";
 import {
   type AskedMember,
@@ -31,8 +32,13 @@ export async function clusterPrograms(
   node?: string,
 ): Promise<ClusterPrograms> {
   const { answers, silent } = await askMembers(access, node, async ({ id }, timeoutMs) => {
-    const question = { service: "muster.serving", node: id, body: { op: "ps" }, timeoutMs };
-    return readPrograms(await access.client.call(question));
+    const question = { service: "muster.serving", node: id, timeoutMs };
+    return readPrograms(
+      await readListing(
+        "programs",
+        (page) => access.client.call({ ...question, body: { op: "ps", ...page } }),
+      ),
+    );
   });
   const programs = answers.flatMap(({ member, answer }) =>
     answer.map((program) => ({ member, ...program }))

@@ -4,6 +4,7 @@ import {
   LatencyHistogram,
   type Millis,
   nearestOf,
+  readListing,
 } from "../../core/mod.ts";
 import type { KeyValue } from "../../state/access/mod.ts";
 import { askState } from "../state_answers.ts";
@@ -136,8 +137,10 @@ export function clusterStats(
   node?: string,
 ): Promise<MemberAnswers<MemberStats>> {
   return askMembers(access, node, async ({ id }, timeoutMs) => {
-    const body: Json = null;
-    const answer = await access.client.call({ service: "muster.stats", node: id, body, timeoutMs });
+    const answer = await readListing(
+      "called",
+      (body) => access.client.call({ service: "muster.stats", node: id, body, timeoutMs }),
+    );
     return readMemberStats(answer);
   });
 }

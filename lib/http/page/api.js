@@ -92,9 +92,10 @@ function parseEvent(record) {
  * @template T
  * @param {string | false} path `false` loads nothing.
  * @param {object} [message] Makes the request a POST with this body.
+ * @param {string} [paged] The field of the reply that is read in pages, with `after` and `next`.
  * @returns {Query<T>}
  */
-export function useQuery(path, message) {
+export function useQuery(path, message, paged) {
   const body = JSON.stringify(message);
   const key = `${path} ${body}`;
   const [state, setState] = useState(/** @type {Query<T> & { key?: string }} */ ({}));
@@ -102,10 +103,19 @@ export function useQuery(path, message) {
     if (path === false || document.hidden) return undefined;
     const stop = new AbortController();
     const { signal } = stop;
+    /** @param {string} [after] */
+    const read = async (after) => {
+      const post = message && { method: "POST", body: JSON.stringify({ ...message, after }) };
+      return await (await request(path, { signal, ...post })).json();
+    };
     const load = async () => {
       try {
-        const response = await request(path, { signal, ...message && { method: "POST", body } });
-        setState({ key, data: await response.json() });
+        let data = await read(paged && "");
+        while (paged && data.next !== undefined) {
+          const page = await read(data.next);
+          data = { ...page, [paged]: [...data[paged], ...page[paged]] };
+        }
+        setState({ key, data });
       } catch (thrown) {
         if (signal.aborted) return;
         const error = ApiError.from(thrown);

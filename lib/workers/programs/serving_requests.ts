@@ -5,6 +5,7 @@ import {
   isNonEmptyString,
   type Json,
   type JsonObject,
+  listing,
   SERVICE_NAME_CHARACTERS,
 } from "../../core/mod.ts";
 import { LOG_ANSWER_LINES, LOG_WAIT_MS } from "../limits.ts";
@@ -56,7 +57,7 @@ export async function answerServing(
   switch (op) {
     case "ps":
       return {
-        programs: await programs.views(),
+        ...listing("programs", await programs.views(), ({ program }) => program, asked["after"]),
         groups: programs.groups(),
       } as unknown as Json;
     case "logs":

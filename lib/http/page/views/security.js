@@ -35,7 +35,7 @@ export function Security() {
 
 function Credentials() {
   /** @type {Query<{ tokens: Token[] }>} */
-  const issued = useQuery("call/muster.security", { op: "token-list" });
+  const issued = useQuery("call/muster.security", { op: "token-list" }, "tokens");
   /** @type {Query<{ authorities: { pin: string, signs: boolean }[] }>} */
   const trusted = useQuery("call/muster.security", { op: "ca-status" });
   return [
