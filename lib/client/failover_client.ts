@@ -179,6 +179,7 @@ export class FailoverClient implements AsyncDisposable {
    * must be safe to repeat.
    *
    * @param waitMs how long the service may hold the request on purpose.
+   * @param doubt is set when an attempt before the last may have taken effect.
    * @throws {ClusterError} the service's error, or as `ask`.
    */
   async askMaster(
@@ -186,9 +187,9 @@ export class FailoverClient implements AsyncDisposable {
     body: Json,
     patience: AskTimeouts,
     waitMs: Millis = 0,
+    doubt: Doubt = new Doubt(),
   ): Promise<Json> {
     const { signal, traceparent, timeoutMs, tryMs = SILENT_MS, isPaced } = patience;
-    const doubt = new Doubt();
     const call = (through: Client, withinMs: Millis): Promise<Json> =>
       through.call({ service, body, traceparent, timeoutMs: withinMs, signal });
     // A poll stays with the member, which is the first to know of a new master.

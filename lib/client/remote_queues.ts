@@ -1,5 +1,12 @@
 import { ClusterError, type Json } from "../core/mod.ts";
-import { isUrgent, QUEUE_SERVICE, type QueueEngine, waitOf } from "../queues/protocol/mod.ts";
+import {
+  afterLostAttempt,
+  isUrgent,
+  QUEUE_SERVICE,
+  type QueueEngine,
+  waitOf,
+} from "../queues/protocol/mod.ts";
+import { Doubt } from "../state/access/mod.ts";
 import type { FailoverClient } from "./failover_client.ts";
 
 /** Milliseconds for which one member may be silent before another is asked. */
@@ -16,13 +23,16 @@ export function remoteQueues(client: FailoverClient): QueueEngine {
         traceparent,
         isPaced: !isUrgent(request),
       };
+      const doubt = new Doubt();
       try {
-        return await client.askMaster(
+        const reply = await client.askMaster(
           QUEUE_SERVICE,
           request as unknown as Json,
           patience,
           waitOf(request),
+          doubt,
         ) as never;
+        return doubt.isUnknown ? afterLostAttempt(request, reply) : reply;
       } catch (error) {
         if (!(error instanceof ClusterError) || error.code !== "UNKNOWN_SERVICE") throw error;
         const message = `Queues need a newer version of Muster: ${error.message}`;

@@ -11,6 +11,7 @@ export const CAPABILITIES = [
   "events",
   "routes",
   "transactions",
+  "put-each",
 ] as const;
 
 /** The name of a protocol extension. */

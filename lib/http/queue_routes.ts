@@ -8,6 +8,7 @@ import {
   type JsonObject,
   messageOf,
   parsePeriod,
+  readListing,
 } from "../core/mod.ts";
 import {
   type EnqueuedJob,
@@ -63,7 +64,15 @@ export function addQueueRoutes(app: Hono<WithCaller>, clock: Clock): void {
       return jsonAnswer(await execute(context, op, { ...fields, ...queryOf(context) }));
     });
   };
-  route("GET", QUEUES, "list");
+  const list = (path: string, op: QueueOp, field: string): void => {
+    app.get(
+      path,
+      taking(),
+      async (context: Context<WithCaller>) =>
+        jsonAnswer(await readListing(field, (page) => execute(context, op, page))),
+    );
+  };
+  list(QUEUES, "list", "queues");
   route("GET", QUEUE, "show");
   route("PUT", QUEUE, "create");
   route("PATCH", QUEUE, "alter");
@@ -73,7 +82,7 @@ export function addQueueRoutes(app: Hono<WithCaller>, clock: Clock): void {
   route("GET", JOB, "job");
   route("GET", `${JOB}/result`, "result", "wait");
   route("DELETE", JOB, "cancel");
-  route("GET", SCHEDULES, "schedule-list");
+  list(SCHEDULES, "schedule-list", "schedules");
   route("GET", SCHEDULE, "schedule-show");
   route("PUT", SCHEDULE, "schedule-set");
   route("DELETE", SCHEDULE, "schedule-remove");

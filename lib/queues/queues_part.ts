@@ -1,15 +1,24 @@
 import {
+  capabilitiesIn,
   ClusterError,
   type Json,
   type Metric,
   type Millis,
   onAbort,
   OUTCOME_UNKNOWN,
+  unsupported,
 } from "../core/mod.ts";
 import type { Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
+import { isLive } from "../membership/swim/mod.ts";
 import type { NodeContext, Part } from "../part/mod.ts";
-import { isTraceparent, type Rpc, type ServedCall, type SystemServices } from "../rpc/mod.ts";
+import {
+  type CallTracer,
+  isTraceparent,
+  type Rpc,
+  type ServedCall,
+  type SystemServices,
+} from "../rpc/mod.ts";
 import type { SharedState } from "../state/mod.ts";
 import { callerOf, needsOfQueueRequest, withoutHint } from "./authorization.ts";
 import { QueueClient } from "./client/mod.ts";
@@ -43,6 +52,26 @@ export interface QueueDependencies {
   readonly state: SharedState;
   /** Calls and services. */
   readonly rpc: Rpc;
+}
+
+/** Gives each put of a batch its own span, and so its own trace unless the caller has one. */
+function traceEach(
+  tracer: CallTracer,
+  engine: QueueEngine,
+  request: QueueRequest<"put">,
+  caller: QueueCaller,
+): Promise<QueueReply<"put">> {
+  const { promise, resolve } = Promise.withResolvers<QueueReply<"put">>();
+  const traceparents: (string | null)[] = [];
+  for (const index of request.jobs.keys()) {
+    tracer.job("enqueue", request.queue, caller.traceparent, async (traceparent) => {
+      traceparents[index] = traceparent ?? null;
+      const error = (await promise).refused?.[index];
+      if (error !== undefined) throw ClusterError.from(error);
+    }).catch(() => {});
+  }
+  resolve(engine.execute({ ...request, traceparents }, caller));
+  return promise;
 }
 
 /** Queues and schedules on one node: the service for clients, and the API for its own program. */
@@ -174,6 +203,16 @@ export class Queues implements Part, QueueEngine {
     return master === undefined ? reply : { ...reply, master };
   }
 
+  /** A batch may be retried at any member, and only one that knows `each` recognises it. */
+  #describeBatches(): QueueReply<"put"> {
+    const older = this.#below.membership.members().find(({ state, tags, services }) =>
+      isLive(state) && !capabilitiesIn(tags, services).includes("put-each")
+    );
+    if (older !== undefined) throw unsupported("put-each", "A member");
+    // In PostgreSQL a put may wait for an application's transaction that holds its id.
+    return this.#external === undefined ? { jobs: [], withIds: true } : { jobs: [] };
+  }
+
   async #execute<Request extends QueueRequest>(
     request: Request,
     caller: QueueCaller,
@@ -200,7 +239,13 @@ export class Queues implements Part, QueueEngine {
       if (request.options?.topics) await this.bindings.announce(membership, client);
       return reply as QueueReply<Request["op"]>;
     }
+    if (request.op === "put" && request.each && request.jobs.length === 0) {
+      return this.#describeBatches() as QueueReply<Request["op"]>;
+    }
     if (tracer === undefined || request.op !== "put") return await engine.execute(request, caller);
+    if (request.each) {
+      return await traceEach(tracer, engine, request, caller) as QueueReply<Request["op"]>;
+    }
     return await tracer.job(
       "enqueue",
       request.queue,

@@ -3575,7 +3575,7 @@ class Client:
 
     def queues(self) -> list[Message]:
         """Describes all queues."""
-        return list(queue_request(self._session(), "list")["queues"])
+        return self._listing("list", "queues")
 
     def schedule(self, name: str) -> Schedule:
         """Returns a handle for a schedule. Nothing is sent yet."""
@@ -3583,7 +3583,21 @@ class Client:
 
     def schedules(self) -> list[Message]:
         """Describes all schedules, without their bodies."""
-        return list(queue_request(self._session(), "schedule-list")["schedules"])
+        return self._listing("schedule-list", "schedules")
+
+    def _listing(self, op: str, field: str) -> list[Message]:
+        """Asks for all at once, as older members expect, or if that is too large, in pages."""
+        try:
+            return list(queue_request(self._session(), op)[field])
+        except ClusterError as error:
+            if error.code != "TOO_LARGE":
+                raise
+        items: list[Message] = []
+        page: Message = {"next": ""}
+        while "next" in page:
+            page = queue_request(self._session(), op, after=page["next"])
+            items += page[field]
+        return items
 
     def transact(
         self,

@@ -174,3 +174,24 @@ Deno.test("concurrent puts keep their order, and each is refused on its own", as
   assertEquals(await wait(Promise.all(puts)), ["ok", "BAD_REQUEST", "ok", "QUEUE_FULL"]);
   assertEquals((await wait(queue.peek())).jobs.map(({ body }) => body), [1, 2, 3, 4, 5]);
 });
+
+Deno.test("after a stall, only the put that is refused is in doubt", async () => {
+  const cluster = await SimCluster.of(3, 1);
+  const wait = <T>(step: Promise<T>) => cluster.world.complete(step, 60_000, "a request");
+  const queue = cluster.member(2).node.queue("q");
+  await wait(queue.create({ maxJobs: 7 }));
+  await cluster.world.run(3_000);
+  await wait(Promise.all([queue.put("a"), queue.put("b")]));
+  cluster.member(1).process.pause();
+  const puts = [0, 1, 2, 3, 4, 5, 6].map((n) =>
+    queue.put(n, n === 1 ? { at: 2 ** 50 } : {})
+      .then(() => "ok", ({ code, details }) => `${code} ${details?.outcome}`)
+  );
+  assertEquals(
+    await wait(Promise.all(puts)),
+    ["ok", "BAD_REQUEST unknown", "ok", "ok", "ok", "ok", "QUEUE_FULL unknown"],
+  );
+  cluster.member(1).process.resume();
+  await cluster.world.run(3_000);
+  assertEquals((await wait(queue.peek())).jobs.map(({ body }) => body), ["a", "b", 0, 2, 3, 4, 5]);
+});

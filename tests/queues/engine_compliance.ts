@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import type { Json } from "../../lib/core/mod.ts";
+import { type Json, randomBelow, SeededRandom } from "../../lib/core/mod.ts";
 import type {
   Delivery,
   NewJob,
@@ -146,6 +146,94 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
     assertEquals(bodies(await take()), ["k2"]);
     await q.ask("retry", { state: "dead" });
     assertEquals(bodies(await take()), []);
+  },
+
+  async "each key keeps its order through every command, however it is split into batches"(create) {
+    for (const seed of [1, 2, 3]) {
+      const random = new SeededRandom(seed);
+      const pick = <T>(...items: T[]) => items[randomBelow(random, items.length)] as T;
+      // `line` has a queue's unfinished jobs, in the order of their arrival or revival.
+      const side = async () => {
+        const q = await create({ attempts: 1_000, backoffMs: HOUR });
+        const line: { id: string; key: string; isDead: boolean }[] = [];
+        return { q, line, consumer: await q.open(), held: [] as Delivery[] };
+      };
+      const sides = [await side(), await side()];
+      for (let step = 0; step < 120; step++) {
+        const [from, to] = pick(sides, sides.toReversed()) as [typeof sides[0], typeof sides[0]];
+        const { q, line, held } = from;
+        const where = `seed ${seed}, step ${step}`;
+        const remove = (id: string) => line.splice(line.findIndex((job) => job.id === id), 1)[0]!;
+        const inState = async (state: "ready" | "delayed" | "dead") => {
+          const { jobs } = await q.ask("peek", { state, limit: 1_000 });
+          return line.filter(({ id }) => jobs.some((job) => job.id === id));
+        };
+        const put = async () => {
+          const jobs = numbered(3).map(({ body }) => ({
+            body,
+            key: pick("k", "l"),
+            priority: pick(0, 9),
+            delayMs: pick(0, 0, HOUR, 2 * HOUR, 3 * HOUR),
+          }));
+          const ids = await q.put(...jobs);
+          line.push(...jobs.map(({ key }, at) => ({ id: ids[at]!, key, isDead: false })));
+        };
+        const take = async () => {
+          for (const job of await from.consumer.take()) {
+            assertEquals(job.id, line.find((it) => it.key === job.key && !it.isDead)?.id, where);
+            assert(held.every(({ key }) => key !== job.key), where);
+            held.push(job);
+          }
+        };
+        const settle = async () => {
+          for (const job of held.splice(0, pick(1, 2))) {
+            const action = pick("done", "fail", "release", "dead", "dead", "dead");
+            await q.settle(job, action);
+            if (action === "done") remove(job.id);
+            if (action === "dead") line.find(({ id }) => id === job.id)!.isDead = true;
+          }
+        };
+        const bulk = async () => {
+          const op = pick("retry", "retry", "move", "move", "purge");
+          const state = op === "retry" ? pick("delayed", "dead") : pick("ready", "delayed", "dead");
+          const before = await inState(state);
+          await q.ask(op, { state, limit: pick(1, 2, 5), ...op === "move" && { to: to.q.name } });
+          const left = await inState(state);
+          for (const job of before.filter((job) => !left.includes(job))) {
+            const earlier = before.slice(0, before.indexOf(job));
+            assert(!earlier.some((it) => it.key === job.key && left.includes(it)), where);
+            if (op === "retry" && state === "delayed") continue;
+            remove(job.id).isDead = false;
+            if (op !== "purge") (op === "move" ? to : from).line.push(job);
+          }
+        };
+        const other = pick(
+          async () => {
+            const job = pick(...line.filter(({ id }) => held.every((it) => it.id !== id)));
+            if (job !== undefined) await q.ask("cancel", { id: remove(job.id).id });
+          },
+          async () => {
+            await q.ask("close", { consumer: from.consumer.consumer });
+            [from.consumer, from.held] = [await q.open(), []];
+          },
+          () => q.ask("pause").then(take).then(() => q.ask("resume")),
+          () => q.ask("alter", { options: { concurrency: pick(null, 1, 5) } }),
+        );
+        await pick<() => Promise<unknown>>(put, take, take, settle, settle, bulk, bulk, other)();
+      }
+    }
+  },
+
+  async "dead jobs are revived in the order of their key, not of their deaths"(create) {
+    const q = await create();
+    const [, id] = await q.put({ body: 1, key: "k" }, { body: 2, key: "k", ttlMs: 1 });
+    await q.ask("result", { id: id!, waitMs: 20_000 });
+    const { next } = await q.open();
+    await q.settle(await next(), "fail");
+    await q.settle(await next(), "dead");
+    assertEquals(await q.ask("retry", { state: "dead", limit: 1 }), { count: 1, remaining: 1 });
+    await q.ask("retry", { state: "dead", limit: 1 });
+    assertEquals((await next()).body, 1);
   },
 
   async "a lost reply is repeated, and a repeated settlement is recognised"(create) {

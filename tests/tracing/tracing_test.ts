@@ -235,3 +235,13 @@ Deno.test("what is not an address, or no ratio, is refused with what is meant", 
     assertEquals([message.includes("--trace"), message.includes("secret")], [true, false], message);
   }
 });
+
+Deno.test("puts that share a request each begin a trace of their own", async () => {
+  await using collector = new OtelCollector();
+  await using cluster = new LocalCluster();
+  const queue = (await cluster.found({ trace: `${collector.url},1` })).queue("q");
+  await queue.create();
+  await Promise.all([1, 2, 3].map((body) => queue.put(body)));
+  const traces = (await queue.peek()).jobs.map(({ traceparent }) => traceparent!.split("-")[1]);
+  assertEquals(new Set(traces).size, 3);
+});

@@ -11,7 +11,7 @@ import { type ClusterAccess, withClient } from "../access/with_client.ts";
 import { commandWords, flagWords, type Word } from "./known_words.ts";
 import { type LastWord, readTyped } from "./typed_words.ts";
 import type { WordKind } from "./usage_places.ts";
-import { isJsonObject, type JsonObject, LIST_ENTRIES } from "../../core/mod.ts";
+import { isJsonObject, type JsonObject, LIST_ENTRIES, readListing } from "../../core/mod.ts";
 import { QUEUE_SERVICE } from "../../queues/protocol/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { askState } from "../../client/mod.ts";
@@ -173,7 +173,10 @@ async function queueWords(
   op: string,
   field: string,
 ): Promise<Word[]> {
-  const reply = await client.call({ service: QUEUE_SERVICE, body: { op }, timeoutMs });
+  const reply = await readListing(
+    field,
+    (page) => client.call({ service: QUEUE_SERVICE, body: { op, ...page }, timeoutMs }),
+  );
   const items = (reply as Record<string, { name: string }[]>)[field] ?? [];
   return items.map(({ name }) => ({ text: name, summary: "" }));
 }

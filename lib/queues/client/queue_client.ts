@@ -6,6 +6,7 @@ import {
   type Json,
   type Millis,
   type Ports,
+  readListing,
   sleep,
 } from "../../core/mod.ts";
 import type { AskOptions } from "../../state/access/mod.ts";
@@ -102,7 +103,11 @@ export class QueueClient implements QueueAccess {
   }
 
   async queues(options?: AskOptions): Promise<QueueInfo[]> {
-    return (await this.#requester.ask({ op: "list" }, options)).queues;
+    const { queues } = await readListing(
+      "queues",
+      (page) => this.#requester.ask({ op: "list", ...page }, options),
+    );
+    return queues;
   }
 
   schedule(name: string): Schedule {
@@ -119,7 +124,11 @@ export class QueueClient implements QueueAccess {
   }
 
   async schedules(options?: AskOptions): Promise<ScheduleInfo[]> {
-    return (await this.#requester.ask({ op: "schedule-list" }, options)).schedules;
+    const { schedules } = await readListing(
+      "schedules",
+      (page) => this.#requester.ask({ op: "schedule-list", ...page }, options),
+    );
+    return schedules;
   }
 
   /** Moves the embedded engine's queues and schedules to PostgreSQL, and counts the jobs. */

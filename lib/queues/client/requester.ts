@@ -38,9 +38,7 @@ export class Requester {
   readonly #engine: QueueEngine;
   readonly #timeoutMs: Millis;
   readonly #turns: SharedTurns;
-  readonly #puts = new PutBatcher(async (queue, jobs) =>
-    (await this.send({ op: "put", queue, jobs, requestId: this.nextId() })).jobs
-  );
+  readonly #puts: PutBatcher;
   #prefix: string | undefined;
   #requests = 0;
 
@@ -55,6 +53,12 @@ export class Requester {
     this.#engine = engine;
     this.#timeoutMs = timeoutMs;
     this.#turns = new SharedTurns(clock);
+    this.#puts = new PutBatcher({
+      clock,
+      timeoutMs,
+      nextId: () => this.nextId(),
+      send: (request, timeoutMs) => this.#execute(request, { timeoutMs }),
+    });
   }
 
   /** A request id that no other process uses. */
@@ -76,12 +80,19 @@ export class Requester {
   }
 
   /** Sends a valid request that shares no object with the program. */
-  async send<Request extends QueueRequest>(
+  send<Request extends QueueRequest>(
     request: Request,
     options: AskOptions = {},
   ): Promise<QueueReply<Request["op"]>> {
-    const { timeoutMs = this.#timeoutMs + waitOf(request), signal, traceparent } = options;
     this.#puts.flush();
+    return this.#execute(request, options);
+  }
+
+  async #execute<Request extends QueueRequest>(
+    request: Request,
+    options: AskOptions,
+  ): Promise<QueueReply<Request["op"]>> {
+    const { timeoutMs = this.#timeoutMs + waitOf(request), signal, traceparent } = options;
     checkSignal(signal);
     if (!isInteger(timeoutMs, 1)) {
       throw new RangeError(`Invalid timeoutMs ${timeoutMs}: expected a positive integer`);

@@ -18,6 +18,8 @@ export interface Growth {
 export class Admission {
   /** The sum over the commands in flight. */
   readonly pending: Growth = { jobs: 0, bytes: 0 };
+  /** The commands in flight that may take away any amount of room, such as a change of limits. */
+  unsized = 0;
   readonly #context: EngineContext;
 
   /** Nothing is in flight yet. */
@@ -34,6 +36,12 @@ export class Admission {
       pending.jobs -= jobs;
       pending.bytes -= bytes;
     });
+  }
+
+  /** Counts a command whose effect on the room is not known. */
+  trackUnsized<T>(proposal: Promise<T>): Promise<T> {
+    this.unsized++;
+    return proposal.finally(() => this.unsized--);
   }
 
   /**

@@ -11,6 +11,7 @@ import type { SystemServices } from "../../rpc/mod.ts";
 import { Doubt, type LeaderCalls } from "../../state/mod.ts";
 import { callerOf, needsOfQueueRequest } from "../authorization.ts";
 import {
+  afterLostAttempt,
   isUrgent,
   parseQueueRequest,
   type QueueCaller,
@@ -114,7 +115,8 @@ export class EmbeddedQueues implements QueueEngine {
         signals,
         mayPass,
       };
-      return await retry(clock, attempt, options) as QueueReply<Request["op"]>;
+      const reply = await retry(clock, attempt, options) as QueueReply<Request["op"]>;
+      return doubt.isUnknown ? afterLostAttempt(request, reply) : reply;
     } catch (error) {
       throw doubt.explain(error);
     }

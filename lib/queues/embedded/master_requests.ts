@@ -1,5 +1,6 @@
-import { ClusterError, type Millis, sleep, utf8Bytes } from "../../core/mod.ts";
+import { ClusterError, listing, type Millis, sleep, utf8Bytes } from "../../core/mod.ts";
 import {
+  BATCH_JOBS,
   checkPublication,
   type JobInfo,
   MAX_QUEUES,
@@ -23,12 +24,15 @@ import {
 import { timetableOf } from "../timetable.ts";
 import type { PollBounds } from "./long_polls.ts";
 import type { MasterTerm } from "./master_term.ts";
+import { putAll, putEach } from "./puts.ts";
 import { deliveriesOf, jobInfo, jobPage, orThrow, queueInfo } from "./views.ts";
 
 /** The part of a caller's time that a poll leaves for its reply. */
 const REPLY_MS = 500;
 /** Checkpoints up to this size need no free space, so that jobs with steps drain a full disk. */
 const SMALL_CHECKPOINT_BYTES = 4_096;
+/** How often the jobs of a bulk request are selected, if they keep changing before it applies. */
+const SELECTIONS = 8;
 
 /** Executes a request on the master. The reply shares no object with the table. */
 export async function executeOnMaster(
@@ -41,16 +45,8 @@ export async function executeOnMaster(
   if (request.op === "publish") return await publish(term, request, caller);
   if (catalog.record.epochs.length === 0) await checkFirstUse(term, request);
   switch (request.op) {
-    case "put": {
-      const { queue, requestId } = request;
-      const { jobs, characters } = logJobs(request.jobs, caller);
-      try {
-        log.checkRoom(characters);
-      } catch (error) {
-        if (!catalog.isRepeated({ principal, queue, requestId, jobs })) throw error;
-      }
-      return await term.propose("put", { queue, jobs, requestId }, principal);
-    }
+    case "put":
+      return await (request.each ? putEach : putAll)(term, request, caller);
     case "take":
       return await take(term, request, caller);
     case "heartbeat":
@@ -60,10 +56,9 @@ export async function executeOnMaster(
       const { jobs, characters } = logJobs(then.jobs ?? [], caller);
       // One job may always replace another, so that a pipeline drains when the disk is nearly full.
       if (jobs.length > 1) log.checkRoom(characters);
-      return await term.propose(
-        "complete",
-        { ...then, jobs, done: [{ queue, token, result }] },
-        principal,
+      return await term.admission.track(
+        { jobs: jobs.length, bytes: 3 * characters },
+        term.propose("complete", { ...then, jobs, done: [{ queue, token, result }] }, principal),
       );
     }
     case "save":
@@ -75,6 +70,10 @@ export async function executeOnMaster(
     case "resume":
       await proposeRequest(term, request, principal);
       return describeQueue(term, orThrow(catalog.queue(request.queue)));
+    case "retry":
+    case "move":
+    case "purge":
+      return await changeJobs(term, request, principal);
     case "result":
       return await awaitResult(term, request, caller);
     case "show":
@@ -179,6 +178,34 @@ async function publish(
   return await term.admission.track(growth, proposal) as { jobs: number };
 }
 
+/**
+ * Retries, moves or purges a batch. The table takes delayed and dead jobs by time, so one batch
+ * could get a job whose predecessor is in the next. Then the master names the jobs itself.
+ */
+async function changeJobs(
+  term: MasterTerm,
+  request: QueueRequest<"retry" | "move" | "purge">,
+  principal: string | undefined,
+): Promise<unknown> {
+  const { catalog } = term;
+  const { queue, state, limit = BATCH_JOBS } = request;
+  for (let tries = 1;; tries++) {
+    const ids = state === "delayed" || state === "dead"
+      ? catalog.queues.get(queue)?.jobs.firstInKeyOrder(state, limit)
+        ?.map((serial) => catalog.idOf(serial))
+      : undefined;
+    if (ids === undefined) return await proposeRequest(term, request, principal);
+    try {
+      // With a limit of 0, `state` only selects what `remaining` counts.
+      return await proposeRequest(term, { ...request, limit: 0, ids }, principal);
+    } catch (error) {
+      // One of them may have started or gone meanwhile.
+      const { code } = ClusterError.from(error);
+      if (tries === SELECTIONS || (code !== "JOB_NOT_FOUND" && code !== "BAD_REQUEST")) throw error;
+    }
+  }
+}
+
 function checkRoomForCheckpoint(
   term: MasterTerm,
   request: QueueRequest<"save">,
@@ -197,7 +224,9 @@ function proposeRequest(
   { op, ...fields }: QueueRequest<PlainOp>,
   principal: string | undefined,
 ): Promise<unknown> {
-  return term.propose(op, fields, principal);
+  const proposal = term.propose(op, fields, principal);
+  const isUnsized = op === "create" || op === "alter" || op === "move";
+  return isUnsized ? term.admission.trackUnsized(proposal) : proposal;
 }
 
 function read(
@@ -208,8 +237,10 @@ function read(
   switch (request.op) {
     case "show":
       return describeQueue(term, orThrow(catalog.queue(request.queue)));
-    case "list":
-      return { queues: byName(catalog.queues).map((queue) => describeQueue(term, queue)) };
+    case "list": {
+      const queues = byName(catalog.queues).map((queue) => describeQueue(term, queue));
+      return listing("queues", queues, ({ name }) => name, request.after);
+    }
     case "job": {
       const queue = orThrow(catalog.queue(request.queue));
       return jobInfo(catalog, queue, orThrow(catalog.job(queue, request.id)), true);
@@ -218,12 +249,11 @@ function read(
       return jobPage(catalog, request);
     case "schedule-show":
       return structuredClone(orThrow(catalog.schedule(request.name)).info);
-    case "schedule-list":
-      return {
-        schedules: byName(catalog.schedules).map(({ info: { body: _, ...info } }) =>
-          structuredClone(info)
-        ),
-      };
+    case "schedule-list": {
+      const schedules = byName(catalog.schedules)
+        .map(({ info: { body: _, ...info } }) => structuredClone(info));
+      return listing("schedules", schedules, ({ name }) => name, request.after);
+    }
   }
 }
 

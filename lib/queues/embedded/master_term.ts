@@ -11,6 +11,7 @@ import {
   type StoredQueue,
 } from "../table/mod.ts";
 import { objectionTo } from "../authorization.ts";
+import type { QueueReply } from "../protocol/mod.ts";
 import { Admission } from "./admission.ts";
 import { ConsumerLeases } from "./consumer_leases.ts";
 import { LongPolls } from "./long_polls.ts";
@@ -46,6 +47,8 @@ export class MasterTerm {
   readonly admission: Admission;
   /** The consumers' leases. */
   readonly leases: ConsumerLeases = new ConsumerLeases();
+  /** The replies to the puts with `each` that are in flight, by request. */
+  readonly batches: Map<string, Promise<QueueReply<"put">>> = new Map();
   /** The requests that wait, by queue. */
   readonly polls: Map<StoredQueue, LongPolls> = new Map();
 

@@ -6,6 +6,7 @@
  * | the engine: routes requests to the master    | `embedded_queues.ts`                 |
  * | the master's memory for one term             | `master_term.ts`                     |
  * | requests on the master, and their replies    | `master_requests.ts`, `views.ts`     |
+ * | puts, alone and in batches                   | `puts.ts`                            |
  * | room for the commands in flight              | `admission.ts`                       |
  * | takes and result requests that wait          | `long_polls.ts`                      |
  * | commands that time makes due                 | `housekeeping.ts`                    |

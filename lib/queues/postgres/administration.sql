@@ -172,6 +172,24 @@ begin
   if _r ? 'state' then
     _ids := array(select job from list_jobs(_q.id, (_r->>'state')::job_state, coalesce((_r->'limit')::int, 1000)));
   end if;
+  -- These are listed by time. A job gives way to the earlier ones of its key, or it would overtake
+  -- those that are left for the next batch.
+  if _r->>'state' in ('delayed', 'dead') and cardinality(_ids) = coalesce((_r->'limit')::int, 1000)
+    and exists (select from jobs where id = any(_ids) and key is not null)
+  then
+    _ids := array(
+      with wanted as (select key, count(*) as jobs, max(place) as last from jobs
+        where id = any(_ids) and key is not null group by key),
+      ranked as materialized (
+        select id, key, row_number() over (partition by key order by place) as n from jobs
+        where queue = _q.id and state = (_r->>'state')::job_state and state in ('delayed', 'dead', 'done')
+          -- "is true" makes this a hash lookup, whatever the statistics say.
+          and place <= (select max(last) from wanted) and (key in (select key from wanted)) is true
+      )
+      select id from ranked join wanted using (key) where n <= jobs
+      union all
+      (select unnest(_ids) except select id from jobs where id = any(_ids) and key is not null));
+  end if;
   for _id in select distinct jsonb_array_elements_text(_r->'ids') loop
     _j := find_job(_q, _id);
     if _j.state in ('running', 'done') then

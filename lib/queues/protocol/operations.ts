@@ -23,7 +23,7 @@ export type Settlement =
     | { action: "crash"; error?: string; alone?: boolean }
   );
 
-/** The settlements that were refused, by token. */
+/** The settlements that were refused, by token, or the puts, by index. */
 export type Refusals = Record<string, ErrorData>;
 
 /** Selects jobs for a bulk operation: by id, or the first `limit` in a state. */
@@ -72,10 +72,26 @@ export interface QueueOperations {
   delete: [{ queue: string; force?: boolean }, { count: number }];
   /** Describes a queue. */
   show: [{ queue: string }, QueueInfo];
-  /** Describes all queues, sorted by name. */
-  list: [Record<never, never>, { queues: QueueInfo[] }];
-  /** Enqueues all the jobs or none. A repeated `requestId` returns the first reply. */
-  put: [{ queue: string; jobs: NewJob[]; requestId?: string }, { jobs: EnqueuedJob[] }];
+  /** Describes all queues, sorted by name. With `after`, a page of them: `next` continues it. */
+  list: [{ after?: string }, { queues: QueueInfo[]; next?: string }];
+  /**
+   * Enqueues all the jobs or none. A repeated `requestId` returns the first reply.
+   *
+   * With `each`, every job is enqueued or refused as if it came alone: `refused` has the errors by
+   * index, and `jobs` the others. With `each` and no jobs, it fails unless all members can do that,
+   * and `withIds` tells whether jobs with an `id` should be sent that way.
+   */
+  put: [
+    {
+      queue: string;
+      jobs: NewJob[];
+      requestId?: string;
+      each?: boolean;
+      /** Each job's own trace context, which a member that traces adds. */
+      traceparents?: (string | null)[];
+    },
+    { jobs: EnqueuedJob[]; refused?: Refusals; withIds?: boolean },
+  ];
   /**
    * For members only. Enqueues each event in every queue that is bound to its topic, all or none,
    * once for each `requestId`. Without events, it returns patterns that cover all bindings.
@@ -140,8 +156,8 @@ export interface QueueOperations {
   "schedule-set": [{ name: string; options: ScheduleOptions }, ScheduleInfo];
   /** Describes a schedule. */
   "schedule-show": [{ name: string }, ScheduleInfo];
-  /** Describes all schedules, sorted by name. */
-  "schedule-list": [Record<never, never>, { schedules: ScheduleInfo[] }];
+  /** Describes all schedules, sorted by name, and in pages as `list`. */
+  "schedule-list": [{ after?: string }, { schedules: ScheduleInfo[]; next?: string }];
   /** Enqueues a schedule's job now. */
   "schedule-run": [{ name: string; requestId?: string }, EnqueuedJob];
   /** Stops a schedule. */

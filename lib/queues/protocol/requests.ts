@@ -7,6 +7,7 @@ import {
   LEASE_MIN_MS,
   nearestOf,
   nestingFault,
+  OUTCOME_UNKNOWN,
   SERVICE_NAME_CHARACTERS,
   utf8Bytes,
 } from "../../core/mod.ts";
@@ -26,7 +27,7 @@ import {
   RESULT_BYTES,
 } from "./limits.ts";
 import type { QueueOptions } from "./model.ts";
-import type { QueueOp, QueueRequest } from "./operations.ts";
+import type { QueueOp, QueueReply, QueueRequest } from "./operations.ts";
 import { checkName } from "../../pubsub/fanout/mod.ts";
 
 /** The system service that takes a {@linkcode QueueRequest} at any member. */
@@ -160,6 +161,11 @@ const service = expect(
     isNonEmptyString(value, SERVICE_NAME_CHARACTERS) &&
     !/^muster\.|^(echo|info)$|[\p{Cc}\s]/u.test(value),
 );
+const traceparent = expect(
+  "a W3C traceparent",
+  (value) =>
+    typeof value === "string" && /^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/.test(value),
+);
 const string = expect("a string", (value) => typeof value === "string");
 const boolean = expect("true or false", (value) => typeof value === "boolean");
 const duration = integer(0, MAX_DELAY_MS);
@@ -268,8 +274,12 @@ const request = tagged(
     resume: object({ queue }),
     delete: object({ queue }, { force: boolean }),
     show: object({ queue }),
-    list: object({}),
-    put: object({ queue, jobs: array(job({ body })) }, { requestId: id }),
+    list: object({}, { after: string }),
+    put: object({ queue, jobs: array(job({ body })) }, {
+      requestId: id,
+      each: boolean,
+      traceparents: array(nullable(traceparent)),
+    }),
     publish: object({
       events: array(object({ topic: (value) => checkName("topic", value), body })),
     }, { requestId: id }),
@@ -298,7 +308,7 @@ const request = tagged(
     }),
     "schedule-set": object({ name, options: schedule }),
     "schedule-show": object({ name }),
-    "schedule-list": object({}),
+    "schedule-list": object({}, { after: string }),
     "schedule-run": object({ name }, { requestId: id }),
     "schedule-pause": object({ name }),
     "schedule-resume": object({ name }),
@@ -327,6 +337,28 @@ export function checkPublication(jobs: number, bytes: number): void {
     ? `${PUBLISHED_JOBS} jobs`
     : `${PUBLISHED_BYTES} bytes of jobs`;
   throw new ClusterError("TOO_LARGE", `These events would make over ${excess}`);
+}
+
+/** One job of a put as a put of its own. */
+export function putAlone(
+  { queue, jobs, requestId, traceparents }: QueueRequest<"put">,
+  index: number,
+): QueueRequest<"put"> {
+  const put: QueueRequest<"put"> = { op: "put", queue, jobs: jobs.slice(index, index + 1) };
+  if (requestId !== undefined) put.requestId = `${requestId}/${index}`;
+  if (traceparents !== undefined) put.traceparents = traceparents.slice(index, index + 1);
+  return put;
+}
+
+/** A reply after an attempt whose outcome is unknown: that one may yet store a refused put. */
+export function afterLostAttempt<Reply>({ op }: QueueRequest, reply: Reply): Reply {
+  const { refused } = reply as QueueReply<"put">;
+  if (op !== "put" || refused === undefined) return reply;
+  const doubted = Object.entries(refused).map(([index, error]) => [
+    index,
+    { ...error, details: { ...error.details, ...OUTCOME_UNKNOWN.details } },
+  ]);
+  return { ...reply, refused: Object.fromEntries(doubted) };
 }
 
 /** Whether a request needs a `requestId` to be safe to repeat. */

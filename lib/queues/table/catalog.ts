@@ -59,7 +59,7 @@ export interface CatalogRecord {
 /** What identifies a request. */
 export type RequestKey =
   & Pick<Stamped<"put">, "principal" | "queue" | "requestId">
-  & Pick<JobChanges, "jobs">;
+  & { readonly jobs?: readonly Pick<LoggedJob, "id">[] };
 
 interface PlannedJob {
   readonly queue: StoredQueue;
@@ -126,6 +126,15 @@ export class Catalog {
   isRepeated(put: RequestKey): boolean {
     const request = this.#digestOfRequest(put);
     return request !== undefined && this.requests.find(request, this.record.uptime) !== undefined;
+  }
+
+  /** Whether all queues together may grow by that many jobs. */
+  hasRoomFor(growth: number): boolean {
+    // There cannot be more jobs than serials.
+    if (this.record.next + growth <= MAX_JOBS) return true;
+    let total = growth;
+    for (const { jobs } of this.queues.values()) total += jobs.size;
+    return total <= MAX_JOBS;
   }
 
   /** Runs a bulk operation once for each request id, and returns its count. */
@@ -292,11 +301,7 @@ export class Catalog {
         return queueFull(queue, "maxIds", "deduplication ids");
       }
     }
-    // There cannot be more jobs than serials.
-    if (growth <= 0 || this.record.next + growth <= MAX_JOBS) return undefined;
-    let total = growth;
-    for (const { jobs } of this.queues.values()) total += jobs.size;
-    if (total <= MAX_JOBS) return undefined;
+    if (growth <= 0 || this.hasRoomFor(growth)) return undefined;
     return new CommandError("QUEUE_FULL", `All queues together hold at most ${MAX_JOBS} jobs`);
   }
 

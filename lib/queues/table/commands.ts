@@ -49,10 +49,12 @@ const ESCAPED_BYTES = 1_040_000;
 /** Converts jobs to the form that the log holds. */
 export function logJobs(
   jobs: readonly (NewJob & { queue?: string })[],
-  { principal, traceparent }: Pick<QueueCaller, "principal" | "traceparent">,
+  { principal, traceparent: shared }: Pick<QueueCaller, "principal" | "traceparent">,
+  traceparents: readonly (string | null)[] = [],
 ): { jobs: LoggedJob[]; characters: number } {
   let characters = 0;
-  const logged = jobs.map(({ body, ...options }) => {
+  const logged = jobs.map(({ body, ...options }, index) => {
+    const traceparent = traceparents[index] ?? shared;
     const payload: JobPayload = { body };
     if (options.key !== undefined) payload.key = options.key;
     if (options.id !== undefined) payload.dedupId = options.id;

@@ -71,6 +71,8 @@ const FINISHED_BYTES = 256;
 
 type Wide = [number, number, number, number, number, number, number, number];
 
+type KeyRow = [key: number, position: number, serial: number];
+
 /** The jobs of one queue, with an ordered index for each way that they are looked up. */
 export class JobIndex {
   /** Rows of `[rank or time, serial]` by state. `done` includes cancelled jobs. */
@@ -86,7 +88,9 @@ export class JobIndex {
   readonly #jobs = new SortedRows<Wide>(8, 1);
   readonly #histories = new SortedRows<Wide>(8, 1);
   /** The active jobs that have a key. Only the first of each key may run. */
-  readonly #byKey = new SortedRows<[key: number, position: number, serial: number]>(3, 2);
+  readonly #byKey = new SortedRows<KeyRow>(3, 2);
+  /** The same for the delayed and the dead jobs. Built on first use, and in no snapshot. */
+  readonly #byKeyIn: Partial<Record<JobState, SortedRows<KeyRow>>> = {};
   /** Everything that a snapshot holds, in its order there. */
   readonly rows: readonly SortedRows[] = [
     this.#jobs,
@@ -144,6 +148,24 @@ export class JobIndex {
     return ready.range(limit).filter((row) => row[0] < BLOCKED).length;
   }
 
+  /**
+   * The serials of the first jobs in a state that is ordered by time, except that a job with a key
+   * gives way to the earlier ones of its key in that state. `undefined` if none has to.
+   */
+  firstInKeyOrder(state: "delayed" | "dead", limit: number): number[] | undefined {
+    if (this.byState[state].size <= limit) return undefined;
+    const natural = this.byState[state].range(limit).map((row) => row[1]);
+    const positions = new Map<number, number>();
+    const serials = natural.map((serial) => {
+      const { key } = this.get(serial) as JobRecord;
+      if (key === 0) return serial;
+      const row = this.#keysIn(state).first(key, positions.get(key)) as KeyRow;
+      positions.set(key, row[1] + 1);
+      return row[2];
+    });
+    return new Set([...natural, ...serials]).size > limit ? serials : undefined;
+  }
+
   /** The earliest due time among the first ready jobs of the bands. */
   oldestReady(): Millis {
     let oldest = Infinity;
@@ -176,12 +198,25 @@ export class JobIndex {
     this.#histories.delete(job.serial);
   }
 
+  #keysIn(state: "delayed" | "dead"): SortedRows<KeyRow> {
+    if (this.#byKeyIn[state] !== undefined) return this.#byKeyIn[state];
+    const index = this.#byKeyIn[state] = new SortedRows<KeyRow>(3, 2);
+    for (let from = 0, rows; (rows = this.#jobs.range(1_000, from)).length > 0;) {
+      for (const [serial, position, packed, , , , key] of rows) {
+        if (key !== 0 && STATES[packed & 7] === state) index.set([key, position, serial]);
+        from = serial + 1;
+      }
+    }
+    return index;
+  }
+
   #link(job: JobRecord): void {
     const { serial, position, state, createdAt, at, expiresAt, key, blob, history } = job;
     const packed = job.bytes << 7 | job.priority << 3 | STATES.indexOf(state);
     this.#jobs.set([serial, position, packed, createdAt, at, expiresAt, key, blob]);
     if (history !== undefined) this.#histories.set(encodeHistory(serial, history));
     this.#indexOf(state).set([this.#rank(job), serial]);
+    if (key !== 0) this.#byKeyIn[state]?.set([key, position, serial]);
     if (expiresAt !== 0 && (state === "ready" || state === "delayed")) {
       this.expiring.set([expiresAt, serial]);
     }
@@ -190,6 +225,7 @@ export class JobIndex {
 
   #unlink(job: JobRecord): void {
     this.#indexOf(job.state).delete(this.#rank(job), job.serial);
+    if (job.key !== 0) this.#byKeyIn[job.state]?.delete(job.key, job.position);
     if (job.expiresAt !== 0) this.expiring.delete(job.expiresAt, job.serial);
     this.#count(job, -1);
   }

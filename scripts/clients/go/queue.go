@@ -29,8 +29,26 @@ func (c *Client) Queue(name string) Queue { return Queue{name, c} }
 
 // Queues describes all queues.
 func (c *Client) Queues(ctx context.Context) ([]QueueInfo, error) {
-	reply, err := As[struct{ Queues []QueueInfo }](c.askQueues(ctx, "list", nil))
-	return reply.Queues, err
+	return readListing[QueueInfo](ctx, c, "list")
+}
+
+// readListing asks for all at once, as older members expect, or if that is too large, in pages.
+func readListing[T any](ctx context.Context, c *Client, op string) ([]T, error) {
+	all := []T{}
+	for fields := Fields(nil); ; {
+		page, err := As[struct {
+			Queues, Schedules []T
+			Next              string
+		}](c.askQueues(ctx, op, fields))
+		if err != nil && (fields != nil || Code(err) != "TOO_LARGE") {
+			return nil, err
+		}
+		all = append(append(all, page.Queues...), page.Schedules...)
+		if err == nil && page.Next == "" {
+			return all, nil
+		}
+		fields = Fields{"after": page.Next}
+	}
 }
 
 // Create creates the queue unless it exists with these options, which may be nil. A time.Duration

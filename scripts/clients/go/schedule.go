@@ -44,8 +44,7 @@ func (c *Client) Schedule(name string) Schedule { return Schedule{name, c} }
 
 // Schedules describes all schedules, without their bodies.
 func (c *Client) Schedules(ctx context.Context) ([]ScheduleInfo, error) {
-	reply, err := As[struct{ Schedules []ScheduleInfo }](c.askQueues(ctx, "schedule-list", nil))
-	return reply.Schedules, err
+	return readListing[ScheduleInfo](ctx, c, "schedule-list")
 }
 
 // Set creates or replaces the schedule. Setting the same timing again keeps its next run.
