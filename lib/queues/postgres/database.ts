@@ -13,7 +13,7 @@ import {
 import type { DatabaseAddress } from "./address.ts";
 import { type Operation, Session } from "./session.ts";
 
-/** Connections for puts. They can wait for applications' locks, and must not starve heartbeats. */
+/** Connections for puts, which must not starve heartbeats. */
 const PUT_CONNECTIONS = 3;
 /** Connections for all other operations. */
 const OTHER_CONNECTIONS = 6;
@@ -25,7 +25,7 @@ const RECONNECT_MS = 250;
 /** The operations that use the connections for puts. */
 const ENQUEUES = /^(put|publish|complete)$/;
 /** SQLSTATEs of a rolled-back transaction that may succeed when repeated. */
-const TRANSIENT = /^(40|55P03|23505)/;
+const TRANSIENT = /^(40|23505)/;
 /** SQLSTATEs that leave the connection usable, and that waiting does not cure. */
 const PERMANENT = /^(0A|2[123]|3F|42|54|P0|XX)\w+$/;
 
@@ -222,7 +222,11 @@ export class Database {
     if (code === "MU000") {
       return new ClusterError(hint as ErrorCode, message, { details: JSON.parse(detail) });
     }
-    if (TRANSIENT.test(code)) return this.error("UNAVAILABLE", message);
+    if (code === "55P03") {
+      const reason = "another transaction holds a lock, such as that of a job with the same id";
+      return this.error("UNAVAILABLE", reason, { obstacle: "lock" });
+    }
+    if (TRANSIENT.test(code)) return this.error("UNAVAILABLE", message, { obstacle: "conflict" });
     if (code === "42501") return this.error("NOT_PERMITTED", message);
     if (PERMANENT.test(code)) {
       return this.error(code.startsWith("22") ? "BAD_REQUEST" : "STORE_FAILED", message);

@@ -4,6 +4,7 @@ import type { ExternalContext } from "../external_engine.ts";
 import type { QueueInfo, ScheduleInfo } from "../protocol/mod.ts";
 import { planRuns, timetableOf } from "../timetable.ts";
 import type { Database } from "./database.ts";
+import { STALL_MS } from "./session.ts";
 import { type Defined, queueInfo, type QueueRow, scheduleInfo, type ScheduleRow } from "./views.ts";
 import type { Wakeups } from "./wakeups.ts";
 
@@ -11,8 +12,6 @@ import type { Wakeups } from "./wakeups.ts";
 const REVIEW_MS = 250;
 /** The time between two readings of all queues, for metrics, `to` and definers' rights. */
 const OVERVIEW_MS = 1_000;
-/** A call this slow, or a jump of the database's clock this large, counts as an outage. */
-const STALL_MS = 2_000;
 
 interface Review {
   now: Millis;
@@ -31,10 +30,10 @@ export class Housekeeping {
   readonly #wakeups: Wakeups;
   readonly #context: ExternalContext;
   readonly #stopped = new AbortController();
-  /** Since when consumers have been able to renew their leases. */
-  #availableSince: Millis = Infinity;
+  /** When this node began its reviews, or the database's clock last jumped. */
+  #steadySince: Millis = Infinity;
   /** The database's clock minus this node's. */
-  #offset: Millis = 0;
+  #offset: Millis = Infinity;
   #overviewAt: Millis = -Infinity;
 
   /** Runs until it is stopped. */
@@ -60,7 +59,6 @@ export class Housekeeping {
         pauseMs = await this.#review();
         isFailing = false;
       } catch (error) {
-        this.#availableSince = Infinity;
         const message = `Queue maintenance failed: ${messageOf(error)}`;
         if (!isFailing && !signal.aborted) {
           events.emit({ event: "warning", code: "UNAVAILABLE", message });
@@ -76,12 +74,12 @@ export class Housekeeping {
     const { clock } = this.#context.node.ports;
     const { now, nextRun, queues, schedules } = await this.#call<Review>("review");
     const readAt = clock.now();
-    if (Math.abs(now - readAt - this.#offset) > STALL_MS) this.#availableSince = readAt;
+    if (Math.abs(now - readAt - this.#offset) > STALL_MS) this.#steadySince = readAt;
     this.#offset = now - readAt;
     let pauseMs = Math.min(REVIEW_MS, Math.max(0, (nextRun ?? Infinity) - now));
     for (const schedule of schedules) await this.#fire(schedule, now);
     for (const queue of queues) {
-      const availableMs = readAt - this.#availableSince;
+      const availableMs = readAt - this.#steadySince;
       if (await this.#call("maintain", { ...queue, now, availableMs })) pauseMs = 0;
       this.#wakeups.changed(queue.name);
     }
@@ -132,12 +130,7 @@ export class Housekeeping {
   }
 
   async #call<Reply>(op: string, fields?: object): Promise<Reply> {
-    const { clock } = this.#context.node.ports;
     this.#stopped.signal.throwIfAborted();
-    const sentAt = clock.now();
-    const reply = await this.#database.call<Reply>(op, fields);
-    if (clock.now() - sentAt > STALL_MS) this.#availableSince = Infinity;
-    this.#availableSince = Math.min(this.#availableSince, clock.now());
-    return reply;
+    return await this.#database.call<Reply>(op, fields);
   }
 }

@@ -11,7 +11,8 @@
  * | reaching the database through another member    | `relay.ts`           |
  * | schema versions, built from the SQL files       | `schema.ts`          |
  * | the engine: retries, and requests as SQL calls  | `postgres_queues.ts` |
- * | puts, grouped into transactions                 | `puts.ts`            |
+ * | puts as SQL calls                               | `puts.ts`            |
+ * | their order, and their groups                   | `put_line.ts`        |
  * | small jobs that share a row                     | `packing.ts`         |
  * | events for the queues bound to their topics     | `publications.ts`    |
  * | takes and settlements                           | `deliveries.ts`      |

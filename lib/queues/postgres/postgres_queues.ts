@@ -55,7 +55,7 @@ const CHANGES: ReadonlySet<string> = new Set(
   "put settle complete close cancel retry move purge alter resume delete".split(" "),
 );
 
-/** One try of a request. */
+/** What each try of one request uses. */
 interface Attempt {
   readonly caller: QueueCaller;
   readonly giveUpAt: Millis;
@@ -80,7 +80,7 @@ export class PostgresQueues implements ExternalEngine {
     const { node, consensus } = context;
     this.#database = database;
     this.#clock = node.ports.clock;
-    this.#puts = new Puts(database);
+    this.#puts = new Puts(database, this.#clock);
     this.#wakeups = new Wakeups(database, this.#clock, node.id, this.#stopped.signal);
     this.#migration = new Migration(database, context);
     consensus.onLeading.subscribe((isLeading) => {
@@ -128,7 +128,10 @@ export class PostgresQueues implements ExternalEngine {
         if (CHANGES.has(request.op) && "queue" in request) this.#wakeups.changed(request.queue);
         resolve(reply as never);
       }, async (error) => reject(doubt.explain(await this.#reword(error, request))))
-        .finally(() => timer.cancel());
+        .finally(() => {
+          timer.cancel();
+          this.#puts.end(attempt);
+        });
     });
   }
 
@@ -150,7 +153,7 @@ export class PostgresQueues implements ExternalEngine {
     const { call, caller } = attempt;
     switch (request.op) {
       case "put":
-        return { jobs: await this.#puts.add(request, caller, attempt.giveUpAt) };
+        return { jobs: await this.#puts.attempt(request, attempt) };
       case "publish":
         return await this.#publish(request, attempt);
       case "take":

@@ -37,6 +37,7 @@ declare
   _i int;
   _id text;
   _added record;
+  _lock_timeout text := current_setting('lock_timeout');
 begin
   select array_agg(n), array_agg(concat(public_id(null, _now, n), '+' || (o->>'span'))) into _serials, _ids
   from (select nextval('serials') as n, o from jsonb_array_elements(_options) o) drawn;
@@ -46,6 +47,8 @@ begin
       perform refuse('QUEUE_IN_USE',
         format('Queue "%s" cannot check ids until it has been migrated; run: muster queue migrate', _q.name));
     end if;
+    -- A node's connections are few, so it retries instead of waiting for an open transaction's id.
+    if not _from_application then perform set_config('lock_timeout', '2ms', true); end if;
     -- Sorted, so that two batches cannot deadlock.
     for _id, _i in
       select o->>'id', i from jsonb_array_elements(_options) with ordinality as given(o, i) where o ? 'id' order by 1, 2
@@ -62,6 +65,7 @@ begin
         _serials[_i] := null;
       end if;
     end loop;
+    if not _from_application then perform set_config('lock_timeout', _lock_timeout, true); end if;
   end if;
   with added as (
     insert into jobs (id, place, created_at, at, queue, state, span, bytes, priority, blocked, expires_at, key, payload)
@@ -94,7 +98,7 @@ end $$;
 
 -- Executes one or more put requests, each a range of the rows. Only a request that comes alone is
 -- looked up: in a group, or beside its first attempt, a repeat violates the primary key.
--- Other puts queue behind this one, so it soon gives up waiting for an id, and is retried.
+-- Other puts queue behind this one, so it soon gives up waiting for a lock, and is retried.
 create function put(_r jsonb, _payloads text[]) returns json language plpgsql set lock_timeout = '100ms' as $$
 declare
   _q queues := find_queue(_r->>'queue', 'put');

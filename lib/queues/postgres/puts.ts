@@ -1,14 +1,8 @@
-import { type ClusterError, isInDoubt, type Millis } from "../../core/mod.ts";
-import {
-  BATCH_JOBS,
-  type EnqueuedJob,
-  JOB_BATCH_BYTES,
-  type NewJob,
-  type QueueCaller,
-  type QueueRequest,
-} from "../protocol/mod.ts";
+import type { Clock, Millis } from "../../core/mod.ts";
+import type { EnqueuedJob, NewJob, QueueCaller, QueueRequest } from "../protocol/mod.ts";
 import type { Database } from "./database.ts";
 import { type EncodedJobs, idsOfRow, packJobs } from "./packing.ts";
+import { PutLine } from "./put_line.ts";
 
 /** Characters of payloads that may wait for the database: seconds of full load. */
 const WAITING_CHARACTERS = 2 ** 26;
@@ -55,80 +49,82 @@ export function requestKey(id: string | undefined, { principal }: QueueCaller): 
   return id && `${principal ?? ""} ${JSON.stringify(id)}`;
 }
 
+/** A put request, the same object for all of its attempts. */
+export interface PutCall {
+  readonly caller: QueueCaller;
+  readonly giveUpAt: Millis;
+}
+
 interface Put extends EncodedJobs {
+  readonly queue: string;
   readonly id: string | undefined;
   readonly characters: number;
   readonly giveUpAt: Millis;
-  readonly resolve: (jobs: EnqueuedJob[]) => void;
-  readonly reject: (error: unknown) => void;
 }
 
-/** Group commit: the puts that reach a queue during one transaction share the next, in order. */
+/** The puts in progress, in a line for each queue. */
 export class Puts {
   readonly #database: Database;
-  readonly #waiting = new Map<string, Put[]>();
+  readonly #clock: Clock;
+  readonly #puts = new Map<PutCall, Put>();
+  readonly #lines = new Map<string, PutLine<Put, EnqueuedJob[]>>();
   #characters = 0;
 
   /** Nothing waits yet. */
-  constructor(database: Database) {
+  constructor(database: Database, clock: Clock) {
     this.#database = database;
+    this.#clock = clock;
   }
 
-  /** Tries a put once. */
-  add(request: QueueRequest<"put">, caller: QueueCaller, giveUpAt: Millis): Promise<EnqueuedJob[]> {
+  /** Tries a put once. It keeps its place until `end`. */
+  attempt(request: QueueRequest<"put">, call: PutCall): Promise<EnqueuedJob[]> {
     const { queue } = request;
-    const { jobs, lines } = packJobs(encodeJobs(request.jobs, caller));
-    const characters = lines.reduce((sum, line) => sum + line.length, REQUEST_CHARACTERS);
+    const put = this.#puts.get(call) ?? this.#admit(request, call);
+    let line = this.#lines.get(queue);
+    if (line === undefined) {
+      line = new PutLine((group) => this.#commit(queue, group), this.#clock);
+      this.#lines.set(queue, line);
+    }
+    return line.attempt(put);
+  }
+
+  /** There will be no further attempt. */
+  end(call: PutCall): void {
+    const put = this.#puts.get(call);
+    if (put === undefined) return;
+    this.#puts.delete(call);
+    this.#characters -= put.characters;
+    const line = this.#lines.get(put.queue);
+    line?.leave(put);
+    if (line?.size === 0) this.#lines.delete(put.queue);
+  }
+
+  #admit({ queue, jobs, requestId }: QueueRequest<"put">, call: PutCall): Put {
     if (this.#characters > WAITING_CHARACTERS) {
       throw this.#database.error("OVERLOADED", "too many puts are waiting");
     }
+    const { caller, giveUpAt } = call;
+    const rows = packJobs(encodeJobs(jobs, caller));
+    const characters = rows.lines.reduce((sum, line) => sum + line.length, REQUEST_CHARACTERS);
+    const put = { queue, id: requestKey(requestId, caller), characters, giveUpAt, ...rows };
     this.#characters += characters;
-    if (!this.#waiting.has(queue)) {
-      this.#waiting.set(queue, []);
-      queueMicrotask(() => void this.#drain(queue));
-    }
-    const id = requestKey(request.requestId, caller);
-    return new Promise<EnqueuedJob[]>((resolve, reject) => {
-      this.#waiting.get(queue)?.push({ jobs, lines, id, characters, giveUpAt, resolve, reject });
-    }).finally(() => this.#characters -= characters);
+    this.#puts.set(call, put);
+    return put;
   }
 
-  async #drain(queue: string): Promise<void> {
-    const waiting = this.#waiting.get(queue) as Put[];
-    while (waiting.length > 0) {
-      let [jobs, characters] = [0, 0];
-      const end = waiting.findIndex((put) =>
-        (jobs += put.jobs.length) > BATCH_JOBS ||
-        (characters += put.characters) > 2 * JOB_BATCH_BYTES
-      );
-      await this.#commit(queue, waiting.splice(0, end < 0 ? Infinity : Math.max(1, end)));
-    }
-    this.#waiting.delete(queue);
-  }
-
-  async #commit(queue: string, group: Put[]): Promise<void> {
+  async #commit(queue: string, group: Put[]): Promise<EnqueuedJob[][]> {
     let count = 0;
     const requests = group.map(({ id, jobs }) => (
       { id, first: count + 1, last: count += jobs.length }
     ));
-    try {
-      const ids = await this.#database.call<string[]>(
-        "put",
-        { queue, requests, jobs: group.flatMap(({ jobs }) => jobs) },
-        {
-          lines: group.flatMap(({ lines }) => lines),
-          giveUpAt: Math.min(...group.map(({ giveUpAt }) => giveUpAt)),
-        },
-      );
-      requests.forEach(({ first, last }, index) =>
-        group[index]?.resolve(enqueuedJobs(ids.slice(first - 1, last)))
-      );
-    } catch (error) {
-      const isShared = isInDoubt(error) || (error as ClusterError).code === "QUEUE_NOT_FOUND";
-      if (group.length === 1 || isShared) return group.forEach(({ reject }) => reject(error));
-      // One request's refusal must not fail the others.
-      await this.#commit(queue, group.slice(0, group.length >> 1));
-      await this.#commit(queue, group.slice(group.length >> 1));
-    }
+    const ids = await this.#database.call<string[]>(
+      "put",
+      { queue, requests, jobs: group.flatMap(({ jobs }) => jobs) },
+      {
+        lines: group.flatMap(({ lines }) => lines),
+        giveUpAt: Math.min(...group.map(({ giveUpAt }) => giveUpAt)),
+      },
+    );
+    return requests.map(({ first, last }) => enqueuedJobs(ids.slice(first - 1, last)));
   }
 }

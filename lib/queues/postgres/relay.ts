@@ -71,10 +71,12 @@ export class Relay {
     const body = { op, fields, lines } as unknown as Json;
     const answer = await this.#rpc.call(member, { service: RELAY_SERVICE, body, timeoutMs })
       .catch(({ code }: ClusterError) => {
-        // A client can still try another member.
-        if (code === "FORBIDDEN" || code === "TOO_LARGE") throw failure;
-        if (this.member === member) this.member = undefined;
-        const details = { ...failure.details, ...OUTCOME_UNKNOWN.details };
+        // A client can still try another member, and a group of puts can be split.
+        if (code === "FORBIDDEN") throw failure;
+        const isTooLarge = code === "TOO_LARGE";
+        if (!isTooLarge && this.member === member) this.member = undefined;
+        const more = isTooLarge ? { obstacle: "size" } : OUTCOME_UNKNOWN.details;
+        const details = { ...failure.details, ...more };
         throw new ClusterError("UNAVAILABLE", failure.message, { details });
       }) as { reply: Json; error?: Json };
     if (answer.error !== undefined) throw ClusterError.from(answer.error);
