@@ -32,6 +32,7 @@ import {
   DEFAULT_PORT,
   parseTypedAddress,
   type Ports,
+  rethrowWithoutSecrets,
 } from "./core/mod.ts";
 import { environmentVariable, IS_DENO, SystemClock, systemPorts } from "./io/mod.ts";
 import {
@@ -323,6 +324,10 @@ export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {
  * `NOT_PERMITTED` (which names the missing permission) or `STORE_FAILED`.
  */
 export async function join(options: JoinOptions = {}): Promise<Node> {
+  return await joinWith(options).catch(rethrowWithoutSecrets);
+}
+
+async function joinWith(options: JoinOptions): Promise<Node> {
   if (!IS_DENO) {
     throw new ClusterError(
       "NOT_SUPPORTED",
@@ -496,6 +501,10 @@ function tokenOf(text: string, ...kinds: readonly Token["kind"][]): Token {
  * `SECURED` without a token, and `TOKEN_INVALID`, `TOKEN_EXPIRED` or `WRONG_AUTHORITY`.
  */
 export async function connect(options: string | ConnectOptions = {}): Promise<ClusterClient> {
+  return await connectWith(options).catch(rethrowWithoutSecrets);
+}
+
+async function connectWith(options: string | ConnectOptions): Promise<ClusterClient> {
   const { addresses, token, timeoutMs, requestTimeoutMs } = await connectTarget(options, {
     environment: environmentVariable,
     readFile: async (path) =>

@@ -10,7 +10,7 @@ import { asksFor, type ParsedArguments, parseFlags, withoutAliases } from "./arg
 import { exitCodeOfSignal } from "./process/mod.ts";
 import { unreadFlags, withVariableHint } from "./arguments/unread_variables.ts";
 import { versionText } from "./output/version_text.ts";
-import { reportError } from "./output/error_report.ts";
+import { hidingSecrets, reportError } from "./output/error_report.ts";
 
 const CLIENT_FLAG_SHAPE = new RegExp(
   `^--?(${CLIENT_FLAGS.map(({ name }) => name).join("|")})(=.*)?$`,
@@ -35,7 +35,7 @@ export async function runProgram(
     return code;
   }
   const asJson = wantsJsonErrors(typed);
-  const code = await perform(typed, context, asJson);
+  const code = await perform(typed, { ...context, output: hidingSecrets(output) }, asJson);
   await output.flush();
   const { failure } = output;
   if (failure === undefined) return code;

@@ -15,6 +15,7 @@
  * | a body that is encoded once for many receivers       | `encoded_json.ts`                 |
  * | listings that may exceed a frame                     | `listing.ts`                      |
  * | JSON pointers                                        | `json_pointer.ts`                 |
+ * | hiding passwords and tokens in messages              | `secrets.ts`                      |
  * | waiting for one thing after another, until an end    | `ending.ts`                       |
  * | randomness that a seed repeats                       | `random.ts`                       |
  * | the conditions of a cluster, and broken invariants   | `errors.ts`                       |
@@ -69,6 +70,7 @@ export * from "./rate_limit.ts";
 export * from "./renewed_map.ts";
 export * from "./retry.ts";
 export * from "./rolling_counts.ts";
+export * from "./secrets.ts";
 export * from "./signal.ts";
 export * from "./text.ts";
 export * from "./time_text.ts";

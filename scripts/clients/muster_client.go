@@ -274,6 +274,10 @@ var (
 )
 
 func parseAddress(text string) (string, error) {
+	if strings.ContainsAny(text, "/@") || tokenShape.MatchString(text) {
+		// It may hold a secret, so it is not quoted.
+		return "", errors.New("muster: invalid address: write HOST or HOST:PORT, not a URL or token")
+	}
 	// "::1:8001" is valid IPv6, but whoever writes it means a port.
 	if split := portSuffix.FindStringSubmatch(text); isIPv6(text) && (split == nil || !isIPv6(split[1])) {
 		return net.JoinHostPort(text, defaultPort), nil

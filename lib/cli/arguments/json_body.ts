@@ -1,4 +1,4 @@
-import { type Json, lossIn, messageOf } from "../../core/mod.ts";
+import { type Json, lossIn, messageOf, withoutSecrets } from "../../core/mod.ts";
 import { displayWidth, sanitize } from "../terminal/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
@@ -72,6 +72,9 @@ function faultIn(text: string): string {
     : `unexpected "${sanitize(after[0] ?? "\n")}"`;
   const place = `character ${before.length + 1}`;
   const where = line > 1 ? `line ${line}, ${place}` : place;
+  const whole = text.slice(lineStart, lineEnd);
+  // An excerpt may start in the middle of a password, where it can no longer be recognized.
+  if (withoutSecrets(whole) !== whole) return `${found} at ${where}`;
   return `${found} at ${where}\n${excerpt(before, after)}`;
 }
 

@@ -1,4 +1,11 @@
-import { ClusterError, type ErrorData, isInDoubt, messageOf } from "../../core/mod.ts";
+import {
+  ClusterError,
+  type ErrorData,
+  isInDoubt,
+  jsonWithoutSecrets,
+  messageOf,
+  withoutSecrets,
+} from "../../core/mod.ts";
 import type { Output } from "../context.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { UsageError } from "../exit_code.ts";
@@ -10,16 +17,23 @@ export function errorData(thrown: unknown): ErrorData {
   return { code, message: messageOf(thrown), retryable: false };
 }
 
+/** Hides passwords and tokens in our own remarks, which quote arguments. Programs' lines pass. */
+export function hidingSecrets(output: Output): Output {
+  const err = (line: string): void =>
+    output.err(line.startsWith("muster: ") ? withoutSecrets(line) : line);
+  return Object.create(output, { err: { value: err } });
+}
+
 /** Says what went wrong: `muster: MESSAGE`, or one JSON object on one line. */
 export function reportError(output: Output, thrown: unknown, asJson: boolean): void {
   if (asJson) {
-    const { code, message, retryable, details } = errorData(thrown);
+    const { code, message, retryable, details } = jsonWithoutSecrets(errorData(thrown));
     output.err(jsonLine({ code, message, retryable, ...(details ? { details } : {}) }));
     return;
   }
   // Only our own words have lines: a message of the network stays on one.
   const isOurs = thrown instanceof UsageError;
-  const message = messageOf(thrown);
+  const message = withoutSecrets(messageOf(thrown));
   output.err(
     `muster: ${isOurs ? message.split("\n").map(sanitize).join("\n") : sanitize(message)}`,
   );
@@ -28,7 +42,7 @@ export function reportError(output: Output, thrown: unknown, asJson: boolean): v
   // What nobody foresaw is a bug, and the stack is what its report needs.
   const isForeseen = isOurs || thrown instanceof ClusterError;
   if (!isForeseen && thrown instanceof Error && thrown.stack !== undefined) {
-    output.err(thrown.stack.split("\n").map(sanitize).join("\n"));
+    output.err(withoutSecrets(thrown.stack).split("\n").map(sanitize).join("\n"));
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Clock, JsonObject } from "../../core/mod.ts";
+import { type Clock, type JsonObject, jsonWithoutSecrets, withoutSecrets } from "../../core/mod.ts";
 import { LOG_WAITING_CHARACTERS } from "../limits.ts";
 import type { MembersView, NodeEvent } from "../../wire/mod.ts";
 import type { Output } from "../context.ts";
@@ -73,7 +73,8 @@ export class NodeLog {
   }
 
   /** Something to know that is not an event of the cluster: where the first tokens are, for one. */
-  note(message: string): void {
+  note(text: string): void {
+    const message = withoutSecrets(text);
     this.#write(this.#mode === "json" ? this.#json("info", "note", { message }) : message);
   }
 
@@ -112,7 +113,8 @@ export class NodeLog {
 
   #print(event: NodeEvent): void {
     if (this.#mode === "quiet") return;
-    const data = event as unknown as JsonObject;
+    const data =
+      (event.event === "line" ? event : jsonWithoutSecrets(event)) as unknown as JsonObject;
     if (this.#mode === "json") {
       const { event: name, level: _level, ...fields } = data;
       this.#write(this.#json(levelOf(event), String(name), fields));

@@ -70,6 +70,9 @@ def timeout_from_environment() -> float | None:
 
 
 def parse_address(text: str) -> Address:
+    if "/" in text or "@" in text or _TOKEN.search(text):
+        # It may hold a secret, so it is not quoted.
+        raise ValueError("Invalid address: write HOST or HOST:PORT, not a URL or token")
     # "::1:8001" is valid IPv6, but whoever writes it means a port.
     before, _, last = text.rpartition(":")
     if _is_ipv6(text) and not (len(last) > 3 and last.isdigit() and _is_ipv6(before)):
