@@ -89,8 +89,8 @@ function primitiveFault(value: unknown): Fault | undefined {
   if (typeof value === "number") {
     return Number.isFinite(value) ? undefined : { what: String(value), path: "" };
   }
-  const isRefused = typeof value === "function" || typeof value === "symbol" ||
-    (typeof value === "bigint" && !("toJSON" in BigInt.prototype));
+  // `JSON.stringify` refuses a bigint by itself.
+  const isRefused = typeof value === "function" || typeof value === "symbol";
   return isRefused ? { what: `a ${typeof value}`, path: "" } : undefined;
 }
 

@@ -182,7 +182,7 @@ class Peer {
 
   send(message) {
     const text = JSON.stringify(message);
-    if (text.includes("null")) JSON.stringify(message.body, refuseNonFinite);
+    if (/null|\{\}|\{"0":/.test(text)) JSON.stringify(message.body, refuseLoss);
     const bytes = Buffer.byteLength(text);
     if (bytes <= MESSAGE_BYTES) return this.write(text, bytes);
     throw new ClusterError("TOO_LARGE", `${bytes} bytes; a message has ${MESSAGE_BYTES}`);
@@ -304,9 +304,13 @@ async function openLink(address, security) {
   return link;
 }
 
-function refuseNonFinite(_key, value) {
-  if (typeof value !== "number" || Number.isFinite(value)) return value;
-  throw new TypeError(`JSON cannot carry ${value}`);
+function refuseLoss(key, value) {
+  const type = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  const isLost = typeof value === "number"
+    ? !Number.isFinite(value)
+    : typeof value === "object" && !/^(Object|Array|Null|String|Number|Boolean)$/.test(type);
+  if (!isLost) return value;
+  throw new TypeError(`JSON cannot carry ${type === "Number" ? value : type} at "${key}"`);
 }
 
 function lost(code, message) {

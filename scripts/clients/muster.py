@@ -2464,6 +2464,16 @@ class Subscription:
             raise StopIteration
         return self._items.popleft()
 
+    @property
+    def dropped(self) -> int:
+        """The events that had arrived and were unread when it was closed; 0 until then."""
+        if not self._lifetime.cancelled:
+            return 0
+        with self._reading, suppress(ClusterError, StopIteration):
+            while self._stream:  # It is closed, so this does not block.
+                self._read()
+        return sum(1 if isinstance(item, Event) else item.events or 0 for item in self._items)
+
     def close(self) -> None:
         """Ends the iteration, from any thread."""
         self._closed.set()
@@ -2514,6 +2524,11 @@ class AsyncSubscription:
     def __init__(self, subscription: Subscription) -> None:
         self._subscription = subscription
         self.close = subscription.close
+
+    @property
+    def dropped(self) -> int:
+        """See `Subscription.dropped`."""
+        return self._subscription.dropped
 
     def __aiter__(self) -> AsyncSubscription:
         return self

@@ -15,7 +15,8 @@ const wrong = (value: unknown): any => value;
 
 const CONTROLLER = { signal: wrong(new AbortController()) };
 const NO_SIGNAL = "TypeError: Invalid signal: expected an AbortSignal";
-const NO_JSON = 'ClusterError: The body for "echo" is not JSON: it ';
+const NO_JSON =
+  'ClusterError: The body for "echo" is not JSON: Do not know how to serialize a BigInt';
 
 Deno.test("a member and a client say alike what is wrong with a call, and nothing of it fails unseen", async (t) => {
   await using cluster = new LocalCluster();

@@ -232,6 +232,13 @@ class Handlers(unittest.TestCase):
             self.assertEqual(worker.returncode, status, mode)
             self.assertEqual(queue.result(job.id, timeout=30), "drained")
 
+    def test_closing_a_subscription_counts_what_it_drops(self):
+        with self.client.subscribe("drop.a") as events, self.client.subscribe("drop.b") as marker:
+            for topic in ["drop.a"] * 3 + ["drop.b"]:
+                self.client.publish(topic)
+            self.assertEqual([next(marker).topic, next(events).topic], ["drop.b", "drop.a"])
+        self.assertEqual([events.dropped, marker.dropped], [2, 0])
+
     def test_whatever_an_async_handler_does_fails_only_its_call_or_job(self):
         class Odd(muster.ClusterError):
             def __init__(self):
