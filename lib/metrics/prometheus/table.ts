@@ -216,7 +216,7 @@ export const METRICS: readonly MetricKind[] = [
   {
     name: "muster_events_backlog_bytes",
     type: "gauge",
-    help: "Approximate size of the events that subscribers on this node have not read",
+    help: "Approximate size of the events that wait on this node for subscribers and members",
     labels: [],
   },
   {
