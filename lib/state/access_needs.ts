@@ -18,17 +18,16 @@ import {
   type Transaction,
 } from "./store/mod.ts";
 
-/** What keys begin with that the program keeps for itself: locks, and policies of services. */
+/** The prefix of Muster's own keys: locks and service policies. */
 const SYSTEM_PREFIX = "$";
 
 /**
- * What it takes to read a key, or all with a prefix. A program that may hold a lock sees who holds
- * it and who waits, and what else the program keeps for itself is for those who may see how the
- * cluster is.
+ * The rights needed to read a key or prefix. The right to a lock also allows reading its holder and
+ * waiters, and `see` allows reading Muster's other system keys.
  */
 export function needOfReading(name: string, isPrefix = false): Need {
   const reading = { action: "read", name, isPrefix } as const;
-  // A request that has no key is refused when it is read.
+  // A request without a key is rejected later, by validation.
   if (typeof name !== "string" || !name.startsWith("$")) return reading;
   const lock = lockOf(name);
   if (lock === undefined) return { ...reading, or: { action: "see" } };
@@ -36,8 +35,8 @@ export function needOfReading(name: string, isPrefix = false): Need {
 }
 
 /**
- * What a request to the shared state takes of a program that uses a secured cluster: the right to
- * read or write each key that it names, and all keys of a prefix.
+ * The rights that a request needs in a secured cluster: to read or write every key and prefix that
+ * it names.
  */
 export function needsOf(request: StateRequest): readonly Need[] {
   switch (request.op) {
@@ -62,7 +61,7 @@ function needsOfCommand(command: Command): readonly Need[] {
     case "put":
       return [{ action: "write", name: command.key }];
     case "cas":
-      // What it finds instead is told.
+      // A failed comparison returns the current value.
       return [{ action: "write", name: command.key }, { action: "read", name: command.key }];
     case "delete":
       return [selected("write", command)];
@@ -84,10 +83,10 @@ function needsOfCommand(command: Command): readonly Need[] {
     case "keep-alive":
     case "session-open":
     case "session-close":
-      // They are for keys and locks, of whatever name.
+      // Allowed with any write or lock right, whatever its name.
       return [{ action: "write", or: { action: "lock" } }];
     default:
-      // Commands of a part's own table: no role has them unless it names them.
+      // Commands of extension tables: a role must name them explicitly.
       return [{ action: "write", name: `$${(command as Command).type}` }];
   }
 }
@@ -109,17 +108,14 @@ function selected(action: Action, { key, prefix }: Selector | { key?: string; pr
   return key === undefined ? { action, name: prefix ?? "", isPrefix: true } : { action, name: key };
 }
 
-/** A key, or what has one. */
 interface Keyed {
   readonly key: string;
 }
 
 /**
- * Asks an engine for a program that may read some keys: of those that Muster keeps for itself it is
- * told only what it may read, whatever prefix it asks for.
+ * Runs a request and removes the system keys that the caller may not read, whatever the prefix.
  *
- * @param rights what it may do; `undefined` where another member has judged its request, and is
- * all that knows.
+ * @param rights the caller's rights; `undefined` if another member authorized the request.
  */
 export async function askShown(
   engine: StateEngine,
@@ -129,7 +125,7 @@ export async function askShown(
 ): Promise<unknown> {
   if (request.op === "list") return await listShown(engine, request, options, rights);
   const answer = await askEngine(engine, request, options);
-  // Commands that share a request read nothing.
+  // Batched commands return no values.
   if (!answer.ok || "outcomes" in answer) return answer;
   if (request.op === "watch" && "events" in answer) {
     return { ...answer, events: shown(answer.events, request.prefix, rights) };
@@ -147,7 +143,9 @@ export async function askShown(
   return { ...answer, result: { ...result, results } };
 }
 
-/** The caller goes on behind the last key that it sees: a page is empty only at the end. */
+/**
+ * Skips pages that are filtered out entirely, since the caller resumes after the last key it got.
+ */
 async function listShown(
   engine: StateEngine,
   request: ListRequest,
@@ -173,7 +171,7 @@ function shown<Item extends Keyed>(
   prefix: string | undefined,
   rights: Rights | undefined,
 ): Item[] {
-  // A prefix that covers such keys alone was named for their sake.
+  // A key, or a prefix starting with `$`, asks for system keys explicitly.
   const isNamed = prefix?.startsWith(SYSTEM_PREFIX) !== false;
   return items.filter(({ key }) => {
     if (!key.startsWith(SYSTEM_PREFIX)) return true;

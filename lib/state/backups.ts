@@ -22,23 +22,20 @@ import type { State } from "./store/mod.ts";
 /** Milliseconds that another member may take for one chunk. */
 const CHUNK_TIMEOUT_MS = 10_000;
 
-/** A backup that is being read. */
 interface OpenBackup {
   readonly chunks: Iterator<unknown>;
   /** Lets the node delete blobs that were dropped since the backup began. */
   readonly unpin: () => void;
-  /** The number of the latest chunk. Its answer is kept, since the client may not have got it. */
+  /** The latest chunk's number. Its reply is kept in case the client retries. */
   part: number;
   answer: Json;
   isDone: boolean;
-  /** When a chunk of it was last read. */
   readAt: Millis;
   timer: Timer;
 }
 
 /**
- * Serves consistent copies of the whole state, chunk by chunk. Writes that come meanwhile do not
- * show in one.
+ * Serves consistent snapshots of the whole state in chunks. Concurrent writes are not included.
  *
  *     {op: "begin", stale?}              ─► {backup, node, term, items, format?, secured?, roles?}
  *     {op: "chunk", backup, node, part}  ─► {chunk}, for part 0, 1, 2, … until {last: true}
@@ -52,13 +49,7 @@ export class Backups {
   readonly #noLeaderError: (cause: unknown) => ClusterError;
   readonly #open = new Map<number, OpenBackup>();
 
-  /**
-   * Serves copies of the state that this node keeps.
-   *
-   * @param replica the state.
-   * @param consensus says whether this node has a copy, and which others have.
-   * @param noLeaderError says why there is no leader, and what to do.
-   */
+  /** @param noLeaderError explains why there is no leader and what to do. */
   constructor(
     id: NodeId,
     ports: Pick<Ports, "clock" | "random">,
@@ -76,7 +67,7 @@ export class Backups {
   }
 
   /**
-   * Answers a request, or passes it on to a member that has a copy of the state.
+   * Serves a request, or forwards it to a replica.
    *
    * @throws {ClusterError} `NO_QUORUM`, `TOO_MANY`, `BAD_REQUEST`.
    */
@@ -105,7 +96,7 @@ export class Backups {
     this.#open.clear();
   }
 
-  /** Makes sure that the copy has everything that is agreed on now. An election is waited for. */
+  /** Waits until this replica has applied everything committed so far, across an election too. */
   async #catchUp(): Promise<void> {
     const { clock } = this.#ports;
     try {
@@ -131,7 +122,7 @@ export class Backups {
     if (this.#open.size >= BACKUPS) this.#makeRoom();
     const ports = this.#ports;
     const node = this.#id;
-    // The id is random: a client that goes on after a restart of this node must not find another's.
+    // A random id keeps a client from resuming another client's backup after this node restarts.
     const id = randomId(ports.random);
     const { state } = this.#replica;
     const backup = state.backup();
@@ -161,7 +152,7 @@ export class Backups {
     return backup.answer;
   }
 
-  /** Ends a backup that was read to its end, or that nobody reads on, for one that begins. */
+  /** Evicts a finished or idle backup. */
   #makeRoom(): void {
     const idleSince = this.#ports.clock.now() - BACKUP_YIELD_MS;
     const over = [...this.#open]

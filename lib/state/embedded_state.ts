@@ -43,16 +43,13 @@ import {
 } from "./store/mod.ts";
 import { LeaseHolders } from "./lease_holders.ts";
 
-/**
- * The shared state that the members keep themselves. It puts together this node's copy, the way to
- * the leader, and what programs use.
- */
+/** The embedded backend: wires up this node's replica, the route to the leader and the API. */
 export class EmbeddedState implements SharedState {
   /** Its section of `status`. */
   readonly name = "state";
-  /** Keys and values, for programs. */
+  /** The key-value API. */
   readonly kv: KvClient;
-  /** The leases and locks that this node holds for its program. */
+  /** The leases and locks that this node holds for its application. */
   readonly leases: HeldLeases;
   /**
    * `muster.state` and `muster.leases` for members, `muster.kv`, `muster.locks` and `muster.backup`
@@ -64,7 +61,7 @@ export class EmbeddedState implements SharedState {
   readonly log: MasterLog;
   readonly #consensus: ConsensusService;
   readonly #engine: EmbeddedEngine;
-  /** The same, for programs. */
+  /** `#engine` with tracing, for application requests. */
   readonly #asked: TracedEngine;
   readonly #route: MemberRoute;
   readonly #replica: StateReplica;
@@ -72,11 +69,10 @@ export class EmbeddedState implements SharedState {
   readonly #path: ReroutedCalls;
 
   /**
-   * Puts the parts together.
+   * Creates the backend.
    *
-   * @param rpc calls other members: a `LeaderPath`, or direct calls.
-   * @param tables replicated tables beyond the first four. Default: none.
-   * @param addressOf where a member listens. Default: nobody knows.
+   * @param rpc a `LeaderPath`, or direct calls.
+   * @param tables extension tables, in addition to the four built-in ones.
    */
   constructor(
     id: NodeId,
@@ -123,7 +119,7 @@ export class EmbeddedState implements SharedState {
       [PROBE_SERVICE]: {
         from: "anyone",
         needs: () => NO_NEEDS,
-        // Unlike this member's own probe, a copy waits its turn in the window.
+        // A copy of the probe does not bypass the window, unlike this member's own.
         serve: () => engine.get({ ...WINDOW_PROBE }).then(() => null),
       },
       [BACKUP_SERVICE]: {
@@ -143,49 +139,42 @@ export class EmbeddedState implements SharedState {
     };
   }
 
-  /** Records what programs ask of the state, where the node traces. */
+  /** Traces application requests. */
   set tracer(tracer: CallTracer) {
     this.#asked.tracer = tracer;
   }
 
-  /**
-   * A table beyond the first four, for the part that brings it.
-   *
-   * @throws {TypeError} when the state was made without it.
-   */
+  /** Returns an extension table. Throws a `TypeError` if it was not registered. */
   table<Table extends ReplicatedTable, Command extends object>(
     kind: TableKind,
   ): PartTable<Table, Command> {
     return new PartTable(kind, this.#replica, this.#consensus, this.#engine);
   }
 
-  /** A copy of the keys with a prefix, for a part whose node goes by them. */
+  /** Creates a local cache of the keys with a prefix. */
   mirror(prefix: string): KeyMirror {
     const mirror = new KeyMirror(this.#engine, prefix, this.#consensus);
     this.#consensus.onChange.subscribe(() => mirror.look());
     return mirror;
   }
 
-  /** The leases of programs that showed a token, as this node's copy has them. */
+  /** The leases of token-authenticated clients, according to this replica. */
   ownedLeases(): Iterable<OwnedLease> {
     return this.#replica.state.ownedLeases();
   }
 
-  /** Ends a lease, also another's: its keys go, and its locks go to the next. */
+  /** Revokes any holder's lease, deleting its keys and releasing its locks. */
   async endLease(lease: number): Promise<void> {
     await this.#engine.apply({ type: "lease-revoke", lease });
   }
 
-  /**
-   * What this node's copy holds; `null` where there is none, or what it has applied may lack what
-   * it holds.
-   */
+  /** This replica's status; `null` if the node is no replica or has not caught up yet. */
   status(): JsonObject | null {
     const isShown = this.#consensus.hasCopyHere && this.#consensus.raft.readiness.isReady;
     return isShown ? this.#engine.status() : null;
   }
 
-  /** How much this node's copy holds, where there is one. */
+  /** The number of watches and, on a replica, the size of the state. */
   *metrics(): Iterable<Metric> {
     const { state, watches } = this.#replica;
     yield ["muster_watches", watches.size];
@@ -197,7 +186,7 @@ export class EmbeddedState implements SharedState {
     yield ["muster_locks_held", locks];
   }
 
-  /** Ends it: all requests and watches fail, and leases and locks are lost. */
+  /** Fails all requests and watches, and marks leases and locks as lost. */
   stop(): void {
     this.leases.stop();
     this.leaderCalls.stop();
@@ -210,10 +199,9 @@ export class EmbeddedState implements SharedState {
 }
 
 /**
- * Tells clients with each answer where the leader is, when it is elsewhere: a client that asks
- * often does better to ask there.
+ * Adds the leader's address to replies to clients, so that busy ones can connect to it directly.
  *
- * @param leaderElsewhere the address of the leader, unless that is this node.
+ * @param leaderElsewhere returns the leader's address, or `undefined` on the leader itself.
  */
 function tellingLeader(
   serve: SystemService["serve"],
@@ -228,13 +216,13 @@ function tellingLeader(
   };
 }
 
-/** Whether a program may know where members are: in a secured cluster its token says so. */
+/** Whether the caller has the right to see member addresses. */
 function maySee(context: ServedCall): boolean {
   const rights = context.rights;
   return rights === undefined || SEE_NEEDS.every((need) => rights.allows(need));
 }
 
-/** The members themselves: a majority of the voters among them agrees on everything. */
+/** The embedded engine: the members replicate the state with Raft. */
 export function embeddedEngine(ground: EngineGround): EngineParts {
   const { node, profile, names, membership, peers, rpc, tables } = ground;
   const consensus = new ConsensusService(node, profile, names, membership, peers, rpc);

@@ -4,25 +4,21 @@ import { errorOf, resultOf, type StateEngine } from "./access/mod.ts";
 import { MIRROR_RETRY_MS } from "./limits.ts";
 import type { KeyEvent } from "./store/mod.ts";
 
-/**
- * Reads of copies that lack a change before a mirror believes them: the member that told of it may
- * be wrong.
- */
+/** Reads that lack an announced change before the announcement is assumed to be wrong. */
 const READS_BEHIND = 10;
 
-/** Milliseconds before a read is repeated after an election, when the copy is about to be ready. */
+/** Milliseconds before retrying a read after an election, when the replica is nearly ready. */
 const QUICK_RETRY_MS = 10;
 
 /**
- * A copy of the few keys with a prefix: what everybody goes by must be there also while there is no
- * leader. Then it is what was heard last.
+ * A local cache of the few keys with a prefix, for settings that every member needs even without a
+ * leader. It keeps the last known values.
  *
- * A node with a copy of the state follows every change there. Any other reads the keys when it is
- * told that they changed, so that it needs no link that stays: thousands of members may have a
- * mirror.
+ * A replica watches its own state. Other nodes reread the keys when notified of a change, so they
+ * need no permanent connection, and thousands of members can have a mirror.
  */
 export class KeyMirror {
-  /** One of the keys may have changed: all that there are. */
+  /** Emits all the keys whenever one may have changed. */
   readonly onChange: Signal<[keys: ReadonlyMap<string, Json>]> = new Signal();
   readonly #engine: StateEngine;
   readonly #clock: Clock;
@@ -30,18 +26,18 @@ export class KeyMirror {
   readonly #consensus: Pick<ConsensusService, "hasCopyHere">;
   readonly #over = new AbortController();
   #keys = new Map<string, Json>();
-  /** As of which revision the keys are; 0 before they were read. */
+  /** The revision of the cached keys; 0 before the first read. */
   #revision = 0;
   #changedAt = 0;
-  /** The revision of the latest change that this node was told of. */
+  /** The revision of the latest announced change. */
   #told = 0;
-  /** How often in a row a copy was read that lacks that change. */
+  /** Consecutive reads that lacked that change. */
   #readsBehind = 0;
   #retryMs = MIRROR_RETRY_MS;
   #pause: AbortController | undefined;
   #wake: (() => void) | undefined;
 
-  /** Copies nothing before it is started. */
+  /** Reads nothing until `start`. */
   constructor(
     engine: StateEngine,
     prefix: string,
@@ -53,24 +49,24 @@ export class KeyMirror {
     this.#consensus = consensus;
   }
 
-  /** The revision at which one of the keys changed last, as far as is known; 0: none ever did. */
+  /** The revision of the last known change of a key; 0 if there was none. */
   get changedAt(): number {
     return this.#changedAt;
   }
 
-  /** Whether it was told of a change that it has not read. */
+  /** Whether an announced change has not been read yet. */
   get isBehind(): boolean {
     return this.#revision < this.#told;
   }
 
-  /** Somebody says that a key changed at that revision. */
+  /** Announces that a key changed at `revision`. */
   tell(revision: number): void {
     if (revision <= this.#told) return;
     this.#told = revision;
     this.#wake?.();
   }
 
-  /** Perhaps this node has a copy of the state by now. */
+  /** Retries at once after a change of consensus: this node may have become a replica. */
   look(): void {
     if (this.#consensus.hasCopyHere) this.#wake?.();
     this.#retryMs = QUICK_RETRY_MS;
@@ -91,7 +87,7 @@ export class KeyMirror {
           skip = await this.#follow(skip);
         }
       } catch {
-        // Nobody has a copy that can be read, or history went on without this one.
+        // No replica is readable, or the revision was compacted.
         const pauseMs = this.#retryMs;
         this.#retryMs = Math.min(2 * pauseMs, MIRROR_RETRY_MS);
         this.#pause = new AbortController();
@@ -106,7 +102,7 @@ export class KeyMirror {
     }
   }
 
-  /** Ends it. */
+  /** Stops updating the cache. */
   stop(): void {
     this.#over.abort();
     this.#wake?.();
@@ -128,14 +124,14 @@ export class KeyMirror {
       if (!more || after === undefined) break;
       answer = await this.#engine.list({ ...question, revision, after }, { signal });
     }
-    // When one was deleted no key tells.
+    // A deleted key leaves no `modRevision` behind.
     if ([...this.#keys.keys()].some((key) => !keys.has(key))) this.#changedAt = revision;
     this.#keys = keys;
     this.#revision = revision;
     this.onChange.emit(keys);
   }
 
-  /** @returns how many changes of the next revision are known already. */
+  /** Polls for changes once. Returns the `skip` for the next poll. */
   async #follow(skip: number): Promise<number> {
     const where = { prefix: this.#prefix, fromRevision: this.#revision + 1, skip, stale: true };
     const question = { op: "watch", ...where, waitMs: WATCH_POLL_MS } as const;

@@ -13,7 +13,7 @@ import { HANDOVER_MS, type Leadership, noMasterText, TRANSFER_SERVICE } from "..
 import { cancelled, type MemberCalls, type OutgoingRequest } from "../rpc/mod.ts";
 import { olderLeader } from "./state_errors.ts";
 
-/** Errors that say that another may lead by now, and that nothing was done unless they say so. */
+/** Error codes that suggest a new leader. The call had no effect unless it is marked in doubt. */
 const ELSEWHERE: ReadonlySet<string> = new Set(["NOT_MASTER", "SHUTTING_DOWN"]);
 
 /** Calls of members, over a path that may change. */
@@ -24,12 +24,12 @@ export interface ReroutedCalls extends MemberCalls {
   stop?(): void;
 }
 
-/** Calls system services of the leader, be it this node. */
+/** Calls system services of the leader, which may be this node. */
 export class LeaderCalls {
   readonly #clock: Ports["clock"];
   readonly #consensus: Leadership;
   readonly #rpc: ReroutedCalls;
-  /** Aborted when the node is no longer a member: it waits for no leader then. */
+  /** Aborted when this node stops being a member. */
   readonly #over = new AbortController();
 
   /** Finds the leader as consensus knows it. */
@@ -45,15 +45,14 @@ export class LeaderCalls {
   }
 
   /**
-   * Calls a service of the leader, and of the next one where that one no longer leads: news of who
-   * leads ends the wait between two tries, not a pause, so this is not a `retry`.
+   * Calls a service of the leader, following leader changes. It waits for the next leader rather
+   * than for a delay, so it does not use `retry`.
    *
-   * @param timeoutMs for all of it, the wait for a leader too.
-   * @param signal gives it up.
-   * @param isRepeatable whether it may be asked twice: then nobody waits for a leader that another
-   * has replaced, which may be cut off and never answer. Default: false.
-   * @throws {ClusterError} `NO_QUORUM` when there is no leader in time, `NOT_READY` when it is of a
-   * version without the service, `CANCELLED`, `SHUTTING_DOWN`, or what the service throws.
+   * @param timeoutMs covers everything, including the wait for a leader.
+   * @param isRepeatable whether the call is idempotent. If so, it is resent as soon as the leader
+   * changes, since the old one may be partitioned and never reply.
+   * @throws {ClusterError} `NO_QUORUM` if no leader appears in time, `NOT_READY` if its version
+   * lacks the service, `CANCELLED`, `SHUTTING_DOWN`, or the service's error.
    */
   async call(
     service: string,
@@ -75,7 +74,7 @@ export class LeaderCalls {
           ? this.#callUntilReplaced(leader, request)
           : this.#rpc.call(leader, request));
       } catch (error) {
-        // Members ask for nothing that they do not have themselves.
+        // Members call only services that they have themselves, so the leader must be older.
         if (error instanceof ClusterError && error.code === "UNKNOWN_SERVICE") {
           throw olderLeader(this.#consensus.nameOf(leader), service);
         }
@@ -90,23 +89,19 @@ export class LeaderCalls {
     }
   }
 
-  /**
-   * Makes the leader hand over: see `Node.transfer`.
-   *
-   * @param to `undefined`: to the voter that can do it best.
-   */
+  /** Transfers leadership to `to`, or by default to the best voter: see `Node.transfer`. */
   async transfer(to: NodeId | undefined): Promise<NodeId> {
     try {
       const body: Json = to === undefined ? {} : { to };
       return await this.call(TRANSFER_SERVICE, body, HANDOVER_MS) as NodeId;
     } catch (error) {
-      // It may lead all the same: it did before, or the answer was lost.
+      // The target may lead anyway: it already did, or only the reply was lost.
       if (to !== undefined && this.#consensus.leader === to) return to;
       throw error;
     }
   }
 
-  /** Stops asking: callers that wait for a leader are told. */
+  /** Fails the calls that are waiting for a leader. */
   stop(): void {
     this.#over.abort();
   }
@@ -122,7 +117,7 @@ export class LeaderCalls {
     });
   }
 
-  /** @throws {ClusterError} `NOT_MASTER` as soon as another leads, or the path changes. */
+  /** @throws {ClusterError} `NOT_MASTER` as soon as the leader or the path changes. */
   async #callUntilReplaced(leader: NodeId, request: OutgoingRequest): Promise<Json> {
     const replaced = new AbortController();
     const signals = [replaced.signal, ...request.signal === undefined ? [] : [request.signal]];
@@ -131,7 +126,7 @@ export class LeaderCalls {
     };
     const stop = this.#consensus.onChange.subscribe(look);
     const stopWatchingPath = this.#rpc.onDetour?.subscribe(() => replaced.abort());
-    // It may have changed since it was looked up.
+    // The leader may have changed since it was looked up.
     look(this.#consensus);
     try {
       return await this.#rpc.call(leader, { ...request, signal: AbortSignal.any(signals) });
@@ -144,7 +139,7 @@ export class LeaderCalls {
     }
   }
 
-  /** Who leads, and is not the one that has just denied it. */
+  /** Returns the leader. Waits for a change if none is known, or `denied` just denied leading. */
   #leader(
     waitMs: Millis,
     denied: NodeId | undefined,

@@ -1,29 +1,20 @@
-/** The bounds of the shared state as a node keeps it, each with its unit and why that number. */
+/** Limits on how a node serves the shared state. */
 
-/** Backups that are read of one node at once: each holds on to the state as it was. */
+/** Concurrent backups per node: each retains a snapshot of the state. */
 export const BACKUPS = 4;
-/**
- * Milliseconds after which a backup that nobody reads on is forgotten: a client that reads asks for
- * the next part at once.
- */
+/** Idle milliseconds until a backup is dropped: a live client requests the next chunk at once. */
 export const BACKUP_IDLE_MS = 30_000;
-/** Milliseconds between two tries to begin one while no master is elected: elections take more. */
+/** Milliseconds between attempts to start a backup without a master: elections take longer. */
 export const BACKUP_RETRY_MS = 50;
-/** Milliseconds after which a backup that nobody reads on makes room for another, if it must. */
+/** Idle milliseconds after which a backup may be evicted for a new one. */
 export const BACKUP_YIELD_MS = 2_000;
-/**
- * Milliseconds between two tries to copy keys that every member has, while none succeeds: what was
- * heard last holds meanwhile.
- */
+/** Milliseconds between retries of a failed mirror read. The cached keys apply meanwhile. */
 export const MIRROR_RETRY_MS = 1_000;
 /** Bytes of locks or leases in one answer, unless one alone is larger: the reply fits a frame. */
 export const LOCKS_PAGE_BYTES = 524_288;
-/**
- * Watches that programs with one token have through one node: as many as one link has calls, and
- * a sixth of what all have.
- */
+/** Watches per token and node: one connection's call limit, and a sixth of the overall limit. */
 export const WATCHES_PER_TOKEN = 16_384;
-/** Keys of a lease that are named to who looks at all leases: a person reads no more. */
+/** Keys shown per lease in a listing: enough for a human reader. */
 export const LEASE_KEYS_SHOWN = 16;
 /**
  * Milliseconds without any answer from the leader before the path to it is probed: early enough to

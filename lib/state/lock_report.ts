@@ -16,16 +16,15 @@ import { LEASE_KEYS_SHOWN, LOCKS_PAGE_BYTES } from "./limits.ts";
 import type { StateReplica } from "./state_replica.ts";
 import { holderKey, type LeaseStanding, lockOf, type LockStanding } from "./store/mod.ts";
 
-/** The service that tells who holds which lock, and which leases live. */
+/** The service that lists locks and leases. */
 export const LOCKS_SERVICE = "muster.locks";
-/** The same at the master, for members that were asked. */
+/** The master's service, to which members forward those requests. */
 const LEADER_SERVICE = "muster.leases";
 
 /**
- * Tells of locks and leases, as the leader's copy has them: it alone knows how long each lease has
- * left.
+ * Lists locks and leases from the leader, which alone knows each lease's remaining time.
  *
- *     {op: "locks", prefix?, after?}  ─► {locks, next?}     `next`: what to ask `after` for more
+ *     {op: "locks", prefix?, after?}  ─► {locks, next?}     pass `next` as `after` for more
  *     {op: "leases", after?}          ─► {leases, next?}
  */
 export class LockReport {
@@ -42,14 +41,13 @@ export class LockReport {
   readonly #consensus: ConsensusService;
   readonly #leader: LeaderCalls;
 
-  /** Answers from that copy while this node leads, and asks the leader otherwise. */
+  /** Serves from `replica` on the leader, and forwards to the leader otherwise. */
   constructor(replica: StateReplica, consensus: ConsensusService, leader: LeaderCalls) {
     this.#replica = replica;
     this.#consensus = consensus;
     this.#leader = leader;
   }
 
-  /** A program is told the names of those keys alone that it may read. */
   async #ask(body: Json, context: ServedCall): Promise<Json> {
     readRequest(body);
     const leftMs = Math.max(1, Math.ceil(context.deadline - this.#replica.clock.now()));
@@ -59,7 +57,7 @@ export class LockReport {
     );
   }
 
-  /** @throws {ClusterError} `NOT_MASTER` when another leads, or `NO_QUORUM`. */
+  /** @throws {ClusterError} `NOT_MASTER` or `NO_QUORUM`. */
   async #answer({ op, prefix, after }: LocksRequest): Promise<Json> {
     const { raft, leader } = this.#consensus;
     if (!raft.isLeader) {
@@ -92,7 +90,7 @@ export class LockReport {
   }
 }
 
-/** An answer without the names of keys that its caller may not read. */
+/** Removes from a reply the key names that the caller may not read. */
 export function shownTo(context: ServedCall, answer: Json): Json {
   if (context.principal === undefined || !isJsonObject(answer)) return answer;
   const { leases } = answer as unknown as { leases?: LeaseWithKeys[] };
@@ -103,21 +101,17 @@ export function shownTo(context: ServedCall, answer: Json): Json {
   return { ...answer, leases: shown } as unknown as Json;
 }
 
-/** What `muster.locks` is asked. */
+/** A request to `muster.locks`. */
 export interface LocksRequest {
-  /** About which of them. */
+  /** What to list. */
   readonly op: "locks" | "leases";
-  /** What the names of the locks begin with. */
+  /** The prefix of the lock names. */
   readonly prefix: string;
-  /** The `next` of the page before. */
+  /** The previous page's `next`. */
   readonly after: string | number | undefined;
 }
 
-/**
- * Reads what is asked.
- *
- * @throws {ClusterError} `BAD_REQUEST` that says what is wrong.
- */
+/** Parses a request, or throws `BAD_REQUEST`. */
 export function readRequest(body: Json): LocksRequest {
   const { op = "locks", prefix = "", after } = (body ?? {}) as JsonObject;
   if (op !== "locks" && op !== "leases") throw bad('takes {"op":"locks"} or {"op":"leases"}');
@@ -135,7 +129,7 @@ function bad(what: string): ClusterError {
   return new ClusterError("BAD_REQUEST", `"${LOCKS_SERVICE}" ${what}`);
 }
 
-/** As many items as a page holds; `last`: the last of them, if there are more. */
+/** Fills one page. `last` is its last item if more follow. */
 export function pageOf<Standing, View>(
   standings: Iterable<Standing>,
   view: (standing: Standing) => View,
@@ -153,7 +147,7 @@ export function pageOf<Standing, View>(
   return { items, last: undefined };
 }
 
-/** The answer with a page, and where the next one begins. */
+/** Builds the reply from a page and the cursor of the next. */
 export function pageAnswer(page: object, next: string | number | undefined): Json {
   return { ...page, ...next === undefined ? {} : { next } } as Json;
 }

@@ -23,16 +23,15 @@ import { STATE_SERVICE, type StateService } from "./state_service.ts";
 /** The window's probe: a linearizable read, which passes through the master and a majority. */
 export const WINDOW_PROBE: GetRequest = { op: "get", key: "$policy/" };
 
-/** A request that this node answers itself. */
+/** A request that this node serves itself. */
 interface OwnRequest extends PendingCall {
   readonly timeoutMs: Millis;
-  /** Ends the waiting for the answer. */
   fail(error: ClusterError): void;
 }
 
 /**
- * How the requests of a member reach the state: this node itself answers when it can, directly and
- * not through JSON. Otherwise the request is a call of the node that can.
+ * A member's route to the state: in process, without JSON, if this node can serve the request, and
+ * otherwise by calling the node that can.
  */
 export class MemberRoute implements StateRoute {
   isStopped = false;
@@ -45,7 +44,7 @@ export class MemberRoute implements StateRoute {
   readonly #own = new PendingCalls<OwnRequest>();
   readonly #sweep: DeadlineSweep<PendingCalls<OwnRequest>>;
 
-  /** @param service answers the requests to this node itself. */
+  /** @param service serves the requests addressed to this node. */
   constructor(
     id: NodeId,
     clock: Clock,
@@ -102,7 +101,7 @@ export class MemberRoute implements StateRoute {
     request: Request,
     timeoutMs: Millis,
   ): Attempt<AnswerTo<Request>> {
-    // What this node does not know it refuses itself: see `StateService.serve`.
+    // Unknown commands are refused locally: `StateService.serve` relies on that.
     if (node === this.#id || !this.#service.knows(request)) {
       return this.#askHere(request, timeoutMs);
     }
@@ -145,7 +144,7 @@ export class MemberRoute implements StateRoute {
     return this.#service.status();
   }
 
-  /** Refuses all requests from now on. Those that this node answers itself are left to end. */
+  /** Refuses new requests. Those being served locally run to completion. */
   stop(): void {
     this.isStopped = true;
     this.#sweep.stop();
@@ -156,7 +155,7 @@ export class MemberRoute implements StateRoute {
     timeoutMs: Millis,
   ): Attempt<AnswerTo<Request>> {
     const { promise: answer, resolve, reject } = Promise.withResolvers<AnswerTo<Request>>();
-    // Only a watch has something to end when nobody waits for the answer any more.
+    // Only a watch needs cleaning up when its caller stops waiting.
     const ending = request.op === "watch" ? new AbortController() : undefined;
     const deadline = this.#clock.now() + timeoutMs;
     const fail = (error: ClusterError) => {

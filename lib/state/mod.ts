@@ -1,47 +1,43 @@
 /**
- * The state that the members of a cluster share: keys, watches, leases and locks. What is
- * replicated, and how a command changes it, is in `store/`; this folder brings commands and reads
- * there from any member or client, and keeps leases and locks alive.
+ * The cluster's shared state: keys, watches, leases and locks. `store/` is the replicated state
+ * machine. This directory routes commands and reads to it from any member or client.
  *
- *     programs ─► KvClient, HeldLeases ─┐                    ┌─► this node leads: StateService
+ *     programs ─► KvClient, HeldLeases ─┐                    ┌─► on the leader: StateService
  *     clients ──► service muster.kv ────┴─► EmbeddedEngine ──┤
- *                                                            └─► another does: service muster.state
+ *                                                            └─► elsewhere: service muster.state
  *
  *     StateService ─┬─ a command ─► the log (lib/consensus) ─► StateReplica ─► State (store/)
- *                   └─ a read ────► does it still lead? ─────► StateReplica ─► State (store/)
+ *                   └─ a read ────► confirm leadership ──────► StateReplica ─► State (store/)
  *
- * **How a put travels.** `KvClient.put` makes a command of it, and `EmbeddedEngine` adds an id from
- * its session (`RequestIds`), so that the command is done once however often it is sent. The route
- * takes it to the leader's `StateService`, which proposes it to the log. When a majority has the
- * entry, every node's `StateReplica` applies it to its `State`, and the leader's outcome goes back.
- * Until a leader has answered, the engine tries again. An error with `outcome: "unknown"` means
- * that the command may have been done, and nobody could say so.
+ * **A put.** `KvClient.put` builds a command, and `EmbeddedEngine` gives it a sequence number
+ * (`RequestIds`) so that retries are applied once. The leader's `StateService` proposes it. Once it
+ * is committed, every `StateReplica` applies it to its `State`, and the leader replies with the
+ * outcome. The engine retries until then. An error with `outcome: "unknown"` means that the command
+ * may have been applied.
  *
- * **How a watch travels.** It is a request that the leader answers when there are changes, and that
- * is asked again from the next revision on. So it needs no state on the way, and outlives any
- * leader.
+ * **A watch** is a long poll, repeated from the next revision. It leaves no state on the server
+ * between polls, and so survives leader changes.
  *
- * **Leases and locks** are kept alive here (`HeldLease`), and given up a little before the cluster
- * would end them.
+ * **Leases and locks** are renewed by their holder (`HeldLease`), which considers them lost
+ * slightly before the cluster would expire them.
  *
- * | owns                                              | file                                        |
- * |---------------------------------------------------|---------------------------------------------|
- * | what programs hold of the state, and its requests | `access/`                                   |
- * | a member's way to the leader                      | `member_route.ts`, `leader_path.ts`         |
- * | what the leader, or any node with a copy, answers | `state_service.ts`                          |
- * | this node's copy                                  | `state_replica.ts`                          |
- * | what a request takes in a secured cluster         | `access_needs.ts`                           |
- * | errors that name voters and members               | `state_errors.ts`                           |
- * | the whole state, read as of one moment            | `backups.ts`                                |
- * | a further table, and services of the leader, for the part that brings them | `part_table.ts`, `leader_calls.ts` |
- * | keys that every member has a copy of | `key_mirror.ts` |
- * | what a program may ask, and which keys it is shown | `access_needs.ts`                          |
- * | who holds which lock, and which leases live      | `lock_report.ts`, `lease_holders.ts`                            |
- * | all of it, as a part of a node, whoever keeps it  | `shared_state.ts`                           |
- * | the same where the members keep it themselves     | `embedded_state.ts`                         |
- * | what programs ask, recorded where the node traces | `traced_engine.ts`                          |
- * | the epoch and version gates, on the master        | `master_log.ts`                             |
- * | bounds                                            | `limits.ts`                                 |
+ * | owns                                       | file                                 |
+ * |--------------------------------------------|--------------------------------------|
+ * | the client side: API, requests, retries    | `access/`                            |
+ * | a member's route to the leader             | `member_route.ts`, `leader_path.ts`  |
+ * | serving requests on a leader or replica    | `state_service.ts`                   |
+ * | this node's replica                        | `state_replica.ts`                   |
+ * | required rights, and filtering of keys     | `access_needs.ts`                    |
+ * | errors that name voters and members        | `state_errors.ts`                    |
+ * | backups                                    | `backups.ts`                         |
+ * | extension tables, and calls to the leader  | `part_table.ts`, `leader_calls.ts`   |
+ * | keys cached on every member                | `key_mirror.ts`                      |
+ * | listings of locks and leases               | `lock_report.ts`, `lease_holders.ts` |
+ * | the interface of both backends             | `shared_state.ts`                    |
+ * | the embedded backend                       | `embedded_state.ts`                  |
+ * | tracing                                    | `traced_engine.ts`                   |
+ * | the epoch and version gates, on the master | `master_log.ts`                      |
+ * | limits                                     | `limits.ts`                          |
  *
  * To add a command or a table, see `store/`.
  *

@@ -6,37 +6,32 @@ import type { StateReplica } from "./state_replica.ts";
 import type { Command as StateCommand, Outcome, ReplicatedTable, TableKind } from "./store/mod.ts";
 
 /**
- * A replicated table beyond the first four, as the part that brings it uses it on this node.
+ * A part's handle on its extension table.
  *
- * Commands that clients may propose travel to the leader from any member: `apply`. All others are
- * the leader's alone: a part that wants one asks its counterpart at the leader (`LeaderCalls`),
- * which decides whether it is proposed.
+ * Any member can `apply` the commands that clients may propose. Only the leader proposes the
+ * others: a part calls its counterpart on the leader (`LeaderCalls`), which decides.
  */
 export interface AgreedTable<Table extends ReplicatedTable, Command extends object> {
-  /** What this node has of it: possibly stale. It is another object after a while. */
+  /** The local copy, possibly stale. Do not keep it: the object can be replaced. */
   readonly copy: Table;
   /**
-   * Makes sure that the copy has everything that is agreed on now.
+   * Returns the local copy once it has everything committed so far.
    *
-   * @throws {ClusterError} `NOT_MASTER` or `NO_QUORUM` when this node cannot say.
+   * @throws {ClusterError} `NOT_MASTER` or `NO_QUORUM` if this node cannot confirm that.
    */
   read(): Promise<Table>;
   /**
-   * Executes a command that clients may propose: once, whoever leads.
+   * Executes a client command exactly once, from any member.
    *
-   * @throws {ClusterError} `NO_QUORUM`, `NOT_READY` while a voter does not know the table, or what
-   * the table refused it with.
+   * @throws {ClusterError} `NO_QUORUM`, `NOT_READY` while a voter does not support the table, or
+   * the table's own error.
    */
   apply(command: Command, options?: AskOptions): Promise<unknown>;
-  /**
-   * Executes a command, as the leader.
-   *
-   * @throws {ClusterError} `NOT_MASTER`, and as `apply`.
-   */
+  /** Executes a command on the leader. Throws like `apply`, or `NOT_MASTER`. */
   propose(command: Command): Promise<unknown>;
 }
 
-/** A table in the log of the voters. */
+/** An `AgreedTable` replicated through the Raft log. */
 export class PartTable<Table extends ReplicatedTable, Command extends object>
   implements AgreedTable<Table, Command> {
   readonly #kind: TableKind;
@@ -44,12 +39,7 @@ export class PartTable<Table extends ReplicatedTable, Command extends object>
   readonly #consensus: ConsensusService;
   readonly #engine: StateEngine;
 
-  /**
-   * The table of that kind, in this node's copy of the state.
-   *
-   * @param engine takes commands to the leader.
-   * @throws {TypeError} when the state was made without it.
-   */
+  /** Throws a `TypeError` if the table was not registered. */
   constructor(
     kind: TableKind,
     replica: StateReplica,
@@ -67,45 +57,25 @@ export class PartTable<Table extends ReplicatedTable, Command extends object>
     this.#engine = engine;
   }
 
-  /**
-   * What this node has applied of it: possibly stale, and empty on a node that keeps no copy. It is
-   * another object after a snapshot.
-   */
+  /** The local copy: possibly stale, empty on a non-replica, and replaced by a snapshot. */
   get copy(): Table {
-    // Invariant: the registry of the state makes a table of each kind that it was given.
+    // Invariant: the registry creates a table of every registered kind.
     return this.#replica.state.table(this.#kind.name) as Table;
   }
 
-  /**
-   * Makes sure that the copy has everything that is agreed on now.
-   *
-   * @throws {ClusterError} `NOT_MASTER` or `NO_QUORUM` when this node cannot say.
-   */
+  /** See {@linkcode AgreedTable.read}. */
   async read(): Promise<Table> {
     await this.#consensus.raft.read();
     return this.copy;
   }
 
-  /**
-   * Executes a command that clients may propose: once, however often it has to be sent, and whoever
-   * leads.
-   *
-   * @returns the result.
-   * @throws {ClusterError} `NO_QUORUM`, `NOT_READY` while a voter does not know the table, or what
-   * the table refused it with.
-   */
+  /** See {@linkcode AgreedTable.apply}. */
   async apply(command: Command, options?: AskOptions): Promise<unknown> {
     const outcome: Outcome = await this.#engine.apply(command as unknown as StateCommand, options);
     return resultOf<unknown>(outcome);
   }
 
-  /**
-   * Puts a command into the log, as the leader.
-   *
-   * @returns the result, once it is applied here.
-   * @throws {ClusterError} `NOT_MASTER`, `NO_QUORUM`, `NOT_READY` while a voter does not know the
-   * table, or what the table refused it with.
-   */
+  /** See {@linkcode AgreedTable.propose}. Resolves once the command is applied here. */
   async propose(command: Command): Promise<unknown> {
     const { name } = this.#kind;
     try {

@@ -23,38 +23,34 @@ import type { ProfileName } from "../membership/swim/mod.ts";
 import type { EngineIdentity, PeerPool } from "../transport/mod.ts";
 import type { LeaseHolders } from "./lease_holders.ts";
 
-/** The state that the members share, as one part of a node, whoever keeps it. */
+/** The shared state as a part of a node, with either backend. */
 export interface SharedState extends Part {
-  /** Keys and values, for programs. */
+  /** The key-value API. */
   readonly kv: KvClient;
-  /** The leases and locks that this node holds for its program. */
+  /** The leases and locks that this node holds for its application. */
   readonly leases: HeldLeases;
   /** Calls system services of the leader. */
   readonly leaderCalls: LeaderCalls;
   /** The Raft log; absent with the etcd backend. */
   readonly log?: MasterLog;
-  /** Records what programs ask of the state, where the node traces. */
+  /** Traces application requests. */
   tracer: CallTracer;
-  /**
-   * A table beyond the first four, for the part that brings it.
-   *
-   * @throws {TypeError} when the state was made without it.
-   */
+  /** Returns an extension table. Throws a `TypeError` if it was not registered. */
   table<Table extends ReplicatedTable, Command extends object>(
     kind: TableKind,
   ): AgreedTable<Table, Command>;
-  /** A copy of the keys with a prefix, for a part whose node goes by them. */
+  /** Creates a local cache of the keys with a prefix. */
   mirror(prefix: string): KeyMirror;
-  /** The leases of programs that showed a token, as far as this node knows them. */
+  /** The leases of token-authenticated clients, as far as this node knows. */
   ownedLeases(): Iterable<OwnedLease> | Promise<Iterable<OwnedLease>>;
-  /** Ends a lease, also another's: its keys go, and its locks go to the next. */
+  /** Revokes any holder's lease, deleting its keys and releasing its locks. */
   endLease(lease: number): Promise<void>;
 }
 
-/** The service `muster.kv`: answers the requests of clients from an engine. */
+/** The `muster.kv` service: serves client requests from an engine. */
 export function servedBy(engine: StateEngine, holders?: LeaseHolders): SystemService["serve"] {
   const watches = new Map<string, number>();
-  /** Programs with one token have a part of all watches, however many links they open. */
+  /** Limits the watches of one token across all its connections. */
   const watching = async (principal: string, answer: () => Promise<unknown>) => {
     const count = watches.get(principal) ?? 0;
     if (count >= WATCHES_PER_TOKEN) {
@@ -76,7 +72,7 @@ export function servedBy(engine: StateEngine, holders?: LeaseHolders): SystemSer
     const asked = parseStateRequest(body, KEY_VALUE_SERVICE);
     holders?.record(asked, context);
     const request = principal === undefined ? asked : requestOf(principal, asked);
-    // All else ends with its deadline: no signal is made for it.
+    // Other requests end at their deadline, which saves creating a signal.
     const signal = asked.op === "watch" ? context.signal : undefined;
     const options = { signal, timeoutMs, traceparent };
     if (principal === undefined) {
@@ -87,7 +83,7 @@ export function servedBy(engine: StateEngine, holders?: LeaseHolders): SystemSer
   };
 }
 
-/** A request whose commands are of that program, whatever it says of that itself. */
+/** Sets the authenticated principal on every command, overriding any that the client sent. */
 function requestOf(principal: string, asked: StateRequest): StateRequest {
   switch (asked.op) {
     case "apply":
@@ -99,33 +95,33 @@ function requestOf(principal: string, asked: StateRequest): StateRequest {
   }
 }
 
-/** The parts of a node that an engine stands on. */
+/** The parts of a node that an engine depends on. */
 export interface EngineGround {
   /** The node. */
   readonly node: NodeContext;
-  /** Its timing. */
+  /** The timing profile. */
   readonly profile: ProfileName;
-  /** What voters are called that membership does not know. */
+  /** The names of voters that membership does not know. */
   readonly names: VoterNames;
-  /** Who is here. */
+  /** The member list. */
   readonly membership: MembershipService;
-  /** Its links to members. */
+  /** Connections to members. */
   readonly peers: PeerPool;
-  /** Calls of given members. */
+  /** Calls to specific members. */
   readonly rpc: MemberCalls;
-  /** The replicated tables beyond the first four. */
+  /** The extension tables. */
   readonly tables: readonly TableKind[];
 }
 
-/** What keeps the state of a cluster, and decides who leads it, as two parts of a node. */
+/** The two parts that an engine contributes to a node. */
 export interface EngineParts {
-  /** Who leads. */
+  /** Leader election. */
   readonly consensus: Leadership;
-  /** What the members share. */
+  /** The shared state. */
   readonly state: SharedState;
-  /** What keeps the state, as other nodes are told; absent: the members do. */
+  /** Identifies the backend to other nodes; absent for the embedded one. */
   readonly identity?: EngineIdentity;
 }
 
-/** Makes the parts of an engine; nothing runs yet. */
+/** Creates an engine's parts without starting them. */
 export type Engine = (ground: EngineGround) => EngineParts;

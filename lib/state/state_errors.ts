@@ -9,11 +9,10 @@ import {
 import { noLeader } from "./access/mod.ts";
 
 /**
- * The error of a request for which no leader was found.
+ * The error for a request that found no leader.
  *
- * @param missing the voters that are not there.
- * @param kept which data folder has the latest state, where that decides how to go on.
- * @param pace what to do when the members are too far apart for the timing.
+ * @param kept which data directory has the latest state, if that matters for recovery.
+ * @param pace advice for when round trips are too long for the timing profile.
  */
 export function noQuorum(
   missing: MissingVoters,
@@ -23,7 +22,7 @@ export function noQuorum(
 ): ClusterError {
   const names = [...missing.silent, ...missing.left, ...missing.away ?? []];
   if (names.length === 0 && cause instanceof ClusterError && cause.code === "UNREACHABLE") {
-    // Nobody else misses it.
+    // No voter is missing, so only this node has lost the master.
     const reason = `This node cannot reach the master: ${cause.message}`;
     return new ClusterError("NO_QUORUM", reason, { cause, details: { missing: [] } });
   }
@@ -36,11 +35,8 @@ export function noQuorum(
 }
 
 /**
- * The error of a request whose caller's time is over, at a leader that no majority has answered
- * since the request came. It may go on leading: a voter that is only slow is missed for a moment.
- *
- * @param silent the voters that have not answered.
- * @param pace what to do when the members are too far apart for the timing.
+ * The error for a request that timed out on a leader that no majority has responded to since the
+ * request arrived. It may remain leader, if the `silent` voters are merely slow.
  */
 export function unheardLeader(
   silent: readonly VoterName[],
@@ -56,7 +52,7 @@ export function unheardLeader(
   );
 }
 
-/** The error of a request that its leader did not answer in time, where that is too far away. */
+/** The error for a request that timed out because the leader is too far away. */
 export function distantLeader(pace: PaceAdvice, cause: unknown): ClusterError {
   return new ClusterError("TIMEOUT", `The master did not answer in time; ${pace.text}`, {
     cause,
@@ -69,8 +65,8 @@ function roundTripOf(pace: PaceAdvice | undefined): { roundTripMs?: number } {
 }
 
 /**
- * The error of a request that the leader's version does not know. It may pass: the next leader, or
- * this one once it is started with a later version, may well know it.
+ * The error for a request that the leader's version does not support. It is retryable, since the
+ * leader may be replaced or upgraded.
  */
 export function olderLeader(name: string, request: string): ClusterError {
   return new ClusterError(
@@ -81,10 +77,7 @@ export function olderLeader(name: string, request: string): ClusterError {
   );
 }
 
-/**
- * The error of a command whose table some node does not have, with the names of those nodes; any
- * other error as it is.
- */
+/** Adds node names to the error for a table that some nodes lack. Other errors pass through. */
 export function namingOlder(
   error: unknown,
   table: string,

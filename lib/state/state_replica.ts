@@ -14,11 +14,8 @@ import {
 } from "./store/mod.ts";
 
 /**
- * This node's copy of the state. The log of consensus changes it, and makes it the same on every
- * node; watches wait for its changes.
- *
- * While this node leads, it also proposes what only a leader may: the end of leases and sessions
- * whose time is over, and the compaction of old history.
+ * This node's replica: applies the Raft log to the state, and wakes watches. On the leader it also
+ * proposes the expiry of leases and sessions, and compaction.
  */
 export class StateReplica implements ReplicatedMachine {
   readonly #clock: Clock;
@@ -26,18 +23,13 @@ export class StateReplica implements ReplicatedMachine {
   readonly #lessor = new Lessor((lease) => this.#state.leaseKeyCount(lease));
   #sweeping: Timer | undefined;
   readonly #leases: MachineRunner<LessorInput, ProposeExpire>;
-  /** By the id of a watch: called when it has changes to take, or has to look again. */
+  /** Callbacks by watch id: see `wakeOnNews`. */
   readonly #wakers = new Map<string, () => void>();
   readonly tables: readonly string[];
   readonly #registry: TableRegistry;
   #state: State;
   readonly #watches: Watches;
 
-  /**
-   * Attaches the copy to the log of consensus.
-   *
-   * @param registry the tables of the state.
-   */
   constructor(clock: Clock, consensus: ConsensusService, registry: TableRegistry) {
     this.tables = registry.further;
     this.#registry = registry;
@@ -60,31 +52,25 @@ export class StateReplica implements ReplicatedMachine {
     consensus.attach(this);
   }
 
-  /** The clock of this node. */
   get clock(): Clock {
     return this.#clock;
   }
 
-  /** The state, as far as this node has applied the log: it may be behind. */
+  /** The state as applied on this node, which may lag. */
   get state(): State {
     return this.#state;
   }
 
-  /** The watches of the state. */
   get watches(): Watches {
     return this.#watches;
   }
 
-  /** How long a lease has left; `undefined` where this node does not lead, or there is none. */
+  /** A lease's remaining time; `undefined` on a follower, or if there is no such lease. */
   leaseLeftMs(lease: number): Millis | undefined {
     return this.#lessor.leaseLeftMs(this.#clock.now(), lease);
   }
 
-  /**
-   * Has `woken` called whenever the watch of that id has changes, or has to look again.
-   *
-   * @param woken `undefined` ends that.
-   */
+  /** Sets or clears the callback for when a watch has changes or must be checked again. */
   wakeOnNews(id: string, woken: (() => void) | undefined): void {
     if (woken === undefined) this.#wakers.delete(id);
     else this.#wakers.set(id, woken);
@@ -157,9 +143,7 @@ export class StateReplica implements ReplicatedMachine {
     if (compaction !== undefined) this.#propose(compaction as unknown as Json);
   }
 
-  /**
-   * Proposes a command without waiting. If it is not committed, the next leader proposes it again.
-   */
+  /** Proposes without waiting. If the command is not committed, the next leader proposes it. */
   #propose(command: Json): void {
     this.#consensus.raft.propose(command).catch(() => {});
   }

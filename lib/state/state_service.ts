@@ -31,15 +31,10 @@ import {
   type WatchNews,
 } from "./store/mod.ts";
 
-/**
- * The service by which members send requests to the node that can answer them: a `StateRequest`.
- */
+/** The service to which members forward a `StateRequest`. */
 export const STATE_SERVICE = "muster.state";
 
-/**
- * Answers requests from the copy of the state that this node keeps: commands and reads as the
- * leader, stale reads as any node that has a copy.
- */
+/** Serves requests from this node's replica: all of them on the leader, stale reads anywhere. */
 export class StateService {
   readonly #replica: StateReplica;
   readonly #consensus: ConsensusService;
@@ -47,10 +42,6 @@ export class StateService {
   readonly #random: Random;
   #lastWatch = 0;
 
-  /**
-   * @param registry the tables of the state: they say who may propose what.
-   * @param random draws the ids of leases and sessions.
-   */
   constructor(
     replica: StateReplica,
     consensus: ConsensusService,
@@ -63,12 +54,7 @@ export class StateService {
     this.#random = random;
   }
 
-  /**
-   * Answers a request of another member.
-   *
-   * @returns the answer, which may be an error of the state.
-   * @throws {ClusterError} `BAD_REQUEST`, or as `answer`.
-   */
+  /** Serves another member's request like `answer`, or throws `BAD_REQUEST`. */
   async serve(body: Json, context: Pick<CallContext, "signal">): Promise<Json> {
     const request = parseStateRequest(body, STATE_SERVICE);
     const newer = this.#newerIn(request);
@@ -76,7 +62,7 @@ export class StateService {
     return await this.answer(request, context.signal) as unknown as Json;
   }
 
-  /** Whether this node's version has the commands that are asked for, if any are. */
+  /** Whether this version supports all the commands in the request. */
   knows(request: StateRequest): boolean {
     return this.#newerIn(request) === undefined;
   }
@@ -86,8 +72,8 @@ export class StateService {
   }
 
   /**
-   * Members send nobody what they do not know themselves: this node is older than the one that
-   * asks, and the next leader, or this one with a later version, may well do it.
+   * Members forward only commands that they know, so this node is older than the sender. The error
+   * is retryable, since the leader may be replaced or upgraded.
    */
   #refuseNewer({ type }: Command): never {
     const { raft, leader } = this.#consensus;
@@ -100,11 +86,10 @@ export class StateService {
   }
 
   /**
-   * Answers a request. Values in it and in the answer may be shared with the state.
+   * Serves a request. The request and reply may share values with the state.
    *
-   * @param signal ends the waiting of a watch.
-   * @throws {ClusterError} `NOT_MASTER`, `NO_QUORUM` or `NOT_READY` when this node cannot answer
-   * it.
+   * @param signal ends a watch's wait.
+   * @throws {ClusterError} `NOT_MASTER`, `NO_QUORUM` or `NOT_READY` if this node cannot serve it.
    */
   async answer<Request extends StateRequest>(
     request: Request,
@@ -137,15 +122,14 @@ export class StateService {
       : state.list(request.prefix, request);
   }
 
-  /** What `status` shows of this node's copy. */
   status(): JsonObject {
     return { ...this.#replica.state.status() };
   }
 
   /**
-   * Puts a command into the log. The log has to hold everything that replicas must agree on, so the
-   * ids of new leases and sessions are drawn here. They are random, so that an id from another
-   * cluster, or from before a restore, does not mean a new lease by chance.
+   * Proposes a command. Replicas must be deterministic, so lease and session ids are drawn here and
+   * logged. They are random so that an id from another cluster, or from before a restore, does not
+   * match a new lease.
    */
   async #propose(command: Command): Promise<Outcome> {
     const { type } = command;
@@ -170,10 +154,7 @@ export class StateService {
     }
   }
 
-  /**
-   * Every replica would refuse a malformed command alike. So it is refused here, and takes no room
-   * in the log and on the disks.
-   */
+  /** Rejects malformed commands early, as every replica would, to keep them out of the log. */
   #proposeNow(command: Command, table?: string): Promise<Outcome> {
     const known = this.#registry.parse(command, table);
     if (known instanceof CommandError) {
@@ -183,10 +164,7 @@ export class StateService {
     return this.#consensus.raft.propose(command as unknown as Json, table) as Promise<Outcome>;
   }
 
-  /**
-   * Proposes a command of a table that older versions do not have. While a node with such a version
-   * is there, the error names it.
-   */
+  /** Proposes a command of an extension table. The error names any nodes too old to support it. */
   async #proposeFurther(command: Command, table: string): Promise<Outcome> {
     try {
       return await this.#proposeNow(command, table);
@@ -195,13 +173,13 @@ export class StateService {
     }
   }
 
-  /** Answers a watch as soon as there are changes, or without any when its time is over. */
+  /** Replies as soon as there are changes, or with none after `waitMs`. */
   async #watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchOutcome> {
     const replica = this.#replica;
     const raft = this.#consensus.raft;
     const { fromRevision, waitMs, stale } = request;
-    // Without a revision the watch begins after the latest write that anybody was told of: this
-    // copy may have to catch up first. A stale watch begins where the copy is.
+    // Without a revision, the watch must start after every acknowledged write, so this replica
+    // catches up first. A stale watch starts wherever the replica is.
     if (fromRevision === undefined && stale !== true) await raft.read();
     raft.readiness.check();
     const id = `poll-${++this.#lastWatch}`;
@@ -211,7 +189,7 @@ export class StateService {
       if (!added.isReady) {
         await this.#news(id, isInteger(waitMs, 0, WATCH_POLL_MS) ? waitMs : WATCH_POLL_MS, signal);
       }
-      // Invariant: nobody else knows the watch, so that it is there until it is removed below.
+      // Invariant: only this call knows the id, so the watch exists until it is removed below.
       const news = replica.watches.take(id) as WatchNews;
       const { revision } = replica.state;
       if (!news.ok) return { ok: false, revision, error: news.error };
@@ -223,7 +201,7 @@ export class StateService {
     }
   }
 
-  /** Resolves when the watch may have changes, when its time is over, or when it is given up. */
+  /** Resolves when the watch may have changes, times out or is aborted. */
   #news(id: string, waitMs: number, signal?: AbortSignal): Promise<void> {
     const replica = this.#replica;
     return new Promise((resolve) => {

@@ -18,17 +18,13 @@ import {
   type WatchRequest,
 } from "./access/mod.ts";
 
-/**
- * The shared state as programs use it: what they ask of it is recorded where the node traces. What
- * goes on by itself (keep-alives, sessions, watches) is left out.
- */
+/** Traces application requests, except background ones (keep-alives, sessions, watches). */
 export class TracedEngine implements StateEngine {
   readonly clock: Clock;
-  /** Records it; `undefined` where the node does not trace. */
+  /** `undefined` if tracing is off. */
   tracer: CallTracer | undefined;
   readonly #engine: StateEngine;
 
-  /** Nothing is recorded yet. */
   constructor(engine: StateEngine) {
     this.#engine = engine;
     this.clock = engine.clock;
@@ -46,7 +42,7 @@ export class TracedEngine implements StateEngine {
   }
 
   applyAll(commands: readonly Command[], options: AskOptions = {}): Promise<Outcome[]> {
-    // Each is recorded.
+    // With tracing on, each command gets its own span.
     return this.tracer === undefined
       ? applyAll(this.#engine, commands, options)
       : outcomesOfAll(commands.map((command) => this.apply(command, options)));

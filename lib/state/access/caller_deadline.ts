@@ -2,26 +2,17 @@ import { checkSignal, type Clock, ClusterError, type Millis, onAbort } from "../
 import type { AskOptions } from "./engine.ts";
 import { ANSWER_MARGIN_MS } from "./limits.ts";
 
-/**
- * The caller of a request: for how long it waits, which is often less than an election takes, and
- * which trace the request belongs to.
- */
+/** A caller's deadline (often shorter than an election), abort signal and trace context. */
 export class CallerDeadline {
-  /** Aborted when the caller gives up. */
   readonly signal: AbortSignal | undefined;
-  /** The trace; `undefined` without one. */
   readonly traceparent: string | undefined;
-  /** When the request came. */
+  /** When the request arrived. */
   readonly since: Millis;
-  /** When the answer has to be here to reach the caller in time; `Infinity`: there is no bound. */
+  /** When the reply must be here to reach the caller in time; `Infinity` without a timeout. */
   readonly at: Millis;
   readonly #clock: Clock;
 
-  /**
-   * A deadline that is reckoned from now.
-   *
-   * @throws {TypeError} when it is not an `AbortSignal`.
-   */
+  /** @throws {TypeError} if `signal` is not an `AbortSignal`. */
   constructor(clock: Clock, { signal, timeoutMs, traceparent }: AskOptions) {
     checkSignal(signal);
     this.#clock = clock;
@@ -33,26 +24,17 @@ export class CallerDeadline {
       : this.since + timeoutMs - Math.min(ANSWER_MARGIN_MS, timeoutMs / 5);
   }
 
-  /** Whether the caller's time is over. */
   get isOver(): boolean {
     return this.#clock.now() >= this.at;
   }
 
-  /**
-   * Checks that the caller still waits.
-   *
-   * @throws {ClusterError} `CANCELLED` when it has given up.
-   */
+  /** @throws {ClusterError} `CANCELLED` if the caller has aborted. */
   check(): void {
     if (this.signal?.aborted !== true) return;
     throw new ClusterError("CANCELLED", "The caller gave up", { cause: this.signal.reason });
   }
 
-  /**
-   * Waits for work that goes on without the caller.
-   *
-   * @returns `undefined` when the caller's time is over, or it gives up, before the work is done.
-   */
+  /** Waits for `work` without cancelling it. Returns `undefined` on timeout or abort. */
   async wait<T>(work: Promise<T>): Promise<T | undefined> {
     const over = Promise.withResolvers<undefined>();
     const end = () => over.resolve(undefined);

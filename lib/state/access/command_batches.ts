@@ -4,14 +4,14 @@ import type { AnswerTo, ApplyAllRequest, ApplyRequest } from "./engine.ts";
 import { sendInDoubt } from "./doubt.ts";
 import { BYTES_TOGETHER, COMMANDS_TOGETHER, SINGLY_MS } from "./limits.ts";
 
-/** Sends a request to a node, once; it rejects when there is no answer. */
+/** Sends a request to a node once. Rejects if there is no reply. */
 export type SendCommands = <Request extends ApplyRequest | ApplyAllRequest>(
   node: NodeId,
   request: Request,
   timeoutMs: Millis,
 ) => Promise<AnswerTo<Request>>;
 
-/** Commands that go together, and who waits for what comes of each. */
+/** Commands that share a request, with a promise for each outcome. */
 interface Batch {
   readonly node: NodeId;
   readonly timeoutMs: Millis;
@@ -21,12 +21,10 @@ interface Batch {
 }
 
 /**
- * Sends the commands of one turn in one request, so that they share what a request costs on its way
- * to the leader, and in it.
+ * Sends the commands issued before the next microtask in one request, to share its overhead.
  *
- * Nothing waits for others to come: a single command goes as it is. Where many write at once the
- * answers come together, and with them the next commands, so that the busier a program is, the more
- * of them share a request.
+ * Batching adds no delay, and a single command is sent as it is. Under load, replies arrive
+ * together and trigger the next commands together, so batches grow with the load.
  */
 export class CommandBatches {
   readonly #clock: Pick<Clock, "now">;
@@ -34,13 +32,12 @@ export class CommandBatches {
   #open: Batch | undefined;
   #singlyUntil: Millis = -Infinity;
 
-  /** Sends nothing yet. */
   constructor(clock: Pick<Clock, "now">, send: SendCommands) {
     this.#clock = clock;
     this.#send = send;
   }
 
-  /** Sends a command that has a number, with the others of this turn that have as much time. */
+  /** Adds a numbered command to the open batch, if that has the same node and timeout. */
   apply(node: NodeId, command: Command, timeoutMs: Millis): Promise<Outcome> {
     const bytes = command.type === "put" ? jsonBytes(command.value) ?? 0 : 0;
     const open = this.#open;
@@ -56,7 +53,7 @@ export class CommandBatches {
     return waiting.promise;
   }
 
-  /** Sends what waits for the end of the turn: what is asked next is not to overtake it. */
+  /** Sends the open batch now, so that the next request cannot overtake it. */
   flush(): void {
     const batch = this.#open;
     this.#open = undefined;
@@ -81,8 +78,8 @@ export class CommandBatches {
       for (const [at, outcome] of outcomes.entries()) waiting[at]?.resolve(outcome);
     } catch (error) {
       if (!isRefused(error)) return waiting.forEach(({ reject }) => reject(error));
-      // One of them may be why, or a member of an earlier version, which knows no such request. Of
-      // the others some may be done: by their numbers they are not done again.
+      // Either one command is invalid or an older member does not know "apply-all". Resending is
+      // safe: sequence numbers deduplicate the commands that were already applied.
       this.#singlyUntil = this.#clock.now() + SINGLY_MS;
       for (const [at, command] of commands.entries()) {
         const sent = sendInDoubt((doubt) => {
@@ -101,7 +98,7 @@ export class CommandBatches {
   }
 }
 
-/** Whether a request fails however often it is sent, for what is in it. */
+/** Whether retrying the same request cannot succeed. */
 function isRefused(error: unknown): boolean {
   return error instanceof ClusterError && !error.retryable;
 }

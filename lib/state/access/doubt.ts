@@ -1,10 +1,7 @@
 import { ClusterError, type ErrorCode, isInDoubt, OUTCOME_UNKNOWN } from "../../core/mod.ts";
 import type { Outcome } from "../store/mod.ts";
 
-/**
- * Errors of a node that has refused a command before it was in its log, and of a command that
- * reached no node at all: it will never be done.
- */
+/** Error codes of a command that was refused before entering the log, or reached no node. */
 const REFUSALS: ReadonlySet<string> = new Set([
   "NO_CLUSTER",
   "NOT_A_MEMBER",
@@ -14,31 +11,28 @@ const REFUSALS: ReadonlySet<string> = new Set([
   "OVERLOADED",
 ]);
 
-/** Whether a command may have been done that a node answered so: what it says of that counts. */
+/** Whether a command that failed with `error` may have been applied. */
 export function mayBeDone(error: ClusterError): boolean {
   return !REFUSALS.has(error.code) || isInDoubt(error);
 }
 
 /**
- * What is known of one command while it is sent, perhaps several times: here it is decided what its
- * caller hears.
+ * Tracks one command across retries, and decides what its caller is told: applied, never applied,
+ * or unknown (`outcome: "unknown"` in the error's details). The error's message says only why there
+ * was no reply, so code that displays it must add that the outcome is unknown.
  *
- * That is one of three things: it was done; it was not, and never will be; nobody knows, which an
- * error says with `outcome: "unknown"` in its details. Its message is about why there is no answer:
- * code that shows it to a person says that in words. A refusal is about the last try alone, so it
- * counts only while no earlier try is in doubt. The result of a command that was sent under its own
- * number is certain whatever was before, since the state does each number once.
+ * A refusal covers only the last attempt, so it is final only if no earlier attempt is in doubt. A
+ * result under the command's own sequence number is always final, since each is applied once.
  */
 export class Doubt {
-  /** Whether a try may have done the command, and its answer was lost. */
+  /** Whether an attempt may have applied the command and lost the reply. */
   isUnknown = false;
 
   /**
-   * What an answer of the state means for the command.
+   * Whether `outcome` is the command's own. If not, its session or sequence number had expired, the
+   * command was not applied, and it may be resent under a new number.
    *
-   * @returns whether the answer is about the command itself. Otherwise the state has forgotten its
-   * number or its session, and the command was not done: it may be sent again under another.
-   * @throws {ClusterError} with `outcome: "unknown"` when an earlier try may have done it.
+   * @throws {ClusterError} with `outcome: "unknown"` if an earlier attempt may have applied it.
    */
   judge(outcome: Outcome): boolean {
     if (outcome.ok) return true;
@@ -51,21 +45,21 @@ export class Doubt {
     throw new ClusterError("UNREACHABLE", why, OUTCOME_UNKNOWN);
   }
 
-  /** What the caller hears when the tries end with that error. */
+  /** The error for the caller: `thrown`, marked `outcome: "unknown"` if an attempt is in doubt. */
   explain(thrown: unknown): unknown {
     if (!this.isUnknown || !(thrown instanceof ClusterError)) return thrown;
     const { details } = thrown;
-    // Some know that it was done, and not what it gave.
+    // Some errors know that the command was applied, and lack only its result.
     if (details?.["outcome"] !== undefined) return thrown;
     return withDetails(thrown, { ...details, ...OUTCOME_UNKNOWN.details });
   }
 }
 
 /**
- * Sends commands whose caller has numbered them, or one that may be done twice.
+ * Sends commands that the caller has numbered, or an idempotent one.
  *
- * @param send sends it until there is an answer, and keeps what it learns of its tries in `doubt`.
- * @throws {ClusterError} with `outcome: "unknown"` when it may have been done: see `Doubt`.
+ * @param send retries until there is a reply, and records lost replies in `doubt`.
+ * @throws {ClusterError} with `outcome: "unknown"` if a command may have been applied.
  */
 export async function sendInDoubt<
   Answer extends Outcome | { readonly outcomes: readonly Outcome[] },
@@ -100,11 +94,10 @@ function markForgotten(outcome: Outcome): Outcome {
 }
 
 /**
- * What came of commands that share one answer. They fail together, and each of them is in doubt as
- * soon as one may have been done.
+ * The outcomes of commands that share one reply. They fail together, and all are in doubt if any
+ * may have been applied.
  *
- * @throws {ClusterError} what one of them failed with: the one that fails however often it is sent,
- * if there is one.
+ * @throws {ClusterError} one of their errors, preferably one that is not retryable.
  */
 export async function outcomesOfAll(asked: readonly Promise<Outcome>[]): Promise<Outcome[]> {
   const outcomes: Outcome[] = [];
@@ -125,8 +118,8 @@ function isRetryable(error: unknown): error is ClusterError {
 }
 
 /**
- * What a command failed with that nobody has to look after: it is sent again, or what it may have
- * made ends by itself. Whether it was done helps nobody then.
+ * Removes `outcome: "unknown"` from an error that needs no follow-up, because the command is
+ * retried or whatever it created expires.
  */
 export function withoutDoubt(thrown: unknown): unknown {
   if (!(thrown instanceof ClusterError) || !isInDoubt(thrown)) return thrown;

@@ -36,13 +36,13 @@ import type {
   ReadOutcome,
 } from "../store/mod.ts";
 
-/** Milliseconds between two tries of a request that met no leader: an election takes tens. */
+/** Milliseconds between retries while there is no leader: an election takes tens. */
 const RETRY_MS = 20;
-/** Milliseconds that one copy of the state may take to be read: after that another one is asked. */
+/** Milliseconds that a stale read waits for one replica before trying another. */
 const STALE_TRY_MS = 2_000;
 /**
- * The commands that programs send and that may be done twice, of the first four tables: they need
- * no number, and a client, which has no tables, knows them by this.
+ * Idempotent commands of the four built-in tables, which need no sequence number. Listed here
+ * because a client has no table registry.
  */
 export const REPEATABLE_COMMANDS: ReadonlySet<string> = new Set([
   "compact",
@@ -50,31 +50,30 @@ export const REPEATABLE_COMMANDS: ReadonlySet<string> = new Set([
   "session-open",
   "session-close",
 ]);
-/** One try of a request, at one node. */
+/** One attempt of a request, at one node. */
 export interface Attempt<Answer> {
-  /** The answer. It rejects when there is none. */
+  /** Rejects if there is no reply. */
   readonly answer: Promise<Answer>;
   /** Stops waiting: `answer` rejects. */
   giveUp(): void;
 }
 
-/** How requests reach the nodes that keep the state. A member has one way, a client another. */
+/** How requests reach the replicas. Members and clients each have an implementation. */
 export interface StateRoute {
-  /** Whether requests have ended for good, since the node leaves or the client is closed. */
+  /** Whether the node is leaving or the client is closed. */
   readonly isStopped: boolean;
-  /** Why they have. Default: the node leaves. */
+  /** The error message once stopped. Default: that the node is leaving. */
   readonly whyStopped?: string;
-  /** Whether so many voters are dead that no leader can be elected, and waiting is in vain. */
+  /** Whether too many voters are dead to elect a leader. */
   readonly isMajorityDead: boolean;
-  /** The node that leads; `undefined` while none is known. */
+  /** The leader; `undefined` while none is known. */
   readonly leader: NodeId | undefined;
-  /** The nodes that have a copy of the state, for stale reads; this node first if it has one. */
+  /** The replicas for stale reads, with this node first if it is one. */
   replicas(): readonly NodeId[];
   /**
-   * Sends a request to a node, once.
+   * Sends a request to a node once.
    *
-   * @param caller the trace that it belongs to, for callers from outside of the cluster, and the
-   * signal upon which `giveUp` is called anyway.
+   * @param caller the trace context, for clients, and a signal that also triggers `giveUp`.
    */
   ask<Request extends StateRequest>(
     node: NodeId,
@@ -82,56 +81,42 @@ export interface StateRoute {
     timeoutMs: Millis,
     caller: Pick<AskOptions, "signal" | "traceparent">,
   ): Attempt<AnswerTo<Request>>;
-  /**
-   * The node that `leader` named has not answered.
-   *
-   * @param isDenied whether it said that it does not lead.
-   */
+  /** Reports that a request to `leader` failed. `isDenied`: it replied `NOT_MASTER`. */
   reportFailure(leader: NodeId, isDenied: boolean): void;
-  /**
-   * The error of a request for which no leader was found.
-   *
-   * @param cause why the last try failed, if there was one.
-   */
+  /** The error for a request that found no leader. `cause` is the last attempt's error. */
   noLeaderError(cause: unknown): ClusterError;
   /**
-   * The error of a request that was not answered in time, where more is known than that: a leader
-   * itself knows whether a majority has answered it since the request came. Default: nothing is.
+   * A more specific timeout error, if there is one: a leader knows whether a majority has responded
+   * since the request arrived.
    */
   unheardError?(since: Millis, cause: unknown): ClusterError | undefined;
-  /** What `status` shows of the state. */
+  /** The state's section of `status`. */
   status(): JsonObject;
 }
 
 /**
- * The state that the voters of the cluster keep. A request is sent to their leader, and again until
- * there is an answer, for up to `LEADER_WAIT_MS` or as long as its caller waits.
+ * The engine for state replicated by the cluster's voters. It sends requests to the leader and
+ * retries for up to `LEADER_WAIT_MS`, or until the caller's deadline.
  *
- * Commands are numbered within a session, so that each is done once however often it is sent. A
- * command that was sent and never answered fails with `outcome: "unknown"` in the error's details.
+ * Commands are numbered within a session, so that retries are applied once. A command that was sent
+ * but got no reply fails with `outcome: "unknown"` in the error's details.
  */
 export class EmbeddedEngine implements StateEngine {
   readonly clock: Clock;
   readonly #route: StateRoute;
   readonly #isRepeatable: (type: string) => boolean;
-  /** The tries that wait for an answer of a leader, and which node that is. */
+  /** Attempts in flight to a leader, and the node that each was sent to. */
   readonly #attempts = new Map<Attempt<unknown>, NodeId>();
-  /** Those that were given up since another node leads now. */
+  /** Attempts abandoned because the leader changed. */
   readonly #overtaken = new WeakSet<Attempt<unknown>>();
-  /** Ends all pauses between two tries, since the engine stops. */
+  /** Interrupts retry delays when the engine stops. */
   readonly #stopping = new AbortController();
-  /** Ends those of now, since there is somebody to ask. */
+  /** Interrupts the current retry delays when a leader appears. */
   #leading = new AbortController();
-  /** All commands of this engine are of one session. */
   readonly #numbered: NumberedCommands;
   readonly #batches: CommandBatches;
 
-  /**
-   * An engine that sends its requests by that route.
-   *
-   * @param isRepeatable whether commands of a type need no number, since doing them again changes
-   * nothing. Default: as in the first four tables.
-   */
+  /** @param isRepeatable whether a command type is idempotent and needs no sequence number. */
   constructor(
     clock: Clock,
     route: StateRoute,
@@ -154,8 +139,8 @@ export class EmbeddedEngine implements StateEngine {
   }
 
   /**
-   * Numbers a command and sends it. A command that already has a session of its caller's own is
-   * sent as it is, since the caller may send it again through another member.
+   * Numbers a command and sends it. A command with the caller's own session is sent unchanged,
+   * since the caller may resend it through another member.
    */
   apply<C extends Command>(command: C, options: AskOptions = {}): Promise<OutcomeOf<C>> {
     return this.#apply(command, options) as Promise<OutcomeOf<C>>;
@@ -185,10 +170,9 @@ export class EmbeddedEngine implements StateEngine {
   }
 
   /**
-   * Another node leads. Requests that wait for an earlier leader, or for the next try, are sent to
-   * this one at once: the earlier one may be silent without being dead.
+   * Resends pending requests to a new leader at once: the old one may be silent but not dead.
    *
-   * @param leader absent when the path to the leader changed: then every request is sent again.
+   * @param leader absent if the path to the leader changed, which resends every request.
    */
   leaderChanged(leader?: NodeId): void {
     for (const [attempt, node] of [...this.#attempts]) {
@@ -201,11 +185,10 @@ export class EmbeddedEngine implements StateEngine {
   }
 
   /**
-   * Ends the session of its commands, since none follows. The state has room for `SESSIONS`, and
-   * one that nobody ends takes its place for a minute: programs that write and go would soon have
-   * it full, and no other could write.
+   * Closes the engine's session. Otherwise it would occupy one of the `SESSIONS` slots for a
+   * minute, and short-lived clients could fill them all and block other writers.
    *
-   * @param withinMs after which it is left to end by itself.
+   * @param withinMs the timeout, after which the session is left to expire.
    */
   async endSession(withinMs: Millis): Promise<void> {
     const session = this.#numbered.leave();
@@ -213,7 +196,7 @@ export class EmbeddedEngine implements StateEngine {
     await this.apply({ type: "session-close", session }, { timeoutMs: withinMs }).catch(() => {});
   }
 
-  /** Ends all pauses between two tries. The route must have stopped. */
+  /** Interrupts all retry delays. The route must have stopped first. */
   stop(): void {
     this.#stopping.abort();
   }
@@ -235,10 +218,10 @@ export class EmbeddedEngine implements StateEngine {
   }
 
   /**
-   * Sends a request until a node has answered it. This is not a `retry`: how long it goes on
-   * depends on who leads and who lives meanwhile.
+   * Resends a request until a node replies. It does not use `retry`, because when to give up
+   * depends on changes of leadership and liveness.
    *
-   * @param doubt is set when a try may have done the command, and its answer was lost.
+   * @param doubt records that an attempt may have applied the command and lost the reply.
    */
   async #ask<Request extends StateRequest>(
     request: Request,
@@ -273,7 +256,7 @@ export class EmbeddedEngine implements StateEngine {
           }
         }
       }
-      // A watch may have waited for news for long before its leader went.
+      // A watch may have been long-polling for a while before it lost its leader.
       if (request.op === "watch" && clock.now() - triedAt > RETRY_MS) leaderlessSince = clock.now();
       const waitedMs = clock.now() - leaderlessSince;
       const hasNobodyToAsk = node === undefined || isNotReady(failure);
@@ -286,7 +269,7 @@ export class EmbeddedEngine implements StateEngine {
     }
   }
 
-  /** Sends a request to one node: a command with others, if it needs nothing of its own. */
+  /** Sends a request to one node, batching commands that have no signal or trace context. */
   #try<Request extends StateRequest>(
     node: NodeId,
     request: Request,
@@ -302,7 +285,7 @@ export class EmbeddedEngine implements StateEngine {
     return this.#send(node, request, timeoutMs, caller);
   }
 
-  /** Sends a request to one node, and fails when another one leads before there is an answer. */
+  /** Sends a request to one node. Fails if the leader changes before the reply. */
   async #send<Request extends StateRequest>(
     node: NodeId,
     request: Request,
@@ -326,18 +309,13 @@ export class EmbeddedEngine implements StateEngine {
     }
   }
 
-  /**
-   * Waits before the next try, unless another node leads, the caller gives up or the engine stops.
-   */
+  /** Waits before a retry. A new leader, the caller's signal or `stop` ends the wait early. */
   #pause(signal: AbortSignal | undefined): Promise<void> {
     const { signal: leading } = this.#leading;
     return sleep(this.clock, RETRY_MS, leading, signal, this.#stopping.signal);
   }
 
-  /**
-   * The error when the time for an answer is over: `NO_QUORUM` if no leader is known, or it has no
-   * majority, else `TIMEOUT`.
-   */
+  /** `NO_QUORUM` if no leader is known or it has no majority, otherwise `TIMEOUT`. */
   #timeoutError({ since }: CallerDeadline, failure: unknown): ClusterError {
     const isRefused = isNotReady(failure) ||
       (failure instanceof ClusterError && failure.code === "NO_QUORUM");
@@ -352,26 +330,24 @@ export class EmbeddedEngine implements StateEngine {
   }
 }
 
-/** The next node for a stale read: where one copy cannot be read yet, another one may be. */
+/** The next replica for a stale read: if one is not ready, another may be. */
 function replicaOf(route: StateRoute, failed: number): NodeId | undefined {
   const replicas = route.replicas();
   return replicas[failed % replicas.length];
 }
 
-/** Whether a node was asked until its time was over: it may be there, and slow. */
+/** Whether the attempt timed out: the node may be alive but slow. */
 function isSilence(failure: unknown): boolean {
   return failure instanceof ClusterError && failure.code === "TIMEOUT";
 }
 
-/** Whether a node was there and may not answer yet. */
 function isNotReady(failure: unknown): failure is ClusterError {
   return failure instanceof ClusterError && failure.code === "NOT_READY";
 }
 
 /**
- * The milliseconds for one try. A leader has all that are left: it may be slow because much is
- * asked of it, and would have more to do if it were asked again. A watch takes longer, as it is
- * silent while nothing changes.
+ * The timeout of one attempt. A leader gets all the remaining time, since a retry would only add
+ * load to a busy one. A watch gets more, because it is a long poll.
  */
 function tryMs(request: StateRequest, leftMs: Millis): Millis {
   if (request.op === "watch") return WATCH_POLL_MS + LEADER_WAIT_MS;

@@ -19,59 +19,54 @@ import type {
 import { outcomesOfAll } from "./doubt.ts";
 import { COMMANDS_TOGETHER } from "./limits.ts";
 
-/** The service by which clients use the state through any member. It takes a `StateRequest`. */
+/** The service through which clients send a `StateRequest` to any member. */
 export const KEY_VALUE_SERVICE = "muster.kv";
-/** The service by which a client reads the whole state through any member. */
+/** The service through which clients download a backup from any member. */
 export const BACKUP_SERVICE = "muster.backup";
 
-/** For how long a request goes on. */
+/** Timeout, cancellation and tracing of a request. */
 export interface AskOptions {
-  /**
-   * Gives the request up: it fails with `CANCELLED`. Whether a command was done is unknown then.
-   */
+  /** Cancels the request with `CANCELLED`. A cancelled command may still have been applied. */
   signal?: AbortSignal | undefined;
   /**
-   * Milliseconds until the request fails: with `NO_QUORUM` when there is no majority, else with
-   * `TIMEOUT`. Default: it fails when no leader has answered for 3,000 ms.
+   * Milliseconds until the request fails, with `NO_QUORUM` if there is no majority and otherwise
+   * `TIMEOUT`. Default: it fails once no leader has responded for 3,000 ms.
    */
   timeoutMs?: Millis | undefined;
-  /** The trace that it belongs to: see `CallOptions`. */
+  /** The W3C trace context: see `CallOptions`. */
   traceparent?: string | undefined;
 }
 
 /** Executes a command. */
 export interface ApplyRequest {
-  /** Which request it is. */
+  /** The request type. */
   readonly op: "apply";
-  /** What is to be done. */
+  /** The command. */
   readonly command: Command;
 }
 
 /**
- * Executes several commands, each for itself and in that order. Each has a number in a session of
- * its caller's, since all are sent again when the answer is lost; and `mayShare` holds for it.
+ * Executes several commands independently, in order. Each must satisfy `mayShare`, and so has a
+ * sequence number: all are resent if the reply is lost.
  */
 export interface ApplyAllRequest {
-  /** Which request it is. */
+  /** The request type. */
   readonly op: "apply-all";
-  /** What is to be done; at most {@linkcode COMMANDS_TOGETHER}. */
+  /** At most {@linkcode COMMANDS_TOGETHER} commands. */
   readonly commands: readonly Command[];
 }
 
-/** What every read may say. */
+/** Options common to all reads. */
 export interface ReadRequest {
   /** Read the state as it was at that revision. Default: the latest. */
   readonly revision?: number;
-  /**
-   * Whether any copy of the state will do. It may be old, and can be read without a majority.
-   * Default: false.
-   */
+  /** Allows any replica to reply: works without a majority, but may be old. Default: false. */
   readonly stale?: boolean;
 }
 
 /** Reads one key. */
 export interface GetRequest extends ReadRequest {
-  /** Which request it is. */
+  /** The request type. */
   readonly op: "get";
   /** The key. */
   readonly key: string;
@@ -79,36 +74,30 @@ export interface GetRequest extends ReadRequest {
 
 /** Reads a page of the keys with a prefix. */
 export interface ListRequest extends ReadRequest {
-  /** Which request it is. */
+  /** The request type. */
   readonly op: "list";
-  /** What the keys begin with; `""` for all keys. */
+  /** The key prefix; `""` for all keys. */
   readonly prefix: string;
-  /** How many keys the page may have. Default and maximum: 1,000. */
+  /** The page size. Default and maximum: 1,000. */
   readonly limit?: number;
-  /** Only keys behind this one: the last one of the page before. Default: from the first. */
+  /** Starts after this key, the last of the previous page. */
   readonly after?: string;
 }
 
-/** Asks for the changes of some keys, or waits for the first one. */
+/** Long-polls for changes of a key or prefix. */
 export type WatchRequest = Selector & {
   readonly op: "watch";
-  /** The first revision whose changes are wanted. Default: the next one. */
+  /** The first revision to report. Default: the next one. */
   readonly fromRevision?: number;
-  /**
-   * How many changes of `fromRevision` are known already, as the answer before said: one revision
-   * may come in several answers. Default: 0.
-   */
+  /** How many events of `fromRevision` to skip: the previous reply's `skip`. Default: 0. */
   readonly skip?: number;
-  /**
-   * Milliseconds to wait for a change; without one the answer is empty. Default and maximum:
-   * 20,000.
-   */
+  /** Milliseconds to wait for a change before an empty reply. Default and maximum: 20,000. */
   readonly waitMs?: Millis;
-  /** Whether any copy of the state will do. Default: false. */
+  /** Allows any replica to reply. Default: false. */
   readonly stale?: boolean;
 };
 
-/** All requests to the shared state. On the wire they are the same, as JSON. */
+/** A request to the shared state. Its JSON is the wire format. */
 export type StateRequest =
   | ApplyRequest
   | ApplyAllRequest
@@ -116,104 +105,87 @@ export type StateRequest =
   | ListRequest
   | WatchRequest;
 
-/** What came of several commands. */
+/** The reply to `apply-all`. */
 export interface ApplyAllAnswer {
-  /** Always true: what the state refuses is said by command. */
+  /** Always true: errors are reported per command. */
   ok: true;
-  /** What came of each, in their order. */
+  /** The outcome of each command, in order. */
   outcomes: Outcome[];
 }
 
 /** Changes of watched keys. */
 export interface WatchBatch<Value = Json> {
-  /** The changes in order, with all those of a revision together. */
+  /** The changes, in order. A revision is never split across batches. */
   events: KeyEvent<Value>[];
-  /** The revision from which to go on: all changes before it have been told. */
+  /** The revision to resume from: all earlier changes have been delivered. */
   nextRevision: number;
 }
 
-/**
- * One answer to a watch. Where a revision has more changes than a frame takes, `events` has only
- * some of them.
- */
+/** One reply to a watch. A revision too large for one frame is split across replies. */
 export interface WatchAnswer extends WatchBatch {
-  /**
-   * How many changes of `nextRevision` have been told, too: the next request repeats it. Default:
-   * 0.
-   */
+  /** Events of `nextRevision` already delivered; pass it in the next request. Default: 0. */
   skip?: number;
 }
 
-/** How a watch request ended. The details of `COMPACTED` name the revision from which to go on. */
+/** The outcome of a watch request. `COMPACTED` has the revision to resume from in its details. */
 export type WatchOutcome =
   | { ok: true; revision: number } & WatchAnswer
   | Extract<Outcome, { ok: false }>;
 
-/** What each kind of request is answered with, by its `op`. */
+/** The reply type of each `op`. */
 export interface StateAnswers {
-  /** What came of the command. */
+  /** The command's outcome. */
   apply: Outcome;
-  /** What came of each of the commands. */
+  /** Each command's outcome. */
   "apply-all": ApplyAllAnswer;
   /** The key, or `null`. */
   get: ReadOutcome<GetResult>;
   /** A page of keys. */
   list: ReadOutcome<ListResult>;
-  /** The changes; none if there was none in time. */
+  /** The changes; empty if the poll timed out. */
   watch: WatchOutcome;
 }
 
-/** The answer to a request of that type. */
+/** The reply type of a request. */
 export type AnswerTo<Request extends StateRequest> = StateAnswers[Request["op"]];
 
 /**
- * The shared state, whoever keeps it: the voters of the cluster ({@linkcode EmbeddedEngine}), or
- * another program.
+ * A backend of the shared state: the cluster's voters ({@linkcode EmbeddedEngine}) or etcd.
  *
- * Errors of the state, such as `COMPACTED`, are answers. What is thrown means that there is no
- * answer. Values that are given and answered may be shared with the state itself, so nobody may
- * change them; {@linkcode KvClient} gives programs copies.
+ * State errors such as `COMPACTED` are returned as outcomes; an exception means there was no reply.
+ * Arguments and results may share values with the state and must not be mutated.
+ * {@linkcode KvClient} copies them for applications.
  */
 export interface StateEngine {
-  /** The clock by which leases are kept alive. */
+  /** The clock that times lease renewals. */
   readonly clock: Clock;
   /**
-   * Executes a command. It is done once, however often it has to be sent.
+   * Executes a command once, however often it has to be resent.
    *
-   * @throws {ClusterError} `NO_QUORUM`, `TIMEOUT`, `CANCELLED` or `NOT_READY`. With
-   * `outcome: "unknown"` in its details the command may have been done all the same.
+   * @throws {ClusterError} `NO_QUORUM`, `TIMEOUT`, `CANCELLED` or `NOT_READY`. With `outcome:
+   * "unknown"` in its details, the command may still have been applied.
    */
   apply<C extends Command>(command: C, options?: AskOptions): Promise<OutcomeOf<C>>;
-  /**
-   * Executes several commands that have numbers, as `apply` does each. Default: each is sent by
-   * itself.
-   */
+  /** Executes several numbered commands, each like `apply`. If absent, they are sent singly. */
   applyAll?(commands: readonly Command[], options?: AskOptions): Promise<Outcome[]>;
-  /** Reads a key. Unless the request is `stale`, the answer is linearizable. */
+  /** Reads a key, linearizably unless the request is `stale`. */
   get(request: GetRequest, options?: AskOptions): Promise<ReadOutcome<GetResult>>;
-  /** Reads a page of keys. Unless the request is `stale`, the answer is linearizable. */
+  /** Reads a page of keys, linearizably unless the request is `stale`. */
   list(request: ListRequest, options?: AskOptions): Promise<ReadOutcome<ListResult>>;
-  /**
-   * Reads changes, and waits for the first. Asked again as the answers say, it tells each change
-   * once.
-   */
+  /** Long-polls for changes. Resuming from each reply delivers every change once. */
   watch(request: WatchRequest, options?: AskOptions): Promise<WatchOutcome>;
-  /** What `status` shows of it. */
+  /** The state's section of `status`. */
   status(): JsonObject;
-  /**
-   * Whether nothing will be answered any more, since its node has left or its client is closed.
-   * Default: it never is.
-   */
+  /** Whether the node has left or the client is closed. Default: false. */
   readonly isOver?: boolean;
   /**
-   * Subscribes to the loss of the link to the state, where an engine has one; the returned function
-   * ends that. The holder of a lease then asks at once whether it still has it, since another
-   * cluster may answer next.
+   * Subscribes to loss of the engine's connection, and returns the unsubscribe function. Lease
+   * holders then renew at once, since the next connection may reach another cluster.
    */
   onLost?(callback: () => void): () => void;
 }
 
-/** Whether the leader alone can answer a request; any copy of the state will do for others. */
+/** Whether only the leader can serve a request. Any replica can serve the others. */
 export function isForLeader(request: StateRequest): boolean {
   return isWrite(request) || (request.op !== "watch" && request.stale !== true);
 }
@@ -223,25 +195,24 @@ export function isWrite(request: StateRequest): request is ApplyRequest | ApplyA
   return request.op === "apply" || request.op === "apply-all";
 }
 
-/** The commands in a request; none in one that reads. */
+/** The commands in a request; none for a read. */
 export function commandsOf(request: StateRequest): readonly Command[] {
   if (request.op === "apply-all") return request.commands;
   return request.op === "apply" ? [request.command] : [];
 }
 
-/** Commands that are answered with what keys hold. */
+/** Commands whose results contain values. */
 const READING: ReadonlySet<unknown> = new Set(["cas", "transaction"]);
 
 /**
- * Whether a command may share a request with others: it has a number, and its answer is small. A
- * hundred values would not fit one frame, and the state soon forgets large answers: nobody would
- * hear what was done.
+ * Whether a command may be batched: it is numbered and its result is small. A hundred values might
+ * not fit one frame, and sessions evict large results early, so outcomes would be lost.
  */
 export function mayShare({ session, type }: { session?: unknown; type?: unknown }): boolean {
   return session !== undefined && !READING.has(type);
 }
 
-/** Calls the method of an engine that a request stands for. */
+/** Dispatches a request to the engine's method for its `op`. */
 export function askEngine(
   engine: StateEngine,
   request: StateRequest,
@@ -262,7 +233,7 @@ export function askEngine(
   }
 }
 
-/** Executes commands that have numbers: together where the engine can. */
+/** Executes numbered commands, in one batch if the engine supports that. */
 export function applyAll(
   engine: StateEngine,
   commands: readonly Command[],
@@ -273,11 +244,10 @@ export function applyAll(
 }
 
 /**
- * Reads a request that came as JSON. It checks the kind of request alone: the state judges the
- * fields.
+ * Parses a request's envelope. The state validates the other fields.
  *
- * @param service the service that was called, for the error.
- * @throws {ClusterError} `BAD_REQUEST` when it is not one.
+ * @param service the service's name, for error messages.
+ * @throws {ClusterError} `BAD_REQUEST` if it is malformed.
  */
 export function parseStateRequest(body: Json, service: string): StateRequest {
   if (!isJsonObject(body)) throw new ClusterError("BAD_REQUEST", `"${service}" takes {"op": …}`);

@@ -10,7 +10,7 @@ import type { StateEngine } from "./engine.ts";
 import { HeldLease, type Lease } from "./lease.ts";
 import { acquireLock, type Lock, type LockOptions } from "./lock.ts";
 
-/** The leases and locks that a node, or a client, holds for its program. They end with it. */
+/** The leases and locks that a node or client holds for its application. They end with it. */
 export class HeldLeases {
   readonly #engine: StateEngine;
   readonly #held = new Set<HeldLease>();
@@ -20,12 +20,7 @@ export class HeldLeases {
   readonly #turns: SharedTurns;
   #ending = new AbortController();
 
-  /**
-   * Holds nothing yet.
-   *
-   * @param engine the state that keeps them.
-   * @param whyEnded what is said of those that end with their holder.
-   */
+  /** @param whyEnded the error message for leases that end because their holder stops. */
   constructor(engine: StateEngine, whyEnded = "This node is leaving the cluster") {
     this.#engine = engine;
     this.#whyEnded = whyEnded;
@@ -57,9 +52,8 @@ export class HeldLeases {
   }
 
   /**
-   * Ends all leases and locks here, then in the cluster, so that the next holders get theirs at
-   * once: the node is about to leave. Where nobody answers they end after their TTL, for which
-   * nobody waits.
+   * Ends all leases and locks locally, then revokes them, so that waiters get the locks as soon as
+   * this node leaves. Leases that cannot be revoked are left to expire.
    */
   async releaseAll(): Promise<void> {
     const held = [...this.#held];
@@ -72,24 +66,21 @@ export class HeldLeases {
     await Promise.allSettled(revoked);
   }
 
-  /** Ends all leases and locks here, and gives no new ones. */
+  /** Ends all leases and locks locally, and refuses new ones. */
   stop(): void {
     const error = new ClusterError("SHUTTING_DOWN", this.#whyEnded);
     this.#ending.abort(error);
     for (const lease of [...this.#held]) lease.lose(error);
   }
 
-  /**
-   * Gives leases and locks again: the leave has failed, and the node stays. Those that were ended
-   * stay so.
-   */
+  /** Accepts requests again after a failed leave. Leases that were ended stay ended. */
   resume(): void {
     if (this.#ending.signal.aborted) this.#ending = new AbortController();
   }
 
   /**
-   * Asks until the caller gives up, or all ends here: then that is the reason it hears. Since that
-   * is at once, a program that asks again and again would never let its node leave.
+   * Runs `ask` until the caller aborts or `stop` is called. After `stop` it fails at once, so it
+   * must yield to the event loop: otherwise a retry loop would keep the node from leaving.
    */
   #ask<T>(signal: AbortSignal | undefined, ask: (until: AbortSignal) => Promise<T>): Promise<T> {
     return this.#turns.take(async () => {

@@ -12,53 +12,49 @@ import type {
   TransactionResult,
 } from "../store/mod.ts";
 
-/** How a key is read. */
+/** Options for reading a key. */
 export interface ReadKeyOptions extends AskOptions {
   /** Read the state as it was at that revision. Default: the latest. */
   revision?: number;
   /**
-   * Whether any copy of the state will do. It may be old, and can be read without a majority. The
-   * read fails with `NOT_READY` when all nodes with a copy have just restarted, and cannot tell yet
-   * what was agreed on. Default: false.
+   * Allows any replica to reply: works without a majority, but may be old. Fails with `NOT_READY`
+   * if all replicas have just restarted and do not yet know what is committed. Default: false.
    */
   stale?: boolean;
 }
 
-/** How keys are listed. */
+/** Options for listing keys. */
 export interface ListKeysOptions extends ReadKeyOptions {
-  /** How many keys the page may have. Default and maximum: 1,000. */
+  /** The page size. Default and maximum: 1,000. */
   limit?: number;
-  /** Only keys behind this one: the last one of the page before. Default: from the first. */
+  /** Starts after this key, the last of the previous page. */
   after?: string;
 }
 
 /**
- * The small consistent state that the members share: keys with revisions, in the model of etcd v3.
+ * The cluster's consistent key-value store, with revisions as in etcd v3.
  *
- * Reads are linearizable, and writes are done exactly once, also when the leader changes meanwhile.
- * Requests are repeated until a leader has answered: see `AskOptions` for how long.
+ * Reads are linearizable and writes are applied exactly once, even across a leader change. Requests
+ * are retried until a leader replies: see `AskOptions` for the timeout.
  */
 export interface KvClient {
   /**
-   * Reads a key.
+   * Reads a key. Returns `undefined` if it does not exist.
    *
-   * @returns `undefined` when there is no such key.
-   * @throws {ClusterError} `NO_QUORUM` when no leader answers, `COMPACTED` for a forgotten
-   * revision.
+   * @throws {ClusterError} `NO_QUORUM` if no leader replies, `COMPACTED` for a compacted revision.
    */
   get<Value = Json>(
     key: string,
     options?: ReadKeyOptions,
   ): Promise<KeyValue<NoInfer<Value>> | undefined>;
-  /** Lists the keys with a prefix, in the order of their code points: one page. */
+  /** Lists one page of the keys with a prefix, in code point order. */
   list<Value = Json>(
     prefix: string,
     options?: ListKeysOptions,
   ): Promise<{ entries: KeyValue<NoInfer<Value>>[]; more: boolean }>;
   /**
-   * Writes a key.
+   * Writes a key. With `options.lease`, the key is deleted when that lease ends.
    *
-   * @param options beside how to ask, the `lease` that the key lives with, when it has one.
    * @returns the revision of the write, and the key's version.
    */
   put<Value = Json>(
@@ -66,56 +62,50 @@ export interface KvClient {
     value: Value,
     options?: { lease?: number } & AskOptions,
   ): Promise<{ revision: number; version: number }>;
-  /**
-   * Deletes a key, or all keys with a prefix.
-   *
-   * @returns how many keys there were.
-   */
+  /** Deletes a key, or all keys with a prefix. Returns the number of keys deleted. */
   delete(what: string | { prefix: string }, options?: AskOptions): Promise<number>;
-  /** Writes a key if it is as expected: see `CompareAndSet`. */
+  /** Writes a key if it matches `expect`: see `CompareAndSet`. */
   compareAndSet<Value = Json>(
     key: string,
     expect: CompareAndSet["expect"],
     value: Value,
     options?: AskOptions,
   ): Promise<CompareAndSetResult>;
-  /** Does one of two lists of operations, depending on compares: all of them or none. */
+  /** Atomically runs `then` if all comparisons in `if` hold, and `else` otherwise. */
   transaction(
     transaction: Omit<Transaction, "type">,
     options?: AskOptions,
   ): Promise<TransactionResult>;
   /**
-   * Tells the changes of a key, or of all keys with a prefix: each once, in order and without a
-   * gap, also when the leader changes. It ends when the signal is aborted, and when the node has
-   * left or the client is closed.
+   * Yields every change of a key or prefix once and in order, even across a leader change. Ends
+   * when the signal is aborted, the node leaves or the client is closed.
    *
-   * @param options `fromRevision`: the first revision of interest. Default: the next one.
-   * @throws {ClusterError} `COMPACTED` when that revision is forgotten.
+   * @param options `fromRevision`: the first revision to report. Default: the next one.
+   * @throws {ClusterError} `COMPACTED` if that revision has been compacted.
    */
   watch<Value = Json>(
     what: string | { prefix: string },
     options?: { fromRevision?: number; signal?: AbortSignal },
   ): AsyncGenerator<WatchBatch<NoInfer<Value>>, void, void>;
   /**
-   * Executes any command of the state, exactly once. A command that already has a session of its
-   * caller's own is sent as it is, and the caller may send it again through another member.
+   * Executes any state command exactly once. A command with the caller's own session is sent
+   * unchanged, and the caller may resend it through another member.
    *
-   * @returns the outcome; errors of the state are outcomes, too.
-   * @throws {ClusterError} as the other methods. With `outcome: "unknown"` in its details the
-   * command may have been done all the same.
+   * @returns the outcome. Errors of the state are returned, not thrown.
+   * @throws {ClusterError} as the other methods. With `outcome: "unknown"` in its details, the
+   * command may still have been applied.
    */
   apply<C extends Command>(command: C, options?: AskOptions): Promise<OutcomeOf<C>>;
 }
 
-/** The state of an engine, as programs use it. */
+/** Wraps an engine in the application API. */
 export function kvClientOf(engine: StateEngine, defaultTimeoutMs?: number): KvClient {
   return new EngineKvClient(engine, defaultTimeoutMs);
 }
 
 /**
- * It copies what goes in and what comes out, since an engine may share its values with the state.
- * And it leaves everything else its turns, whatever a program asks in a loop: some engines answer
- * at once, and so do all that are over.
+ * Copies arguments and results, since an engine may share them with the state. Yields to the event
+ * loop now and then, since some engines (and all stopped ones) reply without any I/O.
  */
 class EngineKvClient implements KvClient {
   readonly #engine: StateEngine;
@@ -203,15 +193,15 @@ class EngineKvClient implements KvClient {
     const selector = selectorOf(what);
     let { fromRevision } = options;
     let skip = 0;
-    /** The changes so far of a revision that comes in parts. */
+    /** The events received so far of a revision that is split across replies. */
     let parts: KeyEvent[] = [];
-    // A caller that begins too late is told so. A loop that ends in order has no failure to handle.
+    // A watch started after shutdown throws. One that was already running ends normally.
     const isOver = () => this.#engine.isOver === true;
     const wasOver = isOver();
     const isGivenUp = () => signal?.aborted === true || (!wasOver && isOver());
     while (!isGivenUp()) {
-      // The first request only finds out the present revision: if it waited for news and had to be
-      // sent again, it would begin later.
+      // The first request only fetches the current revision: a long poll without one would miss
+      // changes if it had to be resent.
       const request: WatchRequest = fromRevision === undefined
         ? { op: "watch", ...selector, waitMs: 0 }
         : { op: "watch", ...selector, fromRevision, skip, waitMs: WATCH_POLL_MS };
@@ -248,7 +238,7 @@ function copyOf<T>(json: T): T {
   return JSON.parse(JSON.stringify(json)) as T;
 }
 
-/** A copy of a value. Most values are texts and numbers, which nobody can change anyway. */
+/** Copies a value. Strings and booleans are immutable and need no copy. */
 function copyOfValue(value: Json): Json {
   if (typeof value === "string" || typeof value === "boolean") return value;
   const text = JSON.stringify(value) as string | undefined;

@@ -17,25 +17,24 @@ import { resultOf } from "./outcomes.ts";
 import type { KeepAlive, LeaseResult } from "../store/mod.ts";
 
 /**
- * A lease of the shared state, which is kept alive until it is revoked or lost. When it ends, the
- * cluster deletes the keys that were put with its id.
+ * A lease that is renewed automatically until it is revoked or lost. When it ends, the cluster
+ * deletes the keys attached to it.
  */
 export interface Lease extends AsyncDisposable {
-  /** The lease's id, to put keys with. */
+  /** The id to pass as `lease` to `kv.put`. */
   readonly id: number;
-  /** Milliseconds that it lives without a keep-alive. */
+  /** Milliseconds that the lease lasts without renewal. */
   readonly ttlMs: Millis;
-  /** Resolves to the reason when the lease is lost; never when it is revoked here. */
+  /** Resolves to the reason when the lease is lost. Never resolves after `revoke`. */
   readonly lost: Promise<ClusterError>;
   /** Aborted when the lease is lost, with the error as its reason. */
   readonly signal: AbortSignal;
-  /** Whether the lease can be relied on at this very moment, also when timers are late. */
+  /** Whether the lease is valid right now. Reads the clock, so late timers do not affect it. */
   readonly isHeld: boolean;
   /**
-   * Ends the lease: its keys are deleted and its locks go to the next, all at one revision.
+   * Ends the lease, deleting its keys and releasing its locks in one revision.
    *
-   * @returns whether the cluster has confirmed it, which is waited for as long as members may be
-   * silent. Otherwise the lease ends after its TTL.
+   * @returns whether the cluster confirmed it in time. If not, the lease expires after its TTL.
    */
   revoke(): Promise<boolean>;
   /**
@@ -47,16 +46,15 @@ export interface Lease extends AsyncDisposable {
 }
 
 /**
- * A lease that this process keeps alive.
+ * A lease that this process renews.
  *
- * It is lost when the cluster says so, when another cluster answers, and when no keep-alive was
- * confirmed for its TTL. That time counts on our monotonic clock from when the keep-alive was
- * *sent*. The leader counts from when it was applied, which is later: so we never rely on a lease
- * for longer than the cluster does. If the leader's clock leaps, the lease loses `LEASE_STEP_MS` at
- * most, so we stop relying on it that much earlier.
+ * It is lost when the cluster says so, when another cluster replies, or when no keep-alive is
+ * confirmed within the TTL. We count the TTL on our monotonic clock from when the keep-alive was
+ * *sent*, and the leader from when it was applied, so we always give up first. A jump of the
+ * leader's clock shortens a lease by at most `LEASE_STEP_MS`, so we give up that much earlier.
  *
- * On Linux the monotonic clock stands still while a machine is suspended. A holder that wakes up
- * then relies on its lease for too long, and only the fencing token protects what it writes.
+ * On Linux the monotonic clock stops during suspend. A holder that resumes relies on its lease for
+ * too long, and only the fencing token protects its writes.
  */
 export class HeldLease implements Lease {
   /** See {@linkcode Lease.id}. */
@@ -68,12 +66,11 @@ export class HeldLease implements Lease {
   readonly #engine: StateEngine;
   readonly #lost = Promise.withResolvers<ClusterError>();
   readonly #controller = new AbortController();
-  /** Ends the keep-alive that is under way, when the lease is over. */
+  /** Cancels the keep-alive in flight when the lease ends. */
   readonly #working = new AbortController();
   readonly #onOver: (lease: HeldLease) => void;
-  /** By how much sooner than the cluster we stop relying on it. */
+  /** How much earlier than the cluster we consider the lease expired. */
   readonly #marginMs: Millis;
-  /** Until when the lease can be relied on. */
   #expiresAt: Millis;
   #isOver = false;
   #isAsking = false;
@@ -102,14 +99,14 @@ export class HeldLease implements Lease {
   }
 
   /**
-   * Asks for a lease, and keeps it alive from then on.
+   * Requests a lease and starts renewing it.
    *
    * @param onOver called once, when the lease is revoked or lost.
-   * @param withinMs milliseconds that the answer may take. Default: the TTL.
-   * @param marginMs milliseconds before its end in the cluster at which it counts as lost.
-   * @throws {RangeError} when the TTL is not 500 ms to a day, or the margin leaves nothing of it.
-   * @throws {ClusterError} `NO_QUORUM`, `TOO_MANY`, or `TIMEOUT` when the answer took longer than
-   * the lease lives.
+   * @param withinMs the request's timeout.
+   * @param marginMs how long before it expires in the cluster the lease counts as lost.
+   * @throws {RangeError} unless the TTL is 500 ms to a day, and the margin `LEASE_STEP_MS` to half
+   * the TTL.
+   * @throws {ClusterError} `NO_QUORUM`, `TOO_MANY`, or `TIMEOUT` if the reply came too late.
    */
   static async grant(
     engine: StateEngine,
@@ -158,7 +155,7 @@ export class HeldLease implements Lease {
     }
   }
 
-  /** Ends the lease here alone: its holder must no longer rely on it. */
+  /** Marks the lease as lost, without telling the cluster. */
   lose(error: ClusterError): void {
     if (!this.#end()) return;
     this.#controller.abort(error);
@@ -204,9 +201,7 @@ export class HeldLease implements Lease {
     this.#next = clock.setTimer(delay, () => void this.#keepAlive());
   }
 
-  /**
-   * Each keep-alive plans the next one, whether it is answered or not, so this is not a `retry`.
-   */
+  /** Each keep-alive schedules the next, whether or not it succeeds, so this is not a `retry`. */
   async #keepAlive(): Promise<void> {
     if (this.#isOver || this.#isAsking) return;
     const { clock } = this.#engine;
@@ -231,7 +226,7 @@ export class HeldLease implements Lease {
       this.#keepAliveAt(sentAt + this.ttlMs / 3);
     } catch (error) {
       if (this.#isOver) return;
-      // If that cluster has a lease of this id, it is somebody else's.
+      // In that cluster this id would name an unrelated lease.
       if (isOtherCluster(error)) return this.lose(error);
       this.#lastFailure = error;
       this.#keepAliveAt(clock.now() + LEASE_RETRY_MS);
@@ -241,7 +236,7 @@ export class HeldLease implements Lease {
   }
 }
 
-/** Asks for a lease. One that is granted when its caller has just given up is given back. */
+/** Requests a lease. Revokes it if it is granted just after the caller aborts. */
 async function askFor(
   engine: StateEngine,
   ttlMs: Millis,
@@ -255,7 +250,7 @@ async function askFor(
   const grant = { type: "lease-grant", ttlMs } as const;
   const answer = engine.apply(grant, { timeoutMs, signal: asking.signal }).then(resultOf);
   const granted = await caller.wait(answer).catch((error) => {
-    // A lease that nobody knows of ends after its TTL.
+    // If a lease was granted after all, it expires after its TTL.
     throw withoutDoubt(error);
   });
   if (granted !== undefined) return granted;
@@ -267,14 +262,12 @@ async function askFor(
   throw new ClusterError("CANCELLED", "The caller gave up", { cause: signal?.reason });
 }
 
-/** Whether another cluster answered in the place of the one that has the lease. */
+/** Whether the reply came from a different cluster than the one that granted the lease. */
 export function isOtherCluster(error: unknown): error is ClusterError {
   return error instanceof ClusterError && error.code === "OTHER_CLUSTER";
 }
 
-/**
- * Until when a lease can be relied on that was granted or kept alive by a request from `askedAt`.
- */
+/** The local expiry of a lease granted or renewed by a request sent at `askedAt`. */
 function reliableUntil(askedAt: Millis, ttlMs: Millis, marginMs: Millis): Millis {
   return askedAt + ttlMs - marginMs;
 }

@@ -1,37 +1,34 @@
-/** The bounds of how the shared state is reached, each with its unit and why that number. */
+/** Limits on access to the shared state. */
 
 /**
- * Milliseconds that a request waits for a master while so many voters are dead that none can be
- * elected: less than `LEADER_WAIT_MS`, as waiting is likely to be in vain.
+ * Milliseconds that a request waits for a master while too many voters are dead to elect one.
+ * Shorter than `LEADER_WAIT_MS`, since waiting is unlikely to help.
  */
 export const NO_QUORUM_WAIT_MS = 500;
 /**
- * Milliseconds that a node keeps of its caller's time for the answer's way back, or a fifth where
- * that is less: timers of a busy machine are late by tens of milliseconds.
+ * Milliseconds of the caller's timeout (at most a fifth of it) reserved for delivering the reply:
+ * timers on a busy machine are tens of milliseconds late.
  */
 export const ANSWER_MARGIN_MS = 100;
-/** Commands of one node's session under way at once: half of what a session remembers. */
+/** Commands in flight per session: half the results that a session retains. */
 export const SESSION_COMMANDS = 512;
-/** Commands in one request at the most: what they share costs each of them hardly anything then. */
+/** Commands per batch: enough to make the per-request overhead negligible. */
 export const COMMANDS_TOGETHER = 128;
-/** Bytes of their values, unless the first alone is larger: the request fits a frame. */
+/** Bytes of values per batch, unless the first alone is larger: the request fits a frame. */
 export const BYTES_TOGETHER = 524_288;
 /**
- * Milliseconds for which each command is sent by itself after several in one request were refused:
- * a member of an earlier version does so, and it is replaced within minutes.
+ * Milliseconds without batching after a batch is refused. Older members refuse batches, and a
+ * rolling upgrade replaces them within minutes.
  */
 export const SINGLY_MS = 60_000;
-/**
- * Milliseconds of silence after which a node's session ends: longer than any election or restart.
- */
+/** Idle milliseconds until a node's session expires: longer than any election or restart. */
 export const SESSION_TTL_MS = 60_000;
-/**
- * Milliseconds between two tries to keep a lease alive, or to wait for a lock, while none succeeds.
- */
+/** Milliseconds between retries of a failed keep-alive or lock request. */
 export const LEASE_RETRY_MS = 100;
 /**
- * Milliseconds that a caller who gets no lock or lease waits until its place in the queue, or what
- * was granted just then, is given back. It is given back all the same, or goes with its lease.
+ * Milliseconds that a failed lock or lease request waits for its cleanup (revoking the lease and
+ * its place in the queue). After that the cleanup continues in the background, or the lease
+ * expires.
  */
 export const GIVE_BACK_MS = 1_000;
 /** Unacknowledged requests to a new master: tens of milliseconds on a machine short of CPU. */

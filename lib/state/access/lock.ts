@@ -15,52 +15,52 @@ import { GIVE_BACK_MS, LEASE_RETRY_MS } from "./limits.ts";
 import { resultOf } from "./outcomes.ts";
 import type { KeyEvent, LockAcquire } from "../store/mod.ts";
 
-/** Errors that mean that no member has answered at all. */
+/** Error codes that mean that no member replied. */
 const SILENCE: ReadonlySet<string> = new Set(["NO_CLUSTER", "TIMEOUT", "UNREACHABLE"]);
 
-/** How a lock is acquired. */
+/** Options for acquiring a lock. */
 export interface LockOptions {
   /** Milliseconds that the lock outlives a holder that died. Default: 10,000; at least 500. */
   ttlMs?: Millis | undefined;
   /**
-   * Milliseconds before another may have the lock at which it counts as lost here: the time that it
-   * takes to end what it protects. Default: 200.
+   * Milliseconds before another process can acquire the lock at which it counts as lost here. Set
+   * it to the time needed to stop the protected work. Default: 200.
    */
   marginMs?: Millis | undefined;
-  /** Whether to wait while another holds the lock. Default: true. */
+  /** Whether to wait if the lock is held. If false, fails with `LOCKED`. Default: true. */
   wait?: boolean | undefined;
   /**
-   * Milliseconds to wait for the lock. Then it fails with `NO_QUORUM` when there is no majority,
-   * else with `TIMEOUT`. Default: no bound.
+   * Milliseconds to wait for the lock before failing, with `NO_QUORUM` if there is no majority and
+   * otherwise `TIMEOUT`. Default: no limit.
    */
   timeoutMs?: Millis | undefined;
-  /** Ends the waiting, with `CANCELLED`. */
+  /** Cancels the wait with `CANCELLED`. */
   signal?: AbortSignal | undefined;
 }
 
 /**
  * A lock that is held until it is released or lost.
  *
- * Whatever the lock protects should check the token. A holder that was stopped for long may still
- * rely on its lock in the moment when it goes on.
+ * The protected resource should check the fencing token: a process that resumes after a long pause
+ * may act before it notices that it has lost the lock.
  */
 export interface Lock extends AsyncDisposable {
   /** The name of the lock. */
   readonly name: string;
-  /** The fencing token: greater than that of every holder before. */
+  /** The fencing token: greater than that of every earlier holder. */
   readonly token: number;
-  /** The lease that the lock lives with. Keys that are put with it are deleted with the lock. */
+  /** The lock's lease. Keys attached to it are deleted when the lock ends. */
   readonly lease: Lease;
-  /** Resolves to the reason when the lock is lost; never when it is released. */
+  /** Resolves to the reason when the lock is lost. Never resolves after `release`. */
   readonly lost: Promise<ClusterError>;
   /** Aborted when the lock is lost, with the error as its reason. */
   readonly signal: AbortSignal;
-  /** Whether the lock can be relied on at this very moment, also when timers are late. */
+  /** Whether the lock is valid right now. Reads the clock, so late timers do not affect it. */
   readonly isHeld: boolean;
   /**
-   * Gives the lock to the next that waits for it.
+   * Releases the lock to the next waiter.
    *
-   * @returns whether the cluster has confirmed it. Otherwise the lock ends after its TTL.
+   * @returns whether the cluster confirmed it. If not, the lock expires after its TTL.
    */
   release(): Promise<boolean>;
 }
@@ -108,13 +108,13 @@ export class HeldLock implements Lock {
 }
 
 /**
- * Acquires a lock. Those that wait for it get it in the order in which they asked.
+ * Acquires a lock. Waiters are served in FIFO order.
  *
- * @param onOver called once, when the lease of the lock is revoked or lost.
+ * @param onOver called once, when the lock's lease is revoked or lost.
  * @param onGranted called with that lease, before the wait begins.
- * @throws {ClusterError} `LOCKED` when another holds the lock and `wait` is off, `CANCELLED` by the
- * signal, `TIMEOUT` after `timeoutMs`, `LEASE_NOT_FOUND` when the lease was lost meanwhile,
- * `OTHER_CLUSTER` when another cluster answers than at first, `NO_QUORUM`, `TOO_MANY`.
+ * @throws {ClusterError} `LOCKED` if the lock is held and `wait` is false, `LEASE_NOT_FOUND` if the
+ * lease is lost while waiting, `OTHER_CLUSTER` if a different cluster starts replying, `CANCELLED`,
+ * `TIMEOUT`, `NO_QUORUM` or `TOO_MANY`.
  */
 export async function acquireLock(
   engine: StateEngine,
@@ -140,10 +140,9 @@ export async function acquireLock(
     return await claim({ engine, name, giveUp, giveUpAt }, lease, wait);
   } catch (error) {
     const isCancelled = signal?.aborted === true;
-    // The other cluster has nothing of ours that could be revoked.
+    // There is nothing to revoke in the other cluster.
     if (isOtherCluster(error)) lease.lose(error);
-    // The place in the queue goes with the lease. Without a leader nobody can revoke it now, and it
-    // ends after its TTL.
+    // Revoking the lease leaves the queue. Without a leader, do not wait: the lease will expire.
     const revoked = lease.revoke();
     const isLeaderless = error instanceof ClusterError &&
       (error.code === "NO_QUORUM" || error.code === "UNREACHABLE");
@@ -154,13 +153,13 @@ export async function acquireLock(
   }
 }
 
-/** The wish for a lock. */
+/** A pending request for a lock. */
 interface Claim {
   readonly engine: StateEngine;
   readonly name: string;
   /** Aborted when the caller gives up, or the lease is lost. */
   readonly giveUp: AbortSignal;
-  /** When the caller's time is over, on the clock of `engine`; `Infinity`: never. */
+  /** The caller's deadline on the engine's clock, or `Infinity`. */
   readonly giveUpAt: Millis;
 }
 
@@ -187,10 +186,10 @@ async function claim(wanted: Claim, lease: HeldLease, wait: boolean): Promise<He
 }
 
 /**
- * Waits until a claim in the queue becomes the holder's.
+ * Waits until a queued claim holds the lock.
  *
- * @param key shows the claim: see `LockResult.key`.
- * @returns the token; `undefined` when it is better to ask again where the claim stands.
+ * @param key the claim's key: see `LockResult.key`.
+ * @returns the token, or `undefined` if the caller should send `lock-acquire` again.
  */
 async function turnOf(
   wanted: Claim,
@@ -224,8 +223,8 @@ function isHolder(event: KeyEvent): boolean {
 }
 
 /**
- * Repeats a request until there is an answer. It goes on while there is no leader, but not when all
- * members have been silent for `MEMBERS_SILENT_MS`.
+ * Retries a request until it gets a reply. Keeps trying while there is no leader, but gives up once
+ * no member has replied for `MEMBERS_SILENT_MS`.
  */
 async function askAgain<Answer>(
   wanted: Claim,
@@ -238,7 +237,7 @@ async function askAgain<Answer>(
     const leftMs = Math.max(1, giveUpAt - clock.now());
     const options = { timeoutMs: Math.min(withinMs, leftMs), signal: giveUp };
     return await ask(options).catch((error) => {
-      // It is asked again, or its place in the queue goes with the lease.
+      // The request is retried, or its place in the queue ends with the lease.
       throw withoutDoubt(error);
     });
   };

@@ -1,23 +1,23 @@
 /**
- * The shared state as programs use it, members and clients alike: it knows nothing of who keeps the
- * state, or how, so that a client loads little.
+ * The client side of the shared state, for members and clients alike. It does not depend on how the
+ * state is stored, so a client loads little code.
  *
  *     KvClient, HeldLeases, locks ──► StateEngine
- *                                        ├─ EmbeddedEngine ──► StateRoute: a member's, or a client's
- *                                        └─ EtcdEngine, in `../etcd` ──► an etcd
+ *                                        ├─ EmbeddedEngine ──► StateRoute (member or client)
+ *                                        └─ EtcdEngine, in `../etcd` ──► etcd
  *
- * | owns                                           | file                                       |
- * |------------------------------------------------|--------------------------------------------|
- * | requests and answers, whoever keeps the state  | `engine.ts`                                |
- * | keys, as programs use them                     | `kv_client.ts`                             |
- * | requests, repeated until a leader has answered | `embedded_engine.ts`, `caller_deadline.ts` |
- * | ids of commands, so that each is done once     | `numbered_commands.ts`                     |
- * | commands that share a request                  | `command_batches.ts`                       |
- * | congestion control towards the master          | `request_window.ts`                        |
- * | what a caller hears when an answer was lost    | `doubt.ts`                                 |
- * | leases and locks that this process holds       | `lease.ts`, `lock.ts`, `held_leases.ts`    |
- * | outcomes as results and errors                 | `outcomes.ts`                              |
- * | bounds                                         | `limits.ts`                                |
+ * | owns                                       | file                                       |
+ * |--------------------------------------------|--------------------------------------------|
+ * | requests, replies and the engine interface | `engine.ts`                                |
+ * | the key-value API                          | `kv_client.ts`                             |
+ * | retries until a leader replies             | `embedded_engine.ts`, `caller_deadline.ts` |
+ * | sequence numbers for exactly-once commands | `numbered_commands.ts`                     |
+ * | command batching                           | `command_batches.ts`                       |
+ * | congestion control towards the master      | `request_window.ts`                        |
+ * | unknown outcomes after a lost reply        | `doubt.ts`                                 |
+ * | leases and locks that this process holds   | `lease.ts`, `lock.ts`, `held_leases.ts`    |
+ * | outcomes as results and errors             | `outcomes.ts`                              |
+ * | limits                                     | `limits.ts`                                |
  *
  * @module
  */

@@ -4,33 +4,31 @@ import { Doubt } from "./doubt.ts";
 import type { Outcome, RequestId } from "../store/mod.ts";
 import { SESSION_COMMANDS } from "./limits.ts";
 
-/** What a session of commands needs of its engine. */
+/** What `NumberedCommands` needs from its engine. */
 export interface SessionOwner {
-  /** Opens a session, and gives its id. */
+  /** Opens a session and returns its id. */
   openSession(): Promise<number>;
-  /** The error when the caller's time is over before there was an id. */
+  /** The error for a caller that times out waiting for a request id. */
   timeoutError(caller: CallerDeadline): ClusterError;
 }
 
-/** Numbers the commands of an engine within a session, which is opened for the first of them. */
+/** Numbers an engine's commands within a session, which the first command opens. */
 export class NumberedCommands {
   readonly #owner: SessionOwner;
   #session: Promise<RequestIds> | undefined;
-  /** The ids of that session, once it is open. */
+  /** Set once the session is open. */
   #requestIds: RequestIds | undefined;
 
-  /** Opens nothing yet. */
   constructor(owner: SessionOwner) {
     this.#owner = owner;
   }
 
   /**
-   * Executes a command with an id of its own, and once more with another if the state has forgotten
-   * that one: its session ends when its node was cut off for longer than its TTL.
+   * Executes a command under a new id. Retries once with another id if the state no longer knows
+   * the first, as when the session expired during a partition.
    *
-   * @param send sends it until there is an answer, and notes in `doubt` what it learns of its
-   * tries.
-   * @throws {ClusterError} with `outcome: "unknown"` when it may have been done: see `Doubt`.
+   * @param send retries until there is a reply, and records lost replies in `doubt`.
+   * @throws {ClusterError} with `outcome: "unknown"` if the command may have been applied.
    */
   async run(
     caller: CallerDeadline,
@@ -57,14 +55,14 @@ export class NumberedCommands {
     }
   }
 
-  /** Takes the session away, if one is open: the next command has another opened. */
+  /** Detaches the open session, if any, and returns its id. The next command opens a new one. */
   leave(): number | undefined {
     const session = this.#requestIds?.session;
     if (session !== undefined) this.#forget();
     return session;
   }
 
-  /** Waits for the session and for an id in it. Both go on for others when this caller gives up. */
+  /** Waits for the session and an id. If the caller gives up, the id is released for others. */
   async #takeId(
     session: Promise<RequestIds>,
     caller: CallerDeadline,
@@ -96,16 +94,15 @@ export class NumberedCommands {
 }
 
 /**
- * Numbers the commands of one session, so that each is done once however often it is sent.
+ * Issues the sequence numbers of one session.
  *
- * At most `SESSION_COMMANDS` commands are under way at once, and their sequences are less than
- * `SESSION_RESULTS` apart, since the state forgets older results. Further commands wait their turn.
+ * At most `SESSION_COMMANDS` commands are in flight, with sequences less than `SESSION_RESULTS`
+ * apart, since the state discards older results. Further commands wait.
  */
 export class RequestIds {
-  /** The session, as `session-open` gave it. */
   readonly session: number;
   #last = 0;
-  /** The sequences of the commands that are under way, the oldest first. */
+  /** The sequences in flight, oldest first. */
   readonly #inUse = new Set<number>();
   readonly #waiting: Array<(id: RequestId) => void> = [];
 
@@ -113,19 +110,19 @@ export class RequestIds {
     this.session = session;
   }
 
-  /** A new id, if no command has to wait now. */
+  /** A new id, if one is available without waiting. */
   takeNow(): RequestId | undefined {
     return this.#waiting.length === 0 && !this.#isFull ? this.#make() : undefined;
   }
 
-  /** A new id, as soon as there may be one. Commands get theirs in the order of their calls. */
+  /** Waits for a new id, in FIFO order. */
   take(): Promise<RequestId> {
     const now = this.takeNow();
     if (now !== undefined) return Promise.resolve(now);
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
-  /** Marks the command of that id as ended, which makes room for another one. */
+  /** Marks a command as finished, which makes room for another. */
   release(id: RequestId): void {
     this.#inUse.delete(id.sequence);
     while (this.#waiting.length > 0 && !this.#isFull) this.#waiting.shift()?.(this.#make());
@@ -136,9 +133,9 @@ export class RequestIds {
     return size >= SESSION_COMMANDS || this.#last + 1 - this.#oldest >= SESSION_RESULTS;
   }
 
-  /** The oldest command that is under way; the next one when none is. */
+  /** The oldest sequence in flight, or the next one if there is none. */
   get #oldest(): number {
-    // A client that sends one command after the other pays for no iterator.
+    // Avoids allocating an iterator for clients that send one command at a time.
     if (this.#inUse.size === 0) return this.#last + 1;
     const [oldest = this.#last] = this.#inUse;
     return oldest;

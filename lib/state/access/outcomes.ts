@@ -1,10 +1,6 @@
 import { ClusterError, type ErrorData, type JsonObject } from "../../core/mod.ts";
 
-/**
- * The result of an outcome, for callers that want errors to be thrown.
- *
- * @throws {ClusterError} the error of the state, if it is one.
- */
+/** Returns an outcome's result, or throws its error as a `ClusterError`. */
 export function resultOf<Result>(
   outcome: { ok: true; result: Result } | { ok: false; error: ErrorData },
 ): Result {
@@ -12,18 +8,12 @@ export function resultOf<Result>(
   throw errorOf(outcome.error);
 }
 
-/** An error of the state, as it is thrown. */
+/** Converts a state error to a `ClusterError`. */
 export function errorOf({ code, message, retryable, details }: ErrorData): ClusterError {
   return ClusterError.from({ code, message, retryable, details });
 }
 
-/**
- * The error of a request for which no leader was found.
- *
- * @param about why there is none and what to do, as it follows the sentence. Default: that none is
- * elected yet.
- * @param details for programs.
- */
+/** The error for a request that found no leader. `about` appends the reason and any advice. */
 export function noLeader(
   cause: unknown,
   about = ": none is elected yet",
@@ -33,7 +23,7 @@ export function noLeader(
   return new ClusterError("NO_QUORUM", reason, { cause, details });
 }
 
-/** The error of a request that the leader did not answer in the time of its caller. */
+/** The error for a request that timed out at the leader. */
 export function leaderIsSlow(cause: unknown): ClusterError {
   return new ClusterError("TIMEOUT", "The master did not answer in time", { cause });
 }

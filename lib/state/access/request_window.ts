@@ -31,7 +31,7 @@ export class RequestWindow {
   #recent = { weight: 0 };
   #isProbing = false;
 
-  /** `probe` makes a round trip, bypassing the window. Its `NO_QUORUM` fails all that wait. */
+  /** `probe` makes a round trip outside the window. Its `NO_QUORUM` fails all waiting requests. */
   constructor(clock: Clock, probe: () => Promise<unknown>) {
     this.#clock = clock;
     this.#probe = probe;
@@ -119,7 +119,7 @@ export class RequestWindow {
     this.#isProbing = true;
     while (this.#waiting.size > 0) {
       const [path, startedAt] = [this.#path, this.#clock.now()];
-      // The requests of this turn go first.
+      // Let the requests of this event loop turn go first.
       await sleep(this.#clock, 0);
       [this.#probed, this.#recent] = [this.#recent, { weight: 0 }];
       try {
