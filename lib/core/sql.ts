@@ -22,8 +22,8 @@ export interface SqlSession {
 export interface SqlConnection extends SqlSession {
   /** What the server speaks. */
   readonly dialect: SqlDialect;
-  /** Whether no pooler shares its session with other clients. Known only for PostgreSQL. */
-  readonly isDirect?: boolean | undefined;
+  /** The process id of its PostgreSQL backend; absent behind a pooler, which shares backends. */
+  readonly backend?: number | undefined;
   /** Whether its pool has just opened it. */
   readonly isNew?: boolean;
   /** Returns the connection to its pool, or closes it. It takes no more statements. */

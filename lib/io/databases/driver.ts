@@ -7,7 +7,7 @@ export const CONNECT_MS = 5_000;
 /** One connection of a driver. */
 export interface DriverConnection extends SqlSession {
   /** See `SqlConnection`. */
-  readonly isDirect?: boolean;
+  readonly backend?: number | undefined;
   /** Closes it without waiting for statements. */
   close(): Promise<void>;
 }

@@ -51,7 +51,7 @@ class Pool implements SqlPool {
     let isReleased = false;
     return {
       dialect: this.dialect,
-      isDirect: connection.isDirect,
+      backend: connection.backend,
       isNew: idle === undefined,
       query: (text, parameters) =>
         new Promise((resolve, reject) => {

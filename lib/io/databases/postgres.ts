@@ -76,7 +76,7 @@ async function open(
       .map(([name, value]) => `set ${name} = ${value}`);
     if (settings.length > 0) await reserved.unsafe(settings.join(";"));
     return {
-      isDirect,
+      backend: isDirect ? session.state.pid : undefined,
       schema: session[0]?.["schema"],
       async query(text, parameters = []) {
         const prepare = canPrepare && parameters.length > 0;

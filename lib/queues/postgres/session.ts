@@ -22,6 +22,9 @@ const ALTER_CHECKS = 5;
 
 const HEALTH = "select current_setting('transaction_read_only') = 'off' as writable, " +
   "date_part('epoch', clock_timestamp()) * 1000 as now";
+/** Of the backends `$1`, those that are gone or wait for their client. */
+const IDLE = `select pid from unnest($1::text::int[]) pid left join pg_stat_activity using (pid)
+  where datid is null or wait_event = 'ClientRead'`;
 
 /** One operation of `dispatch.sql`. */
 export interface Operation {
@@ -38,7 +41,7 @@ export interface Operation {
  *
  * Statements are never cancelled: a commit that is cancelled while it waits for a synchronous
  * standby reports success. Nor are slow connections replaced, since their backends would pile up.
- * Instead, all are closed when the server fails its health check.
+ * One is closed if its backend is not working on its request, and all if a health check fails.
  */
 export class Session {
   readonly #pool: SqlPool;
@@ -46,6 +49,8 @@ export class Session {
   readonly #hasSessions: boolean;
   readonly #clock: Clock;
   readonly #closed = new AbortController();
+  /** The connections that wait for a reply, and since when. */
+  readonly #busy = new Map<SqlConnection, Millis>();
   #monitor!: SqlConnection;
   /** At least the database's clock minus this node's. */
   #offset: Millis = 0;
@@ -67,7 +72,7 @@ export class Session {
     return await this.#ask(async () => {
       const id = await prepareSchema(monitor);
       // On a shared backend, other applications would get the notifications. Polling replaces them.
-      if (monitor.isDirect || this.#hasSessions) {
+      if (monitor.backend !== undefined || this.#hasSessions) {
         await monitor.query("listen muster").catch(() => {});
       }
       return id;
@@ -80,6 +85,7 @@ export class Session {
       if (checks % ALTER_CHECKS === 0) isAltered ||= await this.#ask(alterTables);
       await sleep(this.#clock, CHECK_MS, this.#closed.signal);
       await this.#check();
+      await this.#closeSilent();
     }
   }
 
@@ -116,6 +122,7 @@ export class Session {
         // TCP delivers a request when a link heals, even if its connection was closed long ago.
         const notAfter = Math.min(giveUpAt, now + SILENCE_MS) + this.#offset;
         onSent();
+        this.#busy.set(connection, now);
         const { rows: [row] } = await connection.query<{ reply: string | null }>(
           "call muster.run($1, $2::text::jsonb, $3, $4, null)",
           [op, JSON.stringify(fields), lines.join("\n"), notAfter],
@@ -124,6 +131,7 @@ export class Session {
       }
       throw new ClusterError("UNAVAILABLE", "no answer in time");
     } finally {
+      this.#busy.delete(connection);
       connection.release(false);
     }
   }
@@ -148,6 +156,21 @@ export class Session {
     if (now - this.#checkedAt > STALL_MS) this.#availableSince = now;
     this.#checkedAt = now;
     this.#offset = row.now - askedAt;
+  }
+
+  /** A firewall can drop one connection's packets, and TCP would retry for a quarter of an hour. */
+  async #closeSilent(): Promise<void> {
+    const before = this.#clock.now() - SILENCE_MS;
+    const slow = [...this.#busy].flatMap(([connection, sentAt]) =>
+      sentAt < before && connection.backend !== undefined ? [connection] : []
+    );
+    if (slow.length === 0) return;
+    const { rows } = await this.#ask((monitor) =>
+      monitor.query<{ pid: number }>(IDLE, [`{${slow.map(({ backend }) => backend)}}`])
+    );
+    for (const connection of slow) {
+      if (rows.some(({ pid }) => pid === connection.backend)) connection.release(true);
+    }
   }
 
   /** Closes the monitor if the server takes longer. */

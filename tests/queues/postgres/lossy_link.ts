@@ -4,6 +4,8 @@ import { connect, createServer, type Socket } from "node:net";
 export class LossyLink implements AsyncDisposable {
   /** Cuts the link in front of the first bytes for which this is true, from then on. */
   cutBefore: ((bytes: Uint8Array, isReply: boolean) => boolean) | undefined;
+  /** Discards the bytes for which this is true, so that only their connection falls silent. */
+  drops: ((bytes: Uint8Array) => boolean) | undefined;
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer({ allowHalfOpen: true });
   #delayed: (() => void)[] | undefined;
@@ -46,6 +48,7 @@ export class LossyLink implements AsyncDisposable {
     const send = (deliver: () => void) => this.#delayed?.push(deliver) ?? deliver();
     this.#sockets.add(from.setNoDelay());
     from.on("data", (bytes: Uint8Array) => {
+      if (this.drops?.(bytes)) return;
       if (this.cutBefore?.(bytes, isReply)) this.cut();
       if (this.isCut && isReply) from.pause();
       send(() => to.write(bytes));

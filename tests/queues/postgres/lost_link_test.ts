@@ -40,7 +40,7 @@ Deno.test(
 
     link.cutBefore = (bytes) => includes(bytes, '"op":"pause"');
     const pause = { op: "pause", queue: "late" };
-    await failureOf(master.call(QUEUE_SERVICE, pause, { node: master.id, timeoutMs: 1_000 }));
+    await failureOf(master.call(QUEUE_SERVICE, pause, { node: master.id, timeoutMs: 3_000 }));
     await until(() => link.isCut);
 
     await t.step("leases expire", async () => {
@@ -85,7 +85,7 @@ Deno.test(
   },
 );
 
-Deno.test(needing(["postgres"], "a member that vanishes leaves no locks behind"), async (t) => {
+Deno.test(needing(["postgres"], "connections that fall silent block nothing"), async (t) => {
   await using server = await DatabaseServer.start("postgres");
   await using sql = postgres(server.url, { max: 1 });
   const { link, url } = await LossyLink.to(server.url);
@@ -93,7 +93,7 @@ Deno.test(needing(["postgres"], "a member that vanishes leaves no locks behind")
   await using cluster = new LocalCluster();
   const node = await cluster.found({ queues: url });
 
-  await t.step("while it is sent a reply that fills the socket", async () => {
+  await t.step("a reply that fills the socket holds no locks", async () => {
     const queue = node.queue("large");
     await queue.create({ concurrency: 5 });
     await queue.put("small");
@@ -116,7 +116,14 @@ Deno.test(needing(["postgres"], "a member that vanishes leaves no locks behind")
     assertEquals([...locks], []);
   });
 
-  await t.step("and the server probes each of its connections", async () => {
+  await t.step("one silent connection is replaced", async () => {
+    let count = 0;
+    link.drops = (bytes) => includes(bytes, '{"body":"lost"}') && ++count === 1;
+    await node.queue("large").put("lost", PATIENT);
+    assert(count > 1);
+  });
+
+  await t.step("the server probes each connection", async () => {
     await sql`create table settings (timeout int, idle int)`;
     await sql`create function record() returns trigger language plpgsql as $$ begin
       insert into public.settings values (current_setting('tcp_user_timeout')::int, current_setting('tcp_keepalives_idle')::int);

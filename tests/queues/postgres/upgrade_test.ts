@@ -19,7 +19,7 @@ const DEFINITIONS = `
 
 Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
   await using server = await DatabaseServer.start("postgres");
-  const main = await mainOf("a27030e0" as never);
+  const main = await mainOf("a27030e0");
   const asAdmin = (database: string, text: string) =>
     server.query(text, server.adminUrl.replace(/postgres$/, database));
   const createDatabase = async (name: string, owner: string) => {
