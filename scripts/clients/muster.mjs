@@ -73,6 +73,8 @@ class Client {
   constructor(...given) {
     const addresses = given.filter((each) => typeof each === "string");
     const list = addresses.join() || process.env.MUSTER_CLUSTERIP || "127.0.0.1";
+    // A URL or token is not quoted, since it may hold a secret.
+    if (/[/@]|muster-1-[\da-f]{64}/.test(list)) throw new TypeError("Expected HOST[:PORT]");
     this.#addresses = list.split(",").map((each) => each.trim()).filter((each) => each !== "");
     this.#security = given.find((each) => typeof each === "object");
   }

@@ -30,6 +30,15 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
+func TestAURLOrTokenIsNotQuotedAsAnAddress(t *testing.T) {
+	token := "muster-1-" + strings.Repeat("0", 64) + "-a0123456789-5ec4e7" + strings.Repeat("0", 34)
+	for _, text := range []string{"postgres://u:5ec4e7@db/app", token} {
+		if _, err := parseAddress(text); err == nil || strings.Contains(err.Error(), "5ec4e7") {
+			t.Errorf("%q: got %v", text, err)
+		}
+	}
+}
+
 func TestEncodeJudgesValuesNextToAnyString(t *testing.T) {
 	nested := func(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }
 	isSendable := map[string]bool{

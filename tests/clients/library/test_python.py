@@ -279,6 +279,12 @@ class Handlers(unittest.TestCase):
 
 
 class Parsing(unittest.TestCase):
+    def test_a_url_or_token_is_not_quoted_as_an_address(self):
+        for text in ("postgres://u:5ec4e7@db/app", f"muster-1-{0:064}-a{0:010}-5ec4e7{0:034}"):
+            with self.assertRaises(ValueError) as raised:
+                parse_address(text)
+            self.assertNotIn("5ec4e7", str(raised.exception))
+
     def test_addresses(self):
         for text, full in {
             "a.b": "a.b:8001",
