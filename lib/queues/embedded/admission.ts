@@ -55,7 +55,7 @@ export class Admission {
     const { pending } = this;
     const unsavedBytes = node.store.isDurable ? table.copy.catalog.blobs.unsavedBytes : 0;
     if (pending.jobs >= PUBLISHED_JOBS || pending.bytes + unsavedBytes >= PUBLISHED_BYTES / 2) {
-      throw new ClusterError("OVERLOADED", "The jobs of earlier events are still being stored");
+      throw new ClusterError("OVERLOADED", "Earlier jobs are still being stored");
     }
     log.checkRoom(pending.bytes + bytes + (pending.jobs + jobs) * BLOB_OVERHEAD_BYTES);
   }

@@ -6,6 +6,7 @@ import {
   onAbort,
   sleep,
   type Timer,
+  utf8Bytes,
 } from "../../core/mod.ts";
 import type { ScheduleRecord, Stamp, StoredQueue } from "../table/mod.ts";
 import { planRuns, timetableOf } from "../timetable.ts";
@@ -110,14 +111,22 @@ export class Housekeeping {
     const term = this.#term;
     const plan = planRuns(await timetableOf(info, due), info.missed, due, now);
     let refusal = scheduleInfo(schedule, term.context.allows).problem;
+    const jobs = plan.runs.length;
+    const growth = { jobs, bytes: jobs * utf8Bytes(JSON.stringify(info.body ?? null)) };
     try {
-      term.context.log.checkRoom(plan.runs.length * JSON.stringify(info.body ?? null).length);
+      if (jobs > 1) term.admission.checkFanOut(growth);
+      else term.context.log.checkRoom(growth.bytes);
     } catch (error) {
+      // A schedule that catches up waits for its turn: a later review tries again.
+      if (error instanceof ClusterError && error.code === "OVERLOADED") throw error;
       refusal = messageOf(error);
     }
     if (refusal !== undefined) plan.missed += plan.runs.splice(0).length;
     const reason = refusal ?? "The cluster was unavailable, or its clocks were in doubt";
-    await term.propose("schedule-fire", { name: info.name, revision, due, reason, ...plan });
+    await term.admission.track(
+      growth,
+      term.propose("schedule-fire", { name: info.name, revision, due, reason, ...plan }),
+    );
   }
 
   /** Runs a task unless its subject has one. A later review repeats one that failed. */

@@ -10,7 +10,7 @@ import {
 import { logJobs } from "../table/mod.ts";
 import type { MasterTerm } from "./master_term.ts";
 
-/** Room that a shared entry leaves for schedules and transactions, which `Admission` misses. */
+/** Room that a shared entry leaves for transactions and checkpoints, which `Admission` misses. */
 const SPARE = { jobs: 1_000, bytes: 16_777_216 };
 
 type Put = QueueRequest<"put">;
