@@ -210,7 +210,7 @@ export class Queues implements Part, QueueEngine {
     );
     if (older !== undefined) throw unsupported("put-each", "A member");
     // In PostgreSQL a put may wait for an application's transaction that holds its id.
-    return this.#external === undefined ? { jobs: [], withIds: true } : { jobs: [] };
+    return { jobs: [], withIds: this.#external === undefined };
   }
 
   async #execute<Request extends QueueRequest>(

@@ -1,5 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { type Json, randomBelow, SeededRandom } from "../../lib/core/mod.ts";
+import { systemPorts } from "../../lib/io/mod.ts";
+import { QueueClient } from "../../lib/queues/client/mod.ts";
 import type {
   Delivery,
   NewJob,
@@ -79,6 +81,30 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
     await q.ask("create");
     await q.put({ body: 2, id: "a" });
     assertEquals(bodies((await q.ask("peek")).jobs), [2]);
+  },
+
+  async "the most queues and schedules are listed, with the longest names and topics"(create) {
+    const { engine } = await create();
+    const client = new QueueClient(systemPorts(), engine, 30_000);
+    const long = (n: number) => `${n}`.padEnd(128, "x");
+    const names = Array.from({ length: 1_024 - (await client.queues()).length }, (_, n) => long(n));
+    const forEach = async (step: (name: string) => Promise<unknown>) => {
+      for (let at = 0; at < names.length; at += 32) {
+        await Promise.all(names.slice(at, at + 32).map(step));
+      }
+    };
+    const topics = Array.from({ length: 16 }, (_, n) => long(n));
+    await forEach((name) => client.queue(name).create({ topics }));
+    const scheduled = names.slice(0, 3);
+    for (const name of scheduled) await client.schedule(name).set({ queue: name, everyMs: 1e9 });
+    const listed = (await client.queues()).map(({ name }) => name);
+    assertEquals([listed.length, listed], [1_024, [...new Set(listed)].sort()]);
+    const page = await engine.execute({ op: "schedule-list", after: long(0) }, {
+      timeoutMs: 30_000,
+    });
+    assertEquals(page.schedules[0]?.name, long(1));
+    for (const name of scheduled) await client.schedule(name).remove();
+    await forEach((name) => client.queue(name).delete());
   },
 
   async "bodies and results come back unchanged"(create) {

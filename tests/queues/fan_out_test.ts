@@ -1,5 +1,6 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertThrows } from "@std/assert";
 import { connect, type Json } from "../../lib/mod.ts";
+import { routeTopics } from "../../lib/queues/postgres/publications.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { SimCluster } from "../sim/sim_cluster.ts";
 
@@ -68,4 +69,15 @@ Deno.test("publications in flight together cannot exceed the room for jobs", asy
   assertEquals((await failureOf(publish())).code, "NO_SPACE");
   const bytes = (await node.queues()).reduce((sum, { bytes }) => sum + bytes, 0);
   assert(bytes > 0 && bytes <= 2 ** 27, `${bytes} bytes without a data directory`);
+});
+
+Deno.test("PostgreSQL is sent no publication that makes over 64 MiB of jobs", () => {
+  const bound = Object.fromEntries(Array.from({ length: 1_024 }, (_, n) => [`q${n}`, ["t"]]));
+  const route = (events: number) =>
+    routeTopics(Array(events).fill("t"), Array(events).fill("x".repeat(62_000)), {
+      bound,
+      unmigrated: [],
+    });
+  assertEquals(route(1).size, 1_024);
+  assertThrows(() => route(2), Error, "bytes of jobs");
 });

@@ -67,6 +67,8 @@ Deno.test(needing(["postgres"], "the puts of one turn in PostgreSQL"), async (t)
   await using server = await DatabaseServer.start("postgres");
   await using cluster = new LocalCluster();
   const node = await cluster.found({ queues: server.url });
+  await t.step("end as they would one by one", () => compare(node));
+
   await t.step("do not wait for one whose id an open transaction holds", async () => {
     const queue = node.queue("held");
     await queue.create();

@@ -2,6 +2,7 @@ import {
   type Clock,
   ClusterError,
   isInDoubt,
+  listing,
   type Millis,
   OUTCOME_UNKNOWN,
   retry,
@@ -153,7 +154,7 @@ export class PostgresQueues implements ExternalEngine {
     const { call, caller } = attempt;
     switch (request.op) {
       case "put":
-        return { jobs: await this.#puts.attempt(request, attempt) };
+        return await this.#puts.attempt(request, attempt);
       case "publish":
         return await this.#publish(request, attempt);
       case "take":
@@ -195,8 +196,10 @@ export class PostgresQueues implements ExternalEngine {
       case "resume":
       case "show":
         return queueInfo(await call());
-      case "list":
-        return { queues: (await call<QueueRow[]>()).map(queueInfo) };
+      case "list": {
+        const queues = (await call<QueueRow[]>()).map(queueInfo);
+        return listing("queues", queues, ({ name }) => name, request.after);
+      }
       case "migrate":
         return await this.#migration.next(caller);
       case "schedule-set": {
@@ -218,8 +221,10 @@ export class PostgresQueues implements ExternalEngine {
       case "schedule-show":
       case "schedule-pause":
         return scheduleInfo(await call());
-      case "schedule-list":
-        return { schedules: (await call<ScheduleRow[]>()).map(scheduleInfo) };
+      case "schedule-list": {
+        const schedules = (await call<ScheduleRow[]>()).map(scheduleInfo);
+        return listing("schedules", schedules, ({ name }) => name, request.after);
+      }
       case "schedule-run": {
         const { id, queue } = await call<{ id: string; queue: string }>();
         this.#wakeups.changed(queue);
@@ -240,9 +245,9 @@ export class PostgresQueues implements ExternalEngine {
       bound: await this.#database.call("bindings"),
     };
     if (events.length === 0) return { jobs: 0, topics: coveringPatterns(bindings) };
-    const routes = routeTopics(events.map(({ topic }) => topic), bindings);
-    if (routes.size === 0) return { jobs: 0 };
     const { lines } = encodeJobs(events.map((body) => ({ body })), caller);
+    const routes = routeTopics(events.map(({ topic }) => topic), lines, bindings);
+    if (routes.size === 0) return { jobs: 0 };
     const jobs = await call<number>(
       { events: undefined, routes: Object.fromEntries(routes) },
       lines,

@@ -96,6 +96,24 @@ begin
   return _ids;
 end $$;
 
+-- Like add_jobs for rows that are not packed, but a refused job gets "!" and its error.
+create function add_each_job(_q queues, _payloads text[], _options jsonb) returns text[] language plpgsql as $$
+declare
+  _ids text[] := '{}';
+  _code text;
+  _details text;
+begin
+  for _i in 1 .. cardinality(_payloads) loop
+    begin
+      _ids := _ids || add_jobs(_q, _payloads[_i:_i], jsonb_build_array(_options->(_i - 1)));
+    exception when sqlstate 'MU000' then
+      get stacked diagnostics _code = pg_exception_hint, _details = pg_exception_detail;
+      _ids := _ids || ('!' || json_build_object('code', _code, 'message', sqlerrm, 'retryable', false, 'details', _details::json));
+    end;
+  end loop;
+  return _ids;
+end $$;
+
 -- Executes one or more put requests, each a range of the rows. Only a request that comes alone is
 -- looked up: in a group, or beside its first attempt, a repeat violates the primary key.
 -- Other puts queue behind this one, so it soon gives up waiting for a lock, and is retried.
@@ -108,7 +126,7 @@ begin
     select reply into _ids from requests where id = _q.id || ' ' || (_r#>>'{requests,0,id}');
     if found then return to_json(_ids); end if;
   end if;
-  _ids := add_jobs(_q, _payloads, _r->'jobs');
+  _ids := case when _r ? 'each' then add_each_job(_q, _payloads, _r->'jobs') else add_jobs(_q, _payloads, _r->'jobs') end;
   insert into requests select _q.id || ' ' || id, now_ms(), _ids[first:last]
   from jsonb_to_recordset(_r->'requests') as given(id text, first int, last int) where id is not null;
   return to_json(_ids);

@@ -1,6 +1,6 @@
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError, utf8Bytes } from "../../core/mod.ts";
 import { matches, PatternIndex } from "../../pubsub/fanout/mod.ts";
-import { MAX_QUEUES, PUBLISHED_JOBS } from "../protocol/mod.ts";
+import { checkPublication, MAX_QUEUES } from "../protocol/mod.ts";
 
 /** The patterns that queues are bound to. */
 export interface Bindings {
@@ -19,6 +19,7 @@ export function coveringPatterns({ bound, unmigrated }: Bindings): string[] {
 /** For each queue that is bound to some of the topics, their positions, counted from 1. */
 export function routeTopics(
   topics: readonly string[],
+  payloads: readonly string[],
   { bound, unmigrated }: Bindings,
 ): Map<string, number[]> {
   const index = new PatternIndex<string>();
@@ -26,7 +27,7 @@ export function routeTopics(
     for (const pattern of patterns) index.add(pattern, queue);
   }
   const routes = new Map<string, number[]>();
-  let jobs = 0;
+  let [jobs, bytes] = [0, 0];
   for (const [at, topic] of topics.entries()) {
     if (unmigrated.some((pattern) => matches(pattern, topic))) {
       throw new ClusterError(
@@ -34,10 +35,11 @@ export function routeTopics(
         `A queue bound to "${topic}" is still in the embedded engine; run: muster queue migrate`,
       );
     }
-    for (const queue of new Set(index.match(topic))) {
-      if (++jobs > PUBLISHED_JOBS) {
-        throw new ClusterError("TOO_LARGE", `These events would make over ${PUBLISHED_JOBS} jobs`);
-      }
+    const queues = new Set(index.match(topic));
+    jobs += queues.size;
+    bytes += queues.size * utf8Bytes(payloads[at] as string);
+    checkPublication(jobs, bytes);
+    for (const queue of queues) {
       if (!routes.has(queue)) routes.set(queue, []);
       routes.get(queue)?.push(at + 1);
     }

@@ -1,5 +1,11 @@
-import type { Clock, Millis } from "../../core/mod.ts";
-import type { EnqueuedJob, NewJob, QueueCaller, QueueRequest } from "../protocol/mod.ts";
+import { type Clock, type ClusterError, isInDoubt, type Millis } from "../../core/mod.ts";
+import type {
+  EnqueuedJob,
+  NewJob,
+  QueueCaller,
+  QueueReply,
+  QueueRequest,
+} from "../protocol/mod.ts";
 import type { Database } from "./database.ts";
 import { type EncodedJobs, idsOfRow, packJobs } from "./packing.ts";
 import { PutLine } from "./put_line.ts";
@@ -10,7 +16,11 @@ const WAITING_CHARACTERS = 2 ** 26;
 const REQUEST_CHARACTERS = 1_024;
 
 /** Encodes jobs. Ids and keys become JSON strings, which text columns can always hold. */
-export function encodeJobs(jobs: readonly NewJob[], caller: QueueCaller): EncodedJobs {
+export function encodeJobs(
+  jobs: readonly NewJob[],
+  caller: QueueCaller,
+  traceparents: readonly (string | null)[] = [],
+): EncodedJobs {
   const { principal, traceparent } = caller;
   return {
     jobs: jobs.map(({ id, key, priority, delayMs, at, ttlMs }) => (
@@ -23,8 +33,14 @@ export function encodeJobs(jobs: readonly NewJob[], caller: QueueCaller): Encode
         ttlMs,
       }
     )),
-    lines: jobs.map(({ body, key, id }) =>
-      JSON.stringify({ body, key, dedupId: id, principal, traceparent })
+    lines: jobs.map(({ body, key, id }, index) =>
+      JSON.stringify({
+        body,
+        key,
+        dedupId: id,
+        principal,
+        traceparent: traceparents[index] ?? traceparent,
+      })
     ),
   };
 }
@@ -34,14 +50,16 @@ export function enqueuedJob(id: string): EnqueuedJob {
   return id.startsWith("=") ? { id: id.slice(1), duplicate: true } : { id, duplicate: false };
 }
 
-function enqueuedJobs(rows: readonly string[]): EnqueuedJob[] {
+function replyOf(rows: readonly string[]): QueueReply<"put"> {
   const jobs: EnqueuedJob[] = [];
-  for (const row of rows) {
+  const reply: QueueReply<"put"> = { jobs };
+  for (const [index, row] of rows.entries()) {
     const [first = "", span] = row.split("+");
-    if (span === undefined) jobs.push(enqueuedJob(row));
+    if (row.startsWith("!")) (reply.refused ??= {})[index] = JSON.parse(row.slice(1));
+    else if (span === undefined) jobs.push(enqueuedJob(row));
     else for (const id of idsOfRow(first, Number(span))) jobs.push({ id, duplicate: false });
   }
-  return jobs;
+  return reply;
 }
 
 /** A request id, scoped to its principal. */
@@ -58,6 +76,8 @@ export interface PutCall {
 interface Put extends EncodedJobs {
   readonly queue: string;
   readonly id: string | undefined;
+  /** If its jobs are refused each on its own: their rows, not packed. */
+  readonly singly: EncodedJobs | undefined;
   readonly characters: number;
   readonly giveUpAt: Millis;
 }
@@ -67,7 +87,7 @@ export class Puts {
   readonly #database: Database;
   readonly #clock: Clock;
   readonly #puts = new Map<PutCall, Put>();
-  readonly #lines = new Map<string, PutLine<Put, EnqueuedJob[]>>();
+  readonly #lines = new Map<string, PutLine<Put, QueueReply<"put">>>();
   #characters = 0;
 
   /** Nothing waits yet. */
@@ -77,7 +97,7 @@ export class Puts {
   }
 
   /** Tries a put once. It keeps its place until `end`. */
-  attempt(request: QueueRequest<"put">, call: PutCall): Promise<EnqueuedJob[]> {
+  attempt(request: QueueRequest<"put">, call: PutCall): Promise<QueueReply<"put">> {
     const { queue } = request;
     const put = this.#puts.get(call) ?? this.#admit(request, call);
     let line = this.#lines.get(queue);
@@ -99,32 +119,46 @@ export class Puts {
     if (line?.size === 0) this.#lines.delete(put.queue);
   }
 
-  #admit({ queue, jobs, requestId }: QueueRequest<"put">, call: PutCall): Put {
+  #admit({ queue, jobs, requestId, each, traceparents }: QueueRequest<"put">, call: PutCall): Put {
     if (this.#characters > WAITING_CHARACTERS) {
       throw this.#database.error("OVERLOADED", "too many puts are waiting");
     }
     const { caller, giveUpAt } = call;
-    const rows = packJobs(encodeJobs(jobs, caller));
+    const encoded = encodeJobs(jobs, caller, traceparents);
+    const [rows, singly] = [packJobs(encoded), each ? encoded : undefined];
     const characters = rows.lines.reduce((sum, line) => sum + line.length, REQUEST_CHARACTERS);
-    const put = { queue, id: requestKey(requestId, caller), characters, giveUpAt, ...rows };
+    const put = { queue, id: requestKey(requestId, caller), characters, giveUpAt, singly, ...rows };
     this.#characters += characters;
     this.#puts.set(call, put);
     return put;
   }
 
-  async #commit(queue: string, group: Put[]): Promise<EnqueuedJob[][]> {
+  async #commit(queue: string, group: Put[]): Promise<QueueReply<"put">[]> {
+    try {
+      return await this.#call(queue, group);
+    } catch (error) {
+      const [put] = group;
+      const isRefused = !(error as ClusterError).retryable && !isInDoubt(error);
+      if (!isRefused || group.length > 1 || put?.singly === undefined) throw error;
+      return await this.#call(queue, [{ ...put, ...put.singly }], true);
+    }
+  }
+
+  async #call(queue: string, group: Put[], each?: true): Promise<QueueReply<"put">[]> {
     let count = 0;
     const requests = group.map(({ id, jobs }) => (
       { id, first: count + 1, last: count += jobs.length }
     ));
     const ids = await this.#database.call<string[]>(
       "put",
-      { queue, requests, jobs: group.flatMap(({ jobs }) => jobs) },
+      { queue, requests, each, jobs: group.flatMap(({ jobs }) => jobs) },
       {
         lines: group.flatMap(({ lines }) => lines),
         giveUpAt: Math.min(...group.map(({ giveUpAt }) => giveUpAt)),
       },
     );
-    return requests.map(({ first, last }) => enqueuedJobs(ids.slice(first - 1, last)));
+    // A request that comes alone may get an earlier attempt's reply, which has other rows.
+    if (group.length === 1) return [replyOf(ids)];
+    return requests.map(({ first, last }) => replyOf(ids.slice(first - 1, last)));
   }
 }
