@@ -73,12 +73,16 @@ Deno.test(needing(["postgres"], "no job is lost or doubled when PostgreSQL fails
 
   await t.step("statement_timeout does not acknowledge what no standby has", async () => {
     await using sql = postgres(primary.url, { max: 1, onnotice: () => {} });
+    await master.queue("idle").create();
     await waitFor("absent");
-    const write = () => sql`call muster.run('alter', '{"queue":"load"}', '', null, null)`;
+    const ignored = "select from pg_stat_replication where sync_state = 'async'";
+    await until(async () => (await administer(ignored)).length > 0);
     await sql`set statement_timeout = 300`;
-    // The server applies a new configuration with a delay.
-    await until(() => write().then(() => false, ({ code }) => code === "57014"));
+    const outcome = await sql`call muster.run('pause', '{"queue":"idle"}', '', null, null)`
+      .then(() => "acknowledged", ({ code }) => code);
     await waitFor("*");
+    await master.queue("idle").delete();
+    assertEquals(outcome, "57014");
   });
 
   await t.step("a repeated complete waits for the standby too", async () => {
