@@ -11,17 +11,16 @@ import {
   OUTCOME_UNKNOWN,
 } from "../core/mod.ts";
 
-/** Levels of an error's details: they are a field of its message. */
+/** The nesting limit of an error's details, which sit one level inside the message. */
 const DETAILS_LEVELS = MESSAGE_DEPTH - 1;
 
 /**
- * Writes an error as the message that answers a call or request, or that is about the link itself.
+ * Builds the `error` message for a failed request, or for the connection itself.
  *
- * It never throws, and what it writes always fits a frame, whatever a handler or another member put
- * into the error: most senders are promises that nobody waits for, where a throw would end the
- * process.
+ * It never throws and always fits a frame, whatever the error contains: most callers run in
+ * unawaited promises, where a throw would end the process.
  *
- * @param number the `id` of what it answers, if that has one.
+ * @param number the request's `id`, if it has one.
  */
 export function errorMessage(error: ClusterError, number: { id?: number } = {}): Message {
   const { code, retryable } = error;
@@ -37,18 +36,18 @@ export function errorMessage(error: ClusterError, number: { id?: number } = {}):
   return message;
 }
 
-/** The `id` that the answer to a message carries: only a whole number is one. */
+/** The `id` for the reply to a message, if it has an integer one. */
 export function numberOf(message: Message): { id?: number } {
   return isInteger(message["id"]) ? { id: message["id"] } : {};
 }
 
-/** Whatever was thrown, as the error of who ran it. */
+/** Wraps anything but a `ClusterError` as `HANDLER_FAILED`. */
 export function failureOf(what: string, thrown: unknown): ClusterError {
   if (thrown instanceof ClusterError) return thrown;
   return new ClusterError("HANDLER_FAILED", `${what} failed: ${messageOf(thrown)}`);
 }
 
-/** Details that do not fit, or that JSON cannot carry, stay here, but for whether it was done. */
+/** Drops details that are too large or not JSON, except for `outcome: "unknown"`. */
 function boundedDetails(error: ClusterError): ClusterError["details"] {
   const { details } = error;
   if (details === undefined || fits(details)) return details;

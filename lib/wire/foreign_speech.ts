@@ -1,22 +1,22 @@
-/** Another protocol, known from the first bytes of a connection. */
+/** A foreign protocol, recognized from the first bytes of a connection. */
 export interface ForeignSpeech {
-  /** What people call it. */
+  /** Its common name. */
   readonly name: string;
-  /** What it means for the program that said it to a node. */
+  /** The error text for a peer that sent it to a node. */
   readonly complaint: string;
-  /** The last words that its own programs understand; others get an `error` of ours. */
+  /** A refusal in that protocol. Without one, the peer gets our `error` message. */
   readonly answer?: Uint8Array;
 }
 
-/** Bytes by which another protocol is known: those of a frame's length. */
+/** Bytes used to recognize a protocol: those of a frame's length prefix. */
 const KNOWN_BY_BYTES = 4;
 /** How the usual methods of HTTP begin, HTTP/2's preface among them. */
 const HTTP_METHODS = /^(GET |PUT |PRI |POST|HEAD|DELE|OPTI|PATC|CONN|TRAC|PROP|PURG)/;
-/** A request with any other method; empty lines may stand before one (RFC 9112, 2.2 and 3). */
+/** A request with any other method, possibly after empty lines (RFC 9112, 2.2 and 3). */
 const HTTP_REQUEST = /^[\r\n]*[A-Z][A-Z-]* +(?:[/*]|[a-z]+:\/\/)/;
-/** What may yet become one: its method, or a part of that, or the empty lines before it. */
+/** A possible start of such a request. */
 const HTTP_BEGUN = /^[\r\n]*(?:[A-Z][A-Z-]* *[a-z]*:?\/?)?$/;
-/** Bytes after which no more are waited for: the longest registered method has 17 letters. */
+/** Bytes to wait for at most: the longest registered method has 17 letters. */
 const HTTP_KNOWN_BY_BYTES = 64;
 const TLS_ALERT = 0x15;
 const TLS_HANDSHAKE = 0x16;
@@ -27,7 +27,7 @@ const TLS_REFUSAL = Uint8Array.of(TLS_ALERT, TLS_MAJOR, 0x01, 0, 2, 2, 40);
 const HTTP2_SETTINGS = 4;
 const HTTP2_HEADER_BYTES = 9;
 
-/** What servers that speak first, or answer what they do not understand, begin with. */
+/** The first bytes of other servers' greetings and error responses. */
 const GREETINGS: readonly [begins: RegExp, name: string][] = [
   [/^HTTP/, "HTTP"],
   // Some servers answer a malformed request as HTTP/0.9 did: with a page alone.
@@ -45,10 +45,9 @@ const GREETINGS: readonly [begins: RegExp, name: string][] = [
 ];
 
 /**
- * Whether the next bytes may show that a connection begins with a request of HTTP, which is
- * answered in its own words.
+ * Whether more bytes could reveal an HTTP request, which deserves an HTTP response.
  *
- * @param bytes the first of a connection, at least four, and no frame of ours.
+ * @param bytes the start of a connection: at least four bytes, and not a valid frame.
  */
 export function mayBecomeHttp(bytes: Uint8Array): boolean {
   if (bytes.length >= HTTP_KNOWN_BY_BYTES) return false;
@@ -58,10 +57,10 @@ export function mayBecomeHttp(bytes: Uint8Array): boolean {
 }
 
 /**
- * Tells which protocol begins so, if it is not ours: as a frame the bytes would announce a giant.
+ * Identifies the protocol of a connection whose first bytes would be an oversized frame length.
  *
- * @param bytes the first of a connection, as many as have come: at least four.
- * @param statusPage where people see the node in a browser, when they do.
+ * @param bytes all bytes received so far: at least four.
+ * @param statusPage the URL of the node's web console, if it has one.
  */
 export function foreignSpeech(bytes: Uint8Array, statusPage?: string): ForeignSpeech {
   const text = asciiOf(bytes).slice(0, KNOWN_BY_BYTES);
@@ -78,12 +77,12 @@ export function foreignSpeech(bytes: Uint8Array, statusPage?: string): ForeignSp
       : { name: "TLS", complaint, answer: TLS_REFUSAL };
   }
   const named = GREETINGS.find(([begins]) => begins.test(text))?.[1];
-  // Both begin with a length of few bytes: MySQL's greeting goes on with its version, or an error.
+  // Both start with a small length. MySQL's greeting continues with its version or an error.
   const isShort = third === 0 && fourth === 0 && second === 0;
   const isMySql = isShort && (fifth === 0x0a || fifth === 0xff);
   const isPostgres = isShort && text.startsWith("E");
   const name = named ?? (isMySql ? "MySQL" : isPostgres ? "PostgreSQL" : "another protocol");
-  // Tab, line ends and what can be printed: somebody types.
+  // Only printable characters and white space: probably a person typing.
   const isTyped = /^[\t-\r -~]*$/.test(text);
   const complaint = isTyped
     ? 'This is text, and this port speaks JSON frames; to type, begin with {"type":"members"}'
@@ -91,16 +90,13 @@ export function foreignSpeech(bytes: Uint8Array, statusPage?: string): ForeignSp
   return { name, complaint };
 }
 
-/**
- * Whether a connection begins with the frame of settings of an HTTP/2 server, which fits our
- * limits.
- */
+/** Whether a connection starts with HTTP/2's SETTINGS frame, which has a valid length for us. */
 export function isHttp2Settings(bytes: Uint8Array): boolean {
   return bytes.length >= HTTP2_HEADER_BYTES && bytes[3] === HTTP2_SETTINGS &&
     bytes.subarray(4, HTTP2_HEADER_BYTES).every((byte) => byte === 0);
 }
 
-/** The first bytes as text, each as one character. */
+/** Decodes the first bytes as Latin-1. */
 function asciiOf(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes.subarray(0, HTTP_KNOWN_BY_BYTES));
 }

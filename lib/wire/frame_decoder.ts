@@ -18,19 +18,19 @@ const CLOSING_BRACE = 0x7d;
 /** The first byte of a byte order mark in UTF-8, which no JSON begins with. */
 const BYTE_ORDER_MARK = 0xef;
 
-/** How the other side speaks, known from its first byte. */
+/** The peer's framing, detected from its first byte. */
 export type Mode = "frames" | "lines";
 
-/** Input that is not the protocol: the connection is over, for the reason given. */
+/** A protocol violation, which ends the connection. */
 export class WireError extends Error {
-  /** Tells it from other errors. */
+  /** The class name. */
   override readonly name = "WireError";
   /** `TOO_LARGE` for a length over the limit, else `BAD_MESSAGE`. */
   readonly code: "TOO_LARGE" | "BAD_MESSAGE";
   /** The other protocol that the connection began with. */
   readonly foreign: ForeignSpeech | undefined;
 
-  /** What is wrong with the bytes, and whose speech they seem to be. */
+  /** Creates the error. */
   constructor(code: "TOO_LARGE" | "BAD_MESSAGE", message: string, foreign?: ForeignSpeech) {
     super(message);
     this.code = code;
@@ -39,58 +39,50 @@ export class WireError extends Error {
 }
 
 /**
- * Cuts a byte stream into texts, one per frame or line, whatever the sizes of its chunks.
+ * Splits a byte stream into strings, one per frame or line.
  *
- * The reader fills `space()` and says how much with `filled()`; `next()` then gives the texts that
- * are whole. The buffer starts small, grows only by what has arrived (never by what a length
- * announces), and goes back to the size of a busy link's once a large frame has passed.
+ * The reader fills `space()` and calls `filled()`; `next()` then returns each complete payload. The
+ * buffer starts small, grows only with bytes received (never with an announced length), and shrinks
+ * to `READ_BUFFER_BYTES` after a large frame.
  *
- * A connection whose first byte is `{` is read as JSON lines: a frame can never begin so, since its
- * length would be over 2 GB. A line ends with a newline, or with the brace that closes it, so that
- * old programs which send bare objects are understood too.
+ * A connection that starts with `{` is read as JSON lines: as a frame length that would be over 2
+ * GB. A line ends at a newline or at its closing brace, for old programs that send bare objects.
  */
 export class FrameDecoder {
   /** The largest payload that is accepted, in bytes; it may change between two frames. */
   frameBytes: number;
-  /** Where this node's page is: a browser that speaks HTTP here is sent there. */
+  /** The URL of the web console, shown to browsers that connect to this port. */
   statusPage: string | undefined;
-  /** The decoder without options is several times as fast as the one that throws. */
+  /** The default decoder is several times faster than the strict one. */
   readonly #text = new TextDecoder();
   readonly #strictText = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-  /** `0 <= #start <= #end <= #buffer.length`: what has arrived and is not yet taken. */
+  /** `0 <= #start <= #end <= #buffer.length`: the bytes received but not yet consumed. */
   #buffer = new Uint8Array(READ_BUFFER_SMALL_BYTES);
   #start = 0;
   #end = 0;
-  /** Bytes that have arrived since it began. */
+  /** Bytes received in total. */
   totalBytes = 0;
   #mode: Mode | undefined;
-  /** Whether a whole text has come: what follows is ours, if broken. */
+  /** Whether a payload was decoded, so that later errors are not a foreign protocol. */
   #hasBegun = false;
   #line = { scanned: 0, depth: 0, inString: false, escaped: false };
 
-  /**
-   * Nothing has been read yet.
-   *
-   * @param frameBytes the largest payload that is accepted, in bytes.
-   */
+  /** @param frameBytes the largest payload to accept, in bytes. */
   constructor(frameBytes = FRAME_BYTES) {
     this.frameBytes = frameBytes;
   }
 
-  /** How the other side speaks; `undefined` before its first byte. */
+  /** The peer's framing; `undefined` before its first byte. */
   get mode(): Mode | undefined {
     return this.#mode;
   }
 
-  /** Bytes that have arrived and make no whole frame yet. */
+  /** Bytes received but not yet consumed. */
   get pendingBytes(): number {
     return this.#end - this.#start;
   }
 
-  /**
-   * Bytes of the buffer: at most `READ_BUFFER_BYTES`, or twice what has arrived of the largest
-   * frame.
-   */
+  /** The buffer's size: at most `READ_BUFFER_BYTES`, or twice the received part of a frame. */
   get bufferBytes(): number {
     return this.#buffer.length;
   }
@@ -102,7 +94,7 @@ export class FrameDecoder {
       this.#end = 0;
       if (this.#buffer.length > READ_BUFFER_BYTES) this.#resize(READ_BUFFER_BYTES);
     } else if (this.#buffer.length - this.#end < this.#buffer.length / 4) {
-      // Little room is left: move what is pending to the front, or grow by what has arrived.
+      // Little room is left: move the pending bytes to the front, or double a full buffer.
       if (this.#start > 0) {
         this.#buffer.copyWithin(0, this.#start, this.#end);
         this.#end -= this.#start;
@@ -114,12 +106,11 @@ export class FrameDecoder {
     return this.#end === 0 ? this.#buffer : this.#buffer.subarray(this.#end);
   }
 
-  /** Says how many bytes of `space()` were filled. */
+  /** Records how many bytes of `space()` were filled. */
   filled(bytes: number): void {
     this.#end += bytes;
     this.totalBytes += bytes;
-    // A full buffer means that more is waiting: bulk earns a larger one, an idle link keeps its few
-    // kB.
+    // A full buffer suggests more data. Busy connections get a larger one; idle ones stay small.
     const isFull = this.#end === this.#buffer.length;
     if (isFull && this.#buffer.length < READ_BUFFER_BYTES) this.#resize(READ_BUFFER_BYTES);
     if (this.#mode === undefined && this.#end > this.#start) {
@@ -128,9 +119,9 @@ export class FrameDecoder {
   }
 
   /**
-   * The text of the next whole frame or line, or `undefined` when more bytes are needed.
+   * The next complete frame or line, or `undefined` if more bytes are needed.
    *
-   * @throws {WireError} when the input is not the protocol; the decoder is of no use after that.
+   * @throws {WireError} for invalid input, after which the decoder is unusable.
    */
   next(): string | undefined {
     return this.#mode === "lines" ? this.#nextLine() : this.#nextFrame();
@@ -213,7 +204,7 @@ export class FrameDecoder {
     this.#hasBegun = true;
     const bytes = this.#buffer.subarray(from, to);
     const text = this.#text.decode(bytes);
-    // What is not UTF-8 became the replacement character; and a byte order mark was left out.
+    // The fast decoder replaces invalid UTF-8 with U+FFFD, and strips a byte order mark.
     if (!text.includes("\ufffd") && bytes[0] !== BYTE_ORDER_MARK) return text;
     try {
       return this.#strictText.decode(bytes);

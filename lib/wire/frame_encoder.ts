@@ -9,57 +9,46 @@ import { BATCH_BYTES, BATCH_MESSAGES } from "./limits.ts";
 import { HEADER_BYTES, type Mode } from "./frame_decoder.ts";
 
 /**
- * White space behind the JSON of a `hello`, in its frame: a server of another kind that reads lines
- * takes it for the end of a request, and answers at once, which tells what it is. Else it would
- * wait for more.
+ * White space after the JSON of a `hello`. A line-based server of another protocol takes it for the
+ * end of a request and replies at once, which identifies it.
  */
 const END_OF_REQUEST = "\r\n\r\n";
 /** UTF-8 bytes that one UTF-16 unit can need at most. */
 const BYTES_PER_UNIT = 3;
-/**
- * Bytes of a link's output buffer: a link gets the first that holds twice what waits, or the last.
- */
+/** Output buffer sizes: the first that holds twice the queued data is used, or else the last. */
 const CHUNK_BYTES = [4_096, 65_536, WRITE_CHUNK_BYTES];
 
-/**
- * The buffer of all links that write nothing: thousands that are idle give theirs back every
- * second.
- */
+/** Shared by all idle connections, of which thousands release their buffers every second. */
 const NO_BUFFER = new Uint8Array(0);
 
 /**
- * Queues messages and writes them out as few, large chunks: frames, arrays of messages where both
- * sides said `batch`, or lines.
+ * Queues messages and encodes them into few, large chunks: as frames, as arrays of messages if both
+ * sides negotiated `batch`, or as lines.
  *
- * A queued message is text until it is taken, because joining texts and encoding them in one go is
- * what makes a batch cheap. All chunks share one buffer: a new one for each would cost bulk a third
- * of its rate in collecting them.
+ * Messages stay strings until taken, because joining and encoding them once makes a batch cheap.
+ * All chunks reuse one buffer: allocating each would cost a third of bulk throughput in GC.
  */
 export class FrameEncoder {
   readonly #frameBytes: number;
   readonly #text = new TextEncoder();
   #buffer = NO_BUFFER;
-  /** The buffer behind the header of its first frame: a new view for each costs some. */
+  /** A cached view of the buffer after the first frame's header. */
   #room = NO_BUFFER;
-  /** `0 <= #head <= #texts.length`: those before it are taken. */
+  /** `0 <= #head <= #texts.length`: entries before `#head` have been taken. */
   #texts: string[] = [];
   #head = 0;
-  /** UTF-16 units of what waits: at most its bytes, and their number for plain ASCII. */
+  /** UTF-16 code units queued: at most the number of bytes, and equal for ASCII. */
   #waitingCharacters = 0;
-  /** Bytes that were taken since it began. */
+  /** Bytes taken in total. */
   totalBytes = 0;
-  /** How the other side reads. */
+  /** The framing that the peer reads. */
   mode: Mode = "frames";
   #batch = false;
-  /** Messages before this place were queued before `batch` and go each in its own frame. */
+  /** Messages before this index were queued before `batch`, and get a frame each. */
   #alone = 0;
   #lastWords: Uint8Array | undefined;
 
-  /**
-   * Nothing is waiting yet.
-   *
-   * @param frameBytes the largest payload that the other side accepts, in bytes.
-   */
+  /** @param frameBytes the largest payload that the peer accepts, in bytes. */
   constructor(frameBytes = FRAME_BYTES) {
     this.#frameBytes = frameBytes;
   }
@@ -69,15 +58,13 @@ export class FrameEncoder {
     return this.#batch;
   }
 
-  /**
-   * The other side may not know yet of what is agreed, so it holds for what is queued from now on.
-   */
+  /** Applies only to messages queued from now on: the peer may not know of the agreement yet. */
   set batch(value: boolean) {
     this.#batch = value;
     this.#alone = this.#texts.length;
   }
 
-  /** Characters that wait to be taken, which for plain ASCII are as many bytes. */
+  /** Characters queued, which for ASCII is the number of bytes. */
   get waiting(): number {
     return this.#waitingCharacters;
   }
@@ -94,7 +81,7 @@ export class FrameEncoder {
     this.#waitingCharacters += text.length;
   }
 
-  /** Queues the last words of a link, in whatever protocol: instead of all that waits. */
+  /** Replaces the whole queue with a connection's final bytes, in any protocol. */
   end(lastWords: Uint8Array): void {
     this.#texts = [];
     this.#head = 0;
@@ -103,7 +90,7 @@ export class FrameEncoder {
     this.#waitingCharacters = lastWords.length;
   }
 
-  /** The next chunk to be written, good until the next is taken; `undefined` when nothing waits. */
+  /** The next chunk to write, valid until the next call; `undefined` if the queue is empty. */
   take(): Uint8Array | undefined {
     if (this.#lastWords !== undefined) {
       const lastWords = this.#lastWords;
@@ -139,8 +126,8 @@ export class FrameEncoder {
   }
 
   /**
-   * Gives the buffer back. Only when the chunk taken last is written: an idle link must not keep
-   * what one large message needed, three times its length.
+   * Frees the buffer, which may be three times the length of a large message. Call it only after
+   * the last chunk was written.
    */
   release(): void {
     this.#buffer = this.#room = NO_BUFFER;
@@ -151,7 +138,7 @@ export class FrameEncoder {
     this.#room = this.#buffer.subarray(HEADER_BYTES);
   }
 
-  /** A queue that is never quite empty must not keep all that ever passed. */
+  /** Drops taken entries, so that a queue that never empties does not grow forever. */
   #forgetTaken(): void {
     if (this.#head * 2 < this.#texts.length) return;
     this.#texts = this.#head === this.#texts.length ? [] : this.#texts.slice(this.#head);
@@ -169,7 +156,7 @@ export class FrameEncoder {
     );
   }
 
-  /** Bulk earns a large buffer; one that a giant needed is not for the small. */
+  /** Grows the buffer for bulk traffic, and shrinks one that a huge message enlarged. */
   #fitBuffer(): void {
     const { length } = this.#buffer;
     const waiting = this.#waitingCharacters;
@@ -179,8 +166,8 @@ export class FrameEncoder {
   }
 
   /**
-   * Where the payload that begins at the head ends: one message, or as many as share an array. A
-   * few dozen do: more gain nothing and delay the first.
+   * The end index of the next payload: one message, or a batch of a few dozen. Larger batches gain
+   * nothing and delay their first message.
    */
   #endOfPayload(): number {
     const first = this.#head;
@@ -211,7 +198,7 @@ export class FrameEncoder {
     const isFrame = this.mode === "frames";
     const from = isFrame ? at + HEADER_BYTES : at;
     const buffer = this.#buffer;
-    // Most text is ASCII, a byte a unit: what turns out to need more is encoded once again.
+    // Assume ASCII, one byte per unit. A payload that turns out larger is encoded again.
     if (buffer.length - from < payload.length) return undefined;
     const room = from === HEADER_BYTES ? this.#room : buffer.subarray(from);
     const { read, written } = this.#text.encodeInto(payload, room);

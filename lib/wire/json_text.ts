@@ -1,6 +1,6 @@
 import { endOfString } from "../core/mod.ts";
 
-/** `"`, as all here a character code. */
+/** The character code of `"`. */
 export const QUOTE = 0x22;
 /** `,`. */
 export const COMMA = 0x2c;
@@ -15,7 +15,7 @@ export const OPENING_BRACE = 0x7b;
 /** `}`. */
 export const CLOSING_BRACE = 0x7d;
 
-/** How often a sign occurs; at most `most` + 1. */
+/** Counts the occurrences of a character, stopping at `most` + 1. */
 export function countSign(text: string, sign: string, most: number): number {
   let found = 0;
   for (let at = text.indexOf(sign); at >= 0 && found <= most; at = text.indexOf(sign, at + 1)) {
@@ -25,14 +25,11 @@ export function countSign(text: string, sign: string, most: number): number {
 }
 
 /**
- * Whether objects and arrays nest deeper than so many levels, told from the text before it is
- * parsed: a mebibyte of opening brackets takes the parser longer than any other, and holds up
- * everybody.
- *
- * For a text that is not JSON it may say either; the parser finds out.
+ * Whether JSON nests deeper than `levels`. Checked before parsing, since a mebibyte of opening
+ * brackets is the parser's slowest input and blocks the event loop. Unspecified for invalid JSON.
  */
 export function isNestedDeeper(text: string, levels: number): boolean {
-  // Most messages open few, and the rest of them is looked through at the speed of memory.
+  // Most messages have few brackets, and counting them with `indexOf` is very fast.
   const openings = countSign(text, "[", levels) + countSign(text, "{", levels);
   return openings > levels && depthExceeds(text, levels);
 }

@@ -1,41 +1,38 @@
 import { isJsonObject, type JsonObject, type Millis } from "../core/mod.ts";
 
-/** A lease as people see it, and programs with `--json`. */
+/** A lease as shown by the CLI, also with `--json`. */
 export interface LeaseView {
   /** Its id. */
   readonly lease: number;
-  /**
-   * In a secured cluster the program whose it is, as `client:TOKEN-ID`; `null`: a member's, or the
-   * cluster is a plain one.
-   */
+  /** The owner, as `client:TOKEN-ID`; `null` for a member, or in an unsecured cluster. */
   readonly owner: string | null;
-  /** How long it lives without a keep-alive. */
+  /** Milliseconds that it lasts without a keep-alive. */
   readonly ttlMs: Millis;
-  /** How long it lives if no keep-alive comes from now on; `null` when the master cannot say. */
+  /** Milliseconds until it expires unless renewed; `null` if the master does not know. */
   readonly leftMs: Millis | null;
 }
 
 /** A lock that is held. */
 export interface LockView {
-  /** What it is called. */
+  /** The lock's name. */
   readonly name: string;
   /** The fencing token of its holder. */
   readonly token: number;
-  /** Who holds it. */
+  /** The holder's lease. */
   readonly holder: LeaseView;
-  /** Those that wait for it, in the order in which they get it. */
+  /** The waiters' leases, in queue order. */
   readonly waiters: readonly LeaseView[];
 }
 
-/** A lease with what ends with it. */
+/** A lease with its keys. */
 export interface LeaseWithKeys extends LeaseView {
-  /** How many keys end with it. */
+  /** The number of its keys. */
   readonly keyCount: number;
-  /** Some of them: those that the caller may read. */
+  /** Some of its keys, limited to those that the caller may read. */
   readonly keys: readonly string[];
 }
 
-/** The locks of an answer of `muster.locks`, with every field that a later or odd node left out. */
+/** Parses the locks in a `muster.locks` reply, with defaults for missing fields. */
 export function readLocks(answer: unknown): LockView[] {
   return objectsOf(answer, "locks").map(({ name, token, holder, waiters }) => ({
     name: String(name),
@@ -45,7 +42,7 @@ export function readLocks(answer: unknown): LockView[] {
   }));
 }
 
-/** The leases of an answer of `muster.locks`. */
+/** Parses the leases in a `muster.locks` reply. */
 export function readLeases(answer: unknown): LeaseWithKeys[] {
   return objectsOf(answer, "leases").map((lease) => ({
     ...readLease(lease),

@@ -1,43 +1,43 @@
 import { isJsonObject, type MemberState, type NodeId, utf8Bytes } from "../core/mod.ts";
 import { MEMBERS_PAGE_BYTES } from "./limits.ts";
 
-/** A member as `members` shows it and programs read it; fields may be added, never changed. */
+/** A member as `members` reports it. Fields may be added, but never changed. */
 export interface MemberView {
-  /** Who it is: a UUID of version 7; a guest's is its own. */
+  /** A version 7 UUID. Guests choose their own ids. */
   id: NodeId;
-  /** What people call it, unique among the living. */
+  /** Its name, unique among live members. */
   name: string;
   /** As `host:port`. */
   address: string;
-  /** `guest`: a program of the tutorial's kind, which is neither probed nor counted. */
+  /** Its liveness. A `guest` uses the tutorial protocol, and is neither probed nor counted. */
   state: MemberState | "guest";
-  /** Its part in the agreement on the master. */
+  /** Its role in consensus. */
   role: MemberRole;
-  /** What it says of itself. */
+  /** The tags that it advertises. */
   tags: Record<string, string>;
   /** Names of the services that it offers. */
   services: string[];
-  /** When the asked node learned of the present state, in ISO 8601. */
+  /** When the responding node learned of the current state, in ISO 8601. */
   since: string;
   /**
-   * Of the dead and left: another has its name, and lives, or went later. While it has a vote only
-   * another at its address counts.
+   * Set on a dead or departed member whose name belongs to a live member, or to one that departed
+   * later. While it is a voter, only a successor at the same address counts.
    */
   superseded?: true;
-  /** Of the left: an operator removed it. */
+  /** Set on a departed member that an operator removed. */
   removed?: true;
   /** Others cannot dial its address: it gets no vote and no calls. */
   undialable?: true;
-  /** The asked node's own dials are refused, although others reach it. */
+  /** The responding node cannot connect to it, although others can. */
   outOfReach?: true;
-  /** Round-trip time of the asked node's probes, in milliseconds. */
+  /** The round-trip time of the responding node's probes, in milliseconds. */
   roundTripMs?: number;
 }
 
-/** What a member is in the agreement on the master; an observer is one that never gets a vote. */
+/** A member's role in consensus. An observer never becomes a voter. */
 export type MemberRole = "master" | "voter" | "learner" | "observer" | "member" | "guest";
 
-/** What `members` answers. */
+/** The reply to `members`. */
 export interface MembersView {
   /** The cluster's id; `null` while the node joins. */
   cluster: string | null;
@@ -45,17 +45,17 @@ export interface MembersView {
   master: NodeId | null;
   /** The master's term: its fencing token. */
   term: number;
-  /** Since when the asked node has known that one for the master, in ISO 8601. */
+  /** When the responding node learned of this master, in ISO 8601. */
   masterSince?: string;
-  /** The clock of the asked node in ISO 8601: ages are measured against it. */
+  /** The responding node's clock in ISO 8601, for computing ages. */
   time?: string;
-  /** What the state is in, such as `etcd`; absent: the voters among the members keep it. */
+  /** The external state backend, such as `etcd`; absent for the embedded one. */
   stateIn?: string;
   /** In the order in which they joined. */
   members: MemberView[];
 }
 
-/** The members of an answer of the wire, with every field that a later or odd node left out. */
+/** Parses a `members` reply, with defaults for missing fields. */
 export function readMembersView(answer: Readonly<Record<string, unknown>>): MembersView {
   const { cluster, master, term, members, ...more } = answer;
   return {
@@ -67,7 +67,7 @@ export function readMembersView(answer: Readonly<Record<string, unknown>>): Memb
   };
 }
 
-/** A member of an answer of the wire. */
+/** Parses one member of a reply. */
 export function readMemberView(value: Readonly<Record<string, unknown>>): MemberView {
   const { tags, services, roundTripMs, ...rest } = value;
   const view = {
@@ -86,23 +86,19 @@ export function readMemberView(value: Readonly<Record<string, unknown>>): Member
   return typeof roundTripMs === "number" ? { ...view, roundTripMs } : view;
 }
 
-/** As many members as fit one answer, in the order of their ids. */
+/** A page of members, in id order. */
 export interface MembersPage extends MembersView {
-  /** When there are more: what to give as `after` to get them. */
+  /** Pass it as `after` to get the next page; absent on the last. */
   next?: string;
 }
 
-/**
- * Cuts a page out of a view: a thousand members with much metadata are more than a frame.
- *
- * @param after the `next` of the page before.
- */
+/** The page of a view that follows `after`: a thousand members with many tags exceed a frame. */
 export function membersPage(view: MembersView, after?: string): MembersPage {
   const members: MemberView[] = [];
   const guests: MemberView[] = [];
   let room = MEMBERS_PAGE_BYTES;
   for (const member of view.members) {
-    // There are few guests: all of them stand on the last page.
+    // Guests are few, and all go on the last page.
     if (member.state === "guest") guests.push(member);
     else if (after === undefined || member.id > after) {
       room -= utf8Bytes(JSON.stringify(member));

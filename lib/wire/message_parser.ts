@@ -15,12 +15,10 @@ import { screenFrame } from "./refused_values.ts";
 export { isCostlyJson } from "./piecewise_json.ts";
 
 /**
- * Reads the JSON of one frame: one message, or an array of messages where both sides said `batch`.
+ * Parses one frame: a message or, if `mayBatch`, an array of messages.
  *
- * @param text the frame's text.
- * @param mayBatch whether an array is allowed.
- * @param checksNumbers `false` when a node wrote the frame: its numbers are doubles already.
- * @throws {WireError} `BAD_MESSAGE`, saying what is wrong.
+ * @param checksNumbers `false` if a node wrote the frame, whose numbers are already doubles.
+ * @throws {WireError} `BAD_MESSAGE`.
  */
 export function parseMessages(
   text: string,
@@ -36,21 +34,16 @@ export function parseMessages(
   return step.value;
 }
 
-/** Reads the JSON of one costly frame, piece by piece, as `parseMessages` does at once. */
+/** An incremental `parseMessages`, for frames that are slow to parse. */
 export class PiecewiseMessages {
   readonly #steps: Generator<void, Message | Message[]>;
 
-  /** Reads that text, which may hold several messages. */
+  /** Takes the arguments of `parseMessages`. */
   constructor(text: string, mayBatch: boolean, checksNumbers = true) {
     this.#steps = parseInSteps(text, mayBatch, needsScreening(text, mayBatch, checksNumbers));
   }
 
-  /**
-   * Parses one more piece.
-   *
-   * @returns what the frame holds once that was the last, and before that nothing.
-   * @throws {WireError} `BAD_MESSAGE`, saying what is wrong.
-   */
+  /** Parses the next piece. Returns the messages after the last, or throws a `WireError`. */
   step(): Message | Message[] | undefined {
     const step = this.#steps.next();
     return step.done ? step.value : undefined;
@@ -74,7 +67,7 @@ function* parseInSteps(
     const reason = `JSON nested deeper than ${MESSAGE_DEPTH} levels is not accepted`;
     throw new WireError("BAD_MESSAGE", reason);
   }
-  // A piece has a bracket of our own around it.
+  // Each piece is wrapped in an extra bracket, which adds a level.
   const check = mayNamePrototype(text)
     ? (piece: unknown) => checkKeys(piece, levels + 1)
     : () => {};
@@ -108,7 +101,7 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** The levels that a frame may nest: the array of a batch is not a level of its messages. */
+/** A frame's nesting limit. The array of a batch does not count as a level. */
 function levelsOf(text: string, mayBatch: boolean): number {
   return mayBatch && text.charCodeAt(0) !== OPENING_BRACE && /^\s*\[/.test(text)
     ? MESSAGE_DEPTH + 1
@@ -145,7 +138,7 @@ function checkMessage(value: unknown, text: string): Message {
   }
   if (isNonEmptyString(value["type"], TYPE_CHARACTERS)) return value as Message;
   if (value["type"] === undefined && isJsonObject(value["source"]) && isJsonObject(value["dest"])) {
-    // The tutorial's join object has no type: it is known by its shape.
+    // The tutorial's join object has no type, and is recognized by its shape.
     return { ...value, type: "tutorial-join" };
   }
   throw new WireError(
@@ -154,7 +147,7 @@ function checkMessage(value: unknown, text: string): Message {
   );
 }
 
-/** Whether a key could be `__proto__`, as it stands or with some of its letters escaped. */
+/** Whether a key could be `__proto__`, possibly with escaped letters. */
 function mayNamePrototype(text: string): boolean {
   return text.includes("__proto__") || (text.includes("\\u00") && /\\u00[5-7]/.test(text));
 }

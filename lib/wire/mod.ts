@@ -1,12 +1,11 @@
 /**
- * The wire: how a byte stream becomes messages and messages become bytes.
+ * The wire format: converts between byte streams and messages. It is pure; sockets are in `io`.
  *
  *     bytes ──► FrameDecoder ──► text ──► parseMessages ──► Message
- *     Message ──► FrameEncoder ──► bytes (one write a turn)
+ *     Message ──► FrameEncoder ──► bytes (one write per event loop turn)
  *
- * A frame is a 4-byte big-endian length and that many bytes of UTF-8 JSON; `PROTOCOL.md` in this
- * folder has every byte. An error is written in `error_message.ts` alone, so that it always fits a
- * frame. Pure: the sockets are in `io`.
+ * A frame is a 4-byte big-endian length followed by that many bytes of UTF-8 JSON: `PROTOCOL.md` is
+ * the specification. Only `error_message.ts` encodes errors, so that they always fit a frame.
  *
  * @module
  */

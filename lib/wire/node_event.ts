@@ -1,7 +1,7 @@
 import type { MemberState, Millis, NodeId } from "../core/mod.ts";
 import type { MemberView } from "./members_view.ts";
 
-/** What happens to a member, as `watch` names it. */
+/** A change of a member, as `watch` reports it. */
 export type MemberChange =
   | "joined"
   | "alive"
@@ -12,7 +12,7 @@ export type MemberChange =
   | "updated"
   | "forgotten";
 
-/** How a program fares, as `watch` names it. */
+/** A change of a supervised program, as `watch` reports it. */
 export type ProgramChange =
   | "ready"
   | "crashed"
@@ -25,11 +25,11 @@ export type ProgramChange =
   | "held"
   | "lost";
 
-/** Something that happened, as a node tells its program, its log and those who watch. */
+/** An event that a node reports to its application, its log and watchers. */
 export type NodeEvent =
-  /** The node is a member of a cluster, founded or joined. */
+  /** The node has founded or joined a cluster. */
   | { event: "ready"; id: NodeId; name: string; address: string; cluster: string; founded: boolean }
-  /** A member came, went, or changed. */
+  /** A member joined, left or changed. */
   | {
     event: "member";
     change: MemberChange;
@@ -37,56 +37,56 @@ export type NodeEvent =
     previous?: MemberState;
     /** Why, as a fragment of a sentence. */
     cause: string;
-    /** The members on whose word. */
+    /** The members that reported the change. */
     by: NodeId[];
   }
   /** The master changed. */
   | { event: "master"; master: NodeId | null; name: string | null; term: number; reason: string }
-  /** Who votes changed, or what a person should know of it: that there is no majority, for one. */
+  /** The voters changed, or there is a notice about them, such as a lost majority. */
   | { event: "voters"; voters: NodeId[]; names: string[]; notes: string[] }
-  /** A guest said hello. */
+  /** A guest connected. */
   | { event: "guest"; member: MemberView }
-  /** An address that was tried, and what came of it. */
+  /** The result of trying to join through an address. */
   | { event: "join-attempt"; address: string; ok: boolean; message: string }
-  /** A node that founds together with others waits for them. */
+  /** The node is waiting for the other founding members. */
   | { event: "gathering"; expected: number; present: string[]; message: string }
-  /** Something odd that the node dealt with: a refused connection, malformed gossip. */
+  /** A problem that the node handled, such as a refused connection or malformed gossip. */
   | { event: "warning"; code: string; message: string }
-  /** A program that serves here, or one of its workers, fares otherwise. */
+  /** A supervised program, or one of its workers, changed state. */
   | {
     event: "program";
     program: string;
-    /** The number of the worker that it is about; absent: about all of them. */
+    /** The worker's number; absent if the event concerns the whole program. */
     worker?: number;
     change: ProgramChange;
-    /** What happened, and what follows from it. */
+    /** What happened, and its consequence. */
     message: string;
   }
-  /** A worker of a program wrote a line for people. */
+  /** A worker logged a line. */
   | {
     event: "line";
     program: string;
     worker: number;
     level?: string;
     text: string;
-    /** The id of the trace that the call belongs to about which it is. */
+    /** The trace id of the call that the line is about. */
     trace?: string;
   }
-  /** The node leaves, as soon as the calls that are under way are answered, and so long at most. */
+  /** The node will leave once its `calls` in flight finish, or after `withinMs`. */
   | { event: "leaving"; reason: string; calls: number; withinMs: Millis }
-  /** Its status page can be opened. */
+  /** The web console is listening. */
   | { event: "page"; url: string }
   /** An operator changed something over HTTP. `principal` is `null` in an unsecured cluster. */
   | { event: "action"; principal: string | null; request: string; status: number }
   /** The node is no longer a member. */
   | { event: "stopped"; reason: string };
 
-/** Called with each event, at once and in order. */
+/** Called synchronously with each event, in order. */
 export type EventListener = (event: NodeEvent) => void;
 
-/** Whom the parts of a node tell what happens. */
+/** Receives the events of a node's parts. */
 export interface EventSink {
-  /** Tells it at once to all who listen. */
+  /** Delivers an event synchronously to all listeners. */
   emit(event: NodeEvent): void;
 }
 

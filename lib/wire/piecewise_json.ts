@@ -10,17 +10,14 @@ import {
   QUOTE,
 } from "./json_text.ts";
 
-/** Characters below which a text is parsed at once: at its worst it takes a few milliseconds. */
+/** JSON shorter than this is parsed in one step, which takes a few milliseconds at worst. */
 const LONG_CHARACTERS = 65_536;
-/** Lists, objects, members and commas of one piece: at its worst it takes two milliseconds. */
+/** Arrays, objects, members and commas per piece: two milliseconds at worst. */
 const PIECE_PARTS = 8_192;
 const BLANK = /^[ \t\n\r]*$/;
 const COMMA_FIRST = /^[ \t\n\r]*,/;
 
-/**
- * Whether a text takes so long to parse that others wait for it: not by its length, but by what it
- * is made of.
- */
+/** Whether parsing would block the event loop: the JSON is long and has many elements. */
 export function isCostlyJson(text: string): boolean {
   if (text.length < LONG_CHARACTERS) return false;
   let parts = 0;
@@ -31,20 +28,20 @@ export function isCostlyJson(text: string): boolean {
   return false;
 }
 
-/** A list or object that is not closed yet, while pieces of it are there. */
+/** An unclosed array or object that spans pieces. */
 interface Open {
   readonly value: unknown[] | Record<string, unknown>;
-  /** Up to here the text has become `value`. */
+  /** The offset up to which the text has been parsed into `value`. */
   from: number;
-  /** What stands before `from`. */
+  /** The token before `from`. */
   after: "opening" | "comma" | "value";
 }
 
 /**
- * Parses one JSON text piece by piece: what it gives is what `JSON.parse` gives, and of a mebibyte
- * that takes it 80 ms no step takes more than some milliseconds. It cuts the text at commas; what
- * lies between two cuts is whole elements or members, which `JSON.parse` takes in brackets of our
- * own, but for the lists and objects in which a cut lies: those it puts together itself.
+ * An incremental `JSON.parse`: a mebibyte that would take 80 ms is parsed in steps of a few.
+ *
+ * It cuts the text at commas, and passes the complete elements between two cuts to `JSON.parse`
+ * wrapped in brackets. It assembles only the arrays and objects that span a cut itself.
  */
 export class PiecewiseJson {
   readonly #text: string;
@@ -52,32 +49,21 @@ export class PiecewiseJson {
   readonly #check: (piece: unknown) => void;
   #at = 0;
   #depth = 0;
-  /**
-   * Where the list or object of each depth opens; what is in none is in a list around the whole
-   * text.
-   */
+  /** The offset of the open bracket at each depth. Depth 0 is an implicit outer array. */
   readonly #opensAt = [-1];
-  /** Where the element of each depth begins that is being looked through. */
+  /** The offset of the current element at each depth. */
   readonly #elementAt = [0];
-  /** Those in which a cut lies, from the outermost. */
+  /** The containers that span a cut, outermost first. */
   readonly #open: Open[] = [{ value: [], from: 0, after: "opening" }];
 
-  /**
-   * @param check told each piece, which may be a part of a list or object; what it throws ends the
-   * step.
-   */
+  /** @param check called with each parsed piece; an exception from it ends the step. */
   constructor(text: string, check: (piece: unknown) => void, pieceParts = PIECE_PARTS) {
     this.#text = text;
     this.#check = check;
     this.#pieceParts = pieceParts;
   }
 
-  /**
-   * Parses one more piece.
-   *
-   * @returns the value in a list of its own once all is parsed, and before that nothing.
-   * @throws {SyntaxError} when the text is not JSON.
-   */
+  /** Parses the next piece. Returns `[value]` after the last, or throws a `SyntaxError`. */
   step(): [unknown] | undefined {
     const text = this.#text;
     let parts = 0;
@@ -138,7 +124,7 @@ export class PiecewiseJson {
     this.#depth--;
   }
 
-  /** At a comma: takes what lies before it, and opens those that are not closed there. */
+  /** At a comma: parses what precedes it, and opens the containers that span it. */
   #cut(): void {
     while (this.#open.length <= this.#depth) this.#descend(this.#open.length);
     const inner = this.#open.at(-1) as Open;
@@ -167,10 +153,7 @@ export class PiecewiseJson {
     this.#open.push({ value, from: opensAt + 1, after: "opening" });
   }
 
-  /**
-   * Takes the elements or members up to `end`, where a comma stands or, if it may be empty, its
-   * end.
-   */
+  /** Parses the elements up to `end`: a comma or, if `mayBeEmpty`, the closing bracket. */
   #take(open: Open, end: number, mayBeEmpty: boolean): void {
     let run = this.#text.slice(open.from, end);
     const isBlank = BLANK.test(run);

@@ -1,6 +1,6 @@
 import { isJsonObject, type JsonObject, type Millis } from "../core/mod.ts";
 
-/** How one worker is. */
+/** A worker's state. */
 export type WorkerState =
   | "waiting"
   | "starting"
@@ -11,42 +11,42 @@ export type WorkerState =
 
 /** One worker, as `ps` shows it. */
 export interface WorkerView {
-  /** Its number for people: the first worker of a program is 1. */
+  /** Its number within the program, from 1. */
   readonly worker: number;
-  /** How it is; `waiting`: it is started again after its back-off. */
+  /** Its state. `waiting`: it will be restarted after its backoff. */
   readonly state: WorkerState;
-  /** Its process, while there is one. */
+  /** Its process id; `null` without a process. */
   readonly pid: number | null;
-  /** How often its slot was started again after a crash. */
+  /** How often it was restarted after a crash. */
   readonly restarts: number;
   /** Milliseconds that it has been in its state. */
   readonly sinceMs: Millis;
-  /** Calls that it has now. */
+  /** Calls in flight. */
   readonly busy: number;
-  /** Calls that it takes at once. */
+  /** Its limit of calls in flight. */
   readonly concurrency: number;
   /** Calls that it has answered. */
   readonly calls: number;
-  /** Which version of its program it says it is; `null`: it does not say. */
+  /** The program version that it reports, if any. */
   readonly version: string | null;
-  /** Memory of it and all that it started; `null` where the machine does not tell. */
+  /** Memory used by it and its child processes; `null` if the system does not report it. */
   readonly memoryBytes: number | null;
-  /** Processor time likewise. */
+  /** CPU time, likewise. */
   readonly cpuMs: Millis | null;
 }
 
 /** One program, as `ps` shows it. */
 export interface ProgramView {
-  /** What it is called. */
+  /** The program's name. */
   readonly program: string;
-  /** What it offers. */
+  /** The services that it offers. */
   readonly services: readonly string[];
   /**
-   * `running`; `crash-looping`: its workers end again and again; `stopped` by an operator;
-   * `waiting`: its group runs on another member.
+   * `crash-looping`: its workers keep exiting. `stopped`: by an operator. `waiting`: its group runs
+   * on another member.
    */
   readonly state: "running" | "crash-looping" | "stopped" | "waiting";
-  /** What its services are for, as a worker says; `null`: none does. */
+  /** The description that a worker reports, if any. */
   readonly description: string | null;
   /** Its group, if it has one. */
   readonly group: string | null;
@@ -56,7 +56,7 @@ export interface ProgramView {
   readonly workers: readonly WorkerView[];
 }
 
-/** The programs of an answer of `muster.serving`, as far as they are some. */
+/** The well-formed programs in a `muster.serving` reply. */
 export function readPrograms(answer: unknown): ProgramView[] {
   const programs = isJsonObject(answer) ? answer["programs"] : undefined;
   return Array.isArray(programs) ? programs.filter(isProgram) : [];

@@ -1,50 +1,50 @@
 import { isJsonObject, type JsonObject, type LatencyCounts, type NodeId } from "../core/mod.ts";
 
-/** What a member counted of one service that it offers, since it started. */
+/** A member's counters for a service that it offers, since it started. */
 export interface ServedStats {
-  /** Which service. */
+  /** The service's name. */
   readonly service: string;
-  /** Calls that were answered with a reply. */
+  /** Calls that succeeded. */
   readonly replies: number;
   /** Calls that failed, by the code of the error. */
   readonly failures: Readonly<Record<string, number>>;
-  /** Calls that run. */
+  /** Calls in flight. */
   readonly running: number;
   /** Calls that wait to be started. */
   readonly waiting: number;
-  /** Programs that serve it; `null` for a handler in the member's own process. */
+  /** Workers that serve it; `null` for a handler in the member's own process. */
   readonly workers: number | null;
-  /** Calls a second, over the last ten. */
+  /** Calls per second, over the last ten seconds. */
   readonly callsPerSecond: number;
-  /** Those of them that failed. */
+  /** Failures per second, over the same period. */
   readonly failuresPerSecond: number;
-  /** How long calls took, as counts of a `LatencyHistogram`. */
+  /** Call latency, as the counts of a `LatencyHistogram`. */
   readonly latency: LatencyCounts;
 }
 
-/** How one caller's breaker stands for a member that serves; closed ones are not told. */
+/** A caller's circuit breaker for one member. Closed breakers are not reported. */
 export interface OpenBreaker {
   /** The member that gets no calls. */
   readonly node: NodeId;
   /** `open`, or `half-open` when the next call may try it. */
   readonly state: string;
-  /** Milliseconds until a call may. */
+  /** Milliseconds until a call may try the member again. */
   readonly retryAfterMs: number;
 }
 
-/** What a member counted of one service that it calls. */
+/** A member's counters for a service that it calls. */
 export interface CalledStats {
-  /** Which service. */
+  /** The service's name. */
   readonly service: string;
-  /** How often a call was made again. */
+  /** The number of retries. */
   readonly retries: number;
-  /** How many retries it may have at once: of 100. */
+  /** The remaining retry budget, out of 100. */
   readonly retriesLeft: number;
-  /** The members at which it failed too often. */
+  /** The breakers that are not closed. */
   readonly breakers: readonly OpenBreaker[];
 }
 
-/** What `muster.stats` answers. */
+/** The reply of `muster.stats`. */
 export interface MemberStats {
   /** The services that it offers. */
   readonly served: readonly ServedStats[];
@@ -52,41 +52,41 @@ export interface MemberStats {
   readonly called: readonly CalledStats[];
 }
 
-/** The numbers of an answer of the wire, with every field that a later or odd node left out. */
+/** Parses a `muster.stats` reply, with defaults for missing fields. */
 export function readMemberStats(answer: unknown): MemberStats {
   const { served, called } = isJsonObject(answer) ? answer : {};
   return { served: objects(served).map(readServed), called: objects(called).map(readCalled) };
 }
 
-/** How long something took each time, as it travels. */
+/** A latency histogram on the wire. */
 export interface TimesCounted {
-  /** Milliseconds of all together. */
+  /** The sum of all durations, in milliseconds. */
   readonly sumMs: number;
   /** Counts of a `LatencyHistogram`. */
   readonly counts: LatencyCounts;
 }
 
-/** One number of a member; `lib/metrics/prometheus` says what each means. */
+/** One metric sample of a member. `lib/metrics/prometheus` describes each. */
 export interface MetricSample {
   /** Like `muster_term`. */
   readonly name: string;
-  /** Its value when the member was asked. */
+  /** Its current value. */
   readonly value: number | TimesCounted;
-  /** What tells it apart from others of its name. */
+  /** Its labels. */
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** What `muster.metrics` answers. */
+/** The reply of `muster.metrics`. */
 export interface MemberMetrics {
-  /** The version of the program; `null` when it does not say. */
+  /** Muster's version; `null` if not reported. */
   readonly version: string | null;
   /** Milliseconds since the node was started, by its own clock. */
   readonly uptimeMs: number;
-  /** All numbers. */
+  /** All samples. */
   readonly samples: readonly MetricSample[];
 }
 
-/** The numbers of an answer of the wire, without what a later or odd node says in another way. */
+/** Parses a `muster.metrics` reply, skipping malformed samples. */
 export function readMemberMetrics(answer: unknown): MemberMetrics {
   const { version, uptimeMs, metrics } = isJsonObject(answer) ? answer : {};
   return {

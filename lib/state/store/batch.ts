@@ -7,31 +7,28 @@ import { jsonBytes } from "./json_value.ts";
 import { compareKeys } from "./ordered_keys.ts";
 import type { KeySpace } from "./key_space.ts";
 
-/**
- * The changes that one command makes. The command sees them in its own reads; others see them once
- * all are committed.
- */
+/** The key changes of one command. Only that command sees them until they are committed. */
 export class Batch {
   readonly #space: KeySpace;
-  /** The changes, in the order in which they were made. */
+  /** The changes, in order. */
   readonly changes: KeyChange[] = [];
-  /** Those of single keys, by key. A key is changed once at most. */
+  /** Single-key changes, by key. A key changes at most once. */
   readonly #staged = new Map<string, Version>();
-  /** Prefixes whose keys are all deleted. They may be too many to note each. */
+  /** Deleted prefixes, whose keys may be too many to stage one by one. */
   readonly #emptied: string[] = [];
   #bytes = 0;
 
-  /** Nothing is prepared yet. */
+  /** Starts empty. */
   constructor(space: KeySpace) {
     this.#space = space;
   }
 
-  /** The revision that the changes get. */
+  /** The revision that the changes will have. */
   get revision(): number {
     return this.#space.revision + 1;
   }
 
-  /** What the prepared changes count. */
+  /** The size of the staged changes. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -41,7 +38,7 @@ export class Batch {
     return [...this.#staged.values()].some(isPut);
   }
 
-  /** Puts a key. The value was checked before. */
+  /** Puts a key. The value must have been validated. */
   put(key: string, value: Json, lease: number | undefined): PutEvent {
     const { revision } = this;
     const before = this.read(key)?.event;
@@ -65,7 +62,7 @@ export class Batch {
     return true;
   }
 
-  /** Deletes all keys that users may delete under a prefix. Returns how many there were. */
+  /** Deletes all non-reserved keys with a prefix, and returns their number. */
   deleteAll(prefix: string): number {
     const overlaps = (other: string): boolean =>
       other.startsWith(prefix) || prefix.startsWith(other);
@@ -88,14 +85,14 @@ export class Batch {
     return keys.length;
   }
 
-  /** The put that a key stands at, with the changes of this command. */
+  /** A key's current version, including staged changes. */
   read(key: string): PutVersion | undefined {
     const staged = this.#staged.get(key);
     if (staged === undefined) return this.#isEmptied(key) ? undefined : this.#space.read(key);
     return isPut(staged) ? staged : undefined;
   }
 
-  /** The puts with a prefix in order of their keys, with the changes of this command. */
+  /** The current versions under a prefix in key order, including staged changes. */
   scan(prefix: string): Generator<PutVersion> {
     return this.changes.length === 0 ? this.#space.scan(prefix) : this.#scanBoth(prefix);
   }
@@ -131,9 +128,7 @@ export class Batch {
   }
 }
 
-/**
- * A version with its size: at least its length as JSON, since that is what frames and chunks bound.
- */
+/** Adds a size to an event: at least its JSON length, which is what limits frames and chunks. */
 export function versionOf(event: Version["event"]): Version {
   const key = jsonBytes(event.key);
   const value = event.type === "put" ? jsonBytes(event.value) : 0;

@@ -43,7 +43,7 @@ export class Blobs {
     return this.#count - this.#unsaved.size;
   }
 
-  /** The approximate size of the blobs that are held here. */
+  /** The approximate size of the blobs in memory. */
   get unsavedBytes(): number {
     return this.#unsavedBytes;
   }
@@ -84,7 +84,7 @@ export class Blobs {
     return { nextId: this.#nextId, ids: this.#live.copy() };
   }
 
-  /** The blobs that are held here, by ascending id. */
+  /** The blobs in memory, by ascending id. */
   unsaved(): Iterable<StoredBlob> {
     return this.#unsaved.entries();
   }

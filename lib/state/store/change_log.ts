@@ -2,7 +2,7 @@ import { BulkDelete, type KeyChange } from "./key_history.ts";
 import type { Version } from "./key_value.ts";
 import { bisect, prefixRange } from "./ordered_keys.ts";
 
-/** A change, with all that a compaction needs to account for it without looking at any key. */
+/** A change, with everything that compaction needs to update sizes without reading any key. */
 export interface LoggedChange {
   readonly change: KeyChange;
   readonly revision: number;
@@ -17,7 +17,7 @@ export interface LoggedChange {
 /** The changes of all keys since the last compaction, in order. */
 export class ChangeLog {
   #changes: LoggedChange[] = [];
-  /** For each change, the size of all that were ever logged up to and including it. */
+  /** For each change, the cumulative size of all changes ever logged up to and including it. */
   #ends: number[] = [];
   /** The size of its versions. */
   bytes = 0;
@@ -54,7 +54,7 @@ export class ChangeLog {
     return through;
   }
 
-  /** The revision of the first version from which on the log has at most so many bytes. */
+  /** The first revision after which the log holds at most `bytes`. */
   revisionLeaving(bytes: number): number | undefined {
     const cut = (this.#ends.at(-1) ?? 0) - bytes;
     const first = bisect(this.#changes.length, (at) => {
@@ -70,7 +70,7 @@ export class ChangeLog {
     return versionsOf(this.#changes, this.#positionOf(revision), prefix, revision, skip);
   }
 
-  /** All versions as of now, whatever changes while they are read. */
+  /** All versions as of now. Later changes do not affect the result. */
   capture(): Generator<Version> {
     return versionsOf(this.#changes.slice(), 0, "", 0, 0);
   }

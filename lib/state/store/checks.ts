@@ -9,35 +9,33 @@ import {
 import { KEY_BYTES, VALUE_BYTES } from "./limits.ts";
 import { jsonBytes } from "./json_value.ts";
 
-/**
- * Why a command or read is refused. It is a value and no exception, and the same on every replica.
- */
+/** Why a command or read is refused. Returned rather than thrown, and equal on every replica. */
 export class CommandError {
-  /** The error, as the outcome has it. */
+  /** The error as it appears in the outcome. */
   readonly error: ErrorData;
 
-  /** An error of the state; whether it is retryable follows from its code. */
+  /** `retryable` follows from the code. */
   constructor(code: ErrorCode, message: string, details?: Record<string, unknown>) {
     this.error = { code, message, retryable: CODES[code] };
     if (details !== undefined) this.error.details = details;
   }
 }
 
-/** Keys that start with this belong to the program: its own commands alone write them. */
+/** Keys with this prefix belong to Muster: users cannot write them. */
 export const RESERVED_PREFIX = "$";
 
-/** A failure that names what is wrong with a request. */
+/** A `BAD_REQUEST` error. */
 export function bad(message: string): CommandError {
   return new CommandError("BAD_REQUEST", message);
 }
 
-/** Checks a key that is read, or a prefix when it may be empty. */
+/** Validates a key for reading, or a prefix, which may be empty. */
 export function checkKey(key: unknown, isPrefix = false): CommandError | undefined {
   if (typeof key !== "string" || !key.isWellFormed()) {
     return bad("A key must be a well-formed string");
   }
   if (key === "" && !isPrefix) return bad("A key must not be empty");
-  // No text has more bytes than three times its units.
+  // A UTF-16 code unit takes at most three bytes in UTF-8.
   if (key.length * 3 <= KEY_BYTES || utf8Bytes(key) <= KEY_BYTES) return undefined;
   return new CommandError(
     "TOO_LARGE",
@@ -55,7 +53,7 @@ export function checkWritten(key: unknown): CommandError | undefined {
   return bad(`Cannot write "${key}": keys that start with "${RESERVED_PREFIX}" are reserved`);
 }
 
-/** Checks a value; its bytes as JSON. */
+/** Validates a value and returns its size as JSON, in bytes. */
 export function measureValue(value: unknown): number | CommandError {
   const bytes = jsonBytes(value);
   if (bytes === undefined) return bad("A value must be JSON of bounded depth");
@@ -75,7 +73,7 @@ export function checkPut(data: JsonObject): CommandError | undefined {
   return lease === undefined || isInteger(lease, 1) ? undefined : bad("A lease must be an integer");
 }
 
-/** Checks what a delete names. */
+/** Validates the key or prefix of a delete. */
 export function checkDelete(data: JsonObject): CommandError | undefined {
   const { key, prefix } = data;
   if ((key === undefined) === (prefix === undefined)) {

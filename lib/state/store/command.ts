@@ -1,142 +1,124 @@
 import type { Json } from "../../core/mod.ts";
 
-/**
- * The number of a command within a session. It makes a retry harmless: a command with the same
- * session and sequence is never applied twice.
- */
+/** Identifies a command for deduplication: a session and sequence are never applied twice. */
 export interface RequestId {
-  /** The id of an open session, as `session-open` gave it. */
+  /** The id that `session-open` returned. */
   session: number;
-  /** A number that is unique within the session, from 1. Gaps and disorder are fine. */
+  /** Unique within the session, from 1. Gaps and reordering are allowed. */
   sequence: number;
-  /** Every command below this sequence has its answer, so that its result may be forgotten. */
+  /** The client has the results of all lower sequences, so they may be discarded. */
   acknowledged: number;
 }
 
 /**
- * Who is behind a command, in a secured cluster. A lease or session that a program was given is
- * that program's alone: to others it is as if there were none.
+ * The sender of a command in a secured cluster. A client's leases and sessions are invisible to
+ * other clients.
  */
 export interface Owned {
-  /**
-   * `client:TOKEN-ID`, as the member says that the program uses. Default: a member itself. In a
-   * plain cluster it means nothing.
-   */
+  /** `client:TOKEN-ID`, set by the client's member. Absent for members; ignored if unsecured. */
   principal?: string;
 }
 
-/** Writes a key. Without `lease`, the key is detached from the lease that it had. */
+/** Writes a key. Without `lease`, the key is detached from its current lease. */
 export interface Put {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "put";
-  /** The key: well-formed text of at most `KEY_BYTES` in UTF-8. */
+  /** The key: a well-formed string of at most 1,024 bytes in UTF-8. */
   key: string;
-  /** The new value: JSON of at most `VALUE_BYTES`. */
+  /** The new value: at most 512 KiB of JSON. */
   value: Json;
-  /** The id of a lease: the key is deleted when that ends. Default: none. */
+  /** A lease id: the key is deleted when that lease ends. Default: none. */
   lease?: number;
 }
 
-/**
- * Deletes one key, or all keys with a prefix: either `key` or `prefix` is there. `""` is the prefix
- * of all keys but the reserved ones.
- */
+/** Deletes either one `key` or all keys with a `prefix`. `""` matches all but reserved keys. */
 export interface Delete {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "delete";
-  /** The key: well-formed text of at most `KEY_BYTES` in UTF-8. */
+  /** The key to delete. */
   key?: string;
-  /** How the keys begin. */
+  /** The prefix of the keys to delete. */
   prefix?: string;
 }
 
-/** Reads a key within a transaction, as the operations before it left it. */
+/** Reads a key in a transaction, seeing the earlier operations. */
 export interface Get {
-  /** Tells the commands apart. */
+  /** The operation type. */
   type: "get";
-  /** The key: well-formed text of at most `KEY_BYTES` in UTF-8. */
+  /** The key to read. */
   key: string;
 }
 
-/** Reads keys with a prefix within a transaction, as the operations before it left them. */
+/** Lists keys in a transaction, seeing the earlier operations. */
 export interface List {
-  /** Tells the commands apart. */
+  /** The operation type. */
   type: "list";
-  /** How the keys begin. */
+  /** The key prefix. */
   prefix: string;
-  /** How many keys it may give. Default and maximum: `LIST_ENTRIES`. */
+  /** The maximum number of keys. Default and maximum: 1,000. */
   limit?: number;
 }
 
-/** Writes a key if it is as expected. */
+/** Writes a key if it matches an expectation. */
 export interface CompareAndSet {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "cas";
-  /** The key: well-formed text of at most `KEY_BYTES` in UTF-8. */
+  /** The key: a well-formed string of at most 1,024 bytes in UTF-8. */
   key: string;
-  /**
-   * The revision that wrote it last (0: absent), or its value, or that it is absent. Exactly one.
-   */
+  /** Exactly one of: the key's `modRevision` (0 if absent), its value, or its absence. */
   expect: { revision: number } | { value: Json } | { absent: true };
-  /** The new value: JSON of at most `VALUE_BYTES`. */
+  /** The new value: at most 512 KiB of JSON. */
   value: Json;
-  /** The id of a lease: the key is deleted when that ends. Default: none. */
+  /** A lease id: the key is deleted when that lease ends. Default: none. */
   lease?: number;
 }
 
-/** What a compare looks at. For a key that does not exist, all but `value` are 0. */
+/** The field that a comparison tests. For a missing key, all but `value` are 0. */
 export type CompareTarget = "version" | "createRevision" | "modRevision" | "lease" | "value";
 
 /**
- * A condition of a transaction. A compare of the value of a key that does not exist never holds.
- * `<` and `>` compare two numbers, or two texts by code points; between other values they never
- * hold.
+ * A condition of a transaction. Comparing the value of a missing key is always false. `<` and `>`
+ * compare two numbers, or two strings by code point, and are false for other values.
  */
 export interface Compare {
-  /** The key: well-formed text of at most `KEY_BYTES` in UTF-8. */
+  /** The key to test. */
   key: string;
-  /** What is compared. */
+  /** The field to test. */
   target: CompareTarget;
-  /** How: `=`, `!=`, `<` or `>`. */
+  /** The comparison operator. */
   operator: "=" | "!=" | "<" | ">";
-  /** What it is compared with. */
+  /** The right-hand side. */
   operand: Json;
 }
 
 /** One operation of a transaction. */
 export type Operation = Put | Delete | Get | List;
 
-/**
- * Does the operations of `then` if all compares of `if` hold, else those of `else`: all or nothing,
- * at one revision.
- */
+/** Runs `then` if all conditions hold and `else` otherwise, atomically and in one revision. */
 export interface Transaction {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "transaction";
-  /** The conditions. Without any, `then` is done. */
+  /** The conditions. Without any, `then` runs. */
   if?: Compare[];
-  /** What is done when all conditions hold. Default: nothing. */
+  /** The operations to run if all conditions hold. Default: none. */
   then?: Operation[];
-  /** What is done when one of them does not. Default: nothing. */
+  /** The operations to run otherwise. Default: none. */
   else?: Operation[];
 }
 
 /** Opens a session. */
 export interface SessionOpen {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "session-open";
-  /** Silence after which it expires. */
+  /** Idle milliseconds until the session expires. */
   ttlMs: number;
-  /**
-   * The session's id, which the leader draws when it proposes the command. Without it: the log
-   * index.
-   */
+  /** The session id, drawn by the leader when it proposes. Default: the log index. */
   drawnId?: number;
 }
 
-/** Ends a session. The results of its commands are forgotten. */
+/** Closes a session and discards its results. */
 export interface SessionClose {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "session-close";
   /** The id of the session. */
   session: number;
@@ -144,27 +126,25 @@ export interface SessionClose {
 
 /** Grants a lease. */
 export interface LeaseGrant {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "lease-grant";
-  /** Silence after which it ends, in milliseconds. */
+  /** Milliseconds without a keep-alive until the lease expires. */
   ttlMs: number;
-  /**
-   * The lease's id, which the leader draws when it proposes the command. Without it: the log index.
-   */
+  /** The lease id, drawn by the leader when it proposes. Default: the log index. */
   drawnId?: number;
 }
 
 /** Ends a lease. Its keys are deleted, all at one revision. */
 export interface LeaseRevoke {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "lease-revoke";
   /** The id of the lease. */
   lease: number;
 }
 
-/** Gives leases and sessions their full time again. */
+/** Renews leases and sessions for their full TTL. */
 export interface KeepAlive {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "keep-alive";
   /** Leases, by id. */
   leases?: number[];
@@ -172,9 +152,9 @@ export interface KeepAlive {
   sessions?: number[];
 }
 
-/** Acquires a lock for a lease, or queues for it. Asked again, it tells where the lease stands. */
+/** Acquires a lock for a lease, or queues for it. Repeating it returns the lease's position. */
 export interface LockAcquire {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "lock-acquire";
   /** The lock's name. */
   name: string;
@@ -186,7 +166,7 @@ export interface LockAcquire {
 
 /** Releases a lock, or leaves its queue. */
 export interface LockRelease {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "lock-release";
   /** The lock's name. */
   name: string;
@@ -194,40 +174,39 @@ export interface LockRelease {
   lease: number;
 }
 
-/** Forgets the history before a revision. */
+/** Discards the history before a revision. */
 export interface Compact {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "compact";
   /** The lowest revision that can still be read. */
   revision: number;
 }
 
 /**
- * Raises the revision by far, and forgets all history. It is for when acknowledged writes may be
- * lost, so that what is written instead does not pass for them. Only a restore, or a node whose
- * operator forces it to go on without a majority, proposes it.
+ * Jumps the revision far ahead and discards all history, so that new writes cannot be mistaken for
+ * acknowledged ones that were lost. Only a restore or a forced cluster proposes it.
  */
 export interface Advance {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "advance";
-  /** By how many revisions. */
+  /** The size of the jump. */
   revisions: number;
 }
 
 /**
- * A lease or session whose time is over by the leader's clock. If it was kept alive meanwhile, its
- * counter is higher, and it stays.
+ * A lease or session that has expired by the leader's clock. A keep-alive committed in the meantime
+ * raises its counter, which voids the expiry.
  */
 export interface Expired {
   /** The lease's or session's id. */
   id: number;
-  /** How often it had been kept alive. */
+  /** Its counter when the leader saw it expire. */
   counter: number;
 }
 
-/** Ends leases and sessions whose time is over. Only the leader proposes it. */
+/** Ends expired leases and sessions. Only the leader proposes it. */
 export interface Expire {
-  /** Tells the commands apart. */
+  /** The command type. */
   type: "expire";
   /** Leases, by id. */
   leases?: Expired[];
@@ -235,7 +214,7 @@ export interface Expire {
   sessions?: Expired[];
 }
 
-/** What a command does. */
+/** A command without its request id and sender. */
 export type CommandBody =
   | Put
   | Delete
@@ -253,10 +232,10 @@ export type CommandBody =
   | Expire;
 
 /**
- * A command: the data of a log entry. It has to be JSON as `JSON.parse` gives it (no `undefined`,
- * no class), so that all replicas see the same.
+ * The data of a log entry. It must be plain JSON (no `undefined`, no class instances), so that all
+ * replicas see the same command.
  *
  * A numbered command has both `session` and `sequence`. `session-open`, `session-close`,
- * `keep-alive`, `compact`, `advance` and `expire` are harmless when repeated, and have no number.
+ * `keep-alive`, `compact`, `advance` and `expire` are safe to repeat, and are not numbered.
  */
 export type Command = CommandBody & Partial<RequestId> & Owned;

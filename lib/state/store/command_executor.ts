@@ -11,29 +11,29 @@ import type { KeySpace } from "./key_space.ts";
 import type { LockTable } from "./lock_table.ts";
 
 /**
- * What a table applies one command with. Changes of keys are collected in `batch` first, and
- * committed together at the end: so a command is done as a whole, or fails and changes nothing.
+ * The context in which a table applies one command. Key changes are staged in `batch` and committed
+ * together, so a command that fails changes nothing.
  */
 export class CommandExecutor {
   /** The index of the command's log entry. */
   readonly index: number;
-  /** The changes of keys that are not committed yet. */
+  /** The staged key changes. */
   readonly batch: Batch;
-  /** The changes of keys that are committed. */
+  /** The committed key changes. */
   readonly events: KeyEvent[] = [];
   /** Committed deletions that are too large to be listed in `events`. */
   readonly bulkDeletes: BulkDelete[] = [];
-  /** Changes that the leader's {@linkcode Lessor} has to know. */
+  /** Changes for the leader's {@linkcode Lessor}. */
   readonly expiry: ExpiryChange[] = [];
   /** The size of the entries in the result, for commands that read. */
   readBytes = 0;
-  /** Whether the command made all earlier history invalid. */
+  /** Whether the command invalidated all earlier history. */
   hasAdvanced = false;
-  /** Who is behind the command; `undefined`: a member. */
+  /** The command's sender; `undefined` for a member. */
   readonly principal: string | undefined;
   readonly #tables: Tables;
 
-  /** Applies one command, whose log entry has that index. */
+  /** Creates the context for the log entry at `index`. */
   constructor(index: number, tables: Tables, principal?: string) {
     this.index = index;
     this.principal = principal;
@@ -41,12 +41,12 @@ export class CommandExecutor {
     this.batch = new Batch(tables.keys);
   }
 
-  /** A lease that has not ended, and that the command may name. */
+  /** A live lease, if the command's sender may use it. */
   lease(id: number): Lease | undefined {
     return this.#owned(this.#tables.leases.get(id));
   }
 
-  /** A session that has not ended, and that the command may name. */
+  /** An open session, if the command's sender may use it. */
   session(id: number): Session | undefined {
     return this.#owned(this.#tables.sessions.get(id));
   }
@@ -57,18 +57,12 @@ export class CommandExecutor {
     return this.principal === undefined || thing?.owner === this.principal ? thing : undefined;
   }
 
-  /**
-   * Checks that a key may be put with a lease.
-   *
-   * @param id the lease; `undefined`: none, which is always right.
-   * @param key the key, which may have the lease already.
-   */
+  /** Checks that `key` may be attached to lease `id`. Passes if there is no lease. */
   checkLease(id: number | undefined, key?: string): CommandError | undefined {
     if (id === undefined) return undefined;
     const lease = this.lease(id);
     if (lease === undefined) return leaseNotFound(id);
-    // The keys of one transaction are counted when it is done: it may pass the bound by their
-    // number.
+    // A transaction's own keys are not counted yet, so it may exceed the limit by that many.
     if (lease.keys.size < LEASE_KEYS || (key !== undefined && lease.keys.has(key))) {
       return undefined;
     }
@@ -86,13 +80,13 @@ export class CommandExecutor {
     );
   }
 
-  /** Commits the changes, and returns the result that is given. */
+  /** Commits the changes and returns `result`. */
   commit<Result>(result: Result): Result {
     this.commitBatch();
     return result;
   }
 
-  /** Changes the keys, all at one revision. It is called once at most. */
+  /** Commits the changes in one revision. Call it at most once. */
   commitBatch(): void {
     const { keys, leases } = this.#tables;
     const { changes } = this.batch;
@@ -104,7 +98,7 @@ export class CommandExecutor {
     }
   }
 
-  /** Ends a session, and forgets the outcomes of its commands. */
+  /** Ends a session and discards its results. */
   endSession(id: number): void {
     this.#tables.sessions.remove(id);
     this.expiry.push({ type: "ended", kind: "session", id });
@@ -118,18 +112,18 @@ export function leaseNotFound(id: number): CommandError {
   });
 }
 
-/** The error for a random id that is in use: the leader draws another one. */
+/** The error for a random id that is already in use. The leader then draws another. */
 export function idTaken(kind: "lease" | "session", id: number): CommandError {
   return new CommandError("ID_TAKEN", `There is already a ${kind} ${id}: retry with a new id`);
 }
 
-/** The first four tables, as the commands of other tables see them. */
+/** The four built-in tables, as other tables' commands see them. */
 export interface Tables {
   /** Keys, with their values and history. */
   readonly keys: KeySpace;
-  /** Leases, and which keys live with them. */
+  /** Leases and their keys. */
   readonly leases: LeaseTable;
-  /** Locks, and which leases wait for them. */
+  /** Locks and their queues. */
   readonly locks: LockTable;
   /** Sessions, and the outcomes of their latest commands. */
   readonly sessions: SessionTable;
@@ -137,6 +131,6 @@ export interface Tables {
   readonly blobs: Blobs;
   /** Another table of the same state, for a command that spans tables. Not during `make`. */
   table(name: string): object | undefined;
-  /** What all tables of the state count against `STATE_BYTES`. */
+  /** The size of all tables, which `STATE_BYTES` limits. */
   readonly bytes: number;
 }

@@ -5,121 +5,118 @@ import type { KeyEvent, KeyValue } from "./key_value.ts";
 
 /** A key was put. */
 export interface PutResult {
-  /** Tells the results apart. */
+  /** The result type. */
   type: "put";
   /** The revision that created the key. */
   createRevision: number;
-  /** How often the key was put since. */
+  /** The number of puts since the key was created. */
   version: number;
 }
 
 /** Keys were deleted. */
 export interface DeleteResult {
-  /** Tells the results apart. */
+  /** The result type. */
   type: "delete";
-  /** How many keys there were. */
+  /** The number of keys deleted. */
   deleted: number;
 }
 
 /** A key was read. */
 export interface GetResult {
-  /** Tells the results apart. */
+  /** The result type. */
   type: "get";
-  /** The key as it stands; `null` when there is none. */
+  /** The entry; `null` if the key does not exist. */
   entry: KeyValue | null;
 }
 
 /** A prefix was listed. */
 export interface ListResult {
-  /** Tells the results apart. */
+  /** The result type. */
   type: "list";
   /** A page of keys, in order. */
   entries: KeyValue[];
-  /** Whether more follow the last entry: ask again `after` its key. */
+  /** Whether more keys follow. To get them, pass the last key as `after`. */
   more: boolean;
 }
 
-/** Whether a compare-and-set was done, and the key as it stands now. */
+/** The result of a compare-and-set. */
 export interface CompareAndSetResult {
-  /** Tells the results apart. */
+  /** The result type. */
   type: "cas";
-  /** Whether what was compared held. */
+  /** Whether the key matched, and was written. */
   succeeded: boolean;
-  /** The key as it stands; `null` when there is none. */
+  /** The entry after the command; `null` if the key does not exist. */
   entry: KeyValue | null;
 }
 
-/** Which branch was done, and a result for each of its operations. */
+/** The result of a transaction. */
 export interface TransactionResult {
-  /** Tells the results apart. */
+  /** The result type. */
   type: "transaction";
-  /** Whether what was compared held. */
+  /** Whether all conditions held, so that `then` ran rather than `else`. */
   succeeded: boolean;
-  /** One for each operation of the branch that was done. */
+  /** One result for each operation of the branch that ran. */
   results: OperationResult[];
 }
 
-/** What one operation of a transaction gave. */
+/** The result of one operation of a transaction. */
 export type OperationResult = PutResult | DeleteResult | GetResult | ListResult;
 
 /** A session was opened. */
 export interface SessionResult {
-  /** Tells the results apart. */
+  /** The result type. */
   type: "session";
-  /** The session meant, by its id. */
+  /** The session id. */
   session: number;
-  /** Silence after which it ends, in milliseconds. */
+  /** Idle milliseconds until the session expires. */
   ttlMs: number;
 }
 
 /** A lease was granted. */
 export interface LeaseResult {
-  /** Tells the results apart. */
+  /** The result type. */
   type: "lease";
-  /** The lease meant, by its id. */
+  /** The lease id. */
   lease: number;
-  /** Silence after which it ends, in milliseconds. */
+  /** Milliseconds without a keep-alive until the lease expires. */
   ttlMs: number;
 }
 
-/** What was kept alive; `lost` are gone. */
+/** The result of a keep-alive. */
 export interface KeepAliveResult {
-  /** Tells the results apart. */
+  /** The result type. */
   type: "keep-alive";
-  /** Those that had ended before. */
+  /** The ids that had already ended, and were not renewed. */
   lost: { leases: number[]; sessions: number[] };
 }
 
-/** How a lease stands to a lock. */
+/** A lease's position in the queue of a lock. */
 export interface LockResult {
-  /** Tells the results apart. */
+  /** The result type. */
   type: "lock";
   /** The lock's name. */
   name: string;
-  /** Where the lease's claim is visible: watch it to see a waiter become the holder. */
+  /** The key of the lease's claim. Watch it to see the waiter become the holder. */
   key: string;
-  /** `none`: only tried, and another holds it; nothing was queued. */
+  /** `none`: the lock is held and `wait` was false, so the lease was not queued. */
   state: "held" | "waiting" | "none";
   /** The fencing token, when held: the revision at which this lease got the lock. */
   token?: number;
-  /** How many stand before this lease; 0 for the holder. */
+  /** The number of leases ahead of this one; 0 for the holder. */
   ahead: number;
   /** The lease that holds it. */
   holder: number;
 }
 
-/**
- * A command that has nothing more to say was done; `changed` tells whether there was anything to
- * do.
- */
+/** The result of a command that returns no data. */
 export interface DoneResult {
-  /** Tells the results apart. */
+  /** The result type. */
   type: "done";
-  /** Whether there was anything to do. */
+  /** Whether the command changed anything. */
   changed: boolean;
 }
 
-/** What each command gives, by its `type`. */
+/** The result type of each command. */
 export interface CommandResults {
   /** A key was put. */
   put: PutResult;
@@ -127,7 +124,7 @@ export interface CommandResults {
   delete: DeleteResult;
   /** A key was compared, and perhaps put. */
   cas: CompareAndSetResult;
-  /** One of two branches was done. */
+  /** One of two branches ran. */
   transaction: TransactionResult;
   /** A session was opened. */
   "session-open": SessionResult;
@@ -139,46 +136,46 @@ export interface CommandResults {
   "lease-revoke": DoneResult;
   /** Leases and sessions were kept alive. */
   "keep-alive": KeepAliveResult;
-  /** A lock was asked for. */
+  /** A lock was requested. */
   "lock-acquire": LockResult;
-  /** A lock was given up. */
+  /** A lock was released. */
   "lock-release": DoneResult;
-  /** History was forgotten. */
+  /** History was discarded. */
   compact: DoneResult;
   /** The revision was raised. */
   advance: DoneResult;
-  /** What outlived its time was ended. */
+  /** Expired leases and sessions were ended. */
   expire: DoneResult;
 }
 
-/** What a command gave. */
+/** The result of any command. */
 export type CommandResult = CommandResults[keyof CommandResults];
 
-/** How a command ended. An error changed nothing. */
+/** A command's result or error. A command that fails changes nothing. */
 export type Outcome<Result = CommandResult> =
   | {
     ok: true;
-    /** The state's revision right after the command: the one it wrote at, when it changed keys. */
+    /** The revision right after the command: that of its writes, if it made any. */
     revision: number;
     result: Result;
   }
   | { ok: false; revision: number; error: ErrorData };
 
-/** How a command of a kind ends. */
+/** The outcome type of a command. */
 export type OutcomeOf<C extends Command> = Outcome<CommandResults[C["type"]]>;
 
-/** What the leader's {@linkcode Lessor} must hear of; the other replicas ignore it. */
+/** An input for the leader's {@linkcode Lessor}. Followers ignore it. */
 export type ExpiryChange =
   | { type: "alive"; kind: "lease" | "session"; id: number; ttlMs: number; counter: number }
   | { type: "ended"; kind: "lease" | "session"; id: number };
 
-/** All that one applied command did. */
+/** The effects of one applied command. */
 export interface ApplyResult {
   /** The index of the log entry. */
   index: number;
-  /** How the command ended. */
+  /** The command's result or error. */
   outcome: Outcome;
-  /** Whether the outcome is the remembered one of a retried command, which changed nothing now. */
+  /** Whether this was a retry, answered from the session without changing anything. */
   isReplay: boolean;
   /** The changes of keys, all at one revision, each key once: feed them to {@linkcode Watches}. */
   events: KeyEvent[];
@@ -186,13 +183,11 @@ export interface ApplyResult {
   bulkDeletes: readonly BulkDelete[];
   /** Feed them to {@linkcode Lessor}, in order. */
   expiry: ExpiryChange[];
-  /** Whether history from before is forgotten as a whole: {@linkcode Watches} must be rebased. */
+  /** Whether all earlier history was discarded: {@linkcode Watches} must be rebased. */
   hasAdvanced: boolean;
 }
 
-/**
- * Whether the id that was drawn for a lease or session is another's: the proposer draws another.
- */
+/** Whether the id drawn for a lease or session is in use, so that another must be drawn. */
 export function isIdTaken(outcome: Outcome): boolean {
   return !outcome.ok && outcome.error.code === "ID_TAKEN";
 }

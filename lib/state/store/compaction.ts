@@ -3,9 +3,8 @@ import type { Compact } from "./command.ts";
 import type { State } from "./state.ts";
 
 /**
- * The compaction that the leader should propose, if any: to `HISTORY_REVISIONS` when there are
- * `HISTORY_SLACK_REVISIONS` more, or to half of `HISTORY_BYTES` when there is more history than
- * that.
+ * The compaction that the leader should propose, if any. It keeps `HISTORY_REVISIONS` once there
+ * are `HISTORY_SLACK_REVISIONS` more, and half of `HISTORY_BYTES` once that limit is exceeded.
  */
 export function proposeCompaction(state: State): Compact | undefined {
   const { revision, compactedRevision, historyBytes } = state.status();

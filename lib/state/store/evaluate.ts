@@ -9,19 +9,19 @@ import { PROTOCOL_1_TABLES, type TableRegistry } from "./table_registry.ts";
 
 /** What a command would do. */
 export interface Evaluation {
-  /** What it would give. */
+  /** Its result. */
   readonly result: CommandResult;
-  /** The changes of keys that it would make, at the next revision. */
+  /** Its key changes, at the next revision. */
   readonly events: readonly KeyEvent[];
 }
 
 /**
- * Tells what a command does to keys that another store keeps, by the same code that applies it
- * here. Every lease that it names is taken for one that lives.
+ * Computes a command's effect on keys stored elsewhere (in etcd), using the code that applies it
+ * here. Every lease that it names is assumed to be live.
  *
- * @param puts how the keys that it names stand, each once; a key that is not among them is absent.
- * @param revision as of which revision that is.
- * @param registry the tables that know the command. Default: the first four.
+ * @param puts the current version of each key that it names. Other keys count as absent.
+ * @param revision the revision at which `puts` were read.
+ * @param registry the tables that define the command. Default: the built-in ones.
  */
 export function evaluate(
   command: Command,

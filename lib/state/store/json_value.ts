@@ -1,11 +1,7 @@
 import { isJsonObject, type Json } from "../../core/mod.ts";
 import { VALUE_DEPTH } from "./limits.ts";
 
-/**
- * The bytes of a value as JSON in UTF-8, as `JSON.stringify` writes it.
- *
- * @returns `undefined` when it is not a JSON value, or nested deeper than `VALUE_DEPTH`.
- */
+/** The UTF-8 length of `JSON.stringify(value)`; `undefined` if not JSON or nested too deeply. */
 export function jsonBytes(value: unknown, depth = VALUE_DEPTH): number | undefined {
   switch (typeof value) {
     case "string":
@@ -45,12 +41,12 @@ function objectBytes(value: object, depth: number): number | undefined {
   return sum;
 }
 
-/** Text of which JSON writes each character as it is, in one byte. */
+/** Matches strings that JSON writes unescaped, at one byte per character. */
 const PLAIN = /^[ !#-[\]-~]*$/;
-/** Characters from which on the engine's search for others beats a loop, by up to four times. */
+/** The length from which the regular expression beats a loop, by up to four times. */
 const LONG_CHARACTERS = 32;
 
-/** The bytes of a text as a JSON string, with its quotes and escapes. */
+/** The UTF-8 length of a JSON string, with its quotes and escapes. */
 function textBytes(text: string): number {
   let sum = 2;
   if (text.length >= LONG_CHARACTERS && PLAIN.test(text)) return sum + text.length;
@@ -77,7 +73,7 @@ function isLowSurrogate(unit: number): boolean {
   return unit >= 0xdc00 && unit <= 0xdfff;
 }
 
-/** Whether two values are the same JSON; the order of an object's fields does not count. */
+/** Deep equality of JSON values, ignoring the order of fields. */
 export function jsonEquals(left: Json, right: Json): boolean {
   if (left === right) return true;
   if (Array.isArray(left)) {

@@ -27,7 +27,7 @@ export class KeyHistory implements Keyed {
     this.tombstoneBytes = VERSION_BYTES + (jsonBytes(key) as number);
   }
 
-  /** The put that the key stood at; `undefined` if it did not exist at that revision. */
+  /** The key's version at a revision; `undefined` if it did not exist then. */
   at(revision: number): PutVersion | undefined {
     return this.isBulkDeletedAt(revision) ? undefined : putAt(this.versions, revision);
   }
@@ -57,7 +57,7 @@ export class KeyHistory implements Keyed {
 
   /** Drops what no read or watch from a revision on can see. Returns whether nothing is left. */
   trim(revision: number): boolean {
-    // A deletion at the very revision stays: a watch from there has to see it.
+    // A deletion at exactly that revision stays, since a watch from there must see it.
     if (this.isBulkDeletedAt(revision)) {
       this.versions = [];
       return this.isBulkDeletedAt(revision - 1);
@@ -117,7 +117,7 @@ export class BulkDelete {
 /** A change of one key, or of many. */
 export type KeyChange = Version | BulkDelete;
 
-/** The put that a key stood at, at a revision; `undefined` when the key did not exist. */
+/** The version in effect at a revision; `undefined` if the key did not exist then. */
 export function putAt(versions: readonly Version[], revision: number): PutVersion | undefined {
   const version = versions[upperBound(versions, revision) - 1];
   return version !== undefined && isPut(version) ? version : undefined;
@@ -125,7 +125,7 @@ export function putAt(versions: readonly Version[], revision: number): PutVersio
 
 /** How many of the versions are at or below a revision. */
 function upperBound(versions: readonly Version[], revision: number): number {
-  // Most reads are of the present.
+  // Most reads are of the latest revision.
   const last = versions.at(-1);
   if (last === undefined || last.event.revision <= revision) return versions.length;
   let low = 0;

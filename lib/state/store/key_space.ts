@@ -14,32 +14,27 @@ import { BulkDelete, type KeyChange, KeyHistory, putAt } from "./key_history.ts"
 import type { LeaseTable } from "./lease_table.ts";
 import { compareKeys, OrderedKeys } from "./ordered_keys.ts";
 
-/** Which page of a list. */
+/** Selects a page of a list. */
 export interface Page {
-  /** The key behind which the page begins. Default: it begins with the first key. */
+  /** Starts after this key. Default: at the first key. */
   after?: string;
-  /** How many entries it may have. Default and maximum: `LIST_ENTRIES`. */
+  /** The page size. Default and maximum: `LIST_ENTRIES`. */
   limit?: number;
 }
 
-/** Some changes of keys, in order. */
+/** A page of key changes. */
 export interface History {
-  /**
-   * The changes, with all those of a revision together. Only a revision that is larger than
-   * `WATCH_BYTES` comes in parts.
-   */
+  /** The changes, in order. Only a revision larger than `WATCH_BYTES` is split across pages. */
   events: KeyEvent[];
-  /** The revision from which to read on. */
+  /** The revision to resume from. */
   nextRevision: number;
-  /**
-   * How many changes of `nextRevision` were given already; 0 unless that revision comes in parts.
-   */
+  /** Events of `nextRevision` already returned; 0 unless that revision is split. */
   skip: number;
 }
 
-/** Versions for a snapshot. They can be read once, while the keys change. */
+/** Versions for a snapshot. They can be iterated once, unaffected by later changes. */
 export interface CapturedVersions {
-  /** How many there are. */
+  /** The number of versions. */
   readonly count: number;
   /** The versions, in order. */
   readonly versions: Iterable<Version>;
@@ -78,12 +73,12 @@ export class KeySpace {
     return this.#compacted;
   }
 
-  /** What all versions count against `STATE_BYTES`. */
+  /** The size of all versions, counted against `STATE_BYTES`. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** What the changes since the compaction count, of `bytes`. */
+  /** The part of `bytes` taken by changes since the compaction. */
   get historyBytes(): number {
     return this.#log.bytes;
   }
@@ -110,18 +105,18 @@ export class KeySpace {
     );
   }
 
-  /** The put that a key stands at, at a readable revision. */
+  /** A key's version at a readable revision. */
   read(key: string, revision: number = this.#revision): PutVersion | undefined {
     return this.#histories.get(key)?.at(revision);
   }
 
-  /** The puts under a prefix, in order of their keys, at a readable revision. */
+  /** The versions under a prefix at a readable revision, in key order. */
   *scan(prefix: string, revision: number = this.#revision, after?: string): Generator<PutVersion> {
     const isAfter = after !== undefined && compareKeys(after, prefix) >= 0;
     let skipped = 0;
     for (const history of this.#order.from(isAfter ? after : prefix, isAfter)) {
       const put = history.at(revision);
-      // Comparing keys is most of what it costs to pass over many deleted ones.
+      // Comparing keys is the main cost of skipping many deleted ones.
       if (put === undefined && ++skipped % 64 !== 0) continue;
       if (!history.key.startsWith(prefix)) return;
       if (put !== undefined) yield put;
@@ -138,9 +133,9 @@ export class KeySpace {
   }
 
   /**
-   * Changes keys at the next revision: each change of the batch carries it.
+   * Commits changes, which must all carry the next revision.
    *
-   * @param leases is told when a key gets another lease, or none.
+   * @param leases notified when a key's lease changes.
    */
   commit(batch: readonly KeyChange[], leases?: LeaseTable): void {
     const revision = this.#revision + 1;
@@ -155,15 +150,15 @@ export class KeySpace {
   }
 
   /**
-   * The changes of some keys from a revision on: up to `limit` and up to `WATCH_BYTES`, but all
-   * changes of one revision together, unless these alone are larger.
+   * The changes of the selected keys from a revision on, up to `limit` events and `WATCH_BYTES`. A
+   * revision is split only if it alone exceeds `WATCH_BYTES`.
    *
-   * @param skip how many changes of `fromRevision` to leave out.
+   * @param skip how many events of `fromRevision` to leave out.
    */
   history(selector: Selector, fromRevision: number, limit: number, skip = 0): History {
     const events: KeyEvent[] = [];
     let bytes = 0;
-    /** Where the changes of the revision at hand begin in `events`. */
+    /** Where the current revision starts in `events`. */
     let begun = 0;
     for (const version of this.#changes(selector, fromRevision, skip)) {
       const { event } = version;
@@ -184,7 +179,7 @@ export class KeySpace {
     return { events, nextRevision: Math.max(fromRevision, this.#revision + 1), skip: 0 };
   }
 
-  /** Forgets the versions that only reads below a revision could see. */
+  /** Discards the versions that only reads below `revision` could see. */
   compact(revision: number): void {
     invariant(revision > this.#compacted && revision <= this.#revision, "compaction goes forward");
     const changes = this.#log.compact(revision);
@@ -221,21 +216,18 @@ export class KeySpace {
     this.#order.removeAll(gone);
   }
 
-  /** Raises the revision by far, and forgets all history before that. */
+  /** Jumps the revision ahead and discards all earlier history. */
   advance(revisions: number): void {
     this.#revision += revisions;
     this.compact(this.#revision);
   }
 
-  /** The lowest revision to compact to, so that at most so many bytes of history are left. */
+  /** The lowest revision whose compaction leaves at most `historyBytes` of history. */
   revisionLeaving(historyBytes: number): number {
     return this.#log.revisionLeaving(historyBytes) ?? this.#revision;
   }
 
-  /**
-   * What a snapshot holds: the versions from before the compaction, in order of their keys, and the
-   * history since.
-   */
+  /** The versions for a snapshot: those before the compaction in key order, then the history. */
   capture(): { base: CapturedVersions; history: CapturedVersions } {
     const compacted = this.#compacted;
     const runs = Array.from(
@@ -248,10 +240,7 @@ export class KeySpace {
     };
   }
 
-  /**
-   * Fills an empty key space from what `capture` gave. The base and the history may come in parts,
-   * one after the other: nobody reads before all are there.
-   */
+  /** Loads what `capture` returned, in one or more calls. Do not read before the last. */
   fill(
     revision: number,
     compacted: number,
@@ -328,7 +317,7 @@ function* baseOf(runs: readonly (readonly Version[])[][], compacted: number): Ge
   }
 }
 
-/** Takes one page of entries from puts that are in order, and counts its bytes. */
+/** Builds one page from versions in key order, and returns it with its size. */
 export function pageOf(
   puts: Iterable<PutVersion>,
   limit: number = LIST_ENTRIES,

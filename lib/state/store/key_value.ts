@@ -1,63 +1,60 @@
 import type { Json } from "../../core/mod.ts";
 
-/** A key as it is, or was at some revision. Its value is shared with the store: never change it. */
+/** A key with its value and revisions. Inside the engine the value is shared: do not mutate it. */
 export interface KeyValue<Value = Json> {
-  /** Its name: well-formed text of at most `KEY_BYTES` in UTF-8. */
+  /** The key: a well-formed string of at most 1,024 bytes in UTF-8. */
   key: string;
-  /** What was put: JSON of at most `VALUE_BYTES`. */
+  /** The value: at most 512 KiB of JSON. */
   value: Value;
   /** The revision that created the key (since it was last deleted). */
   createRevision: number;
   /** The revision that wrote this value; `createRevision <= modRevision`. */
   modRevision: number;
-  /** How often the key was put since it was created: 1 for the first. */
+  /** The number of puts since the key was created, starting at 1. */
   version: number;
   /** The lease whose end deletes the key. */
   lease?: number;
 }
 
-/** Which keys: one, or all with a prefix (`""`: all). Exactly one of the two. */
+/** Selects either one key or all keys with a prefix (`""` for all). */
 export type Selector = { key: string; prefix?: undefined } | { prefix: string; key?: undefined };
 
-/** A key was put: the event of a watch. */
+/** The watch event of a put. */
 export interface PutEvent<Value = Json> {
-  /** Told apart from a {@linkcode DeleteEvent} by this. */
+  /** The event type. */
   readonly type: "put";
   /** The key that was put. */
   readonly key: string;
-  /** The revision that did it: the entry's `modRevision`. */
+  /** The revision of the put: the entry's `modRevision`. */
   readonly revision: number;
-  /** Shared with the store: never change it. */
+  /** The new value. Inside the engine it is shared: do not mutate it. */
   readonly value: Value;
-  /** As in an {@linkcode KvClient}. */
+  /** The revision that created the key. */
   readonly createRevision: number;
-  /** As in an {@linkcode KvClient}: 1 means that the key was created. */
+  /** The number of puts since the key was created: 1 if this put created it. */
   readonly version: number;
-  /** As in an {@linkcode KvClient}. */
+  /** The lease whose end deletes the key. */
   readonly lease?: number;
 }
 
 /** A key was deleted, by a command or with its lease. */
 export interface DeleteEvent {
-  /** Told apart from a {@linkcode PutEvent} by this. */
+  /** The event type. */
   readonly type: "delete";
-  /** The key that is gone. */
+  /** The deleted key. */
   readonly key: string;
-  /** The revision that did it. */
+  /** The revision of the deletion. */
   readonly revision: number;
 }
 
 /** One change of one key; one revision changes a key at most once. */
 export type KeyEvent<Value = Json> = PutEvent<Value> | DeleteEvent;
 
-/**
- * One version of a key as the store keeps it: shared by the key's history, the log of changes and
- * the snapshots under way, and never changed.
- */
+/** One immutable version of a key, shared by its history, the change log and snapshots. */
 export interface Version {
-  /** The change that made it. */
+  /** The change that created it. */
   readonly event: KeyEvent;
-  /** What it counts against the limits. */
+  /** Its size, counted against the limits. */
   readonly bytes: number;
 }
 
@@ -72,7 +69,7 @@ export function isPut(version: Version): version is PutVersion {
   return version.event.type === "put";
 }
 
-/** What a put left behind, as a read gives it. */
+/** Converts a put event to the entry that a read returns. */
 export function entryOf(event: PutEvent): KeyValue {
   const entry: KeyValue = {
     key: event.key,

@@ -1,46 +1,46 @@
 import { compareKeys } from "./ordered_keys.ts";
 
-/** A lease: the keys that were put with it are deleted when nobody keeps it alive. */
+/** A lease. Its keys are deleted when it is no longer renewed. */
 export interface Lease {
   /** Its id. */
   readonly id: number;
-  /** Milliseconds that it lives without a keep-alive. */
+  /** Milliseconds that it lasts without a keep-alive. */
   readonly ttlMs: number;
-  /** Counts the grant and each keep-alive. An expiry that saw fewer of them is void. */
+  /** Counts the grant and each keep-alive. An expiry with a lower count is ignored. */
   counter: number;
-  /** Whose it is: see `Owned`; `undefined`: a member's. */
+  /** The client that owns it (see `Owned`); `undefined` for a member. */
   readonly owner: string | undefined;
   /** The keys whose latest version names this lease. */
   readonly keys: Set<string>;
 }
 
-/** The leases that have not ended. */
+/** The live leases. */
 export class LeaseTable {
   readonly #leases = new Map<number, Lease>();
 
-  /** How many there are. */
+  /** The number of leases. */
   get size(): number {
     return this.#leases.size;
   }
 
-  /** All, in order of their grants. */
+  /** All leases, in the order granted. */
   values(): Iterable<Lease> {
     return this.#leases.values();
   }
 
-  /** One that has not ended. */
+  /** Looks up a lease. */
   get(id: number): Lease | undefined {
     return this.#leases.get(id);
   }
 
-  /** Adds one without keys. */
+  /** Adds a lease without keys. */
   add(id: number, ttlMs: number, counter = 1, owner?: string): Lease {
     const lease: Lease = { id, ttlMs, counter, owner, keys: new Set() };
     this.#leases.set(id, lease);
     return lease;
   }
 
-  /** Forgets one, whose keys are deleted or gone. */
+  /** Removes a lease. Its keys must have been deleted. */
   remove(id: number): void {
     this.#leases.delete(id);
   }
@@ -53,10 +53,7 @@ export class LeaseTable {
   }
 }
 
-/**
- * The keys of a lease in order, which is the same on every replica. That of the set depends on a
- * restore.
- */
+/** A lease's keys, sorted. The set's own order differs between replicas after a restore. */
 export function orderedKeysOf(lease: Lease): string[] {
   return [...lease.keys].sort(compareKeys);
 }

@@ -6,60 +6,59 @@ import type { ExpiryChange } from "./command_result.ts";
 /** A lease or session that was granted or kept alive. */
 export type ExpiryAlive = Extract<ExpiryChange, { type: "alive" }>;
 
-/** What can happen to the {@linkcode Lessor}. */
+/** The inputs of the {@linkcode Lessor}. */
 export type LessorInput =
   | { type: "tick" }
-  /** This node leads now: every lease and session of its state gets its full time again. */
+  /** This node became leader: every lease and session gets its full TTL again. */
   | { type: "elected"; alive: Iterable<ExpiryAlive> }
   /** This node no longer leads. */
   | { type: "deposed" }
   | ExpiryChange;
 
-/** The only effect: have the log commit the end of leases and sessions whose time is over. */
+/** The only effect: propose the expiry of leases and sessions. */
 export interface ProposeExpire {
-  /** Tells the effects apart. */
+  /** The effect type. */
   type: "propose";
   /** The command to propose. */
   command: Expire;
 }
 
-/** A lease or session that has not ended. */
+/** A live lease or session. */
 interface Timed {
   readonly kind: "lease" | "session";
   readonly id: number;
   counter: number;
-  /** When its end is proposed, or proposed again. It never goes back. */
+  /** When its expiry is next proposed. Never decreases. */
   deadline: Millis;
 }
 
 /**
- * An entry of the heap. `at <= timed.deadline`: a keep-alive only moves the latter, and the entry
- * is put back when it comes to the top.
+ * `at <= timed.deadline`: a keep-alive moves only the deadline, and the entry is reinserted when it
+ * reaches the top of the heap.
  */
 interface HeapEntry {
   readonly at: Millis;
   readonly timed: Timed;
 }
 
-/** Entries of ended leases and sessions past which the heap is rebuilt. */
+/** Stale heap entries tolerated before the heap is rebuilt. */
 const HEAP_SLACK = 1_024;
 
 /**
- * The leader's clock for leases and sessions. It proposes their end when their time is over. What
- * ends them is the committed command, and only if nobody has kept them alive meanwhile.
+ * The leader's timer for leases and sessions. It only proposes their expiry: the committed command
+ * ends them, unless they were renewed in the meantime.
  *
- * It has a time of its own, which goes on with the node's clock, but by at most `LEASE_STEP_MS`
- * from one input to the next. A clock that leaps does not mean that the holders had a chance to be
- * heard.
+ * Its own time follows the node's clock, but by at most `LEASE_STEP_MS` per input: after a clock
+ * jump or a pause, holders have had no chance to renew.
  */
 export class Lessor implements Machine<LessorInput, ProposeExpire> {
   #isLeader = false;
-  /** When the latest input came, on the node's clock. */
+  /** The node's time at the latest input. */
   #lookedAt: Millis = -Infinity;
-  /** Its own time then. All deadlines are in this time. */
+  /** The lessor's own time then. All deadlines use this time. */
   #time: Millis = 0;
   readonly #timed = new Map<string, Timed>();
-  /** One entry for each of `#timed`, and some of those that have ended since. */
+  /** One entry for each of `#timed`, plus stale ones. */
   readonly #heap = new Heap<HeapEntry>((a, b) => a.at < b.at);
   readonly #keyCount: (lease: number) => number;
   /** How many keys the expiries of the current window delete, and when it ends. */
@@ -106,10 +105,7 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
     return this.#lookedAt + Math.min(first.at - this.#time, LEASE_STEP_MS / 2);
   }
 
-  /**
-   * How long a lease lives if no keep-alive comes; `undefined` where this node does not lead, or
-   * there is none.
-   */
+  /** A lease's remaining time; `undefined` on a follower, or if there is no such lease. */
   leaseLeftMs(now: Millis, id: number): Millis | undefined {
     const timed = this.#timed.get(nameOf({ kind: "lease", id }));
     if (timed === undefined) return undefined;

@@ -1,36 +1,26 @@
-/** The bounds of the replicated state, each with its unit and why that number. */
+/** Limits of the replicated state. */
 
 /** Bytes of a key in UTF-8: a path of names, not a document. */
 export const KEY_BYTES = 1_024;
-/**
- * Bytes of a value as JSON: a command with it, its key and the envelope stays under the 1-MiB
- * frame.
- */
+/** Bytes of a value as JSON: with its key and envelope, a command fits the 1 MiB frame. */
 export const VALUE_BYTES = 524_288;
-/** Levels of nesting of a value: half of what a message may have, as it travels inside several. */
+/** Nesting depth of a value: half a message's limit, since envelopes add levels. */
 export const VALUE_DEPTH = 32;
-/** Compares, and operations of each branch, in one transaction: etcd's default. */
+/** Comparisons, and operations per branch, in one transaction: etcd's default. */
 export const TRANSACTION_OPERATIONS = 128;
-/**
- * Bytes of all that one transaction writes or reads as JSON: it travels in one frame, both ways.
- */
+/** Bytes of JSON that one transaction writes, or reads: request and reply each fit a frame. */
 export const TRANSACTION_BYTES = 786_432;
-/**
- * Bytes of the entries that one list gives, unless the first alone is larger: the reply fits a
- * frame.
- */
+/** Bytes of entries per page, unless the first alone is larger: the reply fits a frame. */
 export const LIST_BYTES = 524_288;
-/**
- * Bytes of all keys, values and history: they live in memory, several times that size as objects.
- */
+/** Bytes of all keys, values and history. As objects in memory they take several times that. */
 export const STATE_BYTES = 268_435_456;
-/** Bytes that one version of a key counts beyond its key and value: the objects that hold it. */
+/** Bytes of overhead counted for each version of a key: the objects that hold it. */
 export const VERSION_BYTES = 256;
 /** Revisions of history kept for watches that resume: minutes at a hundred writes a second. */
 export const HISTORY_REVISIONS = 10_000;
-/** Revisions past `HISTORY_REVISIONS` at which a compaction is proposed: not one for each write. */
+/** Revisions beyond `HISTORY_REVISIONS` that trigger a compaction, so not every write does. */
 export const HISTORY_SLACK_REVISIONS = 1_000;
-/** Bytes of history past which it is compacted to the half, however few the revisions. */
+/** Bytes of history that trigger a compaction to half that, however few the revisions. */
 export const HISTORY_BYTES = 67_108_864;
 /** Leases at once: ten times the thousand that we promise. */
 export const LEASES = 10_000;
@@ -38,16 +28,13 @@ export const LEASES = 10_000;
 export const LEASE_KEYS = 10_000;
 /** Leases or sessions in one keep-alive or expire command: the work of one command is bounded. */
 export const EXPIRE_BATCH = 256;
-/**
- * Milliseconds until an expiry that has not committed is proposed again: a commit takes
- * milliseconds.
- */
+/** Milliseconds until an uncommitted expiry is proposed again: a commit takes only a few. */
 export const EXPIRE_RETRY_MS = 1_000;
-/** Sessions at once: one a client or node that writes. */
+/** Open sessions: one for each client or node that writes. */
 export const SESSIONS = 10_000;
-/** Bytes of the results kept of one session: only reads within transactions are ever large. */
+/** Bytes of results retained per session: only commands that read have large ones. */
 export const SESSION_RESULT_BYTES = 1_048_576;
-/** Bytes of remembered outcomes of all sessions: past that each keeps its share of so much. */
+/** Bytes of results retained by all sessions. Beyond that, each is limited to an equal share. */
 export const SESSIONS_RESULT_BYTES = 67_108_864;
 /** Bytes of a lock's name in UTF-8: its keys must fit `KEY_BYTES`. */
 export const LOCK_NAME_BYTES = 512;
@@ -55,12 +42,9 @@ export const LOCK_NAME_BYTES = 512;
 export const LOCK_WAITERS = 1_024;
 /** Watches at once on one node: ten times the ten thousand that we promise would still fit. */
 export const WATCHES = 100_000;
-/** Events that a watch gives at once, unless one revision has more. */
+/** Events per watch reply, unless one revision has more. */
 export const WATCH_EVENTS = 1_024;
-/**
- * Bytes of the events that a watch gives at once, unless one alone is larger: the reply fits a
- * frame.
- */
+/** Bytes of events per watch reply, unless one alone is larger: the reply fits a frame. */
 export const WATCH_BYTES = 524_288;
 /** Bytes of one chunk of a snapshot as JSON, unless one item alone is larger. */
 export const SNAPSHOT_CHUNK_BYTES = 262_144;
@@ -68,5 +52,5 @@ export const SNAPSHOT_CHUNK_BYTES = 262_144;
 export const BULK_DELETE_KEYS = 1_024;
 /** Keys whose compacted versions are freed in one turn of the event loop: a few milliseconds. */
 export const SWEEP_KEYS = 4_096;
-/** Milliseconds in which expiries delete about `LEASE_KEYS` keys at most: a quarter is work. */
+/** Milliseconds in which expiries delete about `LEASE_KEYS` keys at most, which takes a quarter. */
 export const EXPIRE_WINDOW_MS = 100;

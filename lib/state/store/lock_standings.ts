@@ -4,39 +4,35 @@ import type { Lease } from "./lease_table.ts";
 import { LOCK_PREFIX, lockKey, lockOf } from "./lock_table.ts";
 import type { Tables } from "./command_executor.ts";
 
-/** A lease, as a list of all of them shows it. */
+/** A lease in a listing. */
 export interface LeaseStanding {
   /** Its id. */
   readonly lease: number;
-  /** Whose it is, as `client:TOKEN-ID`; `null`: a member's, or the cluster is a plain one. */
+  /** The owner, as `client:TOKEN-ID`; `null` for a member, or in an unsecured cluster. */
   readonly owner: string | null;
-  /** How long it lives without a keep-alive. */
+  /** Milliseconds that it lasts without a keep-alive. */
   readonly ttlMs: Millis;
 }
 
-/** A lease with some of the keys that end with it. */
+/** A lease with some of its keys. */
 export interface LeaseKeysStanding extends LeaseStanding {
-  /** How many keys end with it. */
+  /** The number of its keys. */
   readonly keyCount: number;
-  /** As many as were asked for, in order. */
+  /** Up to the requested number of keys, sorted. */
   readonly keys: readonly string[];
 }
 
 /** A lock that is held. */
 export interface LockStanding {
-  /** What it is called. */
+  /** The lock's name. */
   readonly name: string;
   /** The fencing token of its holder. */
   readonly token: number;
-  /** The holder, then those that wait, in the order in which they get it. */
+  /** The holder, then the waiters in queue order. */
   readonly leases: readonly LeaseStanding[];
 }
 
-/**
- * The locks whose names begin with a text, in the order of their holders' keys.
- *
- * @param afterKey the key of the holder that was read last; default: from the first on.
- */
+/** The locks with a name prefix, ordered by their holders' keys, starting after `afterKey`. */
 export function* lockStandings(
   { keys, leases, locks }: Tables,
   prefix: string,
@@ -46,7 +42,7 @@ export function* lockStandings(
     const name = lockOf(event.key);
     if (name === undefined || !name.startsWith(prefix)) continue;
     const queue = locks.leases(name);
-    // Each claim is a key: that of the holder stands for the lock.
+    // Every claim has a key. List the lock only at its holder's.
     if (queue[0] !== event.lease) continue;
     const known = queue.map((id) => leases.get(id)).filter((lease) => lease !== undefined);
     yield { name, token: event.revision, leases: known.map(leaseStanding) };
@@ -58,12 +54,7 @@ export function holderKey({ name, leases: [holder] }: LockStanding): string {
   return lockKey(name, holder?.lease ?? 0);
 }
 
-/**
- * The leases in the order of their ids.
- *
- * @param after only those with a higher id.
- * @param most how many of its keys each names.
- */
+/** The leases with ids above `after`, in id order, each with up to `most` keys. */
 export function* leaseStandings(
   { leases }: Tables,
   after: number,

@@ -14,12 +14,9 @@ interface Claim {
   readonly key: string;
 }
 
-/** The queues of all locks. They are an index: the keys under `LOCK_PREFIX` hold the same. */
+/** The queues of all locks: an index over the keys under `LOCK_PREFIX`. */
 export class LockTable {
-  /**
-   * By the name of the lock: the holder, then those that wait, in the order in which they asked. No
-   * queue is empty.
-   */
+  /** By lock name: the holder, then the waiters in FIFO order. No queue is empty. */
   readonly #queues = new Map<string, Claim[]>();
 
   /** How many locks are held. */
@@ -58,10 +55,8 @@ export class LockTable {
   }
 
   /**
-   * Removes leases from a queue. If the holder goes, the next lease gets the lock. The keys change
-   * in the batch.
-   *
-   * @returns whether any of them was in the queue.
+   * Removes leases from a queue, passing the lock on if the holder is among them. Stages the key
+   * changes in `batch`, and returns whether any lease was queued.
    */
   withdraw(name: string, leases: ReadonlySet<number>, batch: Batch): boolean {
     const queue = this.#queues.get(name) ?? [];

@@ -1,7 +1,6 @@
 /**
- * The replicated state, in the model of etcd v3: keys with revisions, transactions, leases, locks,
- * sessions and watches. It is pure: consensus gives it committed log entries, and every replica
- * that applies the same entries is in the same state.
+ * The replicated state machine, modelled on etcd v3: keys with revisions, transactions, leases,
+ * locks, sessions and watches. It is pure: replicas that apply the same log have the same state.
  *
  *     a log entry ─► State.apply ─► TableRegistry: which table? ─► its `apply`, with a CommandExecutor
  *                        │
@@ -11,144 +10,129 @@
  *
  *     State.get, State.list ─► KeySpace          State.snapshot, State.restore ─► every table
  *
- * **How a command travels.** `State.apply` gets the data of a log entry. The registry finds the
- * command's rule, which checks it (`parse`). If the command is numbered and was applied before, its
- * session has the outcome. Otherwise its table applies it: changes of keys are collected in a
- * `Batch`, and committed at one revision, or not at all.
+ * `State.apply` looks up the command's rule in the registry and validates it (`parse`). A retry
+ * gets the outcome stored in its session. Otherwise the command's table applies it, staging key
+ * changes in a `Batch` that is committed in one revision or not at all.
  *
- * **Who owns what.** `State` owns everything that is replicated, and changes only in `apply`.
- * `Watches` and `Lessor` belong to one node and are made anew from the state. Replicas that applied
- * the same commands at the same indexes have the same `digest()`.
+ * `State` owns all replicated data and changes only in `apply`; equal replicas have the same
+ * `digest()`. `Watches` and `Lessor` are local to a node and are rebuilt from the state.
  *
  * ## To add a command
  *
- * A command that older versions do not know must not reach them as one of theirs: they would refuse
- * it, newer nodes would do it, and the copies would differ for good. So the commands of the first
- * four tables never change, and neither do those of a table that was released. A new command
- * belongs to a new table, even if it only changes keys:
- * 1. Write a {@linkcode TableKind}: its name, the rules of its commands (`NAME-…`), at least one
- *    section, and `make`, which gives a {@linkcode ReplicatedTable}. To change keys, its `apply`
- *    uses `executor.batch`, `checkLease`, `checkSpace` and `commit`, as `replicated_keys.ts` does.
- * 2. If it belongs to this folder, add the command to `CommandBody` and its result to
- *    `CommandResults`, so that `KvClient.apply` takes it, and export both at the door of
- *    `lib/state`.
- * 3. Give the table to the constructor of `SharedState`, in the list of parts of `lib/node`.
- * 4. Clients send the command with `KvClient.apply`, or as `{"op":"apply","command":…}` to the
- *    service `muster.kv`. The tests of further tables have a complete one, `TALLY`, to begin from.
+ * If older nodes rejected a command that newer ones applied, the replicas would diverge for good.
+ * So the commands of a released table, including the four built-in ones, never change. A new
+ * command needs a new extension table (`further` in the code), even if it only changes keys:
+ * 1. Write a {@linkcode TableKind}: its name, its command rules (`NAME-…`), at least one snapshot
+ *    section, and `make`, which returns a {@linkcode ReplicatedTable}. To change keys, use
+ *    `executor.batch`, `checkLease`, `checkSpace` and `commit`, as `replicated_keys.ts` does.
+ * 2. If it belongs in this directory, add the command to `CommandBody` and its result to
+ *    `CommandResults`, so that `KvClient.apply` accepts it, and export both from `lib/state`.
+ * 3. Add the table to the `tables` that the node is composed with.
+ * 4. Clients send the command with `KvClient.apply`, or as `{"op":"apply","command":…}` to
+ *    `muster.kv`. `TALLY` in the tests is a complete example.
  *
- * Its log entries name the table, and every snapshot since its first command has a section of it.
- * The leader proposes such a command only when every node of the configuration has said that it has
- * the table; until then it answers `NOT_READY`. A node without the table stops when it meets it.
+ * Its log entries name the table, and every snapshot after its first command has a section for it.
+ * The leader replies `NOT_READY` until every node in the configuration has confirmed that it has
+ * the table. A node without the table stops when it encounters it.
  *
- * ## What it does
+ * ## Semantics
  *
- * **Revisions.** An empty state is at revision 1, as in etcd. A command that changes keys adds one,
- * and all its changes have that revision. A command that changes none (a delete that finds nothing,
- * a compare that fails, a lease) adds none. A key has `createRevision <= modRevision <= revision`,
- * and a `version` that counts the puts since it was created. A read at a revision sees the keys as
- * they were then; `compactedRevision` is the lowest one that can be read.
+ * **Revisions.** An empty state is at revision 1. A command that changes keys increments it once,
+ * for all its changes. Other commands (an empty delete, a failed comparison, a lease grant) do not.
+ * A key has `createRevision <= modRevision <= revision`, and `version` counts its puts since
+ * creation. Any revision from `compactedRevision` on can be read.
  *
- * **Order.** Keys are listed in the order of their Unicode code points, which is that of their
- * UTF-8 bytes. JavaScript's `<` has another order: it puts emoji before U+FF5E. Keys must be
- * well-formed Unicode.
+ * **Order.** Keys are well-formed Unicode, ordered by code point, which is UTF-8 byte order.
+ * JavaScript's `<` differs: it puts emoji before U+FF5E.
  *
- * **Errors** are data, and the same on every replica. A command that ends in one has changed
- * nothing, but its session remembers the error.
+ * **Errors** are data, and equal on every replica. A failed command changes nothing, but its
+ * session stores the error.
  *
- * **Exactly once** (Raft dissertation, 6.3). `session-open` gives a session. A command with the id
- * of a session and a sequence is applied once: a retry gets the first outcome, errors included. The
- * latest `SESSION_RESULTS` outcomes are kept, or fewer when they are large, or when all sessions
- * together have too many. A command whose outcome was dropped or `acknowledged` ends in
- * `STALE_SEQUENCE`: it is not applied now, and nobody knows any more whether it was before. A
- * client that has no more commands than that under way never sees this error. A command of a
- * session that has ended is `SESSION_EXPIRED`, and is not applied.
+ * **Exactly once** (Raft dissertation, 6.3). A command with a session and a sequence is applied
+ * once, and a retry gets the first outcome, even an error. A session retains its latest
+ * `SESSION_RESULTS` outcomes, or fewer if they are large or all sessions together hold too many. If
+ * the outcome was dropped or `acknowledged`, a retry fails with `STALE_SEQUENCE`: it is not applied
+ * now, but may have been before. A client that keeps no more commands in flight than are retained
+ * never sees this. A command of an ended session fails with `SESSION_EXPIRED` and is not applied.
  *
- * **Ids** of leases and sessions are 53 random bits. The leader draws them and writes them into the
- * command, since applying must not draw anything. So an id from another cluster, or from before a
- * restore, does not mean a lease of now by chance. If an id is in use, the outcome is `ID_TAKEN`,
- * and the leader draws another one. Commands of older logs have no such id: there it is the log
- * index.
+ * **Ids** of leases and sessions are 53 random bits, so an id from another cluster or from before a
+ * restore does not match by chance. Applying must be deterministic, so the leader draws the id into
+ * the command, and draws again on `ID_TAKEN`. Older logs use the log index instead.
  *
- * **Leases.** Each keep-alive adds one to the counter of a lease. The leader's `Lessor` has a clock
- * of its own. When the TTL of a lease is over, it proposes `expire` with the counter that it saw.
- * The committed command ends the lease only if the counter is still the same: so a keep-alive that
- * came in between saves it, and a deposed leader ends nothing. A new leader gives every lease its
- * full TTL again, so a lease may live longer than its TTL. It lives shorter only if the leader's
- * clock leaps, and then by `LEASE_STEP_MS` at most, for which its holder is prepared. All keys of
- * the leases that one command ends are deleted at one revision.
+ * **Leases.** Each keep-alive increments the lease's counter. When a TTL runs out, the leader's
+ * `Lessor` proposes `expire` with the counter that it saw, and the lease ends only if the counter
+ * still matches. So a concurrent keep-alive saves it, and a deposed leader expires nothing. A new
+ * leader restarts every TTL, so a lease may outlive its TTL. It ends early only if the leader's
+ * clock jumps, by at most `LEASE_STEP_MS`, which holders allow for. The keys of all leases that one
+ * command ends are deleted in one revision.
  *
- * **Locks** are commands of their own, but their whole state is in ordinary keys:
- * `$lock/NAME/LEASE` has the value `{"state": "held" | "waiting"}` and is bound to the lease. So
- * locks show in lists, watches and snapshots, and go with the lease. In etcd a lock is a recipe of
- * client-side transactions. Here the next waiter gets the lock at the same revision at which it is
- * released, without being alive and watching, and a client in any language needs one request. The
- * queue is in the order of `createRevision`. The fencing token is the `modRevision` of the holder's
- * key: the revision at which it got the lock, greater than that of every holder before. Keys that
- * begin with `$` are reserved: clients may read them, and not write them.
+ * **Locks** have their own commands, but their state is ordinary keys: `$lock/NAME/LEASE` holds
+ * `{"state": "held" | "waiting"}` and is attached to the lease. So locks appear in lists, watches
+ * and snapshots, and end with the lease. Unlike with etcd's client-side recipe, the next waiter
+ * gets the lock in the revision that releases it, even if it is not watching, and a client needs
+ * only one request. The queue is ordered by `createRevision`. The fencing token is the
+ * `modRevision` of the holder's key, so it grows with each holder. Clients may read keys that start
+ * with `$`, but not write them.
  *
- * **Watches** tell each change once, in order and without a gap, from a revision on or from now. A
- * watch holds no changes but only the revision from which it has to read on in the common history,
- * so a slow reader costs no memory. Every `take` names the revision to resume from. When history is
- * compacted past it, the watch ends with `COMPACTED`, whose details name the lowest revision left.
- * An answer has to fit a frame: if one revision has more changes (a prefix was deleted, a lease
- * ended), it comes in parts, and `skip` says how many changes of it were told (etcd has fragments).
- * A change finds its watches by its key, and by the beginning of its key of each length that a
- * watched prefix has.
+ * **Watches** deliver every change once and in order. A watch is only a cursor into the shared
+ * history, so a slow reader costs no memory. Each `take` returns the revision to resume from. If
+ * that was compacted, the watch ends with `COMPACTED`, with the lowest remaining revision in its
+ * details. A revision too large for one frame (a prefix delete, a lease's end) is split, and `skip`
+ * counts the events already delivered, like etcd's fragments. A change finds its watches by looking
+ * up its key, and its key's prefix of each watched length.
  *
- * **Advance.** After a restore from a backup, and when an operator forces a cluster on without its
- * majority, writes may be lost that others have seen. `advance` then raises the revision by
- * `REGAINED_REVISIONS` and forgets all history. So tokens still only grow, and an earlier watch
- * ends with `COMPACTED` instead of going on over the gap (as with `etcdutl snapshot restore
- * --bump-revision --mark-compacted`).
+ * **Advance.** A restore or a forced cluster may lose writes that clients have seen. `advance` then
+ * raises the revision by `REGAINED_REVISIONS` and discards all history. Fencing tokens keep
+ * growing, and older watches end with `COMPACTED` rather than skip the gap (as with `etcdutl
+ * snapshot restore --bump-revision --mark-compacted`).
  *
- * **Snapshots** are of one moment, and yet copy no values. Versions never change, so a snapshot
- * only gathers references at once; it is written chunk by chunk while later commands are applied.
- * It has the keys, their history since the compaction, leases, sessions and their results.
+ * **Snapshots** are point-in-time, but copy no values: versions are immutable, so a snapshot
+ * collects references and is written in chunks while later commands are applied. It contains the
+ * keys, their history since the compaction, leases, sessions and their results.
  *
  * ## As in etcd v3
  * - one revision for all keys; create revision, mod revision, version and lease of each key;
- * - the first write is at revision 2; deletes that find nothing and compares that fail add none;
- * - transactions: compares, then/else, reads that see earlier writes, no key changed twice;
+ * - the first write is at revision 2; empty deletes and failed comparisons add none;
+ * - transactions: comparisons, then/else, reads that see earlier writes, no key changed twice;
  * - reads at old revisions; `COMPACTED` below the compaction; future revisions are refused;
- * - a put without a lease detaches the key; revoking a lease deletes its keys at one revision;
- * - watches from a revision on; `COMPACTED` names the lowest one left;
+ * - a put without a lease detaches the key; revoking a lease deletes its keys in one revision;
+ * - watches from a given revision; `COMPACTED` names the lowest one left;
  * - keep-alives do not change revisions;
- * - locks: first come, first served, bound to a lease, visible as keys;
+ * - locks: FIFO, bound to a lease, visible as keys;
  * - a quota for the size of the state.
  *
- * ## Other than in etcd, or left out
- * - keys are text and values JSON; `<` and `>` compare only two numbers or two texts;
+ * ## Differences from etcd
+ * - keys are strings and values JSON; `<` and `>` compare only two numbers or two strings;
  * - ranges are one key or a prefix: no `range_end`, no sort orders, no counts;
  * - no nested transactions; no `prevKv`, `ignore_value`, `ignore_lease`;
- * - a transaction reads only the present;
- * - one `expire` may end several leases at one revision; clients cannot choose ids;
- * - watches have no filters and no progress events, since `nextRevision` says the same;
- * - keep-alives are committed, many in one command, so that a new leader and an expiry agree on
- *   them;
- * - the state itself hands locks over; sessions do each command exactly once, which etcd does not;
- * - the leader proposes compactions by itself ({@linkcode proposeCompaction}).
+ * - a transaction reads only the latest revision;
+ * - one `expire` may end several leases in one revision; clients cannot choose ids;
+ * - watches have no filters, and `nextRevision` replaces progress events;
+ * - keep-alives are committed, in batches, so that new leaders and expiries agree on them;
+ * - the state machine hands locks over, and sessions make commands exactly-once;
+ * - the leader proposes compactions automatically ({@linkcode proposeCompaction}).
  *
- * | owns                                                | file                                      |
- * |-----------------------------------------------------|-------------------------------------------|
- * | the state: applies, reads, snapshots                | `state.ts`                                |
- * | commands, their results, and why one is refused     | `command.ts`, `command_result.ts`, `checks.ts` |
- * | what a table is; which tables there are             | `replicated_table.ts`, `table_registry.ts` |
- * | the first four tables: their commands               | `replicated_keys.ts`, `replicated_leases.ts`, `replicated_locks.ts`, `replicated_sessions.ts` |
- * | the first four tables: their data                   | `key_space.ts`, `lease_table.ts`, `lock_table.ts`, `session_table.ts` |
- * | locks and leases, for whoever looks at all of them  | `lock_standings.ts` |
- * | applying one command, as a whole or not at all      | `command_executor.ts`, `batch.ts`         |
- * | transactions: checked, and done                     | `transaction.ts`                          |
- * | what a command does to keys that another store keeps | `evaluate.ts`                            |
- * | keys, values and versions; their order and history  | `key_value.ts`, `ordered_keys.ts`, `key_space.ts`, `key_history.ts`, `change_log.ts` |
- * | what keys and values may be, and how large          | `checks.ts`, `json_value.ts`              |
- * | watches                                             | `watches.ts`                              |
- * | the time of leases and sessions                     | `lessor.ts`                               |
- * | old history, forgotten                              | `compaction.ts`                           |
- * | snapshots: written and read; their chunks           | `snapshot.ts`, `snapshot_chunk.ts`        |
- * | strings that tables keep outside their index        | `blobs.ts`                                |
- * | key changes within another table's command          | `staged_keys.ts`                          |
- * | the cluster's epoch; version gates                  | `epoch_table.ts`, `feature_gate.ts`       |
- * | bounds                                              | `limits.ts`                               |
+ * | owns                                         | file                                       |
+ * |----------------------------------------------|--------------------------------------------|
+ * | the state: apply, read, snapshot             | `state.ts`                                 |
+ * | commands and their results                   | `command.ts`, `command_result.ts`          |
+ * | the table interface and registry             | `replicated_table.ts`, `table_registry.ts` |
+ * | the built-in tables' commands                | `replicated_keys.ts`, `replicated_leases.ts`, `replicated_locks.ts`, `replicated_sessions.ts` |
+ * | the built-in tables' data                    | `key_space.ts`, `lease_table.ts`, `lock_table.ts`, `session_table.ts` |
+ * | listings of locks and leases                 | `lock_standings.ts`                        |
+ * | applying one command atomically              | `command_executor.ts`, `batch.ts`          |
+ * | transactions                                 | `transaction.ts`                           |
+ * | a command's effect on keys stored in etcd    | `evaluate.ts`                              |
+ * | versions of keys, their order and history    | `key_value.ts`, `ordered_keys.ts`, `key_history.ts`, `change_log.ts` |
+ * | validation of keys and values                | `checks.ts`, `json_value.ts`               |
+ * | watches                                      | `watches.ts`                               |
+ * | expiry of leases and sessions                | `lessor.ts`                                |
+ * | when to compact                              | `compaction.ts`                            |
+ * | writing and reading snapshots                | `snapshot.ts`, `snapshot_chunk.ts`         |
+ * | strings that tables keep outside their index | `blobs.ts`                                 |
+ * | key changes within another table's command   | `staged_keys.ts`                           |
+ * | the cluster's epoch; version gates           | `epoch_table.ts`, `feature_gate.ts`        |
+ * | limits                                       | `limits.ts`                                |
  *
  * @module
  */

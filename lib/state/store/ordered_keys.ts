@@ -22,28 +22,24 @@ function rank(unit: number): number {
   return unit < 0xe000 ? unit + 0x2000 : unit - 0x800;
 }
 
-/**
- * Keys of a chunk at which it is split: small enough that moving its tail costs less than finding
- * it.
- */
+/** Keys per chunk before it is split: shifting its tail stays cheaper than finding it. */
 const CHUNK_KEYS = 512;
 
-/** Something that has its place by its key. */
+/** An item that is ordered by its key. */
 export interface Keyed {
   /** The key. */
   readonly key: string;
 }
 
 /**
- * Things in order of their keys: sorted chunks of bounded length, found by bisection.
- *
- * Adding and removing move at most one chunk's keys, so that 100,000 keys cost no more than 1,000.
+ * A sorted set: bounded chunks, found by binary search. An insert or removal shifts at most one
+ * chunk, so 100,000 keys cost no more than 1,000.
  */
 export class OrderedKeys<Item extends Keyed> {
   /** No chunk is empty, each is sorted, and each ends before the next begins. */
   readonly #chunks: Item[][] = [];
 
-  /** Adds one whose key is not there yet. */
+  /** Adds an item whose key is not present. */
   add(item: Item): void {
     const { key } = item;
     const end = this.#chunks.at(-1);
@@ -51,21 +47,18 @@ export class OrderedKeys<Item extends Keyed> {
       this.#chunks.push([item]);
       return;
     }
-    // Keys that come in order, as those of a snapshot do, need not be looked for.
+    // Keys that arrive in order, as from a snapshot, need no search.
     const isBehind = compareKeys((end.at(-1) as Item).key, key) < 0;
     const at = isBehind ? this.#chunks.length - 1 : Math.max(0, this.#chunkOf(key));
     const chunk = this.#chunks[at] as Item[];
     chunk.splice(isBehind ? chunk.length : lowerBound(chunk, key), 0, item);
     if (chunk.length <= CHUNK_KEYS) return;
-    // Keys that come in order fill the chunk before; splitting such a chunk in half would waste it.
+    // Keys that arrive in order start a new chunk: an even split would leave chunks half empty.
     const isLast = at === this.#chunks.length - 1 && chunk.at(-1) === item;
     this.#chunks.splice(at + 1, 0, chunk.splice(isLast ? CHUNK_KEYS : CHUNK_KEYS / 2));
   }
 
-  /**
-   * Removes items. Those that follow each other here as well as there, as what was deleted by its
-   * prefix does, are looked for once.
-   */
+  /** Removes items. A run of adjacent ones, as from a prefix delete, takes one search. */
   removeAll(items: readonly Item[]): void {
     for (let done = 0; done < items.length;) {
       const { key } = items[done] as Item;
@@ -83,11 +76,7 @@ export class OrderedKeys<Item extends Keyed> {
     }
   }
 
-  /**
-   * The items in order, from the first that is not less than `from`, or greater than it.
-   *
-   * The set must not change while they are being read.
-   */
+  /** Iterates from the key `from` on. The set must not change meanwhile. */
   *from(from: string, isExclusive = false): Generator<Item> {
     let at = Math.max(0, this.#chunkOf(from));
     let chunk = this.#chunks[at];

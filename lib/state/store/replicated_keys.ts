@@ -17,7 +17,7 @@ import {
   type SnapshotSection,
 } from "./snapshot_chunk.ts";
 
-/** What an advance may reach: there is room for as many writes again, all of them exact in JSON. */
+/** The highest revision that an advance may reach, leaving safe integers for later writes. */
 export const HIGHEST_REVISION: number = Number.MAX_SAFE_INTEGER - REGAINED_REVISIONS;
 
 type KeyCommand = Put | Delete | CompareAndSet | Transaction | Compact | Advance;
@@ -36,7 +36,7 @@ const COMMANDS: Readonly<Record<KeyCommand["type"], CommandRule>> = {
   advance: { isRepeatable: true, parse: checkAdvance },
 };
 
-/** The keys at all their revisions: what is put, deleted, compared and compacted. */
+/** The table of keys: puts, deletes, transactions and compaction. */
 export const REPLICATED_KEYS: TableKind = {
   name: "keys",
   sections: ["base", "history"],
@@ -94,7 +94,7 @@ class ReplicatedKeys implements ReplicatedTable {
   }
 
   restore({ header }: SnapshotContents): void {
-    // It may have no keys, and has a revision all the same.
+    // A snapshot without keys still has a revision.
     this.#tables.keys.fill(header.revision, header.compactedRevision, [], []);
   }
 
@@ -139,7 +139,7 @@ function compareAndSet(
 }
 
 function transact(command: Transaction, executor: CommandExecutor): CommandResult | CommandError {
-  // Both branches need their leases, so that an error does not depend on which is done.
+  // Check the leases of both branches, so that an error does not depend on which one runs.
   for (const operation of [...command.then ?? [], ...command.else ?? []]) {
     if (operation.type !== "put") continue;
     const error = executor.checkLease(operation.lease, operation.key);

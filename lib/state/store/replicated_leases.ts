@@ -34,7 +34,7 @@ const COMMANDS: Readonly<Record<LeaseCommand["type"], CommandRule>> = {
     isRepeatable: true,
     parse: (data) => checkIds(data, (id) => isInteger(id, 1)),
   },
-  // Only the leader's clock knows whose time is over.
+  // Only the leader's clock decides what has expired.
   expire: {
     isRepeatable: true,
     parse: (data) =>
@@ -45,7 +45,7 @@ const COMMANDS: Readonly<Record<LeaseCommand["type"], CommandRule>> = {
   },
 };
 
-/** The leases, and the end of what was not kept alive: sessions, too. */
+/** The table of leases. Its keep-alive and expiry commands also cover sessions. */
 export const REPLICATED_LEASES: TableKind = {
   name: "leases",
   sections: ["leases"],
@@ -146,7 +146,7 @@ class ReplicatedLeases implements ReplicatedTable {
     return { type: "done", changed };
   }
 
-  /** Deletes all keys of the leases at one revision, and hands their locks on. */
+  /** Deletes the leases' keys in one revision, and passes their locks on. */
   #end(ended: readonly Lease[], executor: CommandExecutor): void {
     const { leases, locks } = this.#tables;
     const { batch } = executor;
@@ -168,7 +168,7 @@ class ReplicatedLeases implements ReplicatedTable {
   }
 }
 
-/** Checks a TTL, and the id that may be drawn: of a lease or a session. */
+/** Validates the TTL and drawn id of a new lease or session. */
 export function checkGrant({ ttlMs, drawnId }: JsonObject): CommandError | undefined {
   if (!isInteger(ttlMs, LEASE_MIN_MS, LEASE_MAX_MS)) {
     return bad(`A TTL must be an integer from ${LEASE_MIN_MS} to ${LEASE_MAX_MS} ms`);

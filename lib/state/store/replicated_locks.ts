@@ -15,7 +15,7 @@ const COMMANDS: Readonly<Record<LockCommand["type"], CommandRule>> = {
   "lock-release": { proposedBy: "clients", parse: checkLock },
 };
 
-/** The queues of all locks: in snapshots the keys say all of them. */
+/** The table of locks. It has no snapshot section, since its queues are rebuilt from keys. */
 export const REPLICATED_LOCKS: TableKind = {
   name: "locks",
   sections: [],
@@ -48,7 +48,7 @@ class ReplicatedLocks implements ReplicatedTable {
     return [];
   }
 
-  /** The claims are keys, in order of their creation. */
+  /** Rebuilds the queues from the claim keys, in creation order. */
   restore(): void {
     const { keys, locks } = this.#tables;
     const claims = [...keys.scan(LOCK_PREFIX)]

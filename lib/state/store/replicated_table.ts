@@ -3,93 +3,59 @@ import type { CommandError } from "./checks.ts";
 import type { CommandExecutor, Tables } from "./command_executor.ts";
 import type { SnapshotContents, SnapshotHeader, SnapshotSection } from "./snapshot_chunk.ts";
 
-/** What is known of a type of command before it is in the log. */
+/** How a command type is proposed and validated. */
 export interface CommandRule {
   /** Who may propose it: any client, or only the leader itself. Default: `leader`. */
   readonly proposedBy?: "clients" | "leader";
-  /**
-   * Whether doing it twice is harmless, so that it needs no session and sequence. Default: false.
-   */
+  /** Whether it is safe to repeat, and so needs no session and sequence. Default: false. */
   readonly isRepeatable?: true;
   /** Whether the leader adds a random id, `drawnId`, when it proposes it. Default: false. */
   readonly drawsId?: true;
-  /**
-   * Checks a command.
-   *
-   * @returns what is wrong with it, if anything: on every replica the same, whatever the state
-   * holds.
-   */
+  /** Validates a command. Must be deterministic, and independent of the state. */
   parse(data: JsonObject): CommandError | undefined;
 }
 
-/**
- * A kind of replicated table: its commands, and how one is made. To add one, write such an object
- * and register it: see `mod.ts`.
- */
+/** The definition of a replicated table. See `mod.ts` for how to add one. */
 export interface TableKind {
-  /**
-   * The name of the table. The commands of an added table begin with it: `NAME-…`. Nodes tell each
-   * other which added tables they have by these names.
-   */
+  /** An extension table's commands are named `NAME-…`. Nodes advertise their tables by name. */
   readonly name: string;
-  /**
-   * Whether backups leave it out: a program that may read keys may not read this. Default: false.
-   */
+  /** Whether backups omit it, since the right to read keys does not cover it. Default: false. */
   readonly isSecret?: true;
-  /** What the first line of a backup says of a secret table all the same. Default: nothing. */
+  /** What a backup's header line includes of a secret table. Default: nothing. */
   readonly inBackups?: (table: ReplicatedTable) => JsonObject;
-  /** The types of its items in a snapshot, in their order there. */
+  /** The names of its snapshot sections, in order. */
   readonly sections: readonly string[];
-  /**
-   * What its keys begin with, when all that it holds are keys: then it works also where another
-   * program keeps them. Default: it holds more.
-   */
+  /** The prefix of its keys, if it stores only keys. Such a table also works with etcd. */
   readonly livesUnder?: string;
   /** Its commands, by their `type`. */
   readonly commands: Readonly<Record<string, CommandRule>>;
-  /**
-   * Makes an empty table.
-   *
-   * @param tables the first four tables of the same state, which it may read.
-   */
+  /** Creates an empty table, which may read the built-in `tables` of the same state. */
   make(tables: Tables): ReplicatedTable;
 }
 
-/**
- * A table of the replicated state. Only committed commands change it, and on every replica alike:
- * it draws nothing at random, and reads no clock.
- */
+/** A table that only committed commands change. It is deterministic: no randomness, no clock. */
 export interface ReplicatedTable {
-  /** What it counts against `STATE_BYTES`. Default: 0. */
+  /** Its size, counted against `STATE_BYTES`. Default: 0. */
   readonly bytes?: number;
-  /**
-   * Does a command that `parse` found nothing wrong with: all of it, or nothing and an error.
-   *
-   * @returns the result: JSON whose `type` tells it apart.
-   */
+  /** Applies a validated command atomically. Returns JSON with a `type`, or an error. */
   apply(command: { readonly type: string }, executor: CommandExecutor): object | CommandError;
   /** About what it adds to a snapshot beyond `bytes`, not counting blobs. Default: 0. */
   readonly indexBytes?: number;
   /** Called by `advance`: a restore or a forced cluster may have lost acknowledged writes. */
   advanced?(): void;
-  /**
-   * What a snapshot of this moment holds of the table, by `sections`. It must not change when later
-   * commands are applied while it is read.
-   */
+  /** The table's sections as of now. Later commands must not affect them while they are read. */
   snapshot(): readonly SnapshotSection[];
   /**
-   * Takes some items of a snapshot as they come, so that a table that may be large is filled piece
-   * by piece; `restore` comes afterwards and finds none of them. Default: `restore` gets them all.
+   * Loads snapshot items as they arrive, section by section, for tables that may be large. If it is
+   * defined, `restore` is still called but gets no items.
    *
-   * @param type which of the `sections` they are of; the sections come in order.
-   * @throws {ClusterError} `BAD_MESSAGE` when they are not what `snapshot` gave.
+   * @throws {ClusterError} `BAD_MESSAGE` if the items are malformed.
    */
   fill?(type: string, items: readonly unknown[], header: SnapshotHeader): void;
   /**
-   * Fills an empty table from a snapshot. The tables that were registered before this one are
-   * filled already.
+   * Fills an empty table from a snapshot, after the tables registered before it.
    *
-   * @throws {ClusterError} `BAD_MESSAGE` when the contents are not what `snapshot` gave.
+   * @throws {ClusterError} `BAD_MESSAGE` if the contents are malformed.
    */
   restore(contents: SnapshotContents): void;
 }

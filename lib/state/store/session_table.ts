@@ -2,19 +2,16 @@ import { SESSION_RESULT_BYTES, SESSIONS_RESULT_BYTES } from "./limits.ts";
 import { SESSION_RESULTS } from "../../core/mod.ts";
 import type { Outcome } from "./command_result.ts";
 
-/**
- * Outcomes past `SESSION_RESULTS` at which the oldest are dropped, so that not every command has to
- * drop one.
- */
+/** Outcomes beyond `SESSION_RESULTS` that trigger eviction, so that not every command does. */
 const SLACK_RESULTS = 128;
-/** What a remembered outcome counts, beside the entries in it. */
+/** Bytes of overhead counted for each stored outcome. */
 const OUTCOME_BYTES = 128;
 
-/** The outcome of a command, for a retry of it. */
+/** A command's outcome, stored for retries. */
 export interface RememberedOutcome {
-  /** What came of the command. */
+  /** The outcome. */
   readonly outcome: Outcome;
-  /** What it counts against the limits. */
+  /** Its size, counted against the limits. */
   readonly bytes: number;
 }
 
@@ -22,13 +19,13 @@ export interface RememberedOutcome {
 export interface Session {
   /** Its id. */
   readonly id: number;
-  /** Milliseconds that it lives without a command. */
+  /** Idle milliseconds until it expires. */
   readonly ttlMs: number;
-  /** Whose it is: see `Owned`; `undefined`: a member's. */
+  /** The client that owns it (see `Owned`); `undefined` for a member. */
   readonly owner: string | undefined;
-  /** The log index of its latest command. An expiry that saw an earlier one is void. */
+  /** The log index of its latest command. An expiry with a lower one is ignored. */
   counter: number;
-  /** The outcomes up to this sequence are forgotten, and such commands are never applied. */
+  /** Outcomes up to this sequence are discarded, and such commands are refused. */
   floor: number;
   /** Outcomes by sequence, in the order in which the commands were applied. */
   readonly results: Map<number, RememberedOutcome>;
@@ -41,44 +38,44 @@ export class SessionTable {
   readonly #sessions = new Map<number, Session>();
   #bytes = 0;
 
-  /** How many there are. */
+  /** The number of sessions. */
   get size(): number {
     return this.#sessions.size;
   }
 
-  /** What all results count against `STATE_BYTES`. */
+  /** The size of all results, counted against `STATE_BYTES`. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** All, in order of their opening. */
+  /** All sessions, in the order opened. */
   values(): Iterable<Session> {
     return this.#sessions.values();
   }
 
-  /** One that has not ended. */
+  /** Looks up a session. */
   get(id: number): Session | undefined {
     return this.#sessions.get(id);
   }
 
-  /** Adds one that has no results yet. */
+  /** Adds a session without results. */
   add(id: number, ttlMs: number, counter: number, floor = 0, owner?: string): Session {
     const session = { id, ttlMs, owner, counter, floor, results: new Map(), bytes: 0 };
     this.#sessions.set(id, session);
     return session;
   }
 
-  /** Forgets one and its results. */
+  /** Removes a session and its results. */
   remove(id: number): void {
     this.#bytes -= this.#sessions.get(id)?.bytes ?? 0;
     this.#sessions.delete(id);
   }
 
-  /** Forgets the outcomes below a sequence: the client has them. */
+  /** Discards the outcomes below a sequence, which the client has received. */
   acknowledge(session: Session, below: number): void {
     session.floor = Math.max(session.floor, below - 1);
     for (const sequence of session.results.keys()) {
-      // One that came out of order may stay behind: it is below the floor, so nobody asks for it.
+      // An out-of-order result may stay behind. It is below the floor, so it is never served.
       if (sequence > session.floor) break;
       this.#forget(session, sequence);
     }
@@ -104,7 +101,7 @@ export class SessionTable {
     }
   }
 
-  /** Adds a result as a snapshot held it. */
+  /** Stores a result without evicting any, as when loading a snapshot. */
   load(session: Session, sequence: number, remembered: RememberedOutcome): void {
     session.results.set(sequence, remembered);
     session.bytes += remembered.bytes;

@@ -11,23 +11,23 @@ import {
 import type { TableKind } from "./replicated_table.ts";
 import { newerCluster, type StateTables, type TableRegistry } from "./table_registry.ts";
 
-/** The layout of snapshots, for later versions to tell apart. */
+/** The version of the snapshot format. */
 const FORMAT = 1;
 
-/** A snapshot, of which the chunks may be read once. */
+/** A snapshot, whose chunks can be iterated once. */
 export interface Snapshot extends Iterable<SnapshotChunk> {
-  /** How many items all chunks have together. */
+  /** The number of items in all chunks. */
   readonly count: number;
   /** The types of its sections. */
   readonly types: readonly string[];
 }
 
 /**
- * Takes a snapshot: the references are gathered now, so that later commands do not show in it, and
- * the chunks are made as they are asked for.
+ * Takes a snapshot. References are collected now, so later commands do not affect it, and chunks
+ * are built on demand.
  *
- * @param kept which tables it is to have. Default: all.
- * @param hasBlobs whether it has the blobs themselves, or only their ids.
+ * @param kept selects the tables to include.
+ * @param hasBlobs whether to include the blobs themselves, or only their ids.
  */
 export function capture(
   index: number,
@@ -43,8 +43,8 @@ export function capture(
     revision: keys.revision,
     compactedRevision: keys.compactedRevision,
   };
-  // A further table that was ever used says so, by an empty chunk if need be: a node that does not
-  // know it must not go on.
+  // An extension table that was ever used gets a chunk even if empty, so that a node without that
+  // table stops.
   const sections = all.filter(({ kind }) => kept(kind)).flatMap(({ kind, table }) =>
     table.snapshot().filter(({ count }) => count > 0 || used.has(kind.name))
   );
@@ -86,13 +86,13 @@ export class SnapshotReader {
   readonly registry: TableRegistry;
   readonly #tables: StateTables;
   #header: SnapshotHeader | undefined;
-  /** The items that all chunks have together, as the last one says. */
+  /** The total number of items, according to the last chunk. */
   #end: number | undefined;
   #count = 0;
-  /** What waits for the end, by its type. */
+  /** Items buffered until `finish`, by section. */
   readonly #items = new Map<string, unknown[]>();
 
-  /** Has read nothing yet. */
+  /** Starts with empty tables. */
   constructor(registry: TableRegistry) {
     this.registry = registry;
     this.#tables = registry.make();
@@ -106,8 +106,7 @@ export class SnapshotReader {
   /**
    * Reads the next chunk.
    *
-   * @throws {ClusterError} `BAD_MESSAGE` when it is not one of a snapshot, `NEWER_CLUSTER` when it
-   * is of a table that is not registered.
+   * @throws {ClusterError} `BAD_MESSAGE` if malformed, `NEWER_CLUSTER` for an unknown table.
    */
   take(chunk: unknown): void {
     if (!isJsonObject(chunk) || this.#end !== undefined) {
@@ -118,11 +117,7 @@ export class SnapshotReader {
     else this.#takeItems(chunk, this.#header);
   }
 
-  /**
-   * The tables, once every chunk was read.
-   *
-   * @throws {ClusterError} `BAD_MESSAGE` when that was not a whole snapshot.
-   */
+  /** Returns the tables, or throws `BAD_MESSAGE` if the snapshot is incomplete. */
   finish(): { index: number; tables: StateTables } {
     const header = this.#header;
     const tables = this.#tables;
@@ -156,9 +151,7 @@ function readHeader(chunk: Record<string, unknown>): SnapshotHeader {
   return { type: "header", format: FORMAT, index, revision, compactedRevision };
 }
 
-/**
- * A short text that is the same for the same chunks: two lanes of FNV-1a, against accidents only.
- */
+/** A non-cryptographic hash of the chunks: two lanes of FNV-1a. */
 export function digestOf(all: Iterable<SnapshotChunk>): string {
   let first = 0x811c9dc5;
   let second = 0x9e3779b9;

@@ -1,25 +1,25 @@
 import { ClusterError, isInteger, isNonEmptyString, OWNER_CHARACTERS } from "../../core/mod.ts";
 
-/** What an item counts towards a chunk when its bytes are not known. */
+/** The assumed size of an item that is not measured. */
 export const ITEM_BYTES = 128;
 
 /** The first chunk of a snapshot. */
 export interface SnapshotHeader {
-  /** Which chunk it is: the first. */
+  /** The chunk type. */
   type: "header";
-  /** How the items are written; another is not read. */
+  /** The format version. Other versions are refused. */
   format: number;
   /** The index of the last command in it. */
   index: number;
   /** The revision of the state. */
   revision: number;
-  /** Up to which revision history is forgotten. */
+  /** The lowest revision that can be read. */
   compactedRevision: number;
 }
 
-/** The last chunk of a snapshot: without it, the snapshot is not whole. */
+/** The last chunk of a snapshot, which shows that it is complete. */
 export interface SnapshotEnd {
-  /** Which chunk it is: the last, and so all are there. */
+  /** The chunk type. */
   type: "end";
   /** Items in all chunks between the first and the last. */
   items: number;
@@ -28,38 +28,36 @@ export interface SnapshotEnd {
 /** A middle chunk of a snapshot. */
 export interface SnapshotItems {
   /**
-   * - `base`: the versions older than the compaction; `history`: those since. An item is a
-   *   {@linkcode KeyEvent};
+   * The section, and the form of its items:
+   * - `base` (before the compaction) and `history` (since): a {@linkcode KeyEvent};
    * - `leases`: `[id, ttlMs, counter]`;
    * - `sessions`: `[id, ttlMs, counter, floor]`;
    * - `results`: `[session, sequence, bytes, outcome]`;
-   * - the name of any further table: what that table keeps.
+   * - a section of an extension table: defined by that table.
    */
   type: string;
-  /** What a table holds, item by item. */
+  /** Some items of the section. */
   items: unknown[];
 }
 
-/**
- * A piece of a snapshot: JSON, of at most `SNAPSHOT_CHUNK_BYTES` unless one item alone is larger.
- */
+/** A piece of a snapshot: at most `SNAPSHOT_CHUNK_BYTES` of JSON, unless one item is larger. */
 export type SnapshotChunk = SnapshotHeader | SnapshotItems | SnapshotEnd;
 
-/** Something that goes into a snapshot, and what it counts. */
+/** A snapshot item with its size. */
 export interface SnapshotItem {
   /** The item, as JSON. */
   readonly item: unknown;
-  /** How many bytes of JSON it is. */
+  /** Its size as JSON. */
   readonly bytes: number;
 }
 
-/** All items of one type, to be parted into chunks. */
+/** All items of one type, to be split into chunks. */
 export interface SnapshotSection {
-  /** Which table it is of. */
+  /** The section's name. */
   readonly type: string;
-  /** How many there are. */
+  /** The number of items. */
   readonly count: number;
-  /** All that the table holds, in order. */
+  /** The items, in order. */
   readonly items: Iterable<SnapshotItem>;
 }
 
@@ -72,13 +70,13 @@ function* plainItems(items: readonly unknown[]): Generator<SnapshotItem> {
   for (const item of items) yield { item, bytes: ITEM_BYTES };
 }
 
-/** A whole snapshot that was read. */
+/** The buffered items of a complete snapshot. */
 export class SnapshotContents {
-  /** What comes first. */
+  /** The first chunk. */
   readonly header: SnapshotHeader;
   readonly #items: ReadonlyMap<string, readonly unknown[]>;
 
-  /** A snapshot that has been read as a whole. */
+  /** Takes the items by section. */
   constructor(header: SnapshotHeader, items: ReadonlyMap<string, readonly unknown[]>) {
     this.header = header;
     this.#items = items;
@@ -90,16 +88,12 @@ export class SnapshotContents {
   }
 }
 
-/** The error of what is not a snapshot. */
+/** The error for a malformed snapshot. */
 export function malformed(reason: string): ClusterError {
   return new ClusterError("BAD_MESSAGE", `Cannot restore the snapshot: ${reason}`);
 }
 
-/**
- * An item that begins with so many whole numbers.
- *
- * @throws {ClusterError} `BAD_MESSAGE` when it does not.
- */
+/** Checks that an item is an array starting with `count` integers, or throws `BAD_MESSAGE`. */
 export function numbersOf(item: unknown, count: number): number[] {
   const isSound = Array.isArray(item) && item.length >= count &&
     item.slice(0, count).every((number) => isInteger(number));
@@ -107,7 +101,7 @@ export function numbersOf(item: unknown, count: number): number[] {
   return item;
 }
 
-/** Whose a lease or session is, as the last part of its item in a snapshot. */
+/** Reads the optional owner at the end of a lease or session item. */
 export function ownerAt(item: unknown, index: number): string | undefined {
   const owner = (item as unknown[])[index];
   if (owner === undefined || isNonEmptyString(owner, OWNER_CHARACTERS)) return owner;

@@ -40,14 +40,14 @@ import {
   type TableRegistry,
 } from "./table_registry.ts";
 
-/** How a read ended; `revision` is the state's, which may be later than the one that was read. */
+/** A read's result or error. `revision` is the state's latest, even if an older one was read. */
 export type ReadOutcome<Result> =
   | { ok: true; revision: number; result: Result }
   | { ok: false; revision: number; error: ErrorData };
 
 /** At which revision to read. */
 export interface ReadOptions {
-  /** Default: the present. */
+  /** Default: the latest. */
   revision?: number;
 }
 
@@ -58,53 +58,49 @@ export interface ListOptions extends ReadOptions, Page {}
 export interface StateStatus {
   /** Its revision. */
   revision: number;
-  /** Up to which revision history is forgotten. */
+  /** The lowest revision that can be read. */
   compactedRevision: number;
   /** How many keys there are. */
   keys: number;
-  /** How many leases live. */
+  /** The number of live leases. */
   leases: number;
   /** How many locks are held. */
   locks: number;
   /** How many sessions are open. */
   sessions: number;
-  /** What everything counts against `STATE_BYTES`. */
+  /** The total size, which `STATE_BYTES` limits. */
   bytes: number;
-  /** What history counts, of `bytes`. */
+  /** The part of `bytes` taken by history. */
   historyBytes: number;
 }
 
-/** A lease, for people and programs to look at. */
+/** A description of a lease. */
 export interface LeaseInfo {
   /** The lease's id. */
   lease: number;
-  /** How long it lives without a keep-alive. */
+  /** Milliseconds that it lasts without a keep-alive. */
   ttlMs: number;
-  /** The keys that go with it. */
+  /** Its keys. */
   keys: string[];
 }
 
-/** A lease of a program that showed a token. */
+/** A lease of a token-authenticated client. */
 export interface OwnedLease {
   /** The lease's id. */
   readonly lease: number;
-  /** The program, as `client:TOKEN-ID`. */
+  /** The client, as `client:TOKEN-ID`. */
   readonly owner: string;
-  /** The locks that it holds with it, or waits for. */
+  /** The locks that the lease holds or waits for. */
   readonly locks: readonly string[];
 }
 
-/** The replicated state: changed by committed commands alone, in their order. */
+/** The replicated state. Only committed commands change it, in log order. */
 export class State {
   readonly #registry: TableRegistry;
   #appliedIndex = 0;
   #tables: StateTables;
 
-  /**
-   * Empty, with the tables of that registry.
-   *
-   * @param registry the tables that it has. Default: the first four.
-   */
+  /** Creates an empty state. Default: with only the built-in tables. */
   constructor(registry: TableRegistry = PROTOCOL_1_TABLES) {
     this.#registry = registry;
     this.#tables = registry.make();
@@ -128,12 +124,10 @@ export class State {
   /**
    * Applies a committed log entry.
    *
-   * @param index the entry's index in the log, above that of every entry applied before.
-   * @param data the entry's {@linkcode Command}; anything else ends in a `BAD_REQUEST` and changes
-   * nothing.
-   * @param table the table that the entry names, unless its command is of the first four.
-   * @throws {ClusterError} `NEWER_CLUSTER` when this version does not know that command: the node
-   * must stop.
+   * @param index the entry's log index, above all that were applied before.
+   * @param data a {@linkcode Command}. Anything else yields `BAD_REQUEST` and changes nothing.
+   * @param table the extension table that the entry names, if any.
+   * @throws {ClusterError} `NEWER_CLUSTER` if this version lacks the command: the node must stop.
    */
   apply(index: number, data: unknown, table?: string): ApplyResult {
     invariant(index > this.#appliedIndex, "entries are applied in order, once");
@@ -142,7 +136,7 @@ export class State {
     if (table !== undefined) this.#tables.use(table);
     if (known instanceof CommandError) return this.#failed(known);
     const command = data as Command;
-    // Earlier versions of a plain cluster do not look at it either.
+    // An unsecured cluster ignores the principal, as earlier versions do.
     const principal = this.#tables.hasSecrets ? command.principal : undefined;
     if (principal !== undefined && !isNonEmptyString(principal, OWNER_CHARACTERS)) {
       return this.#failed(bad("A command's owner must be a short string"));
@@ -152,10 +146,7 @@ export class State {
       : this.#applyOnce(known, command, command.sequence, principal);
   }
 
-  /**
-   * Whether a command of a further table was ever applied: every node with this state has to know
-   * that table.
-   */
+  /** Whether an extension table was ever used, so that every replica must support it. */
   hasUsed(table: string): boolean {
     return this.#tables.used.has(table);
   }
@@ -180,10 +171,8 @@ export class State {
   }
 
   /**
-   * Lists the keys with a prefix, in order, up to `LIST_ENTRIES` entries and `LIST_BYTES` a page.
-   *
-   * For the next page ask `after` the last key, at the first page's revision for one consistent
-   * list.
+   * Lists a page of keys in order, up to `LIST_ENTRIES` entries and `LIST_BYTES`. For a consistent
+   * next page, pass the last key as `after`, and the first page's revision.
    */
   list(prefix: string, options: ListOptions = {}): ReadOutcome<ListResult> {
     const { revision, after, limit } = options;
@@ -197,23 +186,18 @@ export class State {
     return { ok: true, revision: this.revision, result: page };
   }
 
-  /**
-   * The changes from a revision on, up to `limit` or the whole of one revision: what a watch reads.
-   *
-   * @param fromRevision not below `compactedRevision`.
-   * @param skip its changes that are known already.
-   */
+  /** See {@linkcode KeySpace.history}. `fromRevision` must not be below `compactedRevision`. */
   history(selector: Selector, fromRevision: number, limit: number, skip = 0): History {
     return this.#tables.keys.history(selector, fromRevision, limit, skip);
   }
 
-  /** A lease that has not ended, with its keys in order. */
+  /** A live lease, with its keys in order. */
   lease(id: number): LeaseInfo | undefined {
     const lease = this.#tables.leases.get(id);
     return lease && { lease: id, ttlMs: lease.ttlMs, keys: orderedKeysOf(lease) };
   }
 
-  /** The leases that programs were granted, who show tokens to a secured cluster. */
+  /** The leases of token-authenticated clients. */
   *ownedLeases(): Generator<OwnedLease> {
     for (const { id, owner, keys } of this.#tables.leases.values()) {
       if (owner === undefined) continue;
@@ -237,7 +221,7 @@ export class State {
     return leaseStandings(this.#tables, after, most);
   }
 
-  /** Whether a session has not ended. */
+  /** Whether a session is open. */
   hasSession(id: number): boolean {
     return this.#tables.sessions.get(id) !== undefined;
   }
@@ -252,7 +236,7 @@ export class State {
     }
   }
 
-  /** The lowest revision whose compaction would leave at most so many bytes of history. */
+  /** The lowest revision whose compaction leaves at most `historyBytes` of history. */
   revisionLeaving(historyBytes: number): number {
     return this.#tables.keys.revisionLeaving(historyBytes);
   }
@@ -267,7 +251,7 @@ export class State {
     return this.#tables.leases.get(id)?.keys.size ?? 0;
   }
 
-  /** How much there is. */
+  /** The state's size and counts. */
   status(): StateStatus {
     const { keys, leases, locks, sessions, bytes } = this.#tables;
     return {
@@ -282,10 +266,7 @@ export class State {
     };
   }
 
-  /**
-   * Takes a snapshot of this moment; its chunks may be read, once, while later commands are
-   * applied.
-   */
+  /** Takes a snapshot. Its chunks can be read once, while later commands are applied. */
   snapshot(): Iterable<SnapshotChunk> {
     return capture(this.#appliedIndex, this.#tables);
   }
@@ -295,27 +276,26 @@ export class State {
     return capture(this.#appliedIndex, this.#tables, undefined, false);
   }
 
-  /** A snapshot for people to keep: without the tables that are secret. */
+  /** A snapshot without the secret tables. */
   backup(): Snapshot {
     return capture(this.#appliedIndex, this.#tables, ({ isSecret }) => isSecret !== true);
   }
 
-  /** Whether there is more in the state than in a backup: the cluster is a secured one. */
+  /** Whether a secret table is in use, which means that the cluster is secured. */
   get hasSecrets(): boolean {
     return this.#tables.hasSecrets;
   }
 
-  /** What a backup says of the tables that it leaves out. */
+  /** What a backup's header records about the tables that it omits. */
   get backupNotes(): JsonObject {
     const notes = this.#tables.all.map(({ kind, table }) => kind.inBackups?.(table) ?? {});
     return this.hasSecrets ? Object.assign({ secured: true }, ...notes) : {};
   }
 
   /**
-   * The state that a snapshot holds.
+   * Builds a state from a snapshot.
    *
-   * @throws {ClusterError} `BAD_MESSAGE` when it is not whole or not a snapshot, `NEWER_CLUSTER`
-   * when it holds a table that is not registered.
+   * @throws {ClusterError} `BAD_MESSAGE` if malformed, `NEWER_CLUSTER` for an unknown table.
    */
   static restore(chunks: Iterable<unknown>, registry: TableRegistry = PROTOCOL_1_TABLES): State {
     const reader = new SnapshotReader(registry);
@@ -332,9 +312,7 @@ export class State {
     return state;
   }
 
-  /**
-   * A short text that is the same on every replica that applied the same; reads the whole state.
-   */
+  /** A hash that is equal on replicas at the same index. Reads the whole state. */
   digest(): string {
     return digestOf(this.snapshot());
   }
@@ -348,7 +326,7 @@ export class State {
     const { sessions } = this.#tables;
     const id = command.session as number;
     const session = sessions.get(id);
-    // A member numbers the commands of programs that use it, in a session of its own.
+    // A member's session has no owner, since it numbers the commands of all its clients.
     const isOthers = session?.owner !== undefined && principal !== undefined &&
       session.owner !== principal;
     if (session === undefined || isOthers) {
@@ -374,8 +352,7 @@ export class State {
     }
     const { applied, readBytes } = this.#execute(known, command, principal);
     applied.expiry.push(alive);
-    // The command comes again with another id and the same sequence: this answer must not stand in
-    // its way.
+    // Do not store `ID_TAKEN`: the leader retries the same sequence with another id.
     if (!isIdTaken(applied.outcome)) {
       sessions.remember(session, sequence, applied.outcome, readBytes);
     }

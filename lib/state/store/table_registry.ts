@@ -13,8 +13,8 @@ import { SessionTable } from "./session_table.ts";
 import type { Tables } from "./command_executor.ts";
 
 /**
- * The tables that every node has had from protocol 1 on, in the order in which snapshots hold them.
- * This list never grows: other tables are added by {@linkcode TableRegistry}.
+ * The built-in tables of protocol 1, in snapshot order. This list never grows: new tables are
+ * extensions, passed to {@linkcode TableRegistry}.
  */
 const FIRST_TABLES: readonly TableKind[] = [
   REPLICATED_KEYS,
@@ -23,16 +23,15 @@ const FIRST_TABLES: readonly TableKind[] = [
   REPLICATED_SESSIONS,
 ];
 
-/** What the name of a table looks like. */
 const NAME_SHAPE = /^[a-z][a-z0-9-]{0,63}$/;
 
 /** A type of command that this version knows. */
 export interface KnownCommand {
-  /** Who may propose it, how it is checked, and so on. */
+  /** How it is proposed and validated. */
   readonly rule: CommandRule;
-  /** The name of its table, which its log entries carry; `undefined` for the first four tables. */
+  /** The extension table that its log entries name; `undefined` for built-in commands. */
   readonly further: string | undefined;
-  /** The index of its table in the `all` of a state. */
+  /** The index of its table in `StateTables.all`. */
   readonly index: number;
 }
 
@@ -41,14 +40,14 @@ export class TableRegistry {
   readonly #kinds: readonly TableKind[];
   readonly #commands = new Map<unknown, KnownCommand>();
   readonly #sections = new Set<string>();
-  /** The names of the tables beyond the first four. Nodes tell each other which they have. */
+  /** The names of the extension tables, which nodes advertise to each other. */
   readonly further: readonly string[];
 
   /**
-   * The first four tables, and further ones behind them.
+   * Registers the built-in tables, then the extension tables in `further`.
    *
-   * @throws {TypeError} when two of them have a name, command or section in common, a command does
-   * not begin with the name of its table, or a further table has no section.
+   * @throws {TypeError} for a duplicate name, command or section, a command without its table's
+   * prefix, or an extension table without a section.
    */
   constructor(further: readonly TableKind[] = []) {
     this.#kinds = [...FIRST_TABLES, ...further];
@@ -56,19 +55,17 @@ export class TableRegistry {
     for (const [place, kind] of this.#kinds.entries()) this.#register(kind, place);
   }
 
-  /** What is known of a type of command; `undefined` when no table has it. */
+  /** Looks up a command type. */
   find(type: unknown): KnownCommand | undefined {
     return this.#commands.get(type);
   }
 
   /**
-   * Finds the table of a log entry's data, and checks the data as a command. The answer is the same
-   * on every replica that has the table.
+   * Finds a command's table and validates it, identically on every replica that has the table.
    *
-   * @param further the table that the entry names. It names none for commands of the first four. If
-   * such an entry has no known command, a client made it up and a leader did not check it: every
-   * version refuses it.
-   * @throws {ClusterError} `NEWER_CLUSTER` when this version does not have the table that it names.
+   * @param further the extension table that the entry names. An unknown command that names none was
+   * invented by a client and missed by the leader, and every version refuses it.
+   * @throws {ClusterError} `NEWER_CLUSTER` if this version lacks the named table.
    */
   parse(data: unknown, further: string | undefined): KnownCommand | CommandError {
     const type = isJsonObject(data) ? data["type"] : undefined;
@@ -96,7 +93,7 @@ export class TableRegistry {
       throw new TypeError(`Two replicated tables are named "${name}"`);
     }
     if (sections.length === 0 && further !== undefined) {
-      // A snapshot would not show that the table was used, and a node without it would go on.
+      // Snapshots would not show that the table was used, so a node without it would not stop.
       throw new TypeError(
         `The table "${name}" has no section in snapshots: give it one, even if empty`,
       );
@@ -117,7 +114,7 @@ export class TableRegistry {
   }
 }
 
-/** The first four tables alone. */
+/** A registry of only the built-in tables. */
 export const PROTOCOL_1_TABLES: TableRegistry = new TableRegistry();
 
 /** All tables of one state. */
@@ -129,14 +126,11 @@ export class StateTables implements Tables {
   readonly blobs: Blobs = new Blobs();
   /** The tables in the order in which snapshots hold them. */
   readonly all: readonly { readonly kind: TableKind; readonly table: ReplicatedTable }[];
-  /**
-   * The names of further tables that a command was ever applied to: they are in every snapshot
-   * since.
-   */
+  /** The extension tables that were ever used. They appear in every later snapshot. */
   readonly used: Set<string> = new Set();
-  /** Whether one of them is secret: the cluster is a secured one. */
+  /** Whether one of them is secret, which means that the cluster is secured. */
   hasSecrets = false;
-  /** Those that have a size. */
+  /** The tables that count against `STATE_BYTES`. */
   readonly #counted: readonly ReplicatedTable[];
 
   /** Empty tables of those kinds. */
@@ -149,7 +143,7 @@ export class StateTables implements Tables {
     return this.all.find(({ kind }) => kind.name === name)?.table;
   }
 
-  /** Notes that a command was applied to a further table. */
+  /** Marks an extension table as used. */
   use(table: string): void {
     if (this.used.has(table)) return;
     this.used.add(table);
@@ -164,10 +158,8 @@ export class StateTables implements Tables {
 }
 
 /**
- * The error for which a node has to stop: its cluster has agreed on a command that this version
- * does not know. If the node went on, its copy of the state would differ from the others'.
- *
- * @param what the entry or table.
+ * The fatal error for a committed entry or table (`what`) that this version does not know. If the
+ * node continued, its replica would diverge.
  */
 export function newerCluster(what: string): ClusterError {
   return new ClusterError(

@@ -23,7 +23,7 @@ const NUMBER_TARGETS: ReadonlySet<unknown> = new Set([
 ]);
 const OPERATORS: ReadonlySet<unknown> = new Set(["=", "!=", "<", ">"]);
 
-/** Checks a transaction: its compares, and each branch whether or not it will be done (as etcd). */
+/** Validates a transaction's conditions and both branches, whichever will run, as etcd does. */
 export function parseTransaction(data: JsonObject): CommandError | undefined {
   for (const name of ["if", "then", "else"]) {
     const items = data[name] ?? [];
@@ -133,7 +133,7 @@ function duplicate(key: string): CommandError {
   });
 }
 
-/** Evaluates the compares and does one branch, in the batch; also what its reads count. */
+/** Evaluates the conditions and stages one branch. Also returns the size of what it read. */
 export function execute(
   transaction: Transaction,
   batch: Batch,
@@ -163,7 +163,7 @@ export function put(operation: Pick<Put, "key" | "value" | "lease">, batch: Batc
   return { type: "put", createRevision, version };
 }
 
-/** Deletes a key or all that users may delete under a prefix, in the batch; how many there were. */
+/** Stages the deletion of a key or prefix, and returns the number of keys. */
 export function remove(operation: Delete, batch: Batch): number {
   const { key, prefix = "" } = operation;
   return key === undefined ? batch.deleteAll(prefix) : Number(batch.delete(key));
@@ -187,7 +187,7 @@ function perform(operation: Operation, batch: Batch): { result: OperationResult;
   }
 }
 
-/** Whether a compare holds of the keys as they are. */
+/** Whether a condition holds. */
 export function holds(compare: Compare, batch: Pick<Batch, "read">): boolean {
   const event = batch.read(compare.key)?.event;
   if (compare.target === "value") {

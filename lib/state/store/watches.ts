@@ -5,7 +5,7 @@ import type { BulkDelete } from "./key_history.ts";
 import type { KeyEvent, Selector } from "./key_value.ts";
 import type { History } from "./key_space.ts";
 
-/** The state, as far as watches need it. */
+/** The part of the state that watches read. */
 export interface WatchSource {
   /** The revision of the state. */
   readonly revision: number;
@@ -17,56 +17,46 @@ export interface WatchSource {
 
 /** Where a watch begins, and which keys it is for. */
 export type WatchStart = Selector & {
-  /**
-   * The first revision of interest. Default: the next one. One that is still to come is waited for.
-   */
+  /** The first revision to report, which may be in the future. Default: the next one. */
   fromRevision?: number;
-  /** How many of its changes are known already, as `WatchNews` said. Default 0. */
+  /** How many events of `fromRevision` to skip: see `WatchNews`. Default: 0. */
   skip?: number;
 };
 
-/** Whether a watch was added. */
+/** The result of adding a watch. */
 export type WatchAdded =
   | {
     ok: true;
-    /** The revision from which on it sees everything. */
+    /** The first revision that it reports. */
     nextRevision: number;
     /** Whether there are changes already: `take` them. */
     isReady: boolean;
   }
   | { ok: false; error: ErrorData };
 
-/** What a watch has to tell. */
+/** The events taken from a watch, or its error. */
 export type WatchNews =
   | {
     ok: true;
-    /** In order; all of a revision or none, unless it comes in parts. */
+    /** The events, in order. A revision is split only if it is too large. */
     events: KeyEvent[];
-    /** From where to resume, here or on another node: all before has been given. */
+    /** The revision to resume from, on any node. */
     nextRevision: number;
-    /** How many changes of `nextRevision` have been given, too: 0 unless it comes in parts. */
+    /** Events of `nextRevision` already delivered; 0 unless that revision is split. */
     skip: number;
     /** Whether there is more: take again when the reader has room. */
     isReady: boolean;
   }
-  /**
-   * The watch is over. `COMPACTED`: it was too slow; its details name the `revision` to resume
-   * from.
-   */
+  /** The watch has ended. `COMPACTED` (it was too slow) has the `revision` to resume from. */
   | { ok: false; error: ErrorData };
 
-/** A watch. It holds no changes but only where to read on, so a slow reader costs no memory. */
+/** A cursor into the history. It buffers nothing, so a slow reader costs no memory. */
 interface Watch {
   readonly id: string;
   readonly selector: Selector;
-  /**
-   * It was given every change before; while it is not ready, none of the later ones concerns it.
-   */
+  /** All earlier changes were delivered. While not ready, no later one matches either. */
   nextRevision: number;
-  /**
-   * How many changes of `nextRevision` it was given, too: also while a replica that is behind has
-   * none of them.
-   */
+  /** Events of `nextRevision` already delivered, even if this replica lags and has none. */
   skip: number;
   /** Whether there may be changes from `nextRevision` on. */
   isReady: boolean;
@@ -75,32 +65,26 @@ interface Watch {
 /** The watches of one node. They read the history of its state. */
 export class Watches {
   #source: WatchSource;
-  /** The changes up to this revision were fed. The state itself may be further. */
+  /** The last revision passed to `feed`. The state itself may be ahead. */
   #fedRevision: number;
   readonly #watches = new Map<string, Watch>();
   readonly #byKey = new Map<string, Set<Watch>>();
   readonly #byPrefix = new Map<string, Set<Watch>>();
-  /**
-   * How many prefixes of each length are watched: a changed key is looked up once for each length.
-   */
+  /** The number of watched prefixes by length: a changed key is looked up once per length. */
   readonly #prefixLengths = new Map<number, number>();
 
-  /** Nobody watches yet. */
+  /** Starts without watches. */
   constructor(source: WatchSource) {
     this.#source = source;
     this.#fedRevision = source.revision;
   }
 
-  /** How many there are. */
+  /** The number of watches. */
   get size(): number {
     return this.#watches.size;
   }
 
-  /**
-   * Begins a watch.
-   *
-   * @param id unique among the node's watches.
-   */
+  /** Adds a watch. `id` must be unique on this node. */
   add(id: string, request: WatchStart): WatchAdded {
     const failure = this.#check(id, request);
     if (failure !== undefined) return { ok: false, error: failure.error };
@@ -114,7 +98,7 @@ export class Watches {
     return { ok: true, nextRevision, isReady: watch.isReady };
   }
 
-  /** Ends a watch; whether there was one. */
+  /** Removes a watch, and returns whether it existed. */
   remove(id: string): boolean {
     const watch = this.#watches.get(id);
     if (watch === undefined) return false;
@@ -123,11 +107,7 @@ export class Watches {
     return true;
   }
 
-  /**
-   * Takes the changes of one command, all at one revision, after the state has applied it.
-   *
-   * @returns the watches that have changes now and had none before.
-   */
+  /** Takes the changes of one applied command. Returns the watches that became ready. */
   feed(events: readonly KeyEvent[], bulkDeletes: readonly BulkDelete[] = []): string[] {
     const ready: string[] = [];
     for (const deletion of bulkDeletes) this.#feedBulk(deletion, ready);
@@ -136,7 +116,7 @@ export class Watches {
     const { revision } = first;
     this.#fedRevision = Math.max(this.#fedRevision, revision);
     if (this.#watches.size === 0) return ready;
-    // The keys may be thousands that went with a lease, and few watches begin as they do.
+    // A lease's end may delete thousands of keys, whose common prefix few watches share.
     const shared = sharedStart(events);
     const thoseFor = (watched: ReadonlyMap<string, unknown>) =>
       mayConcern(watched, shared, events.length) ? events : [];
@@ -152,11 +132,8 @@ export class Watches {
   }
 
   /**
-   * Gives what a ready watch has seen.
-   *
-   * @param limit events at once, unless one revision has more. Default: `WATCH_EVENTS`. In any case
-   * they are at most `WATCH_BYTES`: a revision that has more comes in parts.
-   * @returns `undefined` when there is no such watch.
+   * Takes up to `limit` events, unless one revision has more, and never over `WATCH_BYTES`. Returns
+   * `undefined` if there is no such watch.
    */
   take(id: string, limit: number = WATCH_EVENTS): WatchNews | undefined {
     const watch = this.#watches.get(id);
@@ -180,10 +157,8 @@ export class Watches {
   }
 
   /**
-   * Reads another state from now on: the one of a snapshot, which skipped some commands, or the
-   * same one after an advance. Watches from before an advance end with `COMPACTED`.
-   *
-   * @returns the watches that have to be looked at.
+   * Switches to a state loaded from a snapshot, or to the same one after an advance, which ends
+   * older watches with `COMPACTED`. Returns the watches that became ready.
    */
   rebase(source: WatchSource): string[] {
     const next = this.#fedRevision + 1;
@@ -250,7 +225,7 @@ export class Watches {
   }
 }
 
-/** What the keys of some changes begin with, all of them. */
+/** The longest common prefix of the events' keys. */
 function sharedStart(events: readonly KeyEvent[]): string {
   let shared = events[0]?.key ?? "";
   for (const { key } of events) {
@@ -260,8 +235,8 @@ function sharedStart(events: readonly KeyEvent[]): string {
 }
 
 /**
- * Whether a watched key or prefix may begin as the keys of so many changes do. It is only looked
- * for where that costs less than to look each change up.
+ * Whether a watched key or prefix may start with `shared`. Scans the watches only if that is
+ * cheaper than looking up each change.
  */
 function mayConcern(
   watched: ReadonlyMap<string, unknown>,
