@@ -16,7 +16,7 @@ export const CALLS_QUEUED = 65_536;
 export const CALLS_OF_WORKER = 64;
 /** Levels of a worker's line: more than any message may have, and too few to overflow a stack. */
 export const LINE_DEPTH = 256;
-/** Milliseconds for the real reply to follow a line of other output that contains one. */
+/** Milliseconds for the real reply to follow other output that contains one: a debugging print. */
 export const STRAY_REPLY_MS = 1_000;
 /** Lines that are kept of one worker: a stack trace, twice. */
 export const WORKER_LOG_LINES = 200;
