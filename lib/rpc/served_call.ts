@@ -176,6 +176,14 @@ export class ServedCall implements CallContext {
     return new Forward(service, body) as unknown as Json;
   }
 
+  /** Tells the handler to stop, although the caller still waits for an answer. */
+  interrupt(reason: ClusterError): void {
+    const { onAbandoned } = this;
+    this.onAbandoned = undefined;
+    (this.#abort ??= new AbortController()).abort(reason);
+    onAbandoned?.(reason);
+  }
+
   /** Tells the handler that nobody waits any more. */
   abandon(reason: ClusterError): void {
     if (this.#reason !== undefined) return;

@@ -119,7 +119,7 @@ export class HostedBranch {
     let ended: ClusterError | undefined;
     const interrupt = (): void => {
       if (context.isAbandoned) return;
-      context.abandon(ended = new ClusterError("TX_ABORTED", "The transaction has ended"));
+      context.interrupt(ended = new ClusterError("TX_ABORTED", "The transaction has ended"));
       if (!context.waitsForHandler) interrupted.reject(ended);
     };
     this.#interrupts.add(interrupt);

@@ -77,9 +77,9 @@ export function describeLingering(master: Master, id: string): TxDetails | undef
     participants: [],
     branches: found.branches,
     reason: master.store.ledger.records.get(id)?.reason ?? null,
-    waitingFor: `the end of its sessions in "${found.summary.resources.join('", "')}"`,
+    waitingFor: found.summary.resources.map((name) => `"${name}"`).join(", "),
     advice:
-      "Its sessions may hold locks, and Muster keeps trying to end them. Do as each branch says",
+      "It is aborted, but may still hold locks. Muster keeps trying: see the status of each branch",
   };
 }
 

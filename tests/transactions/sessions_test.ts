@@ -3,7 +3,7 @@ import mysql from "mysql2/promise";
 import pg from "pg";
 import { SystemClock } from "../../lib/io/mod.ts";
 import { openSqlPool } from "../../lib/io/databases/mod.ts";
-import type { DistributedTransaction } from "../../lib/mod.ts";
+import { connect, type DistributedTransaction } from "../../lib/mod.ts";
 import type { TxDetails, TxSummary } from "../../lib/transactions/protocol/mod.ts";
 import { MysqlResource } from "../../lib/transactions/resources/mysql.ts";
 import { PostgresResource } from "../../lib/transactions/resources/postgres.ts";
@@ -14,6 +14,7 @@ import { hooks, until } from "./support.ts";
 
 /** So long that only a node can free the database in time. */
 const HOUR = { timeoutMs: 3_600_000 };
+const PATIENT = { timeoutMs: 30_000 };
 const NAMES = ["orders", "stock"] as const;
 type Name = typeof NAMES[number];
 
@@ -107,10 +108,11 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
         "select 1 from information_schema.processlist where info like 'update%'",
       ))
         .length;
+    await using client = await connect(node.address);
     const calls = NAMES.flatMap((name) => [[name, null], [name, servers[name].url]] as const);
     const errors = await Promise.all(
       calls.map(([name, url]) =>
-        failureOf(node.transact((tx) => tx.call(name, url, HOUR), { timeoutMs: 500 }))
+        failureOf(client.transact((tx) => tx.call(name, url, PATIENT), { timeoutMs: 500 }))
       ),
     );
     for (const { code, details } of errors) {
