@@ -99,17 +99,6 @@ export function scheduleProblem(
   return problemText(definer, `operate or enqueue:${queue}`, "schedule set");
 }
 
-/** Why work that a principal defined may not run now; `undefined` if it may. */
-export function objectionTo(
-  allows: Allows,
-  definer: string | null,
-  action: Need["action"],
-  name: string | null,
-): string | undefined {
-  if (definer === null || name === null || allows(definer, { action, name })) return undefined;
-  return `It was defined by ${definer}, which no longer has the right ${action}:${name}; define it again with a valid token`;
-}
-
 function problemText(definer: string, right: string, command: string): string {
   return `It was defined by ${definer}, which no longer has the right ${right}; ` +
     `define it again with a valid token (muster ${command})`;

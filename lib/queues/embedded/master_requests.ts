@@ -2,6 +2,7 @@ import { ClusterError, listing, type Millis, sleep, utf8Bytes } from "../../core
 import {
   BATCH_JOBS,
   checkPublication,
+  DEFAULT_QUEUE_OPTIONS,
   type JobInfo,
   MAX_QUEUES,
   type QueueCaller,
@@ -11,6 +12,7 @@ import {
   type Refusals,
 } from "../protocol/mod.ts";
 import {
+  checkOptions,
   consumerNotFound,
   isActive,
   logJobs,
@@ -25,7 +27,7 @@ import { timetableOf } from "../timetable.ts";
 import type { PollBounds } from "./long_polls.ts";
 import type { MasterTerm } from "./master_term.ts";
 import { putAll, putEach } from "./puts.ts";
-import { deliveriesOf, jobInfo, jobPage, orThrow, queueInfo } from "./views.ts";
+import { deliveriesOf, jobInfo, jobPage, orThrow, queueInfo, scheduleInfo } from "./views.ts";
 
 /** The part of a caller's time that a poll leaves for its reply. */
 const REPLY_MS = 500;
@@ -100,15 +102,13 @@ export async function executeOnMaster(
       const { info, revision } = orThrow(catalog.schedule(request.name));
       const { now } = term.clocks.stamp();
       const next = (await timetableOf(info, now))(now);
-      return structuredClone(
-        await term.propose("schedule-resume", { name: info.name, revision, next }),
-      );
+      await term.propose("schedule-resume", { name: info.name, revision, next });
+      return read(term, { op: "schedule-show", name: info.name });
     }
     case "schedule-run": {
       await term.confirm();
-      const { info, definer } = orThrow(catalog.schedule(request.name));
-      const objection = term.objection(definer, "enqueue", info.queue);
-      if (objection !== undefined) throw new ClusterError("FORBIDDEN", objection);
+      const info = scheduleInfo(orThrow(catalog.schedule(request.name)), term.context.allows);
+      if (info.problem !== undefined) throw new ClusterError("FORBIDDEN", info.problem);
       log.checkRoom(JSON.stringify(info.body ?? null).length);
       return await proposeRequest(term, request, principal);
     }
@@ -118,7 +118,8 @@ export async function executeOnMaster(
         "This cluster uses the embedded engine: restart its members with --queues postgres://… first",
       );
     case "schedule-pause":
-      return structuredClone(await proposeRequest(term, request, principal));
+      await proposeRequest(term, request, principal);
+      return read(term, { op: "schedule-show", name: request.name });
     default:
       return await proposeRequest(term, request, principal);
   }
@@ -132,11 +133,13 @@ export function describeQueue(term: MasterTerm, queue: StoredQueue): QueueInfo {
   return problem === undefined ? info : { ...info, problem };
 }
 
-/** The first queue command ends rollback to older versions: only `create` may be that command. */
+/** The first queue command ends rollback to older versions: only a valid `create` may be that. */
 async function checkFirstUse(term: MasterTerm, request: QueueRequest): Promise<void> {
   await term.confirm();
   term.context.log.checkKnown(QUEUE_TABLE);
-  if (request.op === "create") return;
+  if (request.op === "create") {
+    return void orThrow(checkOptions({ ...DEFAULT_QUEUE_OPTIONS, ...request.options }));
+  }
   if (request.op === "schedule-set") orThrow(term.catalog.queue(request.options.queue));
   else if ("queue" in request) orThrow(term.catalog.queue(request.queue));
   else if ("name" in request) orThrow(term.catalog.schedule(request.name));
@@ -248,10 +251,13 @@ function read(
     case "peek":
       return jobPage(catalog, request);
     case "schedule-show":
-      return structuredClone(orThrow(catalog.schedule(request.name)).info);
+      return structuredClone(
+        scheduleInfo(orThrow(catalog.schedule(request.name)), term.context.allows),
+      );
     case "schedule-list": {
       const schedules = byName(catalog.schedules)
-        .map(({ info: { body: _, ...info } }) => structuredClone(info));
+        .map((schedule) => scheduleInfo(schedule, term.context.allows))
+        .map(({ body: _, ...info }) => structuredClone(info));
       return listing("schedules", schedules, ({ name }) => name, request.after);
     }
   }

@@ -10,7 +10,7 @@ import {
   type QueueTable,
   type StoredQueue,
 } from "../table/mod.ts";
-import { objectionTo } from "../authorization.ts";
+import { queueProblem } from "../authorization.ts";
 import type { QueueReply } from "../protocol/mod.ts";
 import { Admission } from "./admission.ts";
 import { ConsumerLeases } from "./consumer_leases.ts";
@@ -98,17 +98,6 @@ export class MasterTerm {
 
   /** Why a queue may not feed a service now; `undefined` if it may, or there is no service. */
   serviceObjection({ record }: StoredQueue, service: string | null = null): string | undefined {
-    if (service === null) return undefined;
-    return this.objection(record.definer, "call", service) ??
-      this.objection(record.definer, "consume", record.name);
-  }
-
-  /** Why work that a principal defined may not run now; `undefined` if it may. */
-  objection(
-    definer: string | null,
-    action: Need["action"],
-    name: string | null,
-  ): string | undefined {
-    return objectionTo(this.context.allows, definer, action, name);
+    return queueProblem(this.context.allows, record.definer, record.name, service);
   }
 }

@@ -29,7 +29,6 @@ import {
 
 /** Open consumers in all queues: the master times each one's lease. */
 const MAX_CONSUMERS = 10_000;
-const NEEDS_SERVICE = "A transactional queue needs a service to call (--to)";
 
 /** Applies a command. It returns a result, or a `CommandError` after changing nothing. */
 export type Handler<Command> = (
@@ -52,7 +51,8 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
   create,
   alter: inQueue(({ record }, { options, principal }) => {
     const changed = { ...record.options, ...options };
-    if (changed.transactional && changed.to === null) return bad(NEEDS_SERVICE);
+    const refusal = checkOptions(changed);
+    if (refusal !== undefined) return refusal;
     record.options = changed;
     if (options.to !== undefined) record.definer = principal ?? null;
     return {};
@@ -144,6 +144,12 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
   "schedule-fire": fireSchedule,
 };
 
+/** Refuses options that contradict each other. */
+export function checkOptions({ transactional, to }: QueueOptions): CommandError | undefined {
+  if (!transactional || to !== null) return undefined;
+  return bad("A transactional queue needs a service to call (--to)");
+}
+
 function create(catalog: Catalog, command: Stamped<"create">): object {
   const { queue: name, options: given = {}, principal: definer = null } = command;
   const existing = catalog.queues.get(name)?.record.options;
@@ -158,7 +164,8 @@ function create(catalog: Catalog, command: Stamped<"create">): object {
   }
   if (catalog.queues.size >= MAX_QUEUES) return bad(`There are ${MAX_QUEUES} queues already`);
   const options = { ...DEFAULT_QUEUE_OPTIONS, ...given };
-  if (options.transactional && options.to === null) return bad(NEEDS_SERVICE);
+  const refusal = checkOptions(options);
+  if (refusal !== undefined) return refusal;
   const totals = { put: 0, done: 0, failures: 0, crashes: 0, losses: 0, cancelled: 0 };
   catalog.queues.set(
     name,

@@ -29,3 +29,4 @@ export type { DedupRow, DedupWindow, Digest } from "./dedup_window.ts";
 export type { QueueRecord, QueueState } from "./queue_state.ts";
 export type { RateWindow } from "./rate_window.ts";
 export type { Row, SortedRows } from "./sorted_rows.ts";
+export { checkOptions } from "./handlers.ts";
