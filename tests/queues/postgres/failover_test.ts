@@ -10,6 +10,8 @@ const PATIENT = { timeoutMs: 30_000 };
 
 Deno.test(needing(["postgres"], "no job is lost or doubled when PostgreSQL fails"), async (t) => {
   await using primary = await DatabaseServer.start("postgres");
+  // Waiting commits end only with the standby's next report. The standby copies this setting.
+  await primary.query("alter system set wal_receiver_status_interval = 1", primary.adminUrl);
   await using standby = await primary.startStandby();
   const administer = (text: string) => primary.query(text, primary.adminUrl);
   const waitFor = async (name: string) => {
