@@ -126,3 +126,16 @@ Deno.test("queues, jobs and schedules work over HTTP", async (t) => {
     await send(404, "GET schedules/daily");
   });
 });
+
+Deno.test("a list of queues that exceeds a frame is served whole", async () => {
+  let url = "";
+  await using cluster = new LocalCluster();
+  const node = await cluster.found({
+    http: 0,
+    onEvent: (event) => void (event.event === "page" && (url = event.url)),
+  });
+  const topics = Array.from({ length: 16 }, (_, n) => `${n}`.padEnd(128, "x"));
+  await Promise.all(Array.from({ length: 500 }, (_, n) => node.queue(`q${n}`).create({ topics })));
+  const { queues } = await (await fetch(`${url}api/v1/queues`)).json();
+  assertEquals(queues.length, 500);
+});

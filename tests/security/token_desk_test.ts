@@ -105,3 +105,11 @@ Deno.test("roles are put, listed with those that every cluster has, and taken aw
   assertEquals(agreed.copy.roles.size, 0);
   assertEquals(["role-put", "ca-rotate"].map(isSecurityOperation), [true, false]);
 });
+
+Deno.test("tokens that fill more than half a frame are listed in pages", async () => {
+  const { made } = desk(...Array.from({ length: 1_024 }, (_, n) => `c${n}`.padEnd(600, "x")));
+  const first = await made.serve("token-list", { after: "" }) as JsonObject;
+  const rest = await made.serve("token-list", { after: first["next"]! }) as JsonObject;
+  const count = (first["tokens"] as unknown[]).length + (rest["tokens"] as unknown[]).length;
+  assertEquals([count, rest["next"]], [1_024, undefined]);
+});

@@ -180,13 +180,18 @@ begin
     _ids := array(
       with wanted as (select key, count(*) as jobs, max(place) as last from jobs
         where id = any(_ids) and key is not null group by key),
-      ranked as materialized (
+      -- No index has the dead jobs of a key. "is true" makes that a hash lookup in one scan.
+      dead as materialized (
         select id, key, row_number() over (partition by key order by place) as n from jobs
-        where queue = _q.id and state = (_r->>'state')::job_state and state in ('delayed', 'dead', 'done')
-          -- "is true" makes this a hash lookup, whatever the statistics say.
+        where _r->>'state' = 'dead' and queue = _q.id and state = 'dead'
           and place <= (select max(last) from wanted) and (key in (select key from wanted)) is true
       )
-      select id from ranked join wanted using (key) where n <= jobs
+      select id from dead join wanted using (key) where n <= jobs
+      union all
+      select id from wanted, lateral (
+        select id from jobs where queue = _q.id and key = wanted.key and state < 'dead' and state::text = 'delayed'
+        order by blocked, place limit wanted.jobs
+      ) earliest where _r->>'state' = 'delayed'
       union all
       (select unnest(_ids) except select id from jobs where id = any(_ids) and key is not null));
   end if;
