@@ -30,6 +30,7 @@ const REFUSALS: readonly (readonly [RegExp, string])[] = [
     /^\S*(ALTNAME|SSL_ERROR Hostname)/,
     "TLS failed: use a host name of the certificate, or sslmode=verify-ca with sslrootcert=FILE",
   ],
+  [/^\S+ .*X\.509 version 1/, "TLS failed"],
   [
     /^\S*(CERT|SSL|TLS|UNABLE_TO_VERIFY)/,
     "TLS failed: check the TLS options in its URL; a private CA needs sslrootcert=FILE",

@@ -1,11 +1,8 @@
-import { createPrivateKey, X509Certificate } from "node:crypto";
-import { checkServerIdentity, type DetailedPeerCertificate, type PeerCertificate } from "node:tls";
+import { createPrivateKey } from "node:crypto";
+import { checkServerIdentity, type PeerCertificate } from "node:tls";
+import { certificatesIn, chainError } from "../server_certificate.ts";
 import { refusal } from "./failures.ts";
 import type { Pem, TlsOptions } from "./tls_options.ts";
-
-/** Certificates followed from a server's own to its CA. Real chains have up to four. */
-const CHAIN_LENGTH = 10;
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 /** Options for `node:tls`. */
 export interface SecureOptions {
@@ -29,8 +26,7 @@ export function secureOptionsOf(tls: TlsOptions): SecureOptions | undefined {
   if ((key === undefined) !== (cert === undefined)) {
     throw refusal("TLS failed: a client certificate needs both sslcert and sslkey");
   }
-  const anchors = ca?.match(CERTIFICATE)?.map((pem) => new X509Certificate(pem));
-  if (ca !== undefined && anchors === undefined) {
+  if (ca !== undefined && certificatesIn(ca).length === 0) {
     throw refusal("TLS failed: the CA file holds no certificate in PEM format");
   }
   // Anyone can get a certificate from a public CA, so only its name proves something.
@@ -40,11 +36,8 @@ export function secureOptionsOf(tls: TlsOptions): SecureOptions | undefined {
     ...{ ca, cert, key: key && unlocked(key, passphrase), minVersion, maxVersion },
     rejectUnauthorized: mode.startsWith("verify") || (mode === "require" && ca !== undefined),
     checkServerIdentity(host, certificate): Error | undefined {
-      if (anchors !== undefined && mode !== "prefer" && !leadsTo(anchors, certificate)) {
-        const error = new Error("the certificate has expired, or that CA did not sign it");
-        return Object.assign(error, { code: "CERT_UNTRUSTED" });
-      }
-      return checksName ? checkServerIdentity(host, certificate) : undefined;
+      const error = ca !== undefined && mode !== "prefer" ? chainError(ca, certificate) : undefined;
+      return error ?? (checksName ? checkServerIdentity(host, certificate) : undefined);
     },
   };
 }
@@ -69,45 +62,4 @@ function read(pem: Pem): string {
   } catch (error) {
     throw refusal(`TLS failed: cannot read the file of ${pem.option} (${(error as Error).name})`);
   }
-}
-
-/**
- * Verifies the signatures and dates of a chain. Given a CA, Deno 2.9 accepts any chain with an
- * X.509 version 1 certificate in it if the issuers' names match, whoever signed it.
- */
-function leadsTo(anchors: readonly X509Certificate[], leaf: PeerCertificate): boolean {
-  const chain: X509Certificate[] = [];
-  let link = leaf as DetailedPeerCertificate | undefined;
-  for (; link?.raw !== undefined && chain.length < CHAIN_LENGTH; link = link.issuerCertificate) {
-    chain.push(new X509Certificate(link.raw));
-    if (link.issuerCertificate === link) break;
-  }
-  // The runtime verifies the others, with algorithms that `verify` lacks, such as RSA-PSS.
-  if (chain.length > 0 && chain.length < CHAIN_LENGTH && chain.every(isVersion3)) return true;
-  // Servers send their chains in any order.
-  const reached = new Set(chain.slice(0, 1));
-  for (const certificate of reached) {
-    const { validFrom, validTo, fingerprint256 } = certificate;
-    if (!(Date.parse(validFrom) <= Date.now() && Date.now() <= Date.parse(validTo))) continue;
-    const isSigner = (issuer: X509Certificate): boolean =>
-      issuer.subject === certificate.issuer && verifies(issuer, certificate);
-    if (anchors.some((it) => it.fingerprint256 === fingerprint256 || isSigner(it))) return true;
-    for (const issuer of chain) if (issuer.ca && isSigner(issuer)) reached.add(issuer);
-  }
-  return false;
-}
-
-function verifies(issuer: X509Certificate, certificate: X509Certificate): boolean {
-  try {
-    return certificate.verify(issuer.publicKey);
-  } catch {
-    return false;
-  }
-}
-
-/** The version is the first field of the DER, after the headers of two sequences. */
-function isVersion3({ raw }: X509Certificate): boolean {
-  const skipHeader = (at: number): number => at + 2 + Math.max(0, (raw[at + 1] ?? 0) - 0x80);
-  const start = skipHeader(skipHeader(0));
-  return raw.toString("hex", start, start + 5) === "a003020102";
 }

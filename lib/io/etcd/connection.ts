@@ -2,6 +2,7 @@ import type { Buffer } from "node:buffer";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from "node:http2";
 import type { LookupFunction } from "node:net";
 import { setImmediate } from "node:timers";
+import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import { onAbort } from "../../core/mod.ts";
 import {
   ETCD_CODES,
@@ -11,6 +12,7 @@ import {
   ETCD_SILENCE_MS,
   EtcdError,
 } from "../../etcd/protocol/mod.ts";
+import { chainError } from "../server_certificate.ts";
 import type { HostAddresses } from "./host_addresses.ts";
 
 /** Bytes that the other side may send before it is told that we read: an answer of usual size. */
@@ -87,8 +89,13 @@ export class Connection {
         done(error, ...found);
       });
     });
+    const ca = tls?.ca;
     this.#session = connect(`${tls === undefined ? "http" : "https"}://${address}`, {
       ...tls,
+      ...ca && {
+        checkServerIdentity: (host: string, certificate: PeerCertificate) =>
+          chainError(ca, certificate) ?? checkServerIdentity(host, certificate),
+      },
       ...lookup && { lookup },
       settings: { enablePush: false, initialWindowSize: WINDOW_BYTES },
     });

@@ -114,11 +114,13 @@ for (const kind of ["postgres", "mariadb"] as const) {
       await assertRefused(url("ssl-ca=ca.key"), /no certificate/);
     });
 
-    await t.step("a version 1 certificate needs the CA's signature", async () => {
+    await t.step("a version 1 certificate cannot be verified", async () => {
+      const args = ["x509", "-in", "old.crt", "-noout", "-text"];
+      const { stdout } = await new Deno.Command("openssl", { args, cwd: directory }).output();
+      if (!new TextDecoder().decode(stdout).includes("Version: 1")) return;
       await present("old");
-      assert(await isEncrypted(url("sslmode=verify-full&sslrootcert=ca.crt", "localhost")));
-      await assertRefused(url("sslmode=verify-full&sslrootcert=ca.crt"), /host name/);
-      await assertRefused(url("sslmode=verify-full&sslrootcert=other.crt", "localhost"), /TLS/);
+      assert(await isEncrypted(url("sslmode=require")));
+      await assertRefused(url("sslrootcert=ca.crt"), /TLS failed \(.*version 1.*subjectAltName/);
     });
 
     await t.step("a client certificate is presented", async () => {
