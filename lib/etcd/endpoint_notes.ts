@@ -1,6 +1,6 @@
 import type { EtcdEndpointView } from "./protocol/mod.ts";
 
-/** What a person does about an alarm of etcd. */
+/** Advice for the operator, by etcd alarm. */
 const ADVICE: Readonly<Record<string, string>> = {
   NOSPACE:
     "etcd is full, and accepts only deletions: delete keys, compact and defragment it, then " +
@@ -10,16 +10,12 @@ const ADVICE: Readonly<Record<string, string>> = {
     "alarm disarm",
 };
 
-/** Whether no endpoint answers that was asked. */
+/** Whether every endpoint is failing. */
 export function isSilent(endpoints: readonly EtcdEndpointView[]): boolean {
   return endpoints.every(isFailing);
 }
 
-/**
- * What a person should know of an etcd.
- *
- * @param isLeaderless whether nobody leads the cluster at present.
- */
+/** Notes about etcd for `status`. `isLeaderless`: Muster currently has no master. */
 export function endpointNotes(
   endpoints: readonly EtcdEndpointView[],
   isLeaderless: boolean,
@@ -46,7 +42,7 @@ export function endpointNotes(
   ];
 }
 
-/** An endpoint, with what it said last when it failed. */
+/** An endpoint's address with its last error. */
 export function endpointText({ address, lastError }: EtcdEndpointView): string {
   return lastError === undefined ? address : `${address} (${lastError})`;
 }

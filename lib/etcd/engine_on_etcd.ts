@@ -11,7 +11,7 @@ import { EtcdState } from "./etcd_state.ts";
 /** Milliseconds that a starting node waits for a name: twice what CoreDNS caches a miss. */
 const NAME_WAIT_MS = 60_000;
 
-/** What etcd refuses for good, and what that means for the user who started the node. */
+/** Our error codes for etcd's permanent refusals. */
 const REFUSALS: Readonly<Record<number, ErrorCode>> = {
   [ETCD_CODES.UNAUTHENTICATED]: "UNAUTHENTICATED",
   [ETCD_CODES.INVALID_ARGUMENT]: "UNAUTHENTICATED",
@@ -19,13 +19,12 @@ const REFUSALS: Readonly<Record<number, ErrorCode>> = {
 };
 
 /**
- * Makes sure that an etcd can be used, and gives what has a node keep its state there.
+ * Checks that etcd is usable, and returns the `Engine` that stores a node's state there.
  *
- * @param client is closed when the node stops, or this fails.
- * @param prefix what all keys of the cluster begin with.
- * @param listener warned while it waits for a name to resolve, which `signal` gives up.
- * @throws {ClusterError} `NO_CLUSTER` when no endpoint answers in 5 s, with what each said;
- * `UNAUTHENTICATED` or `FORBIDDEN` when etcd refuses this node.
+ * @param client closed when the node stops, or if this fails.
+ * @param listener warned while waiting for DNS; `signal` cancels that wait.
+ * @throws {ClusterError} `NO_CLUSTER` if no endpoint responds in 5 s, with each one's error;
+ * `UNAUTHENTICATED` or `FORBIDDEN` if etcd refuses this node.
  */
 export async function engineOnEtcd(
   client: EtcdClient,
@@ -69,7 +68,7 @@ export async function engineOnEtcd(
   };
 }
 
-/** A caller that is refused need not wait for what will not come. */
+/** Fails at once on bad credentials or rights, rather than after the retries. */
 async function checkRights(client: EtcdClient, prefix: string): Promise<void> {
   const key = new TextEncoder().encode(`${prefix}cluster`);
   try {
@@ -79,7 +78,7 @@ async function checkRights(client: EtcdClient, prefix: string): Promise<void> {
   }
 }
 
-/** What a person is told whose node cannot use its etcd. */
+/** Explains to the operator why etcd is unusable. */
 function startError(error: unknown, client: EtcdClient, prefix: string): unknown {
   const refusal = refusalBehind(error);
   const tried = client.endpoints().map(endpointText).join(", ");

@@ -1,45 +1,43 @@
 import type { EtcdClient } from "./protocol/mod.ts";
 import { readStateAddress, type StateAddress } from "./state_address.ts";
 
-/** Where the state is to be, as a person says it: files by their paths. */
+/** The state backend to use. Certificates and keys are given as file paths. */
 export interface StateChoice {
   /** `embedded`, or `etcd://HOST:PORT[,…][/PREFIX]`; `etcds://` with TLS. */
   readonly url: string;
-  /** The authority that signed etcd's certificates, in PEM. Default: those of the system. */
+  /** The PEM file of the CA that signed etcd's certificates. Default: the system's CAs. */
   readonly ca?: string | undefined;
-  /** A certificate to show, where etcd asks for one, in PEM. */
+  /** The PEM file of a client certificate, if etcd requires one. */
   readonly cert?: string | undefined;
-  /** Its key, in PEM. */
+  /** The PEM file of its private key. */
   readonly key?: string | undefined;
-  /** A user of etcd. */
+  /** The etcd user name. */
   readonly user?: string | undefined;
   /** That user's password. */
   readonly password?: string | undefined;
 }
 
-/** What a client of etcd is made of. */
+/** The settings of an etcd client. */
 export interface EtcdAccess {
   /** Addresses, each `HOST:PORT`. */
   readonly endpoints: readonly string[];
-  /** What secured connections trust and show, in PEM; absent: connections are plain. */
+  /** The CA and client credentials, in PEM; absent for plaintext connections. */
   readonly tls?: {
     readonly ca?: string | undefined;
     readonly cert?: string | undefined;
     readonly key?: string | undefined;
   };
-  /** The user that asks. */
+  /** The user to authenticate as. */
   readonly user?: { readonly name: string; readonly password: string };
 }
 
-/** Makes a client of an etcd. */
+/** Creates an etcd client. */
 export type ConnectEtcd = (access: EtcdAccess) => EtcdClient;
 
 /**
- * Reads how etcd is to be asked.
+ * Validates a `StateChoice` and reads its files. Returns `undefined` for the embedded backend.
  *
- * @param readFile reads a file of text.
- * @returns `undefined`: the members keep the state themselves.
- * @throws {TypeError} when what is said does not fit together.
+ * @throws {TypeError} if the options are inconsistent.
  */
 export async function readEtcdAccess(
   choice: StateChoice,

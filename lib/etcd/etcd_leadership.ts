@@ -36,27 +36,27 @@ import type { TableKind } from "../state/store/mod.ts";
 import { endpointNotes, isSilent } from "./endpoint_notes.ts";
 import { LEADER_LEASE_MS } from "./timing.ts";
 
-/** Milliseconds that gossip has to tell of a master before it is looked for. */
+/** Milliseconds to wait for gossip about an unknown master before contacting it. */
 const MEET_MS = 1_000;
 
-/** Milliseconds between two looks at how etcd is: programs may ask for the status all the time. */
+/** Minimum milliseconds between checks of etcd's health: clients may poll `status` constantly. */
 const LOOK_MS = 2_000;
 
-/** The etcd that a node's parts stand on. */
+/** The etcd backend's shared objects. */
 export interface EtcdGround {
-  /** The way to it. */
+  /** The etcd client. */
   readonly client: EtcdClient;
-  /** The state there. */
+  /** The state engine. */
   readonly engine: EtcdEngine;
-  /** What all keys of the cluster begin with. */
+  /** The cluster's key prefix. */
   readonly prefix: string;
-  /** The further tables that this node knows. */
+  /** The extension tables that this node supports. */
   readonly tables: readonly TableKind[];
 }
 
-/** Who leads a cluster whose state is on etcd: whichever member has the key there. */
+/** Leadership with the etcd backend: the member that holds the key is the master. */
 export class EtcdLeadership implements Leadership {
-  /** Its section of `status`, in the place of `consensus`. */
+  /** Its section of `status`, instead of `consensus`. */
   readonly name = "engine";
   readonly stateIn = "etcd";
   readonly onChange: Signal<[view: LeaderInfo, previous: LeaderInfo, reason: string]> =
@@ -64,10 +64,10 @@ export class EtcdLeadership implements Leadership {
   readonly onLeading: Signal<[isLeading: boolean]> = new Signal();
   readonly onApplied: Signal = new Signal();
   readonly electorate: Electorate = { mayVote: () => true, isLeftBelieved: true };
-  /** What etcd has is read from here as well as from anywhere. */
+  /** Every member can read etcd directly. */
   readonly hasCopyHere = true;
   readonly counts = undefined;
-  /** Nobody needs another's vote: a master that goes lets the next one lead. */
+  /** There is no quorum to preserve: a departing master just hands over. */
   readonly departures: MemberDepartures = {
     mayLeave: () => Promise.resolve(),
     leave: (_, withinMs) => this.#resign(withinMs),
@@ -103,11 +103,7 @@ export class EtcdLeadership implements Leadership {
   #looking: Promise<void> | undefined;
   #lookAgainAt: Millis = -Infinity;
 
-  /**
-   * Knows of nobody who leads yet.
-   *
-   * @param names what members are called that membership does not know.
-   */
+  /** @param names the names of members that membership does not know. */
   constructor(
     context: NodeContext,
     profile: ProfileName,
@@ -125,7 +121,7 @@ export class EtcdLeadership implements Leadership {
     this.#prefix = prefix;
     this.#tables = tables;
     this.#leaderKey = engine.leaderKey({
-      // Its address is not known yet, and may change.
+      // A getter, since the address is not known yet and may change.
       get self() {
         return context.self;
       },
@@ -163,7 +159,7 @@ export class EtcdLeadership implements Leadership {
     return this.#names.of(node, this.#membership.member(node)).name;
   }
 
-  /** Nobody can lead while etcd is silent. */
+  /** No member can lead while etcd is unreachable. */
   isMajorityDead(): boolean {
     return isSilent(this.#client.endpoints());
   }
@@ -188,9 +184,8 @@ export class EtcdLeadership implements Leadership {
   }
 
   /**
-   * A node that does not know the tokens of a secured cluster would open its state to everybody.
-   *
-   * @throws {ClusterError} `OTHER_CLUSTER`.
+   * Throws `OTHER_CLUSTER` if etcd has a table that this node lacks: without the security table, it
+   * would expose a secured cluster's state to everyone.
    */
   async #checkTables(where: string): Promise<void> {
     const known = new Set(this.#tables.map(({ name }) => name));
@@ -208,8 +203,8 @@ export class EtcdLeadership implements Leadership {
   }
 
   /**
-   * The keys in etcd are the truth: news is only what is newer than they were last, and that a
-   * master no longer leads, which it knows before its key is gone.
+   * etcd is authoritative. A member's message counts only if its term is newer, or if the master
+   * says that it has stepped down, which it knows before its key is gone.
    */
   leaderTold(from: NodeId, message: JsonObject): void {
     const told = parseLeadership(message);
@@ -222,7 +217,7 @@ export class EtcdLeadership implements Leadership {
     }
   }
 
-  /** Stands for the master's part, unless it is an observer. */
+  /** Starts campaigning, unless this node is an observer. */
   joined(): void {
     const { id } = this.#context;
     this.#leaderKey.start();
@@ -240,7 +235,7 @@ export class EtcdLeadership implements Leadership {
     }
   }
 
-  /** Who leads is as etcd said last, whether it answers or not. */
+  /** Only etcd decides who leads, whether or not the master responds. */
   reportFailure(): void {}
 
   async look(): Promise<void> {
@@ -252,7 +247,7 @@ export class EtcdLeadership implements Leadership {
     await this.#looking;
   }
 
-  /** Which etcd it is, and how each of its endpoints is. */
+  /** etcd's identity and the state of its endpoints. */
   status(): JsonObject | null {
     return this.#state.status();
   }
@@ -263,7 +258,7 @@ export class EtcdLeadership implements Leadership {
     yield ["muster_quorum", Number(!this.isMajorityDead())];
   }
 
-  /** @throws {ClusterError} `BAD_REQUEST` when that member cannot lead. */
+  /** @throws {ClusterError} `BAD_REQUEST` if that member cannot lead. */
   async #handOver(to: NodeId | undefined): Promise<NodeId> {
     const heir = to === undefined ? undefined : this.#membership.member(to);
     if (to !== undefined && (heir?.state !== "alive" || isObserver(heir))) {
@@ -277,7 +272,7 @@ export class EtcdLeadership implements Leadership {
     return await this.#leaderKey.transfer(to);
   }
 
-  /** Lets another lead at once, instead of when the lease ends. */
+  /** Steps down, so that another member need not wait for the lease to expire. */
   async #resign(withinMs: Millis): Promise<void> {
     const { clock } = this.#context.ports;
     const over = new AbortController();
@@ -285,16 +280,14 @@ export class EtcdLeadership implements Leadership {
     await Promise.race([resigned, sleep(clock, Math.max(0, withinMs), over.signal)]);
   }
 
-  /**
-   * Makes a master that is to be removed hand over. One that does not answer leads until its end.
-   */
+  /** Asks a master being removed to hand over. An unresponsive one leads until its lease ends. */
   async #depose(node: NodeId): Promise<void> {
     if (node !== this.leader) return;
     const request = { service: TRANSFER_SERVICE, body: {}, timeoutMs: HANDOVER_MS };
     await this.#rpc.call(node, request).catch(() => {});
   }
 
-  /** The keys in etcd changed: whatever members said before is void. */
+  /** The keys in etcd changed, which overrides whatever members announced. */
   #heard({ leader, term }: Pick<LeaderInfo, "leader" | "term">, reason: string): void {
     const isStranger = leader !== undefined && this.#membership.member(leader) === undefined;
     const known = isStranger ? undefined : leader;
@@ -306,8 +299,8 @@ export class EtcdLeadership implements Leadership {
   }
 
   /**
-   * Has membership look for a master that it has never heard of: two nodes may have gone on with
-   * one state, each for itself, while neither found the other.
+   * Introduces an unknown master to membership. Two nodes may have started on the same etcd without
+   * finding each other.
    */
   async #meet(leader: NodeId): Promise<void> {
     const isStranger = () => this.#membership.member(leader) === undefined;

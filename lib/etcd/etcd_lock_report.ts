@@ -14,23 +14,19 @@ import {
 } from "../state/mod.ts";
 import { compareKeys, LOCK_PREFIX, lockKey, lockOf } from "../state/store/mod.ts";
 
-/** Leases that etcd is asked of at once: more wait there as well as here. */
+/** Concurrent TTL lookups: more would only queue in etcd. */
 const LEASES_AT_ONCE = 32;
-/** Leases on one page: etcd is asked of each, which takes it a second at most. */
+/** Leases per page: each needs a lookup, and together they take a second at most. */
 const LEASES_ON_PAGE = 2_000;
 
-/** A lock, with the claims to it in the order in which they came. */
+/** A lock with its claims, oldest first. */
 interface ClaimedLock {
   readonly name: string;
   readonly queue: readonly KeyValue[];
 }
 
-/**
- * Tells of locks and leases as etcd has them: `muster.locks`, answered by whichever member is
- * asked. Of the leases of etcd those are the cluster's that keys of its state live by.
- */
+/** Serves `muster.locks` from etcd on any member. It lists only leases that have state keys. */
 export class EtcdLockReport {
-  /** What programs ask. */
   readonly services: SystemServices = {
     [LOCKS_SERVICE]: {
       from: "anyone",
@@ -40,7 +36,6 @@ export class EtcdLockReport {
   };
   readonly #engine: EtcdEngine;
 
-  /** Reads all of it by the engine. */
   constructor(engine: EtcdEngine) {
     this.#engine = engine;
   }
@@ -100,12 +95,12 @@ export class EtcdLockReport {
       yield* entries;
       const after = entries.at(-1)?.key;
       if (!more || after === undefined) return;
-      // etcd tells the latest revision, whichever was asked for.
+      // etcd reports its latest revision, whichever one was requested.
       page = { revision: page.revision ?? answer.revision, after };
     }
   }
 
-  /** How long each of them lives, and whose it is. */
+  /** Looks up each lease's TTL and owner. */
   async #lives(leases: readonly number[]): Promise<Map<number, LeaseView>> {
     const known = new Map<number, LeaseView>();
     if (leases.length === 0) return known;
@@ -122,14 +117,14 @@ export class EtcdLockReport {
   }
 }
 
-/** The first of them, as far as etcd can be asked of their leases at once; one at the least. */
+/** The first items whose leases fit `LEASES_ON_PAGE`; at least one. */
 function firstOf<Item>(all: readonly Item[], leasesOf: (item: Item) => number): readonly Item[] {
   let leases = 0;
   const end = all.findIndex((item) => (leases += leasesOf(item)) > LEASES_ON_PAGE);
   return end < 0 ? all : all.slice(0, Math.max(1, end));
 }
 
-/** Where the next page begins, if the first ones were not all. */
+/** The last item of the page, if more follow. */
 function lastOf<Item>(first: readonly Item[], all: readonly Item[]): Item | undefined {
   return first.length < all.length ? first.at(-1) : undefined;
 }

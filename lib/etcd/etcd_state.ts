@@ -25,7 +25,7 @@ import type { OwnedLease, ReplicatedTable, TableKind } from "../state/store/mod.
 import type { EtcdLockReport } from "./etcd_lock_report.ts";
 import type { TransactionBackend } from "../transactions/mod.ts";
 
-/** The shared state that an etcd keeps: any member asks it, and none has a copy. */
+/** The shared state with the etcd backend: every member queries etcd, and none is a replica. */
 export class EtcdState implements SharedState {
   readonly name = "state";
   readonly kv: KvClient;
@@ -36,15 +36,12 @@ export class EtcdState implements SharedState {
   readonly #engine: EtcdEngine;
   readonly #asked: TracedEngine;
   readonly #tables: ReadonlySet<TableKind>;
-  /** The tables that hold more than keys, by their names. */
+  /** The tables that are not stored as keys, by name. */
   readonly #copies = new Map<string, TableCopy>();
   readonly #leadership: Leadership;
   readonly #stopped: () => void;
 
-  /**
-   * @param tables replicated tables beyond the first four.
-   * @param stopped called when nothing more is asked.
-   */
+  /** @param stopped called after the last request. */
   constructor(
     { clock }: Pick<Ports, "clock">,
     leadership: Leadership,
@@ -137,7 +134,7 @@ export class EtcdState implements SharedState {
     await this.#engine.apply({ type: "lease-revoke", lease });
   }
 
-  /** A node that becomes a member has every table by then. */
+  /** Loads every table before the node becomes a member. */
   start(): Promise<void> | undefined {
     if (this.#copies.size === 0) return undefined;
     return Promise.all(Array.from(this.#copies.values(), (copy) => copy.start())).then(() => {});

@@ -1,18 +1,17 @@
 /**
- * The parts of a node whose state is on an etcd that people run already; loaded only for one that
- * was started so. What is asked of etcd, and how, is in `engine/`; etcd's gRPC API is in
- * `protocol/`, and the sockets that carry it are in `lib/io/etcd`.
+ * The etcd backend, loaded only by nodes that use it. `engine/` maps the state onto etcd,
+ * `protocol/` defines etcd's gRPC API, and `lib/io/etcd` has the sockets.
  *
- *     Engine ─┬─► EtcdLeadership ──► LeaderKey   a key with a lease says who leads
- *             └─► EtcdState ───────► EtcdEngine       every member asks etcd itself
+ *     Engine ─┬─► EtcdLeadership ──► LeaderKey   a leased key names the master
+ *             └─► EtcdState ───────► EtcdEngine  every member queries etcd directly
  *
- * | owns                                       | file                                        |
- * |--------------------------------------------|---------------------------------------------|
- * | whether etcd can be used, and what is made | `engine_on_etcd.ts`                         |
- * | who leads                                  | `etcd_leadership.ts`                        |
- * | the shared state                           | `etcd_state.ts`, `etcd_lock_report.ts`      |
- * | what a person reads and writes             | `etcd_access.ts`, `state_address.ts`, `endpoint_notes.ts` |
- * | how soon another leads                     | `timing.ts`                                 |
+ * | owns                         | file                                                      |
+ * |------------------------------|-----------------------------------------------------------|
+ * | start-up checks and wiring   | `engine_on_etcd.ts`                                       |
+ * | leadership                   | `etcd_leadership.ts`                                      |
+ * | the shared state             | `etcd_state.ts`, `etcd_lock_report.ts`                    |
+ * | options, and notes in status | `etcd_access.ts`, `state_address.ts`, `endpoint_notes.ts` |
+ * | the master's lease TTL       | `timing.ts`                                               |
  *
  * @module
  */

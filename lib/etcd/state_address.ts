@@ -1,37 +1,33 @@
 import { formatAddress, parseTypedAddress } from "../core/mod.ts";
 
-/** Where etcd listens for programs, unless it is told otherwise. */
+/** etcd's default client port. */
 const ETCD_PORT = 2_379;
-/** What all keys of a cluster begin with, unless a person says it. */
+/** The default key prefix. */
 const USUAL_PREFIX = "/muster/";
 /** Characters of a prefix: it is a part of every key. */
 const PREFIX_CHARACTERS = 256;
 
 const FORM = "etcd://HOST:PORT[,HOST:PORT…][/PREFIX], with etcds:// for TLS";
 
-/** An etcd, and the place of one cluster in it. */
+/** An etcd cluster, and a Muster cluster's prefix in it. */
 export interface StateAddress {
-  /** Its endpoints, each `HOST:PORT`. */
   readonly endpoints: readonly string[];
-  /** Whether they speak TLS. */
+  /** Whether the endpoints use TLS. */
   readonly isSecured: boolean;
-  /** What all keys of the cluster begin with. */
   readonly prefix: string;
 }
 
 /**
- * Reads where a person wants the state to be.
+ * Parses `embedded`, giving `undefined`, or `etcd://HOST:PORT[,…][/PREFIX]` (`etcds` for TLS).
  *
- * @param text `embedded`, or `etcd://HOST:PORT[,…][/PREFIX]` (`etcds` with TLS).
- * @returns `undefined`: the members keep it themselves.
- * @throws {TypeError} when it is neither.
+ * @throws {TypeError} for anything else.
  */
 export function readStateAddress(text: string): StateAddress | undefined {
   if (text === "embedded") return undefined;
   const [, scheme, hosts = "", path = ""] = /^([a-z]+):\/\/([^/]*)(\/.*)?$/s.exec(text) ?? [];
   if (scheme !== "etcd" && scheme !== "etcds") throw invalid(text, `expected embedded, or ${FORM}`);
   if (hosts.includes("@")) {
-    // It is not quoted: a password may be in it.
+    // Do not quote the URL, which may contain a password.
     throw new TypeError(
       "Invalid state: pass the user with --state-user, and the password in a file " +
         "(--state-password-file) or in MUSTER_STATE_PASSWORD",

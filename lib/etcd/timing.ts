@@ -1,8 +1,8 @@
 import type { ProfileName } from "../membership/swim/mod.ts";
 
 /**
- * Milliseconds that a master's key outlives it: then the next one leads. Too short, and a machine
- * that stalls for a moment loses its part; etcd grants no less than 2 s.
+ * The TTL of the master's key in milliseconds, which bounds failover. If too short, a brief stall
+ * deposes the master. etcd grants no less than 2 s.
  */
 export const LEADER_LEASE_MS: Readonly<Record<ProfileName, number>> = {
   lan: 5_000,

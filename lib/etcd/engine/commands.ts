@@ -23,20 +23,19 @@ import { doneAndTooLarge, type Sending, type StampedRequests } from "./stamped_r
 import type { StampVerdict } from "./stamps.ts";
 import { putOf } from "./values.ts";
 
-/** Has commands on keys done, each as one transaction of etcd, and once. */
+/** Applies key commands exactly once, each as one etcd transaction. */
 export class KeyCommands {
   readonly #names: KeyNames;
   readonly #requests: EtcdRequests;
   readonly #stamped: StampedRequests;
 
-  /** Does nothing yet. */
   constructor(names: KeyNames, requests: EtcdRequests, stamped: StampedRequests) {
     this.#names = names;
     this.#requests = requests;
     this.#stamped = stamped;
   }
 
-  /** Executes a command. It was checked before. */
+  /** Executes a validated command. */
   apply(command: PlannedCommand, sending: Sending): Promise<Outcome> {
     if (command.type === "transaction" && orderCompares(command).length > 0) {
       return this.#applyJudged(command, sending);
@@ -48,7 +47,7 @@ export class KeyCommands {
       .then((verdict) => this.#outcomeOf(command, sending, plan, verdict));
   }
 
-  /** Deletes keys of an etcd that is full, and takes no stamp: only deletions make room there. */
+  /** Deletes keys without a stamp, since a full etcd accepts only deletions. */
   async makeRoom(
     command: Delete | LockRelease,
     caller: CallerDeadline,
@@ -67,7 +66,7 @@ export class KeyCommands {
     return { ok: true, revision: this.#requests.revision, result };
   }
 
-  /** What changes nothing may be done twice: it leaves no stamp, and takes no revision. */
+  /** A read-only transaction is safe to repeat, so it needs no stamp and uses no revision. */
   async #read(plan: Plan, { caller }: Sending): Promise<Outcome> {
     const { succeeded, responses, header } = await this.#requests.ask("txn", plan.txn, caller);
     const result = plan.read({ succeeded, responses, revision: header.revision });
@@ -75,7 +74,7 @@ export class KeyCommands {
     return { ok: true, revision: header.revision, result };
   }
 
-  /** Reads what etcd cannot compare, and tries again when that has changed meanwhile. */
+  /** Evaluates here what etcd cannot compare, and retries if those keys change meanwhile. */
   async #applyJudged(command: Transaction, sending: Sending): Promise<Outcome> {
     const keys = new Set(orderCompares(command).map(({ key }) => key));
     const ranges = Array.from(keys, (key) => ({ key: this.#names.key(key) }));
@@ -87,7 +86,7 @@ export class KeyCommands {
       const verdict = await this.#stamped.send(sending, plan.txn, guards);
       if (!(verdict instanceof CommandError) && verdict.kind === "changed") continue;
       const outcome = await this.#outcomeOf(command, sending, plan, verdict);
-      // What was done before was judged by the keys as they were then.
+      // If an earlier attempt applied it, its result comes from the keys as they were then.
       const isDoneNow = !(verdict instanceof CommandError) && verdict.kind === "done";
       if (!isRefuted || !isDoneNow) return outcome;
       if (!outcome.ok || outcome.result.type !== "transaction") return outcome;
@@ -117,7 +116,7 @@ export class KeyCommands {
       : { ok: true, revision, result };
   }
 
-  /** Tells what a command came to that was done at a revision, from the keys before that. */
+  /** Recomputes the result of a command applied at `revision` from the keys just before it. */
   async #replay(command: PlannedCommand, { caller }: Sending, revision: number): Promise<Outcome> {
     try {
       const ranges = rangesBehind(this.#names, command);
@@ -151,13 +150,13 @@ export class KeyCommands {
   }
 }
 
-/** The key that a command is about, if it is about no other. */
+/** The key of a single-key command. */
 function onlyKeyOf(command: PlannedCommand): string | undefined {
   const { type } = command;
   return type === "put" || type === "cas" || type === "delete" ? command.key : undefined;
 }
 
-/** Whether a command changes nothing, whatever its conditions say. */
+/** Whether both branches of a transaction only read. */
 function isReading(command: PlannedCommand): boolean {
   return command.type === "transaction" &&
     [...command.then ?? [], ...command.else ?? []]

@@ -1,15 +1,14 @@
 import type { Machine, Millis, NodeId } from "../../core/mod.ts";
 import { CAMPAIGN_PAUSE_MS, TRANSFER_PAUSE_MS } from "./limits.ts";
 
-/** Who leads, as the key in etcd says. */
+/** The master, according to its key in etcd. */
 export interface Master {
-  /** Which member. */
   readonly id: NodeId;
-  /** The revision that created the key: larger for each later master. */
+  /** The revision that created the key, which grows with each master. */
   readonly term: number;
 }
 
-/** Who leads, as far as this node knows. */
+/** This node's view of the leadership. */
 export interface LeaderView {
   /** The master; `undefined` while there is none. */
   readonly leader: NodeId | undefined;
@@ -17,52 +16,50 @@ export interface LeaderView {
   readonly term: number;
 }
 
-/** What an election is told. */
+/** The inputs of an `Election`. */
 export type ElectionInput =
-  /** This node may lead from now on. */
+  /** This node may campaign from now on. */
   | { readonly type: "stand" }
-  /** It no longer leads, and never will again. */
+  /** Step down, and do not campaign until the next `stand`. */
   | { readonly type: "retire" }
-  /** It lets another lead, and may lead again after that. */
+  /** Step down, and campaign again after a pause. */
   | { readonly type: "yield" }
-  /** How the keys stand, as of a revision; `next`: whom a master names that goes in order. */
+  /** The keys at a revision. `next` is the successor named in a graceful handover. */
   | {
     readonly type: "seen";
     readonly revision: number;
     readonly master: Master | undefined;
     readonly next: NodeId | null | undefined;
   }
-  /** etcd has not answered for long. */
+  /** etcd has been unreachable for too long. */
   | { readonly type: "blind" }
-  /** The key is this node's, in that term. */
+  /** This node created the key. */
   | { readonly type: "elected"; readonly term: number }
-  /** It is another's, or there was no answer. */
+  /** Another node has the key, or etcd did not reply. */
   | { readonly type: "defeated" }
-  /** This node's lease may be over, by its own clock. */
+  /** This node's lease may have expired, by its own clock. */
   | { readonly type: "lost" }
-  /** The time has come that was asked for. */
   | { readonly type: "tick" };
 
-/** What an election wants done. */
+/** The effects of an `Election`. */
 export type ElectionEffect =
-  /** Get a lease, and put the key if there is none. */
+  /** Get a lease, and create the key if it is absent. */
   | { readonly type: "campaign" }
-  /** Give the lease up: the key is no longer this node's. */
+  /** Revoke the lease, which deletes this node's key. */
   | { readonly type: "release" }
-  /** Tell who leads now, and why, as a fragment of a sentence. */
+  /** Report a change of leader. `reason` is a sentence fragment. */
   | { readonly type: "tell"; readonly view: LeaderView; readonly reason: string };
 
 /**
- * Who leads, where etcd decides it: the node that put the key `master`, for as long as its lease
- * lives.
+ * Leader election through etcd: the node that created the key `master` leads while its lease lasts.
  *
  *               seen: no master, and it may stand           elected
  *     follower ────────────────────────────────► candidate ─────────► master
  *        ▲                                           │ defeated          │ lost, retire, yield,
  *        └───────────────────────────────────────────┴───────────────────┘ seen: another
  *
- * Invariant: this node leads only between `elected` and what ends its term, and its lease outlives
- * that. So two members never lead at once, whatever their clocks say, as long as these go as fast.
+ * Invariant: a node stops leading before its lease expires. So two members never lead at once,
+ * provided that their clocks run at the same rate.
  */
 export class Election implements Machine<ElectionInput, ElectionEffect> {
   readonly #self: NodeId;
@@ -70,18 +67,16 @@ export class Election implements Machine<ElectionInput, ElectionEffect> {
   #isCandidate = false;
   /** The term in which this node leads. */
   #led: number | undefined;
-  /** What the keys said last; `undefined` before they were read. */
+  /** The last known keys; `undefined` before they are read, or while etcd is unreachable. */
   #seen: Extract<ElectionInput, { type: "seen" }> | undefined;
-  /** Until when another may have its turn. */
+  /** No campaign before this time, to let another node win. */
   #pausesUntil: Millis = -Infinity;
   #view: LeaderView = { leader: undefined, term: 0 };
 
-  /** Knows of nobody yet. */
   constructor(self: NodeId) {
     this.#self = self;
   }
 
-  /** Who leads, as far as is known. */
   get view(): LeaderView {
     return this.#view;
   }
@@ -101,13 +96,13 @@ export class Election implements Machine<ElectionInput, ElectionEffect> {
     return effects;
   }
 
-  /** Whether this node should stand, perhaps after a pause. */
+  /** Whether this node should campaign, possibly after a pause. */
   get #isOpen(): boolean {
     const isFree = this.#seen !== undefined && this.#seen.master === undefined;
     return this.#isStanding && isFree && !this.#isCandidate && this.#led === undefined;
   }
 
-  /** @returns why what it changes is so. */
+  /** Handles an input, and returns the reason for any resulting change. */
   #take(now: Millis, input: ElectionInput, effects: ElectionEffect[]): string {
     switch (input.type) {
       case "stand":
@@ -125,13 +120,13 @@ export class Election implements Machine<ElectionInput, ElectionEffect> {
         return "etcd has been unresponsive for too long";
       case "elected":
         this.#isCandidate = false;
-        // The keys may have gone on since.
+        // The keys may have changed since.
         if (!this.#isStanding || this.#isRefuted(input.term)) effects.push({ type: "release" });
         else this.#led = input.term;
         return "etcd has no other master";
       case "defeated":
         this.#isCandidate = false;
-        // The keys will say who was faster; if nobody was, it tries again.
+        // The watch will show the winner. If there is none, campaign again.
         this.#pausesUntil = Math.max(this.#pausesUntil, now + CAMPAIGN_PAUSE_MS);
         return "another member won the election";
       case "lost":
@@ -158,7 +153,7 @@ export class Election implements Machine<ElectionInput, ElectionEffect> {
     return "it handed leadership over";
   }
 
-  /** Whether the keys were looked at since that term began, and another is in its place. */
+  /** Whether the keys, seen at or after the start of `term`, no longer show that term. */
   #isRefuted(term: number): boolean {
     return this.#seen !== undefined && this.#seen.revision >= term &&
       this.#seen.master?.term !== term;
@@ -173,7 +168,7 @@ export class Election implements Machine<ElectionInput, ElectionEffect> {
   #tell(reason: string, effects: ElectionEffect[]): void {
     const master = this.#seen?.master;
     const term = Math.max(this.#view.term, this.#led ?? 0, master?.term ?? 0);
-    // A key of this node's that it does not lead by is one of an earlier life, or about to end.
+    // Our own key without leadership is left over from before a restart, or about to expire.
     const other = master?.id === this.#self ? undefined : master?.id;
     const leader = this.#led === undefined ? other : this.#self;
     if (leader === this.#view.leader && (leader === undefined || term === this.#view.term)) return;

@@ -61,24 +61,21 @@ import { EtcdWatches } from "./watches.ts";
 import { etcdTransactions } from "./transaction_store.ts";
 import type { TransactionBackend } from "../../transactions/mod.ts";
 
-/** What the state on etcd is made of. */
+/** Options of an `EtcdEngine`. */
 export interface EtcdEngineOptions {
-  /** The way to it. */
+  /** The etcd client. */
   readonly client: EtcdClient;
-  /** The clock by which leases are kept alive. */
+  /** The clock that times lease renewals. */
   readonly clock: Clock;
   /** Draws the ids of leases. */
   readonly random: Random;
-  /** What all keys begin with, such as `/muster/`; `""`: all of etcd is this cluster's. */
+  /** The prefix of all keys, such as `/muster/`; `""` if this cluster owns all of etcd. */
   readonly prefix: string;
-  /**
-   * Told once, when etcd is not the one that it was: the node must stop, since what it holds for
-   * agreed on is not so there.
-   */
+  /** Called once if etcd was replaced or has lost writes. The node must then stop. */
   readonly onFailed?: (error: ClusterError) => void;
 }
 
-/** The shared state, kept by an etcd. */
+/** The `StateEngine` of the etcd backend. */
 export class EtcdEngine implements StateEngine {
   readonly clock: Clock;
   readonly #random: Random;
@@ -95,7 +92,7 @@ export class EtcdEngine implements StateEngine {
   readonly #owners: LeaseOwners;
   readonly #sent: SentCommands;
 
-  /** Asks nothing yet. */
+  /** Does not contact etcd yet. */
   constructor({ client, clock, random, prefix, onFailed = () => {} }: EtcdEngineOptions) {
     this.clock = clock;
     this.#random = random;
@@ -113,21 +110,16 @@ export class EtcdEngine implements StateEngine {
     this.#sent = new SentCommands(this.#requests, this.#leases, clock, prefix);
   }
 
-  /**
-   * Which store this is, as members tell each other: etcd's cluster and the prefix.
-   *
-   * @returns `undefined` before `start`.
-   */
+  /** Identifies the store to other members: etcd's cluster id and the prefix. Set by `start`. */
   get id(): string | undefined {
     const { cluster } = this.#requests;
     return cluster === undefined ? undefined : cluster + this.#names.prefix;
   }
 
   /**
-   * Finds out whether etcd answers.
+   * Waits until etcd responds, and returns the cluster that owns the prefix, if any.
    *
-   * @returns the cluster whose prefix this is; `undefined`: nobody's yet.
-   * @throws {ClusterError} `NO_QUORUM` with what each endpoint said, `NOT_PERMITTED`.
+   * @throws {ClusterError} `NO_QUORUM` with each endpoint's error, or `NOT_PERMITTED`.
    */
   async start(): Promise<string | undefined> {
     const { clock } = this;
@@ -141,27 +133,22 @@ export class EtcdEngine implements StateEngine {
     });
   }
 
-  /**
-   * Makes the prefix this cluster's, unless it is another's.
-   *
-   * @param cluster the id of this cluster.
-   * @throws {ClusterError} `OTHER_CLUSTER` when it is another's.
-   */
+  /** Claims the prefix for `cluster`. Throws `OTHER_CLUSTER` if another cluster owns it. */
   async claim(cluster: string, options: AskOptions = {}): Promise<void> {
     await this.#prefix.claim(cluster, new CallerDeadline(this.clock, options));
   }
 
-  /** The names of the further tables that the state has. */
+  /** The names of the extension tables stored in etcd. */
   async tables(options: AskOptions = {}): Promise<string[]> {
     return await this.#prefix.tables(new CallerDeadline(this.clock, options));
   }
 
-  /** Who leads the cluster whose state this is; this node stands once it is started. */
+  /** Creates this node's leader election, without starting it. */
   leaderKey(options: LeaderKeyOptions): LeaderKey {
     return new LeaderKey(this, this.#aside(), options);
   }
 
-  /** A further table that holds more than keys: see `applyTo` for the others. */
+  /** A local copy of an extension table that is not stored as keys. See also `applyTo`. */
   copyOf(kind: TableKind): TableCopy {
     const draw = () => randomId(this.#random);
     return new TableCopy(kind, { ...this.#aside(), clock: this.clock, draw });
@@ -172,21 +159,19 @@ export class EtcdEngine implements StateEngine {
     return etcdTransactions(this.#names, this.#requests, this.clock, this.#random);
   }
 
-  /** The leases that programs with tokens were granted. */
+  /** The leases of token-authenticated clients. */
   async ownedLeases(options: AskOptions = {}): Promise<OwnedLease[]> {
     return await this.#owners.all(new CallerDeadline(this.clock, options));
   }
 
-  /** For how long a lease was granted, and what is left of that; 0: it is over. */
+  /** A lease's granted TTL and remaining time, which is 0 once it has ended. */
   timeToLive(lease: number): Promise<{ ttlMs: Millis; leftMs: Millis }> {
     return this.#leases.timeToLive(lease);
   }
 
   /**
-   * Executes a command of a further table, once. Who may ask for it is for the caller to judge.
-   *
-   * @param kind a table whose contents are keys: `copyOf` is for others.
-   * @throws {ClusterError} as `apply`.
+   * Executes a command of an extension table stored as keys, like `apply`. The caller must
+   * authorize it. For other tables, use `copyOf`.
    */
   async applyTo(kind: TableKind, command: object, options: AskOptions = {}): Promise<Outcome> {
     const table = new KeyTable(this.#names, this.#stamped, kind);
@@ -232,7 +217,7 @@ export class EtcdEngine implements StateEngine {
     if (key === undefined || lockOf(key) === undefined) {
       return await this.#watches.answer(question, caller);
     }
-    // A caller that waits for a lock follows its claim.
+    // A lock waiter watches its claim, so this node must promote the claim when its turn comes.
     const ending = new AbortController();
     void this.#locks.turn(key, ending.signal);
     try {
@@ -252,7 +237,7 @@ export class EtcdEngine implements StateEngine {
     return { kind: "etcd", cluster, prefix: this.#names.prefix, revision, endpoints };
   }
 
-  /** Fails all requests from now on. The client is its owner's to close. */
+  /** Fails all requests from now on. Does not close the client. */
   stop(): void {
     this.#requests.stop();
     this.#watches.stop();
@@ -304,7 +289,7 @@ export class EtcdEngine implements StateEngine {
     }
   }
 
-  /** What leaves no stamp: it is about leases, or harmless when it is done again. */
+  /** Commands that need no stamp: lease operations and idempotent ones. */
   async #doAside(
     command: Exclude<Command, PlannedCommand | LockAcquire>,
     id: StampId | undefined,
@@ -338,8 +323,8 @@ export class EtcdEngine implements StateEngine {
   }
 
   /**
-   * Ends a lease. The client that numbered the command may send it again through another member,
-   * which has to know that the lease is gone by this very command: so that leaves its stamp first.
+   * Revokes a lease. A numbered revoke writes its stamp first, so that a retry through another
+   * member can tell that this same command ended the lease.
    */
   async #revoke(
     lease: number,
@@ -348,7 +333,7 @@ export class EtcdEngine implements StateEngine {
   ): Promise<Outcome> {
     const begun = sending && await this.#stamped.send(sending, {});
     if (begun instanceof CommandError) {
-      // An etcd that is full takes no stamp, and ends leases all the same.
+      // A full etcd refuses the stamp, but still revokes leases.
       if (begun.error.code !== "NO_SPACE") return this.#unread(begun);
     } else if (begun?.kind === "late") return this.#unread(forgotten());
     const isRepeated = begun !== undefined && "kind" in begun && begun.kind === "before";
@@ -367,7 +352,7 @@ export class EtcdEngine implements StateEngine {
     return { leases: lostLeases, sessions: lostSessions };
   }
 
-  /** The history of a store that others use, too, is not ours to forget. */
+  /** Refuses to compact an etcd that other applications may share. */
   async #compact(revision: number, caller: CallerDeadline): Promise<Outcome> {
     if (this.#names.prefix !== "") {
       throw new ClusterError(
@@ -385,7 +370,7 @@ export class EtcdEngine implements StateEngine {
     }
   }
 
-  /** What else is below the prefix than the keys of the state. */
+  /** Access to all keys under the prefix, not only the state's. */
   #aside() {
     const names = new KeyNames(this.#names.prefix, "");
     const requests = this.#requests;

@@ -2,7 +2,7 @@ import { ETCD_CODES, type EtcdEndpointView, EtcdError } from "../protocol/mod.ts
 import { ClusterError } from "../../core/mod.ts";
 import { CommandError } from "../../state/store/mod.ts";
 
-/** How etcd words what its codes do not tell apart. */
+/** etcd's messages for errors that its status codes do not distinguish. */
 const TEXTS = {
   noSpace: "database space exceeded",
   requestTooLarge: "request is too large",
@@ -12,7 +12,7 @@ const TEXTS = {
   future: "future revision",
 } as const;
 
-/** Codes that say that another try may find etcd in order: it has no leader, or is not there. */
+/** Status codes of transient errors, such as etcd being down or leaderless. */
 const PASSING: ReadonlySet<number> = new Set([
   ETCD_CODES.CANCELLED,
   ETCD_CODES.UNKNOWN,
@@ -22,27 +22,27 @@ const PASSING: ReadonlySet<number> = new Set([
   ETCD_CODES.UNAUTHENTICATED,
 ]);
 
-/** Whether the same request may be answered when it is made again. */
+/** Whether a retry may succeed. */
 export function mayPass(error: EtcdError): boolean {
   return PASSING.has(error.code) || error.message.includes(TEXTS.authentication);
 }
 
-/** Whether a request that failed so may have been done; any other error is about its answer. */
+/** Whether a failed request may have been applied. A non-etcd error arose after the reply. */
 export function mayBeDone(error: unknown): boolean {
   return !(error instanceof EtcdError) || error.sent;
 }
 
-/** Whether etcd has forgotten the revision that was asked for. */
+/** Whether the requested revision was compacted. */
 export function isCompacted(error: unknown): boolean {
   return isOf(error, ETCD_CODES.OUT_OF_RANGE) && !error.message.includes(TEXTS.future);
 }
 
-/** Whether etcd takes no more, since its quota is used up. */
+/** Whether etcd's quota is exhausted. */
 export function isFull(error: unknown): boolean {
   return error instanceof EtcdError && error.message.includes(TEXTS.noSpace);
 }
 
-/** How large an answer was that is over the bounds; `undefined` for any other error. */
+/** The size of an oversized reply; `undefined` for any other error. */
 export function answerBytesOf(error: unknown): number | undefined {
   return error instanceof EtcdError ? error.answerBytes : undefined;
 }
@@ -53,10 +53,9 @@ export function isOf(error: unknown, code: number): error is EtcdError {
 }
 
 /**
- * What a refusal of etcd means for a command or a read: an error of the state when nothing was
- * done.
+ * Converts an etcd refusal to a state error, which means that nothing was applied.
  *
- * @throws {ClusterError} when it means that there is no answer at all.
+ * @throws {ClusterError} for refusals that are not outcomes: missing rights, or overload.
  */
 export function refusalOf(error: unknown, prefix: string): CommandError {
   if (!(error instanceof EtcdError)) throw error;
@@ -97,10 +96,7 @@ export function refusalOf(error: unknown, prefix: string): CommandError {
   return new CommandError("BAD_REQUEST", `${said} "${message}"`);
 }
 
-/**
- * The error of a request that etcd did not answer: `TIMEOUT` when it answers others, else
- * `NO_QUORUM`.
- */
+/** The error for an unanswered request: `TIMEOUT` if all endpoints are up, else `NO_QUORUM`. */
 export function noAnswer(endpoints: readonly EtcdEndpointView[], cause: unknown): ClusterError {
   const silent = endpoints.filter(({ state }) => state !== "answers");
   if (endpoints.length > 0 && silent.length === 0) {

@@ -7,11 +7,10 @@ import { rangeOf } from "./operations.ts";
 import type { EtcdRequests } from "./requests.ts";
 
 /**
- * Deletes keys of an etcd that is full, and takes no stamp.
+ * Deletes keys from a full etcd without a stamp, and returns their number.
  *
- * @param doubt is set as soon as some may have been deleted.
- * @returns how many there were.
- * @throws {EtcdError} what etcd refused it with.
+ * @param doubt set as soon as some may have been deleted.
+ * @throws {EtcdError} if etcd refuses.
  */
 export async function deleteFromFull(
   requests: EtcdRequests,
@@ -24,16 +23,13 @@ export async function deleteFromFull(
   } catch (error) {
     if (!isFull(error)) throw error;
   }
-  // Before 3.4.20 and 3.5.7 a full etcd takes no transaction at all, and deletions still.
+  // Before 3.4.20 and 3.5.7, a full etcd refuses all transactions but accepts plain deletes.
   let deleted = 0;
   for (const range of ranges) deleted += await deleteOnce(requests, range, caller, doubt);
   return deleted;
 }
 
-/**
- * The keys go on condition that they are as they were counted: so a late second sending finds none
- * of those that were put since.
- */
+/** Deletes only keys unchanged since they were counted, so a late duplicate spares newer ones. */
 async function deleteCounted(
   requests: EtcdRequests,
   ranges: readonly EtcdDeleteRangeRequest[],
@@ -54,7 +50,7 @@ async function deleteCounted(
       (sum, each) => sum + ("responseDeleteRange" in each ? each.responseDeleteRange.deleted : 0),
       0,
     );
-    // An earlier try may have deleted them, and its answer was lost.
+    // An earlier attempt may have deleted them and lost its reply.
     return deleted > 0 || !doubt.isUnknown
       ? deleted
       : responses.reduce((sum, each) => sum + rangeOf(each).count, 0);
@@ -62,7 +58,7 @@ async function deleteCounted(
   return new CommandError("OVERLOADED", "Too much contention on these keys");
 }
 
-/** It has no condition: when its answer is lost, it is not made again, and the caller is told. */
+/** This delete is unconditional, so it is not retried after a lost reply: the caller is told. */
 async function deleteOnce(
   requests: EtcdRequests,
   range: EtcdDeleteRangeRequest,
@@ -73,7 +69,7 @@ async function deleteOnce(
     async (timeoutMs) => {
       try {
         const { deleted } = await requests.once("deleteRange", range, caller, timeoutMs);
-        // Others may still have to go.
+        // If a later range fails, the command is partly applied.
         doubt.isUnknown = true;
         return deleted;
       } catch (error) {

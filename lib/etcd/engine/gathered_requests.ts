@@ -13,17 +13,14 @@ import { GATHERED, GATHERED_BYTES, LAST_TRY_MS, SINGLE_REQUESTS, TRY_MS } from "
 import type { EtcdRequests } from "./requests.ts";
 import type { StampId } from "./stamps.ts";
 
-/** A stamped transaction that is about a single key. */
+/** A stamped transaction on a single key. */
 export interface KeyRequest {
-  /** The name of the key. */
   readonly key: string;
-  /** Which command it is. */
   readonly id: StampId;
-  /** What is asked of etcd. */
   readonly txn: EtcdTxnRequest;
 }
 
-/** What became of a request that went with others; without an answer it is made alone. */
+/** The result of a batched request. Without a reply, the request is retried alone. */
 type Verdict = { readonly answer: EtcdTxnResponse } | { readonly isUnknown: boolean };
 
 interface Waiting extends KeyRequest {
@@ -36,11 +33,11 @@ interface Waiting extends KeyRequest {
 }
 
 /**
- * Makes requests about single keys: the first few at once, and those that come meanwhile together,
- * as parts of one transaction. So many writers cost little more than a few.
+ * Batches single-key requests: the first few are sent at once, and those that arrive meanwhile
+ * share one transaction, so many writers cost little more than a few.
  *
- * Parts are about different keys, hence none of them matters to another. Each has its own stamp,
- * and may be made again, alone.
+ * The parts of a batch have different keys and are independent. Each has its own stamp, and can be
+ * retried alone.
  */
 export class GatheredRequests {
   readonly #requests: EtcdRequests;
@@ -49,20 +46,13 @@ export class GatheredRequests {
   #waiting: Waiting[] = [];
   #underWay = 0;
 
-  /** Makes none yet. */
   constructor(requests: EtcdRequests, clock: Clock) {
     this.#requests = requests;
     this.#clock = clock;
     this.#nobody = new CallerDeadline(clock, {});
   }
 
-  /**
-   * Makes a request until there is an answer.
-   *
-   * @param doubt is set when a try may have been done, and its answer was lost.
-   * @throws {EtcdError} what etcd refused it with.
-   * @throws {ClusterError} `NO_QUORUM`, `TIMEOUT` or `CANCELLED`.
-   */
+  /** Sends a request with retries, like `EtcdRequests.ask`. */
   ask(request: KeyRequest, caller: CallerDeadline, doubt: Doubt): Promise<EtcdTxnResponse> {
     return this.#underWay < SINGLE_REQUESTS
       ? this.#askAlone(request, caller, doubt)
@@ -103,8 +93,8 @@ export class GatheredRequests {
   }
 
   /**
-   * Those that wait go now, as many as may go together. Several changes of one key each go in a
-   * request of their own, one behind the other, without waiting for answers.
+   * Sends the waiting requests in batches. Changes of the same key go in separate batches, in order
+   * but without waiting for replies.
    */
   readonly #ended = (): void => {
     this.#underWay--;
@@ -138,7 +128,7 @@ export class GatheredRequests {
     if (together.length > 0) void this.#send(together);
   }
 
-  /** Whether it has waited for as long as an etcd without a leader is waited for. */
+  /** Whether the request has used up its wait for an etcd leader. */
   #isOver({ since }: Waiting): boolean {
     return this.#clock.now() - since >= LEADER_WAIT_MS - LAST_TRY_MS;
   }
@@ -160,7 +150,7 @@ export class GatheredRequests {
         judge({ answer: { ...response.responseTxn, header } });
       }
     } catch (error) {
-      // What is wrong with one of them is not to befall the others.
+      // Retry each alone, so that one bad request does not fail the others.
       for (const { judge } of together) judge({ isUnknown: mayBeDone(error) });
     } finally {
       this.#ended();
@@ -168,12 +158,11 @@ export class GatheredRequests {
   }
 }
 
-/** Where a command leaves its stamp. */
 function slotOf({ session, sequence }: StampId): string {
   return `${session}/${sequence % SESSION_RESULTS}`;
 }
 
-/** About how large a transaction is: its values are most of it. */
+/** The approximate size of a transaction: that of its values. */
 function bytesOf({ success = [], failure = [] }: EtcdTxnRequest): number {
   let bytes = 0;
   for (const each of [...success, ...failure]) {

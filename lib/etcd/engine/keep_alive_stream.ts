@@ -9,32 +9,27 @@ import { type Clock, invariant, type Millis, type Timer } from "../../core/mod.t
 import type { CallerDeadline } from "../../state/access/mod.ts";
 import type { EtcdRequests } from "./requests.ts";
 
-/** A keep-alive that has no answer yet. */
+/** A keep-alive in flight. */
 interface Waiting {
   readonly timer: Timer;
   resolve(ttl: number): void;
   reject(error: EtcdError): void;
 }
 
-/** Keeps leases alive over one stream, which is opened for the first of them. */
+/** Renews leases over one stream, opened on first use. */
 export class KeepAliveStream {
   readonly #requests: EtcdRequests;
   readonly #clock: Clock;
   #stream: EtcdStream<EtcdLeaseRequest> | undefined;
-  /** In the order in which they were sent, which is that of the answers. */
+  /** In the order sent, which is the order of the replies. */
   #waiting: Waiting[] = [];
 
-  /** Opens nothing yet. */
   constructor(requests: EtcdRequests, clock: Clock) {
     this.#requests = requests;
     this.#clock = clock;
   }
 
-  /**
-   * Gives a lease its full time again.
-   *
-   * @returns the seconds that it has from now on; 0 when there is no such lease.
-   */
+  /** Renews a lease. Returns its TTL in seconds, or 0 if it does not exist. */
   async keepAlive(lease: number, caller: CallerDeadline): Promise<number> {
     return await this.#requests.repeat(async (timeoutMs) => {
       const ttl = await caller.wait(this.#send(lease, timeoutMs));
@@ -43,7 +38,6 @@ export class KeepAliveStream {
     }, caller);
   }
 
-  /** Ends it. */
   stop(): void {
     this.#break(new EtcdError(ETCD_CODES.CANCELLED, "this node is leaving the cluster"));
   }
@@ -81,7 +75,7 @@ export class KeepAliveStream {
     }
   }
 
-  /** Those that wait try again, over another stream. */
+  /** Fails the pending keep-alives, which are retried on a new stream. */
   #break(error: EtcdError): void {
     this.#stream?.close();
     this.#stream = undefined;

@@ -2,42 +2,39 @@ import { SESSION_RESULTS } from "../../core/mod.ts";
 import { RESERVED_PREFIX } from "../../state/store/mod.ts";
 
 const ENCODER = new TextEncoder();
-/** A key that another program put there and that is not text shows with U+FFFD in it. */
+/** Invalid UTF-8 in another application's key is shown as U+FFFD. */
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Keys that follow each other. */
+/** A range of keys, from `key` up to but excluding `rangeEnd`. */
 export interface KeyRange {
-  /** The first one that there may be. */
   readonly key: Uint8Array;
-  /** The one behind the last. */
   readonly rangeEnd: Uint8Array;
 }
 
 /**
- * What everything is called in etcd: below one prefix, which is one cluster's alone.
+ * The key layout in etcd, under a prefix that one cluster owns.
  *
  *     PREFIX cluster                the cluster's id
- *     PREFIX master                 who leads, with its lease
- *     PREFIX master/next            who is to lead then, with the same lease
+ *     PREFIX master                 the master, attached to its lease
+ *     PREFIX master/next            its successor, attached to the same lease
  *     PREFIX k/KEY                  a key of the state
- *     PREFIX k/$lock/NAME/LEASE     the claim of a lease to a lock
- *     PREFIX l/LEASE                the program whose lease or session that is, with that lease
- *     PREFIX s/SESSION/SLOT         the latest command of a slot, with the session's lease
- *     PREFIX t/TABLE                counts the changes of a table that lives in keys
+ *     PREFIX k/$lock/NAME/LEASE     a lease's claim to a lock
+ *     PREFIX l/LEASE                the client that owns a lease or session, attached to it
+ *     PREFIX s/SESSION/SLOT         a slot's latest command, attached to the session's lease
+ *     PREFIX t/TABLE                an extension table's snapshot, or its change counter
  *     PREFIX tx                     the epoch of distributed transactions; each master rewrites it
  *     PREFIX tx/ID                  a distributed transaction
  */
 export class KeyNames {
-  /** What everything begins with. */
   readonly prefix: string;
-  /** Whose prefix this is. */
+  /** The key that names the owning cluster. */
   readonly cluster: Uint8Array;
   readonly #keys: string;
   readonly #keyBytes: number;
 
   /**
-   * @param prefix as the operator gave it, such as `/muster/`; `""` is the whole store.
-   * @param folder below which the keys are that this names. Default: those of the state.
+   * @param prefix such as `/muster/`; `""` is the whole store.
+   * @param folder the path under `prefix` that names are relative to. Default: the state's keys.
    */
   constructor(prefix: string, folder = "k/") {
     this.prefix = prefix;
@@ -46,7 +43,7 @@ export class KeyNames {
     this.#keyBytes = ENCODER.encode(this.#keys).length;
   }
 
-  /** A key, by its name in the state, as a request may have it. */
+  /** A key's full name in etcd. */
   text(name: string): string {
     return this.#keys + name;
   }
@@ -62,14 +59,14 @@ export class KeyNames {
     return { key, rangeEnd: after(key) };
   }
 
-  /** The keys with a prefix that come behind one of them. */
+  /** The keys with a prefix that sort after `last`. */
   behind(prefix: string, last: string): KeyRange {
     const range = this.under(prefix);
     const next = this.key(`${last}\0`);
     return compareBytes(next, range.key) > 0 ? { ...range, key: next } : range;
   }
 
-  /** The keys with a prefix that programs may write: `""` stands for all but the reserved ones. */
+  /** The keys with a prefix that users may write: `""` excludes the reserved ones. */
   writableUnder(prefix: string): KeyRange[] {
     if (prefix !== "") return [this.under(prefix)];
     const reserved = this.under(RESERVED_PREFIX);
@@ -77,31 +74,31 @@ export class KeyNames {
     return [{ key: all.key, rangeEnd: reserved.key }, { ...all, key: reserved.rangeEnd }];
   }
 
-  /** The name of a key. */
+  /** The inverse of `key`. */
   nameOf(key: Uint8Array): string {
     return DECODER.decode(key.subarray(this.#keyBytes));
   }
 
   /**
-   * Where a command of a session leaves its stamp. Those that are under way at once have different
-   * slots, since their sequences are less than `SESSION_RESULTS` apart.
+   * The key of a command's stamp. Commands in flight have distinct slots, since their sequences are
+   * less than `SESSION_RESULTS` apart.
    */
   slot(session: number, sequence: number): string {
     return `${this.prefix}s/${session}/${sequence % SESSION_RESULTS}`;
   }
 
-  /** Whose a lease is, if it is a program's with a token. */
+  /** The key that names the client that owns a lease. */
   owner(lease: number | ""): Uint8Array {
     return ENCODER.encode(`${this.prefix}l/${lease}`);
   }
 
-  /** What counts the changes of a table that lives in keys. */
+  /** The key of an extension table's snapshot or change counter. */
   table(name: string): Uint8Array {
     return ENCODER.encode(`${this.prefix}t/${name}`);
   }
 }
 
-/** The first key that does not begin so. In UTF-8 no byte is 255. */
+/** The first key after all with this prefix. No UTF-8 byte is 255, so it cannot overflow. */
 function after(prefix: Uint8Array): Uint8Array {
   const end = prefix.slice();
   const last = end.length - 1;

@@ -19,11 +19,10 @@ import { encodeValue, putOf } from "./values.ts";
 const NOTHING = new Uint8Array();
 
 /**
- * A further table of the state whose contents are keys, as policies are: it works wherever keys are
- * kept, by its own code.
+ * Runs the commands of an extension table that is stored as keys, such as the policies.
  *
- * Its commands read all of its keys, so each is reckoned from these and done on condition that no
- * other command of the table came between: every one of them changes `t/TABLE`.
+ * Each command is evaluated here on all the table's keys, and written only if no other command came
+ * between: every command updates `t/TABLE`.
  */
 export class KeyTable {
   readonly #names: KeyNames;
@@ -31,7 +30,6 @@ export class KeyTable {
   readonly #kind: TableKind;
   readonly #registry: TableRegistry;
 
-  /** @param kind says below which prefix its keys are. */
   constructor(names: KeyNames, stamped: StampedRequests, kind: TableKind) {
     invariant(kind.livesUnder !== undefined, "only what lives in keys is kept there");
     this.#names = names;
@@ -40,7 +38,7 @@ export class KeyTable {
     this.#registry = new TableRegistry([kind]);
   }
 
-  /** Executes a command of the table, once. */
+  /** Executes a command exactly once. */
   async apply(command: Command, sending: Sending): Promise<Outcome> {
     const counter = this.#names.table(this.#kind.name);
     for (let round = 0; round < ROUNDS; round++) {

@@ -26,31 +26,27 @@ import type { EtcdRequests } from "./requests.ts";
 import { encodeValue, putOf } from "./values.ts";
 import type { EtcdWatches } from "./watches.ts";
 
-/** The key of who leads; whom a master names when it goes is below it. */
+/** The master's key. Its successor's key shares the prefix, so one watch covers both. */
 const MASTER = "master";
 const NEXT = "master/next";
 
-/** Who stands, and how. */
+/** Options of a `LeaderKey`. */
 export interface LeaderKeyOptions {
-  /** This member, as the key in etcd shows it to people. */
+  /** This member: the value of the key while it leads. */
   readonly self: { readonly id: NodeId; readonly name: string; readonly address: string };
-  /**
-   * Milliseconds until another may lead when this one is dead. A master counts less for itself, and
-   * goes in time.
-   */
+  /** Milliseconds until another member can replace a dead master, which itself gives up earlier. */
   readonly ttlMs: Millis;
 }
 
-/** What it needs of its engine. */
 interface Ground {
   readonly names: KeyNames;
   readonly requests: EtcdRequests;
   readonly watches: EtcdWatches;
 }
 
-/** Who leads the cluster, where etcd keeps the state: see `Election` for how that is decided. */
+/** Runs an `Election` against etcd. */
 export class LeaderKey {
-  /** Another leads than before, or nobody does, and why. */
+  /** The leader changed, possibly to none. */
   readonly onChange: Signal<[view: LeaderView, previous: LeaderView, reason: string]> =
     new Signal();
   readonly #engine: StateEngine;
@@ -59,15 +55,15 @@ export class LeaderKey {
   readonly #election: Election;
   readonly #runner: MachineRunner<ElectionInput, ElectionEffect>;
   readonly #over = new AbortController();
-  /** The lease of the key that this node put. */
+  /** The lease of this node's key. */
   #lease: HeldLease | undefined;
   #view: LeaderView = { leader: undefined, term: 0 };
   #hasStarted = false;
   #lastError: string | undefined;
-  /** Resolves when the lease that was given up last is, as far as etcd has answered. */
+  /** Resolves when the last attempt to revoke a lease has finished. */
   #released: Promise<unknown> = Promise.resolve();
 
-  /** Made by `EtcdEngine.leaderKey`. */
+  /** Use `EtcdEngine.leaderKey`. */
   constructor(engine: StateEngine, ground: Ground, options: LeaderKeyOptions) {
     this.#engine = engine;
     this.#ground = ground;
@@ -77,22 +73,22 @@ export class LeaderKey {
     this.#runner = new MachineRunner(engine.clock, this.#election, { type: "tick" }, perform);
   }
 
-  /** Who leads, as far as this node knows. */
+  /** This node's view of the leadership. */
   get view(): LeaderView {
     return this.#view;
   }
 
-  /** Whether this node leads at this very moment, also when timers are late. */
+  /** Whether this node leads right now. Reads the clock, so late timers do not affect it. */
   get isLeading(): boolean {
     return this.#view.leader === this.#options.self.id && this.#lease?.isHeld === true;
   }
 
-  /** Why it could not follow who leads, or stand, the last time that it could not. */
+  /** The last error in watching the key or campaigning. */
   get lastError(): string | undefined {
     return this.#lastError;
   }
 
-  /** Whose the key is at present, as its value says; `undefined`: nobody leads. */
+  /** Reads the current master from etcd; `undefined` if there is none. */
   async holder(): Promise<LeaderKeyOptions["self"] | undefined> {
     const { puts } = await this.#read(new CallerDeadline(this.#engine.clock, {}));
     const value = puts.get(MASTER)?.value;
@@ -100,7 +96,7 @@ export class LeaderKey {
     return { id: String(value["id"]), name: String(value["name"]), address: value["address"] };
   }
 
-  /** Follows who leads, and stands for it from now on. */
+  /** Starts watching the key and campaigning. */
   start(): void {
     this.#runner.input({ type: "stand" });
     if (this.#hasStarted) return;
@@ -108,21 +104,16 @@ export class LeaderKey {
     void this.#follow();
   }
 
-  /**
-   * Gives up leadership, so that another node can lead at once: this one leaves. `start` has it
-   * stand again.
-   */
+  /** Steps down so that another node can lead at once, and does not campaign until `start`. */
   async resign(): Promise<void> {
     await this.#goInOrder(null, { type: "retire" });
   }
 
   /**
-   * Hands leadership over. The others let the one that is named stand alone for a moment.
+   * Hands leadership over, and returns the new leader. The other members wait briefly so that `to`,
+   * if given, can campaign alone.
    *
-   * @param to who is to lead; `undefined`: the first that comes.
-   * @returns who leads then.
-   * @throws {ClusterError} `NOT_MASTER` when this node does not lead, `TIMEOUT` when nobody does in
-   * time.
+   * @throws {ClusterError} `NOT_MASTER` if this node does not lead, `TIMEOUT` if none takes over.
    */
   async transfer(to: NodeId | undefined): Promise<NodeId> {
     const { self } = this.#options;
@@ -147,7 +138,7 @@ export class LeaderKey {
     }
   }
 
-  /** Ends it here. A key that this node put ends with its lease: others lead no sooner. */
+  /** Stops locally. This node's key stays until its lease expires, and blocks others until then. */
   stop(): void {
     this.#runner.stop();
     this.#over.abort();
@@ -169,14 +160,14 @@ export class LeaderKey {
     }
   }
 
-  /** Says that it goes, and to whom, and then does. */
+  /** Announces the successor, then steps down. */
   async #goInOrder(next: NodeId | null, goes: ElectionInput): Promise<void> {
     const lease = this.#lease;
     if (this.isLeading && lease !== undefined) {
       const { names, requests } = this.#ground;
       const put = { key: names.key(NEXT), value: encodeValue(next), lease: lease.id };
       const caller = new CallerDeadline(this.#engine.clock, { timeoutMs: lease.ttlMs });
-      // Without this the others take it for a lease that ended, and all stand at once.
+      // Without this key the others would see an expired lease, and all campaign at once.
       await requests.ask("put", put, caller).catch(() => {});
     }
     this.#runner.input(goes);
@@ -188,13 +179,13 @@ export class LeaderKey {
     this.#lease = undefined;
     if (lease === undefined) return;
     const revoke = { type: "lease-revoke", lease: lease.id } as const;
-    // Also one that counts as lost here may live on in etcd, and keep others from leading.
+    // A lease that is lost locally may still exist in etcd, and keep others from leading.
     this.#released = lease.revoke().then(async (isDone) => {
       if (!isDone) await this.#engine.apply(revoke, { timeoutMs: lease.ttlMs });
     }).catch(() => {});
   }
 
-  /** Gets a lease, and puts the key if there is none. */
+  /** Gets a lease, and creates the key if it is absent. */
   async #campaign(): Promise<void> {
     const { ttlMs } = this.#options;
     const { signal } = this.#over;
@@ -202,7 +193,7 @@ export class LeaderKey {
     try {
       lease = await HeldLease.grant(this.#engine, ttlMs, signal);
       const term = await this.#claim(lease.id);
-      // A node that has stopped meanwhile knows nothing of this lease, and would leave it alive.
+      // If the node stopped meanwhile, nothing else knows this lease, and it would be renewed.
       signal.throwIfAborted();
       if (term === undefined || !lease.isHeld) {
         await lease.revoke();
@@ -214,7 +205,7 @@ export class LeaderKey {
       });
       this.#runner.input({ type: "elected", term });
     } catch (error) {
-      // The key may have been put all the same: it must not be kept alive.
+      // The key may have been created anyway, and must not be kept alive.
       void lease?.revoke();
       if (signal.aborted || this.#ground.requests.isOver) return;
       this.#lastError = messageOf(error);
@@ -223,7 +214,7 @@ export class LeaderKey {
     }
   }
 
-  /** @returns the term, if the key is this lease's. */
+  /** Returns the term if the key is attached to this lease. */
   async #claim(lease: number): Promise<number | undefined> {
     const { names, requests } = this.#ground;
     const key = names.key(MASTER);
@@ -236,12 +227,12 @@ export class LeaderKey {
     } as const;
     const { succeeded, header, responses: [found] } = await requests.ask("txn", txn, caller);
     if (succeeded) return header.revision;
-    // The answer to an earlier try may be lost.
+    // An earlier attempt may have succeeded and lost its reply.
     const [kv] = rangeOf(found).kvs;
     return kv?.lease === lease ? kv.createRevision : undefined;
   }
 
-  /** Tells the election how the keys stand, at every revision that changes them. */
+  /** Reports the keys to the election at every revision that changes them. */
   async #follow(): Promise<void> {
     const { signal } = this.#over;
     const { clock } = this.#engine;
@@ -295,7 +286,7 @@ export class LeaderKey {
   }
 }
 
-/** What somebody wrote there by hand is a master of no member, until it is deleted. */
+/** A malformed value counts as an unknown master until the key is deleted. */
 function masterOf({ value, createRevision }: PutEvent): Master {
   const id = isJsonObject(value) && isNonEmptyString(value["id"], 64) ? value["id"] : "";
   return { id, term: createRevision };

@@ -20,29 +20,23 @@ const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 
 /**
- * Whose leases and sessions are: in a secured cluster one that a program was given is that
- * program's alone, and to others it is as if there were none.
+ * Enforces ownership in a secured cluster: a client's leases and sessions are invisible to others.
  *
- * etcd knows no programs, so a key says it that lives by the lease itself. It is written before the
- * program hears of its lease, and never changes.
+ * etcd does not know our clients, so the owner is stored in a key attached to the lease. That key
+ * is written before the client learns the lease's id, and never changes.
  */
 export class LeaseOwners {
   readonly #names: KeyNames;
   readonly #requests: EtcdRequests;
-  /** Those that were looked up, by the lease. */
+  /** A cache of owners by lease. */
   readonly #known = new RenewedMap<number, string>();
 
-  /** Knows of none yet. */
   constructor(names: KeyNames, requests: EtcdRequests) {
     this.#names = names;
     this.#requests = requests;
   }
 
-  /**
-   * Executes a command for its principal, as far as it names what is theirs.
-   *
-   * @param apply executes a command.
-   */
+  /** Runs a command through `apply`, treating leases that its principal does not own as absent. */
   apply(
     command: Command,
     caller: CallerDeadline,
@@ -61,7 +55,7 @@ export class LeaseOwners {
     apply: (command: Command) => Promise<Outcome>,
   ): Promise<Outcome> {
     const { session, sequence } = command;
-    // The sessions of members take commands of programs, too.
+    // A member's session has no owner, and carries its clients' commands too.
     const owner = sequence === undefined ? undefined : await this.#find(session ?? 0, caller);
     if (owner !== undefined && owner !== principal) {
       return this.#failed(sessionExpired(session ?? 0));
@@ -87,7 +81,7 @@ export class LeaseOwners {
     return outcome;
   }
 
-  /** The leases of programs, and the locks that they hold or wait for. */
+  /** The clients' leases, and the locks that they hold or wait for. */
   async all(caller: CallerDeadline): Promise<OwnedLease[]> {
     const key = this.#names.owner("");
     const claims = this.#names.under(LOCK_PREFIX);
@@ -136,7 +130,7 @@ export class LeaseOwners {
   }
 }
 
-/** The leases, and sessions, that a command is about. */
+/** The leases and sessions that a command names. */
 function namedBy(command: Command): ReadonlySet<number> {
   switch (command.type) {
     case "keep-alive":
@@ -148,7 +142,7 @@ function namedBy(command: Command): ReadonlySet<number> {
   }
 }
 
-/** Keeps alive what is not another's; the others count as lost. */
+/** Renews the principal's own leases and sessions, and reports the others as lost. */
 async function keepOwn(
   command: KeepAlive,
   foreign: ReadonlySet<number>,

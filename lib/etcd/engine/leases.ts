@@ -8,20 +8,18 @@ import { KNOWN_SESSIONS, SHORTEST_LEASE_S } from "./limits.ts";
 import type { EtcdRequests } from "./requests.ts";
 
 /**
- * The leases of etcd: those that keys live by, and sessions, which are leases that stamps live by.
+ * Leases and sessions. A session is an etcd lease to which stamps are attached.
  *
- * Their ids are chosen here, since those that etcd chooses do not fit a JSON number. Their time
- * counts in whole seconds there, so it is rounded up.
+ * Ids are chosen here, since etcd's own do not fit a JSON number. TTLs are rounded up to seconds.
  */
 export class EtcdLeases {
   readonly #requests: EtcdRequests;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #stream: KeepAliveStream;
-  /** When each session is kept alive next, if a command comes. */
+  /** When each session is next renewed, if it is used. */
   readonly #sessions = new RenewedMap<number, Millis>();
 
-  /** Grants nothing yet. */
   constructor(requests: EtcdRequests, clock: Clock, random: Random) {
     this.#requests = requests;
     this.#clock = clock;
@@ -30,8 +28,8 @@ export class EtcdLeases {
   }
 
   /**
-   * Grants a lease. Each try has an id of its own: a grant that came late would otherwise bring a
-   * lease back that was revoked meanwhile. One that nobody heard of ends by itself.
+   * Grants a lease. Each attempt uses a new id, or a delayed grant could resurrect a revoked lease.
+   * A lease whose reply was lost just expires.
    */
   async grant(ttlMs: Millis, caller: CallerDeadline): Promise<LeaseResult> {
     const ttl = Math.max(SHORTEST_LEASE_S, Math.ceil(ttlMs / 1_000));
@@ -43,14 +41,14 @@ export class EtcdLeases {
           const granted = await this.#requests.once("leaseGrant", about, caller, timeoutMs);
           return { type: "lease", lease: id, ttlMs: granted.ttl * 1_000 };
         } catch (error) {
-          // There is such a lease already.
+          // The id is taken: draw another.
           if (!isOf(error, ETCD_CODES.FAILED_PRECONDITION)) throw error;
         }
       }
     }, caller);
   }
 
-  /** Ends a lease, with its keys; whether there was one. */
+  /** Revokes a lease, and returns whether it existed. */
   async revoke(id: number, caller: CallerDeadline): Promise<boolean> {
     const doubt = new Doubt();
     try {
@@ -62,33 +60,29 @@ export class EtcdLeases {
     }
   }
 
-  /** Gives a lease its full time again; how long that is, and 0 when the lease is lost. */
+  /** Renews a lease. Returns its TTL, or 0 if it is lost. */
   async keepAlive(id: number, caller: CallerDeadline): Promise<Millis> {
     return await this.#stream.keepAlive(id, caller) * 1_000;
   }
 
-  /** Gives each of them its full time again; which of them are lost. */
+  /** Renews leases, and returns the lost ones. */
   async keepAll(ids: readonly number[], caller: CallerDeadline): Promise<number[]> {
     const left = await Promise.all(ids.map((id) => this.keepAlive(id, caller)));
     return ids.filter((_, at) => left[at] === 0);
   }
 
-  /** Whether a lease has not ended. */
   async isAlive(id: number, caller: CallerDeadline): Promise<boolean> {
     return (await this.#requests.ask("leaseTimeToLive", { id }, caller)).ttl > 0;
   }
 
-  /** For how long a lease was granted, and what is left of that; 0: it is over. */
+  /** A lease's granted TTL and remaining time, which is 0 once it has ended. */
   async timeToLive(id: number): Promise<{ ttlMs: Millis; leftMs: Millis }> {
     const caller = new CallerDeadline(this.#clock, {});
     const { grantedTtl, ttl } = await this.#requests.ask("leaseTimeToLive", { id }, caller);
     return { ttlMs: grantedTtl * 1_000, leftMs: Math.max(0, ttl) * 1_000 };
   }
 
-  /**
-   * A command of that session comes: as long as some do, the session lives. The command does not
-   * wait for it.
-   */
+  /** Renews a session in the background, if due, when a command uses it. */
   used(session: number, caller: CallerDeadline): void {
     const now = this.#clock.now();
     if (now < (this.#sessions.get(session) ?? 0)) return;
@@ -99,7 +93,7 @@ export class EtcdLeases {
         if (ttlMs > 0) this.#sessions.set(session, now + ttlMs / 3);
         else this.#sessions.delete(session);
       },
-      // The next command tries again, or hears that the session is over.
+      // A later command retries, or finds that the session has expired.
       () => {},
     );
   }
@@ -111,7 +105,7 @@ export class EtcdLeases {
     return granted;
   }
 
-  /** Ends the stream. Leases that nobody revoked live on for their time. */
+  /** Closes the stream. Leases that were not revoked last until they expire. */
   stop(): void {
     this.#stream.stop();
   }

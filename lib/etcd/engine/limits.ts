@@ -1,6 +1,6 @@
-/** The bounds of the state on etcd, each with its unit and why that number. */
+/** Limits of the etcd engine. */
 
-// ---- what etcd takes ----
+// ---- etcd's own limits ----
 
 /** Operations of one transaction, those of nested ones counted with it: etcd's default. */
 export const ETCD_OPERATIONS = 128;
@@ -12,62 +12,52 @@ export const SHORTEST_LEASE_S = 2;
 // ---- requests ----
 
 /**
- * Requests about single keys under way at once: those that come then go together. A few writers
- * need not wait for each other, and more cost etcd and this process less so.
+ * Single-key requests in flight before further ones are batched: a few writers do not wait for each
+ * other, and many cost less.
  */
 export const SINGLE_REQUESTS = 4;
-/** Commands that go together: each is one operation of 128, and the parts of one up to four. */
+/** Commands per batch: each is one of the 128 operations, and nests up to four more. */
 export const GATHERED = 100;
-/** Bytes of their values, unless one alone has more: a tenth of what etcd takes at once. */
+/** Bytes of values per batch, unless one alone is larger: a tenth of etcd's request limit. */
 export const GATHERED_BYTES = 131_072;
 
-/** Milliseconds between two tries of a request: an etcd that starts or elects takes longer. */
+/** Milliseconds between retries: etcd takes longer to start or to elect a leader. */
 export const RETRY_MS = 50;
-/** Milliseconds that one try may take: an etcd that lost its leader has another one by then. */
+/** Milliseconds per attempt: an etcd that lost its leader has another by then. */
 export const TRY_MS = 2_000;
-/**
- * Milliseconds that are left when nothing is tried any more: a try of a few would only blame an
- * endpoint that is well.
- */
+/** Remaining milliseconds below which there is no retry: a timeout would blame a good endpoint. */
 export const LAST_TRY_MS = 100;
-/** Milliseconds that a node which starts waits for etcd: one that runs answers in a few. */
+/** Milliseconds that a starting node waits for etcd: a running one responds in a few. */
 export const START_MS = 5_000;
-/** Times that a command is reckoned anew, since others changed what it read: few have to twice. */
+/** Attempts of a command whose reads were changed concurrently: few need even two. */
 export const ROUNDS = 16;
-/**
- * Milliseconds of silence after which a node's session ends: as where the members keep the state.
- */
+/** Idle milliseconds until a node's session expires, as with the embedded backend. */
 export const OWN_SESSION_MS = 60_000;
-/** Sessions of programs whose leases a node keeps in mind: any of them may be forgotten. */
+/** Entries in the caches of sessions and lease owners, which are safe to clear. */
 export const KNOWN_SESSIONS = 10_000;
-/** Claims to one lock at once: a holder, and as many waiters as on the members themselves. */
+/** Claims per lock: a holder, and as many waiters as the embedded backend allows. */
 export const LOCK_CLAIMS = 1_025;
 
 // ---- watches ----
 
 /** Watches of etcd at once: each is a few hundred bytes here, and more there. */
 export const ETCD_WATCHES = 10_000;
-/**
- * Milliseconds that a watch outlives its question: a client that follows keys asks again at once.
- */
+/** Milliseconds that a watch is kept after a poll: an active client polls again at once. */
 export const WATCH_LINGER_MS = 5_000;
-/** Bytes of changes that wait for who asked for them: what comes then is read again later. */
+/** Bytes of events buffered per watch. Beyond that it pauses, and resumes later. */
 export const WATCH_BUFFER_BYTES = 4_194_304;
-/** Milliseconds until a broken stream is opened again, at first: most endpoints are there. */
+/** Initial milliseconds before reopening a broken stream: another endpoint is usually up. */
 export const STREAM_RETRY_MS = 50;
-/** Milliseconds that this grows to: short beside what an etcd takes to start. */
+/** The maximum of that backoff: short compared with etcd's start-up. */
 export const STREAM_LONGEST_RETRY_MS = 1_000;
-/** Milliseconds until a silent stream is asked whether it lives: rare enough to cost nothing. */
+/** Idle milliseconds until a stream is probed: rare enough to cost nothing. */
 export const STREAM_PROBE_MS = 5_000;
 
-// ---- who leads ----
+// ---- leader election ----
 
-/** Milliseconds until a candidate that did not win stands again: the winner is known by then. */
+/** Milliseconds until a defeated candidate campaigns again: the winner is known by then. */
 export const CAMPAIGN_PAUSE_MS = 200;
-/**
- * Milliseconds for which others let the member lead that was named: it hears of it when they do,
- * and needs two requests.
- */
+/** Milliseconds that others wait for a named successor, which needs only two requests. */
 export const TRANSFER_PAUSE_MS = 2_000;
-/** Milliseconds within which another has to lead: past that nobody seems to be able to. */
+/** Milliseconds until a transfer fails, because no member seems able to lead. */
 export const TRANSFER_MS = 5_000;

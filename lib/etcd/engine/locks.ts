@@ -26,17 +26,15 @@ const WAITING = encodeValue({ state: "waiting" });
 /** The claims to a lock, the holder's first. */
 interface Queue {
   readonly claims: readonly PutEvent[];
-  /** As of which revision. */
   readonly revision: number;
 }
 
 /**
- * Locks, as claims of leases: keys that go with them. The oldest claim is the holder's.
+ * Locks, as claim keys attached to leases. The oldest claim holds the lock.
  *
- * Nobody hands a lock over in etcd. So a node that follows a waiting claim follows the next older
- * one, and that one alone; when it is gone, the claim is put again as the holder's. Its revision is
- * then the fencing token. An older claim cannot come back, since a new one is younger: so what was
- * read once, that there is none, stays true.
+ * etcd does not hand locks over. So the node serving a waiter watches only the preceding claim, and
+ * once no older claim is left, rewrites the waiter's as held. That write's revision is the fencing
+ * token. New claims are always younger, so a claim that is the oldest stays the oldest.
  */
 export class EtcdLocks {
   readonly #names: KeyNames;
@@ -45,7 +43,6 @@ export class EtcdLocks {
   readonly #watches: EtcdWatches;
   readonly #clock: Clock;
 
-  /** Claims nothing yet. */
   constructor(
     names: KeyNames,
     requests: EtcdRequests,
@@ -60,14 +57,14 @@ export class EtcdLocks {
     this.#clock = clock;
   }
 
-  /** Acquires a lock for a lease, or queues for it. Asked again, it tells where that stands. */
+  /** Acquires a lock for a lease, or queues for it. Repeating it returns the lease's position. */
   async acquire(command: LockAcquire, sending: Sending): Promise<Outcome> {
     const { name, lease, wait = false } = command;
     const { caller } = sending;
     const key = lockKey(name, lease);
     let seen = 0;
     for (let round = 0; round < ROUNDS; round++) {
-      // Nobody has a claim: nothing has changed there since there was none.
+      // Holds if no claim was written since revision `seen`, when there were none.
       const free: EtcdCompare = {
         ...this.#rangeOf(name),
         result: "LESS",
@@ -104,12 +101,7 @@ export class EtcdLocks {
     );
   }
 
-  /**
-   * Waits for a claim until it is the oldest, and makes it the holder's. Its followers hear of that
-   * as of any change of the key.
-   *
-   * @param signal ends the waiting.
-   */
+  /** Waits until a claim is the oldest, then marks it as held, which wakes its watchers. */
   async turn(key: string, signal: AbortSignal): Promise<void> {
     const name = lockOf(key);
     if (name === undefined) return;
@@ -156,11 +148,7 @@ export class EtcdLocks {
     return { ok: true, revision: Math.max(revision, token), result };
   }
 
-  /**
-   * Makes the oldest claim the holder's. It is no matter who does it, or how often.
-   *
-   * @returns the token; `undefined` when the claim is gone.
-   */
+  /** Marks the oldest claim as held, idempotently. Returns the token, unless the claim is gone. */
   async #hold(claim: PutEvent, caller: CallerDeadline): Promise<number | undefined> {
     const key = this.#names.key(claim.key);
     const { revision: modRevision, lease = 0 } = claim;
@@ -169,7 +157,7 @@ export class EtcdLocks {
       success: [{ requestPut: { key, value: HELD, lease } }],
       failure: [{ requestRange: { key } }],
     } as const;
-    // A lease that has ended took the key with it: so there is none to be missed.
+    // If the lease has ended, so has its key: the put never runs with a missing lease.
     const answer = await this.#requests.ask("txn", txn, caller);
     const { succeeded, responses: [found], header } = answer;
     return succeeded ? header.revision : rangeOf(found).kvs[0]?.modRevision;
@@ -189,7 +177,7 @@ export class EtcdLocks {
   async #queue(name: string, caller: CallerDeadline): Promise<Queue> {
     const request = { ...this.#rangeOf(name), sortTarget: "CREATE", sortOrder: "ASCEND" } as const;
     const { kvs, header } = await this.#requests.ask("range", request, caller);
-    // The claims to a lock "a/b" lie among those to "a".
+    // The range of lock "a" also contains the claims of lock "a/b".
     const claims = kvs.map((kv) => putOf(this.#names, kv)).filter(({ key }) =>
       lockOf(key) === name
     );
@@ -213,7 +201,7 @@ function tooMany(name: string): CommandError {
   return new CommandError("TOO_MANY", `Lock "${name}" already has ${LOCK_CLAIMS - 1} waiters`);
 }
 
-/** The error for a command that was done long ago, or overtaken by a later one in its slot. */
+/** The error for a command whose slot already holds a later command. */
 export function forgotten(): CommandError {
   return new CommandError(
     "STALE_SEQUENCE",

@@ -20,19 +20,18 @@ import { encodeValue, keyValueOf, putOf } from "./values.ts";
 
 const RESULTS = { "=": "EQUAL", "!=": "NOT_EQUAL", "<": "LESS", ">": "GREATER" } as const;
 
-/** What one operation of a command comes to in etcd. */
+/** One operation, translated for etcd. */
 export interface OperationPlan {
-  /** What etcd does, in that order. */
   readonly requests: readonly EtcdRequestOp[];
-  /** What came of it, from as many answers; `undefined` when they do not tell. */
+  /** Builds the result from one response per request; `undefined` if they are insufficient. */
   read(answers: readonly EtcdResponseOp[]): OperationResult | undefined;
 }
 
 /**
- * What an operation comes to.
+ * Translates an operation.
  *
- * @param tells whether a put is followed by a read of the versions that it made. Each read counts
- * as an operation, so a large transaction has no room for them.
+ * @param tells whether a put is followed by a read of its new version. Each read counts as an
+ * operation, so a large transaction has no room for them.
  */
 export function planOperation(
   names: KeyNames,
@@ -104,9 +103,7 @@ export function listOf(names: KeyNames, range: EtcdRangeResponse, limit: number)
   return range.more ? { ...page, more: true } : page;
 }
 
-/**
- * A condition, as etcd judges it. It has no order of values: `undefined` for `<` and `>` of them.
- */
+/** Translates a condition; `undefined` for `<` and `>` on values, which etcd cannot evaluate. */
 export function compareOf(names: KeyNames, compare: Compare): EtcdCompare | undefined {
   const { target, operator, operand } = compare;
   const about = { key: names.key(compare.key), result: RESULTS[operator] };

@@ -3,30 +3,23 @@ import { type Compare, holds, type Transaction, versionOf } from "../../state/st
 import type { KeyNames } from "./key_names.ts";
 import { putOf } from "./values.ts";
 
-/**
- * The conditions that etcd has no words for: it compares bytes, and `<` and `>` of values are about
- * numbers and texts.
- */
+/** The conditions that etcd cannot evaluate: `<` and `>` on values, since it compares bytes. */
 export function orderCompares({ if: compares = [] }: Transaction): Compare[] {
   return compares.filter(({ target, operator }) =>
     target === "value" && (operator === "<" || operator === ">")
   );
 }
 
-/** A transaction without such conditions, and what it holds as long as. */
+/** A transaction with those conditions evaluated and removed. */
 export interface JudgedTransaction {
-  /** What is left to do. */
   readonly transaction: Transaction;
-  /** The keys that were read are as they were. */
+  /** Conditions that the evaluated keys are unchanged. */
   readonly guards: readonly EtcdCompare[];
-  /** Whether a condition did not hold, so that `else` is done whatever the others say. */
+  /** Whether one failed, so that `else` runs regardless of the others. */
   readonly isRefuted: boolean;
 }
 
-/**
- * Judges those conditions by keys that were read at one revision. What follows is right as long as
- * these keys do not change.
- */
+/** Evaluates those conditions on `kvs`. The result is valid while these keys are unchanged. */
 export function judgeOrder(
   names: KeyNames,
   transaction: Transaction,

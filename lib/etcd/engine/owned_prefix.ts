@@ -8,18 +8,17 @@ import type { EtcdRequests } from "./requests.ts";
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 
-/** The prefix below which all keys of a cluster are: it is one cluster's alone. */
+/** A cluster's key prefix, which it owns exclusively. */
 export class OwnedPrefix {
   readonly #names: KeyNames;
   readonly #requests: EtcdRequests;
 
-  /** Asks nothing yet. */
   constructor(names: KeyNames, requests: EtcdRequests) {
     this.#names = names;
     this.#requests = requests;
   }
 
-  /** The cluster whose it is; `undefined`: nobody's yet. */
+  /** The owning cluster, if any. */
   async owner(caller: CallerDeadline): Promise<string | undefined> {
     const { kvs: [owner] } = await this.#ask("range", { key: this.#names.cluster }, caller);
     return owner === undefined ? undefined : DECODER.decode(owner.value);
@@ -43,20 +42,20 @@ export class OwnedPrefix {
     );
   }
 
-  /** The names of the further tables that there are below it. */
+  /** The names of the stored extension tables. */
   async tables(caller: CallerDeadline): Promise<string[]> {
     const names = new KeyNames(this.#names.prefix, "t/");
     const { kvs } = await this.#ask("range", { ...names.under(""), keysOnly: true }, caller);
     return kvs.map(({ key }) => names.nameOf(key));
   }
 
-  /** The latest revision; with `isStale` that of the member of etcd that answers. */
+  /** The latest revision; with `isStale`, that of whichever etcd member responds. */
   async revision(caller: CallerDeadline, isStale?: boolean): Promise<number> {
     const about = { key: this.#names.cluster, countOnly: true, serializable: isStale };
     return (await this.#ask("range", about, caller)).header.revision;
   }
 
-  /** Asks what etcd has no reason to refuse, but for want of rights or space. */
+  /** Sends a request that etcd refuses only for lack of rights or space. */
   async #ask<Name extends keyof EtcdCalls>(
     name: Name,
     request: EtcdCalls[Name]["request"],

@@ -18,28 +18,24 @@ import { ETCD_OPERATIONS, STAMPED_OPERATIONS } from "./limits.ts";
 import { compareOf, type OperationPlan, planOperation, rangeOf } from "./operations.ts";
 import { encodeValue, keyValueOf } from "./values.ts";
 
-/** The commands that one transaction of etcd does. */
+/** The commands that map to one etcd transaction. */
 export type PlannedCommand = Put | Delete | CompareAndSet | Transaction | LockRelease;
 
-/** What came of a planned transaction. */
+/** etcd's response to a planned transaction. */
 export interface PlanAnswer {
-  /** Whether its conditions held. */
   readonly succeeded: boolean;
-  /** What came of the operations that were done. */
   readonly responses: readonly EtcdResponseOp[];
-  /** The revision at which they were done. */
   readonly revision: number;
 }
 
-/** What a command comes to in etcd. */
+/** A command, translated for etcd. */
 export interface Plan {
-  /** The transaction that does it. */
   readonly txn: EtcdTxnRequest;
-  /** The command's result; `undefined` when the answer does not tell all of it. */
+  /** Builds the command's result; `undefined` if the response is insufficient. */
   read(answer: PlanAnswer): CommandResult | undefined;
 }
 
-/** What a command comes to in etcd. It was checked before. */
+/** Translates a validated command. */
 export function planCommand(names: KeyNames, command: PlannedCommand): Plan | CommandError {
   switch (command.type) {
     case "put":
@@ -101,7 +97,7 @@ function planCompareAndSet(names: KeyNames, command: CompareAndSet): Plan {
   };
 }
 
-/** @param command has no `<` or `>` of values: see `order_compares.ts`. */
+/** `command` must have no `<` or `>` on values: see `order_compares.ts`. */
 function planTransaction(names: KeyNames, command: Transaction): Plan | CommandError {
   const compare = (command.if ?? []).map((each) => compareOf(names, each));
   invariant(compare.every((each) => each !== undefined), "the order of values is judged before");
@@ -145,7 +141,7 @@ function readBranch(
   return results;
 }
 
-/** How many operations etcd counts: the most of each level, with those of the levels below it. */
+/** Counts operations as etcd does: a level's longest list plus its largest nested count. */
 export function operationsOf({ compare, success, failure }: EtcdTxnRequest): number {
   const requests = [...success ?? [], ...failure ?? []];
   const below = requests.map((each) => "requestTxn" in each ? operationsOf(each.requestTxn) : 0);
@@ -153,7 +149,7 @@ export function operationsOf({ compare, success, failure }: EtcdTxnRequest): num
   return here + Math.max(0, ...below);
 }
 
-/** The error for a transaction that etcd would refuse for its length. */
+/** The error for a transaction with too many operations. */
 export function tooMany(): CommandError {
   return new CommandError(
     "TOO_LARGE",

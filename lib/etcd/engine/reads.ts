@@ -20,23 +20,22 @@ import type { EtcdRequests } from "./requests.ts";
 import { keyValueOf } from "./values.ts";
 import { compacted, type EtcdWatches } from "./watches.ts";
 
-/** Bytes that a page has at most, unless one key alone has more. */
+/** Bytes per page, unless one key alone is larger. */
 const PAGE_BYTES = 524_288;
 
-/** Reads keys: linearizable, or, where that will do, as the member of etcd has them. */
+/** Reads keys, linearizably or, if `stale`, from any etcd member's copy. */
 export class KeyReads {
   readonly #names: KeyNames;
   readonly #requests: EtcdRequests;
   readonly #watches: EtcdWatches;
 
-  /** @param watches tell the oldest revision that is left, which reads do not. */
+  /** @param watches used to find the oldest remaining revision, which reads do not report. */
   constructor(names: KeyNames, requests: EtcdRequests, watches: EtcdWatches) {
     this.#names = names;
     this.#requests = requests;
     this.#watches = watches;
   }
 
-  /** Reads a key. */
   async get(request: GetRequest, caller: CallerDeadline): Promise<ReadOutcome<GetResult>> {
     const error = checkKey(request.key) ?? checkRevision(request);
     if (error !== undefined) return this.#failed(error);
@@ -49,7 +48,6 @@ export class KeyReads {
     });
   }
 
-  /** Reads a page of keys. */
   async list(request: ListRequest, caller: CallerDeadline): Promise<ReadOutcome<ListResult>> {
     const { prefix, after, limit = LIST_ENTRIES, revision, stale: serializable } = request;
     const error = checkKey(prefix, true) ?? checkRevision(request) ??
@@ -70,7 +68,7 @@ export class KeyReads {
         } catch (error) {
           const bytes = answerBytesOf(error);
           if (most === 1 || bytes === undefined) throw error;
-          // Few keys may fill an answer. What is left out now is on the next page.
+          // The reply was too large: request fewer keys, and leave the rest to the next page.
           most = Math.max(1, Math.floor(most * PAGE_BYTES / bytes));
         }
       }

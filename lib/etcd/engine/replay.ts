@@ -6,8 +6,8 @@ import { STAMPED_OPERATIONS } from "./limits.ts";
 import type { PlannedCommand } from "./plans.ts";
 
 /**
- * The keys that decide what a command did, to be read as of the revision before it: from them
- * `evaluate` tells its result when the answer of etcd was lost, or did not tell all.
+ * The ranges that determine a command's result. Read at the preceding revision, they let `evaluate`
+ * recompute a result whose reply was lost or incomplete.
  */
 export function rangesBehind(names: KeyNames, command: PlannedCommand): EtcdRangeRequest[] {
   const ranges = new Map<string, EtcdRangeRequest>();
@@ -15,14 +15,14 @@ export function rangesBehind(names: KeyNames, command: PlannedCommand): EtcdRang
     const range = what.key === undefined
       ? { ...names.under(what.prefix ?? ""), limit, keysOnly }
       : { key: names.key(what.key), keysOnly };
-    // Of two questions about the same keys, one may get all of them, and the other their values.
+    // Of two reads of the same range, one may need all keys and the other their values.
     const name = JSON.stringify([what.key, what.prefix, keysOnly]);
     if (limit === undefined || !ranges.has(name)) ranges.set(name, range);
   };
   const addOperation = (operation: Operation) => {
-    // What the operations before it delete may have been on the page.
+    // A list reads extra keys, since earlier operations may delete some from its page.
     const isList = operation.type === "list";
-    // What a change replaced may be too large for an answer, and does not matter.
+    // The values that a write replaces are irrelevant, and might not fit a reply.
     const isChange = operation.type === "put" || operation.type === "delete";
     add(operation, isList ? LIST_ENTRIES + STAMPED_OPERATIONS : undefined, isChange);
   };

@@ -18,17 +18,16 @@ import type { CallerDeadline, Doubt } from "../../state/access/mod.ts";
 import { mayBeDone, mayPass, noAnswer } from "./errors.ts";
 import { LAST_TRY_MS, RETRY_MS, TRY_MS } from "./limits.ts";
 
-/** Requests whose answer tells a revision that is at least the latest one known when they began. */
+/** Requests whose reply has at least the latest revision known when they were sent. */
 const LINEARIZABLE: ReadonlySet<keyof EtcdCalls> = new Set(["range", "txn", "put", "deleteRange"]);
 
 /**
- * Asks etcd, again and again until it answers, and sees to it that it is always the same etcd.
+ * Sends requests to etcd with retries, and checks that it is still the same etcd.
  *
- * A stamp, a lease and a revision mean something in the store that gave them. If another cluster
- * answers, or this one knows less than it did, somebody has restored or swapped it: then all ends.
+ * Stamps, leases and revisions are meaningful only in the store that issued them. If the cluster id
+ * changes or the revision goes backwards, etcd was replaced or restored, and all requests fail.
  */
 export class EtcdRequests {
-  /** The etcd. */
   readonly client: EtcdClient;
   readonly #clock: Clock;
   readonly #onFailed: (error: ClusterError) => void;
@@ -37,29 +36,29 @@ export class EtcdRequests {
   #revision = 0;
   readonly #stopping = new AbortController();
 
-  /** @param onFailed told once, when it must not be asked any more. */
+  /** @param onFailed called once if that happens. */
   constructor(client: EtcdClient, clock: Clock, onFailed: (error: ClusterError) => void) {
     this.client = client;
     this.#clock = clock;
     this.#onFailed = onFailed;
   }
 
-  /** The latest revision that it told. */
+  /** The highest revision seen. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** The id of its cluster; `undefined` before it has answered. */
+  /** etcd's cluster id; `undefined` before its first reply. */
   get cluster(): string | undefined {
     return this.#cluster;
   }
 
-  /** Whether nothing will be answered any more: trying again is in vain. */
+  /** Whether all further requests will fail. */
   get isOver(): boolean {
     return this.#failure !== undefined;
   }
 
-  /** Whether its node has left. */
+  /** Whether that is because the node has left. */
   get isStopped(): boolean {
     return this.#failure?.code === "SHUTTING_DOWN";
   }
@@ -70,19 +69,17 @@ export class EtcdRequests {
     this.#stopping.abort();
   }
 
-  /**
-   * @throws {ClusterError} why it must not be asked any more.
-   */
+  /** Throws if the engine has stopped or failed. */
   check(): void {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
   /**
-   * Makes a request until there is an answer. So it must be harmless to make it twice.
+   * Retries a request, which must be idempotent, until there is a reply.
    *
-   * @param doubt is set when a try may have been done, and its answer was lost. What changes
-   * nothing, or may be done by anybody, leaves none.
-   * @throws {EtcdError} what etcd refused it with, when it would do so again.
+   * @param doubt records that an attempt may have been applied and lost its reply. Omit it if that
+   * does not matter, as for reads.
+   * @throws {EtcdError} for a permanent refusal.
    * @throws {ClusterError} `NO_QUORUM`, `TIMEOUT` or `CANCELLED`.
    */
   ask<Name extends keyof EtcdCalls>(
@@ -95,7 +92,7 @@ export class EtcdRequests {
     return this.repeat(attempt, caller, doubt);
   }
 
-  /** Reads all keys of a range, page by page: an answer has its bounds. */
+  /** Reads a whole range, page by page. */
   async all(
     range: EtcdRangeRequest & { readonly rangeEnd: Uint8Array },
     caller: CallerDeadline,
@@ -106,16 +103,12 @@ export class EtcdRequests {
       for (const kv of kvs) found.push(kv);
       const last = kvs.at(-1);
       if (!more || last === undefined) return found;
-      // The next key that there may be.
+      // The smallest key after the last.
       key = new Uint8Array([...last.key, 0]);
     }
   }
 
-  /**
-   * Makes a request a single time.
-   *
-   * @throws {EtcdError}
-   */
+  /** Sends a request once. Rejects with an `EtcdError`. */
   once<Name extends keyof EtcdCalls>(
     name: Name,
     request: EtcdCalls[Name]["request"],
@@ -131,12 +124,7 @@ export class EtcdRequests {
     });
   }
 
-  /**
-   * Tries something until etcd has answered: see `ask`.
-   *
-   * @param attempt is told how many milliseconds it may take.
-   * @param doubt see `ask`.
-   */
+  /** The retry loop of `ask`. `attempt` receives its timeout. */
   async repeat<Answer>(
     attempt: (timeoutMs: Millis) => Promise<Answer>,
     caller: CallerDeadline,
@@ -161,9 +149,9 @@ export class EtcdRequests {
   }
 
   /**
-   * Looks at what an answer says of its store.
+   * Checks a reply's header against the known cluster id and revision.
    *
-   * @param known a revision that the store had reached before it was asked.
+   * @param known a revision that etcd had reached before the request.
    * @throws {ClusterError} `OTHER_CLUSTER` or `DIVERGED`.
    */
   heed({ clusterId, revision }: EtcdHeader, known: number): void {

@@ -13,17 +13,13 @@ import { OWN_SESSION_MS } from "./limits.ts";
 import type { EtcdRequests } from "./requests.ts";
 import type { StampId } from "./stamps.ts";
 
-/** Has commands sent by their numbers, and says what it means that etcd refuses one. */
+/** Numbers commands, and converts etcd's refusals to outcomes. */
 export class SentCommands {
   readonly #requests: EtcdRequests;
   readonly #prefix: string;
   readonly #numbered: NumberedCommands;
 
-  /**
-   * Sends nothing yet.
-   *
-   * @param prefix what all keys of the cluster begin with, for the errors.
-   */
+  /** @param prefix the cluster's key prefix, for error messages. */
   constructor(requests: EtcdRequests, leases: EtcdLeases, clock: Clock, prefix: string) {
     this.#requests = requests;
     this.#prefix = prefix;
@@ -34,11 +30,7 @@ export class SentCommands {
     });
   }
 
-  /**
-   * Sends a command by its number, or else by one of this engine's own session.
-   *
-   * @param send notes in `doubt` what it learns of its tries.
-   */
+  /** Sends a command under `id`, or else under a new id in this engine's session. */
   send(
     id: StampId | undefined,
     caller: CallerDeadline,
@@ -50,7 +42,7 @@ export class SentCommands {
       : sendInDoubt((doubt) => answered(id, doubt));
   }
 
-  /** What etcd refuses is an answer, too, unless an earlier try may have done the command. */
+  /** Returns a refusal as an outcome, or throws it if an earlier attempt may have been applied. */
   answered(work: Promise<Outcome>, doubt?: Doubt): Promise<Outcome> {
     return work.catch((thrown) => {
       const { error } = refusalOf(thrown, this.#prefix);

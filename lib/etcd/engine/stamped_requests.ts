@@ -18,34 +18,29 @@ import { operationsOf, tooMany } from "./plans.ts";
 import type { EtcdRequests } from "./requests.ts";
 import { readSlot, readStamped, stamp, type StampId, type StampVerdict } from "./stamps.ts";
 
-/** One command, as it is sent: who asks, and by which number it is known. */
+/** The context of a command in flight. */
 export interface Sending {
-  /** The session, and the number in it. */
   readonly id: StampId;
-  /** Who waits for the answer. */
   readonly caller: CallerDeadline;
-  /** Set when a try may have done it, and its answer was lost. */
   readonly doubt: Doubt;
-  /** Tells the leases that it puts keys with, when one of them is missing. */
+  /** The leases that it uses, for finding out which one is missing. */
   leases?(): Iterable<number>;
 }
 
 /** Keys that were read at one revision. */
 export interface KeysRead {
-  /** Each that there is, once. */
+  /** The keys that exist, without duplicates. */
   readonly kvs: readonly EtcdKeyValue[];
-  /** As of which revision. */
   readonly revision: number;
 }
 
-/** Sends transactions that are done once, and reads what they are reckoned from. */
+/** Sends stamped transactions, and reads the keys that they are computed from. */
 export class StampedRequests {
   readonly #names: KeyNames;
   readonly #requests: EtcdRequests;
   readonly #leases: EtcdLeases;
   readonly #gathered: GatheredRequests;
 
-  /** Sends nothing yet. */
   constructor(names: KeyNames, requests: EtcdRequests, leases: EtcdLeases, clock: Clock) {
     this.#names = names;
     this.#requests = requests;
@@ -54,10 +49,10 @@ export class StampedRequests {
   }
 
   /**
-   * Executes a transaction once, unless what it is based on has changed.
+   * Executes a transaction exactly once, if its `guards` hold.
    *
-   * @param key the one that it is about, if it is about no other: then it may go with others.
-   * @returns an error when etcd refused it: nothing was done.
+   * @param key its only key, if it has just one, which allows batching.
+   * @returns an error if etcd refused it, in which case nothing was applied.
    */
   async send(
     sending: Sending,
@@ -67,7 +62,7 @@ export class StampedRequests {
   ): Promise<StampVerdict | CommandError> {
     const { id, caller, doubt } = sending;
     const request = stamp(this.#names, id, txn, guards);
-    // What is about a single key has few.
+    // A single-key transaction is always short enough.
     if (key === undefined && operationsOf(request) > ETCD_OPERATIONS) return tooMany();
     this.#leases.used(id.session, caller);
     try {
@@ -76,17 +71,17 @@ export class StampedRequests {
         : await this.#gathered.ask({ key, id, txn: request }, caller, doubt);
       const verdict = readStamped(txn, answer, guards.length > 0) ??
         await this.#doneBefore(sending);
-      // Whatever fails from here on, the command was done.
+      // The command was applied, whatever fails from here on.
       if (!(verdict instanceof CommandError) && verdict.kind === "done") doubt.isUnknown = true;
       return verdict;
     } catch (error) {
       if (answerBytesOf(error) !== undefined) throw doneAndTooLarge(error);
       if (isOf(error, ETCD_CODES.NOT_FOUND)) return await this.#missingLease(sending);
-      // This try was refused, and one before it may have been done.
+      // This attempt was refused, but an earlier one may have been applied.
       if (doubt.isUnknown) throw error;
       const refusal = refusalOf(error, this.#names.prefix);
       if (refusal.error.code !== "NO_SPACE") return refusal;
-      // The write by which it becomes full is done, and refused all the same.
+      // The write that fills etcd is applied, although it is reported as refused.
       doubt.isUnknown = true;
       const slot = await this.#slotOf(sending);
       const before = slot && readSlot(id.sequence, slot);
@@ -95,14 +90,14 @@ export class StampedRequests {
     }
   }
 
-  /** Tells a command that was done before from one that came late, by what its slot has. */
+  /** Reads the slot to distinguish a duplicate from a command that arrived too late. */
   async #doneBefore(sending: Sending): Promise<StampVerdict | CommandError> {
     const { id, doubt } = sending;
     const { isUnknown } = doubt;
-    // Until the slot is read, it may be the one that was done.
+    // Until the slot is read, the command may have been applied.
     doubt.isUnknown = true;
     const slot = await this.#slotOf(sending);
-    // It goes with its session.
+    // The slot is deleted with its session.
     if (slot === undefined) return sessionExpired(id.session);
     const before = readSlot(id.sequence, slot);
     if (before !== undefined) return before;
@@ -115,12 +110,7 @@ export class StampedRequests {
     return (await this.#requests.ask("range", { key }, caller)).kvs[0];
   }
 
-  /**
-   * Reads keys, all at one revision.
-   *
-   * @param revision as of which. Default: the present.
-   * @throws {EtcdError} when that revision cannot be read.
-   */
+  /** Reads ranges at one revision, by default the latest. Throws an `EtcdError` if unreadable. */
   async read(
     ranges: readonly EtcdRangeRequest[],
     caller: CallerDeadline,
@@ -136,7 +126,7 @@ export class StampedRequests {
       for (const each of answer.responses) {
         for (const kv of rangeOf(each).kvs) {
           const name = this.#names.nameOf(kv.key);
-          // One question may be for the key alone, and another for its value.
+          // Prefer a full read of a key to a keys-only one.
           if (kv.value.length > 0 || kv.lease !== 0 || !found.has(name)) found.set(name, kv);
         }
       }
@@ -144,7 +134,7 @@ export class StampedRequests {
     return { kvs: [...found.values()], revision: at ?? this.#requests.revision };
   }
 
-  /** A stamped transaction has several leases, and etcd does not say which one it misses. */
+  /** Finds which of a transaction's leases is missing, since etcd does not say. */
   async #missingLease({ id, caller, leases }: Sending): Promise<CommandError> {
     for (const lease of leases?.() ?? []) {
       const isOver = !await this.#leases.isAlive(lease, caller);
@@ -154,13 +144,13 @@ export class StampedRequests {
   }
 }
 
-/** The error of a command that was done, though nobody can say what it gave. */
+/** The error for an applied command whose result is too large to return. */
 export function doneAndTooLarge(cause: unknown): ClusterError {
   const text = "The command was applied, but its result is too large to return";
   return new ClusterError("TOO_LARGE", text, { cause, details: { outcome: "done" } });
 }
 
-/** The error for a command of a session that there is not. */
+/** The error for a command whose session does not exist. */
 export function sessionExpired(session: number): CommandError {
   const text = `Session ${session} expired, was closed, or never existed`;
   return new CommandError("SESSION_EXPIRED", text, { session });

@@ -12,33 +12,33 @@ import type { PlanAnswer } from "./plans.ts";
 
 const DECODER = new TextDecoder();
 
-/** Which command of which session. */
+/** A command's session and sequence. */
 export type StampId = Pick<RequestId, "session" | "sequence">;
 
-/** What is known of a command that was sent, perhaps more than once. */
+/** What happened to one attempt of a command. */
 export type StampVerdict =
-  /** It was done now. */
+  /** This attempt applied it. */
   | { kind: "done"; answer: PlanAnswer }
-  /** It was done before, at that revision: this was another sending of the same. */
+  /** An earlier attempt applied it, at that revision. */
   | { kind: "before"; revision: number }
-  /** A later command has its slot: the sending came late, and nothing was done. */
+  /** A later command holds its slot, so this attempt did nothing. */
   | { kind: "late" }
-  /** What it was reckoned from has changed: nothing was done, and it may be reckoned anew. */
+  /** A guard failed: nothing was applied, and the command can be recomputed. */
   | { kind: "changed" };
 
 /**
- * Makes a transaction one that is done once, however often it is sent.
+ * Wraps a transaction so that it is applied once, however often it is sent.
  *
- *     if   value(s/SESSION/SLOT) > SEQUENCE - 1       this slot has done it, or a later one
+ *     if   value(s/SESSION/SLOT) > SEQUENCE - 1       a duplicate, or overtaken by a later command
  *     else [ the transaction ] [ put s/SESSION/SLOT = SEQUENCE, with the lease SESSION ]
  *
- * What the slot has is read behind that when it matters, which is seldom: etcd looks at all that a
- * transaction might do, and each command would wait for that.
+ * The slot is read in a separate request, in the rare case that it matters: etcd inspects both
+ * branches of a transaction, so including the read would slow down every command.
  *
- * An absent key has no value that compares, so a slot need not be there before. If the session is
- * over, so is its lease, and etcd refuses all of it.
+ * A value comparison on a missing key is false, so the slot need not exist. If the session has
+ * ended, its lease is gone and etcd refuses the whole transaction.
  *
- * @param guards what must be as it was read; `changed` when it is not.
+ * @param guards conditions that earlier reads are still valid; otherwise the verdict is `changed`.
  */
 export function stamp(
   names: KeyNames,
@@ -58,10 +58,8 @@ export function stamp(
 }
 
 /**
- * Reads the answer to what `stamp` made of the same.
- *
- * @returns nothing when nothing was done now, since the slot has that command or a later one: see
- * `readSlot`.
+ * Interprets the reply to a stamped transaction. Returns `undefined` if the slot already held this
+ * command or a later one: see `readSlot`.
  */
 export function readStamped(
   txn: EtcdTxnRequest,
@@ -79,7 +77,7 @@ export function readStamped(
   return { kind: "done", answer: { succeeded, responses, revision } };
 }
 
-/** Whether the command of that number is the one that a slot tells of; if so, when it was done. */
+/** Returns the `before` verdict if the slot holds this sequence. */
 export function readSlot(
   sequence: number,
   { value, modRevision }: EtcdKeyValue,
@@ -88,9 +86,7 @@ export function readSlot(
   return isIt ? { kind: "before", revision: modRevision } : undefined;
 }
 
-/**
- * A transaction without conditions is not a transaction of its own, but part of the stamped one.
- */
+/** A transaction without conditions is inlined into the stamped one, rather than nested. */
 function isPlain({ compare = [] }: EtcdTxnRequest): boolean {
   return compare.length === 0;
 }
@@ -100,7 +96,7 @@ function nestedIn({ responses: [first] }: Pick<EtcdTxnResponse, "responses">): E
   return first.responseTxn;
 }
 
-/** A sequence whose bytes compare as the number does. */
+/** Encodes a sequence so that byte order is numeric order. */
 function textOf(sequence: number): string {
   return sequence.toString(16).padStart(16, "0");
 }

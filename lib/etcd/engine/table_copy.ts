@@ -29,39 +29,37 @@ import type { EtcdRequests } from "./requests.ts";
 import { decodeValue, encodeValue } from "./values.ts";
 import type { EtcdWatches } from "./watches.ts";
 
-/** Commands that a table remembers: one whose answer was lost is asked for within so many. */
+/** Recent command ids kept for deduplication: a retry arrives within this many commands. */
 const REMEMBERED = 64;
 
-/** The table as one key has it. */
+/** A table as stored in its key. */
 interface Kept {
   readonly state: State;
-  /** The revision that put it there; 0: nobody has. */
+  /** The key's `modRevision`; 0 if it does not exist. */
   readonly revision: number;
-  /** What tells the latest commands from all others: see `REMEMBERED`. */
+  /** The ids of the last `REMEMBERED` commands. */
   readonly done: readonly unknown[];
 }
 
-/** What it needs of its engine. */
 interface Ground {
   readonly names: KeyNames;
   readonly requests: EtcdRequests;
-  /** Of the names of all keys, and not of those of the state alone. */
+  /** Watches on all keys under the prefix, not only the state's. */
   readonly watches: EtcdWatches;
   readonly clock: Clock;
-  /** Draws what tells one command from all others. */
+  /** Draws a unique command id. */
   readonly draw: () => number;
 }
 
 /**
- * A further table of the state that holds more than keys, as that of a secured cluster does: its
- * snapshot is the one key `t/TABLE`, and every member has a copy.
+ * A member's copy of an extension table that is not stored as keys, such as the security table. Its
+ * whole snapshot is the value of `t/TABLE`.
  *
- * A command is applied to what the key has, by the table's own code, and the key is put on
- * condition that it is as it was. The latest commands are named in it: so one whose answer was lost
- * is known again, and not done twice.
+ * A command is applied here to the stored snapshot, which is written back by compare-and-swap. The
+ * value lists the latest command ids, so a retry after a lost reply is not applied twice.
  */
 export class TableCopy {
-  /** The copy is another one than before. */
+  /** The copy changed. */
   readonly onChange: Signal = new Signal();
   readonly #kind: TableKind;
   readonly #ground: Ground;
@@ -69,7 +67,7 @@ export class TableCopy {
   readonly #over = new AbortController();
   #kept: Kept;
 
-  /** Empty, before it is started. */
+  /** Empty until `start`. */
   constructor(kind: TableKind, ground: Ground) {
     this.#kind = kind;
     this.#ground = ground;
@@ -77,30 +75,30 @@ export class TableCopy {
     this.#kept = { state: new State(this.#registry), revision: 0, done: [] };
   }
 
-  /** The table as this node has it: another object after each change. */
+  /** The local copy, which is replaced on every change. */
   get table(): ReplicatedTable {
-    // Invariant: the registry was made of this kind.
+    // Invariant: the registry was created with this kind.
     return this.#kept.state.table(this.#kind.name) as ReplicatedTable;
   }
 
-  /** Reads the table, and follows it from then on. */
+  /** Reads the table and starts watching it. */
   async start(): Promise<void> {
     void this.#follow(await this.#refresh(new CallerDeadline(this.#ground.clock, {})));
   }
 
-  /** Ends it: the copy stays as it is. */
+  /** Stops watching, and keeps the copy. */
   stop(): void {
     this.#over.abort();
     this.#ground.watches.stop();
   }
 
-  /** Makes sure that the copy has everything that is agreed on now. */
+  /** Returns the copy once it has everything committed so far. */
   async read(options: AskOptions = {}): Promise<ReplicatedTable> {
     await this.#refresh(new CallerDeadline(this.#ground.clock, options));
     return this.table;
   }
 
-  /** Executes a command once. */
+  /** Executes a command exactly once. */
   apply(command: object, options: AskOptions = {}): Promise<Outcome> {
     const caller = new CallerDeadline(this.#ground.clock, options);
     return sendInDoubt((doubt) => this.#apply(command, caller, doubt));
@@ -152,7 +150,7 @@ export class TableCopy {
     return kept.readAt + 1;
   }
 
-  /** What the key has now, as a state of its own. */
+  /** Reads the stored table into a new state. */
   async #fetch(caller: CallerDeadline): Promise<Kept & { readAt: number }> {
     const { names } = this.#ground;
     const key = names.table(this.#kind.name);
@@ -172,7 +170,7 @@ export class TableCopy {
     return { state, revision: kv.modRevision, done: Array.isArray(done) ? done : [], readAt };
   }
 
-  /** @throws {ClusterError} also when etcd refuses it. */
+  /** Like `EtcdRequests.ask`, but throws refusals as `ClusterError`. */
   async #ask<Name extends "range" | "txn">(
     name: Name,
     request: EtcdCalls[Name]["request"],
@@ -210,7 +208,7 @@ export class TableCopy {
         fromRevision = news.nextRevision;
       } catch {
         if (this.#ground.requests.isOver) return;
-        // Without etcd nothing changes there either.
+        // The table cannot change while etcd is down.
         await sleep(clock, RETRY_MS, signal);
       }
     }

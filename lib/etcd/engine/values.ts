@@ -11,33 +11,27 @@ import type { KeyNames } from "./key_names.ts";
 
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/**
- * A value as etcd keeps it: JSON whose members are sorted, so that equal values are equal bytes,
- * and `etcdctl` shows what a person can read.
- */
+/** Encodes a value as JSON with sorted members: equal values are equal bytes, and readable. */
 export function encodeValue(value: Json): string {
   return canonicalText(value);
 }
 
-/**
- * A value that etcd kept. What another program put there, and is not JSON as programs may put it,
- * shows as `$bytes`.
- */
+/** Decodes a value. Data that is not a valid value, from other applications, becomes `$bytes`. */
 export function decodeValue(value: Uint8Array): Json {
   try {
     const text = DECODER.decode(value);
     const found = JSON.parse(text) as Json;
-    // Others may nest as deep as they like, and write numbers that there are not.
+    // Other applications may exceed our nesting limit, or write inexact numbers.
     if (typeof found === "string") return found;
     if (jsonBytes(found) !== undefined && inexactNumberIn(text) === undefined) return found;
   } catch {
-    // It is none.
+    // Not JSON.
   }
   const characters = Array.from(value, (byte) => String.fromCharCode(byte));
   return { $bytes: btoa(characters.join("")) };
 }
 
-/** A key that was read, as the state has it. */
+/** Converts an etcd key to a put event. */
 export function putOf(names: KeyNames, kv: EtcdKeyValue): PutEvent {
   return {
     type: "put",
@@ -50,19 +44,19 @@ export function putOf(names: KeyNames, kv: EtcdKeyValue): PutEvent {
   };
 }
 
-/** A key that was read, as programs see it. */
+/** Converts an etcd key to an entry. */
 export function keyValueOf(names: KeyNames, kv: EtcdKeyValue): KeyValue {
   return entryOf(putOf(names, kv));
 }
 
-/** A change, as watches tell it. */
+/** Converts an etcd event to a watch event. */
 export function keyEventOf(names: KeyNames, { type, kv }: EtcdEvent): KeyEvent {
   return type === "PUT"
     ? putOf(names, kv)
     : { type: "delete", key: names.nameOf(kv.key), revision: kv.modRevision };
 }
 
-/** A lease of another program may have a number that JSON cannot hold: it is not shown. */
+/** Omits another application's lease id if it does not fit a JSON number. */
 function leaseOf(lease: EtcdLeaseId): { lease?: number } {
   return typeof lease === "number" && lease !== 0 ? { lease } : {};
 }

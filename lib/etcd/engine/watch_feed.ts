@@ -10,33 +10,32 @@ import type { KeyNames, KeyRange } from "./key_names.ts";
 import { WATCH_BUFFER_BYTES } from "./limits.ts";
 import { keyEventOf } from "./values.ts";
 
-/** Changes at once, unless one revision has more: as where the state is kept here. */
+/** Events per reply, unless one revision has more, as with the embedded backend. */
 const EVENTS_AT_ONCE = 1_024;
 
 /**
- * What one watch of etcd has told, until its reader takes it: each change once, in order, whole
- * revisions, whatever streams it came by.
+ * Buffers one etcd watch's events until they are taken: each once, in order and in complete
+ * revisions, across reconnections.
  *
- * Invariant: every change from `position` to before `nextRevision` is in it, and no other.
+ * Invariant: it holds exactly the changes from `position` up to but excluding `nextRevision`.
  */
 export class WatchFeed {
-  /** Which keys. */
   readonly selector: Selector;
-  /** The same, in etcd. */
+  /** The selector as an etcd range. */
   readonly range: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
-  /** The revision that etcd has to go on from: all changes before it were heard. */
+  /** The revision to resume etcd's watch from: all earlier changes were received. */
   nextRevision: number;
-  /** The lowest revision that etcd still has, where `nextRevision` is older. */
+  /** etcd's lowest revision, if `nextRevision` was compacted. */
   compacted: number | undefined;
   readonly #names: KeyNames;
-  /** Where its reader goes on, and how many changes of that revision it has. */
+  /** The reader's next revision, and how many of its events the reader already has. */
   #position: { revision: number; skip: number };
   #versions: Version[] = [];
   #bytes = 0;
-  /** The beginning of what comes in several messages. */
+  /** The events so far of a fragmented response. */
   #fragments: Version[] = [];
 
-  /** @param skip how many changes of the revision `from` are known already. */
+  /** @param skip how many events of revision `from` the reader already has. */
   constructor(names: KeyNames, selector: Selector, from: number, skip = 0) {
     this.#names = names;
     this.selector = selector;
@@ -47,27 +46,27 @@ export class WatchFeed {
     this.#position = { revision: from, skip };
   }
 
-  /** What a question has to say to go on here. */
+  /** Where the reader's next poll resumes. */
   get position(): Readonly<{ revision: number; skip: number }> {
     return this.#position;
   }
 
-  /** Whether there is something to tell. */
+  /** Whether there are events or an error to report. */
   get isReady(): boolean {
     return this.#versions.length > 0 || this.compacted !== undefined;
   }
 
-  /** Whether so much waits here that the rest is better read later. */
+  /** Whether the watch should pause until its reader catches up. */
   get isFull(): boolean {
     return this.#bytes > WATCH_BUFFER_BYTES;
   }
 
-  /** The watch begins anew at `nextRevision`, over another stream. */
+  /** Discards partial data when the watch restarts on a new stream. */
   restart(): void {
     this.#fragments = [];
   }
 
-  /** Takes what etcd says of this watch. */
+  /** Processes a response of this watch. */
   hear({ events, fragment, compactRevision, created, header }: EtcdWatchResponse): void {
     if (compactRevision > 0) {
       this.compacted = compactRevision;
@@ -75,7 +74,7 @@ export class WatchFeed {
     }
     for (const event of events) {
       const version = versionOf(keyEventOf(this.#names, event));
-      // After a stream was lost, another endpoint may begin with what was heard.
+      // After a reconnection, another endpoint may repeat events.
       if (version.event.revision >= this.nextRevision) this.#fragments.push(version);
     }
     if (fragment) return;
@@ -88,16 +87,16 @@ export class WatchFeed {
       this.#fragments = [];
       this.nextRevision = last.event.revision + 1;
     } else if (events.length === 0 && !created && header.revision >= this.nextRevision) {
-      // Nothing happened up to there.
+      // A progress notification: nothing changed up to that revision.
       this.nextRevision = header.revision + 1;
     }
   }
 
-  /** Takes changes out: as many as an answer has room for. */
+  /** Removes and returns as many events as fit one reply. */
   take(): History {
     const { revision, skip } = this.#position;
     if (this.#versions.length === 0) {
-      // Where some changes of a revision are known, the rest of them may be still to come.
+      // If a revision was partly delivered, the rest may still be on its way.
       if (skip === 0) this.#position = { revision: this.nextRevision, skip: 0 };
       const { revision: nextRevision } = this.#position;
       return { events: [], nextRevision, skip };

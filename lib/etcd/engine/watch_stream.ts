@@ -9,25 +9,24 @@ import type { Clock, Millis, Timer } from "../../core/mod.ts";
 import { STREAM_LONGEST_RETRY_MS, STREAM_PROBE_MS, STREAM_RETRY_MS, TRY_MS } from "./limits.ts";
 import type { EtcdRequests } from "./requests.ts";
 
-/** What follows keys over the stream. */
+/** A watch on the stream. */
 export interface EtcdWatcher {
-  /** Which keys. */
   readonly range: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
-  /** From which revision on, whenever a stream is opened. */
+  /** The revision to start from on each new stream. */
   readonly nextRevision: number;
-  /** The watch begins anew, over another stream. */
+  /** The watch restarts on a new stream. */
   restart(): void;
-  /** Takes what etcd says of it. */
+  /** Receives a response of this watch. */
   hear(response: EtcdWatchResponse): void;
-  /** etcd cannot be reached, or has not answered. */
+  /** etcd is unreachable or unresponsive. */
   silent(error: unknown): void;
-  /** etcd will not have this watch, and ended it. */
+  /** etcd refused the watch and ended it. */
   refused(error: EtcdError): void;
 }
 
 /**
- * All watches of a node, over one stream of etcd. When it breaks, or is silent when it should not
- * be, another one is opened, and each watch goes on from where it was.
+ * Multiplexes a node's watches over one stream. If it breaks or stops responding, a new one is
+ * opened and each watch resumes.
  *
  * etcd takes the ids that we propose and confirms watches in order. Its grpc-proxy assigns its own
  * ids, from 0, and confirms in any order. So watches are created one at a time, unless the last
@@ -39,7 +38,7 @@ export class WatchStream {
   /** By our own id, which outlives a stream. */
   readonly #watchers = new Map<number, EtcdWatcher>();
   #stream: EtcdStream<EtcdWatchRequest> | undefined;
-  /** The watches that the stream has not begun yet, in the order in which it was asked. */
+  /** Watches requested but not yet confirmed, in order. */
   #beginning: number[] = [];
   /** Watches that wait for their turn to be created. */
   readonly #unsent = new Set<number>();
@@ -48,27 +47,25 @@ export class WatchStream {
   readonly #serverIds = new Map<number, number>();
   #takesOurIds = false;
   #lastId = 0;
-  /** The last of the watches that were there when the stream was opened. */
+  /** The highest watch id when the stream was opened. */
   #lastAtOpening = 0;
   #pauseMs: Millis = STREAM_RETRY_MS;
-  /** Opens the next stream, or finds out whether this one is alive. */
+  /** The timer for reconnecting or probing. */
   #timer: Timer | undefined;
-  /** When something came last; `undefined` while an answer is awaited, or there is no stream. */
+  /** When the last message arrived; `undefined` while awaiting a reply, or without a stream. */
   #heardAt: Millis | undefined;
   #isStopped = false;
 
-  /** Opens nothing before there is a watch. */
   constructor(requests: EtcdRequests, clock: Clock) {
     this.#requests = requests;
     this.#clock = clock;
   }
 
-  /** How many watches there are. */
   get size(): number {
     return this.#watchers.size;
   }
 
-  /** Begins a watch; the returned function ends it. */
+  /** Adds a watch, and returns the function that removes it. */
   add(watcher: EtcdWatcher): () => void {
     const id = ++this.#lastId;
     this.#watchers.set(id, watcher);
@@ -78,7 +75,7 @@ export class WatchStream {
     return () => this.#remove(id);
   }
 
-  /** Ends all of them, and tells those that wait for their news. */
+  /** Ends all watches and wakes their readers. */
   stop(): void {
     this.#isStopped = true;
     const watchers = [...this.#watchers.values()];
@@ -153,7 +150,7 @@ export class WatchStream {
     try {
       this.#requests.heed(message.header, 0);
     } catch {
-      // The engine is told of it, and ends.
+      // `heed` has already failed the engine.
       return this.stop();
     }
     const id = message.created ? this.#confirm(message) : this.#ownIds.get(message.watchId);
@@ -161,11 +158,11 @@ export class WatchStream {
     const watcher = this.#watchers.get(id);
     if (watcher === undefined) return;
     if (!message.canceled) return watcher.hear(message);
-    // etcd judges each watch by the token that the stream was opened with, and that runs out.
+    // etcd authorizes each watch with the stream's token, which may have expired since.
     if (message.compactRevision === 0 && id > this.#lastAtOpening) return this.#renew();
     this.#watchers.delete(id);
     this.#cancel(id);
-    // What etcd ends for another reason than its history says nothing of the changes.
+    // Only a compaction is passed on as a response. Any other cancellation is a refusal.
     if (message.compactRevision > 0) watcher.hear(message);
     else watcher.refused(refusalIn(message));
   }
@@ -178,8 +175,8 @@ export class WatchStream {
   }
 
   /**
-   * A stream on which nothing happens is asked now and then whether it is alive. A message sets no
-   * timer, since thousands may come in a second: the one that is set looks when the last came.
+   * Schedules a probe for when the stream is idle. Thousands of messages may arrive per second, so
+   * they update `#heardAt` instead of resetting the timer.
    */
   #probeLater(): void {
     const isSet = this.#heardAt !== undefined;
@@ -198,8 +195,8 @@ export class WatchStream {
   }
 
   /**
-   * Begins a watch that nobody needs, and ends it: that is always answered. A request for progress
-   * is not, by newer versions of etcd, while nothing has been written since the watches began.
+   * Creates and cancels a dummy watch, which always gets a reply. Newer etcd versions ignore a
+   * progress request if nothing was written since the watches began.
    */
   #probe(): void {
     const [watcher] = this.#watchers.values();
@@ -207,7 +204,7 @@ export class WatchStream {
     if (this.#beginning.length > 0) return this.#awaitAnswer();
     const watchId = ++this.#lastId;
     this.#beginning.push(watchId);
-    // The user may read that key.
+    // Use a key that the user is allowed to read.
     this.#stream?.send({ createRequest: { key: watcher.range.key, watchId } });
     this.#awaitAnswer();
   }
@@ -235,7 +232,7 @@ export class WatchStream {
     } else for (const watcher of watchers) watcher.silent(error);
   }
 
-  /** Begins all watches anew, over a stream with a new token. */
+  /** Restarts all watches on a stream with a new token. */
   #renew(): void {
     this.#close();
     this.#open();
@@ -250,7 +247,7 @@ export class WatchStream {
   }
 }
 
-/** Why a watch was ended: it comes as text, and most often the user may not read those keys. */
+/** Converts a cancel reason, usually missing read permission, to an error. */
 function refusalIn({ cancelReason }: EtcdWatchResponse): EtcdError {
   const isDenied = cancelReason.includes("permission denied");
   const code = isDenied ? ETCD_CODES.PERMISSION_DENIED : ETCD_CODES.INVALID_ARGUMENT;

@@ -22,19 +22,18 @@ import type { EtcdRequests } from "./requests.ts";
 import { WatchFeed } from "./watch_feed.ts";
 import type { EtcdWatcher, WatchStream } from "./watch_stream.ts";
 
-/** A watch of etcd that outlives the question that it was made for. */
+/** An etcd watch that is kept between polls. */
 class Follower implements EtcdWatcher {
   readonly feed: WatchFeed;
-  /** Called when there may be something to tell. */
+  /** Called when there may be something to report. */
   wake: (() => void) | undefined;
-  /** Since when etcd has not answered; `undefined`: it does. */
+  /** Since when etcd has been unresponsive, if it is. */
   silentSince: Millis | undefined;
   lastError: unknown;
-  /** Why etcd will not have it. */
   refusal: EtcdError | undefined;
-  /** Since when nobody asks; `undefined`: somebody does. */
+  /** Since when no poll has used it; `undefined` during a poll. */
   idleSince: Millis | undefined;
-  /** Looks whether it is to be forgotten. */
+  /** The timer that ends it when idle. */
   linger: Timer | undefined;
   readonly #clock: Clock;
   readonly #stream: WatchStream;
@@ -77,7 +76,7 @@ class Follower implements EtcdWatcher {
     this.wake?.();
   }
 
-  /** Goes on, if too much had come at once. */
+  /** Starts or resumes the watch, unless its buffer is full. */
   follow(): void {
     if (!this.feed.isFull) this.#end ??= this.#stream.add(this);
   }
@@ -88,7 +87,7 @@ class Follower implements EtcdWatcher {
     this.#leave();
   }
 
-  /** etcd no longer tells it. */
+  /** Removes the watch from the stream. */
   #leave(): void {
     this.#end?.();
     this.#end = undefined;
@@ -96,21 +95,18 @@ class Follower implements EtcdWatcher {
 }
 
 /**
- * Answers questions for changes from watches of etcd.
- *
- * A question is asked again as soon as it is answered. So its watch stays for a while, and a caller
- * that asks from where the answer ended goes on with it.
+ * Serves long polls from etcd watches. Clients poll again at once, so a watch is kept for a while
+ * and reused by a poll that resumes at its position.
  */
 export class EtcdWatches {
   readonly #names: KeyNames;
   readonly #requests: EtcdRequests;
   readonly #clock: Clock;
   readonly #stream: WatchStream;
-  /** Those that nobody asks at the moment, by what a question has to say to go on with them. */
+  /** Idle watches, by selector and position. */
   readonly #idle = new Map<string, Follower[]>();
   #isStopped = false;
 
-  /** Watches nothing yet. */
   constructor(names: KeyNames, requests: EtcdRequests, clock: Clock, stream: WatchStream) {
     this.#names = names;
     this.#requests = requests;
@@ -119,10 +115,9 @@ export class EtcdWatches {
   }
 
   /**
-   * Answers as soon as there are changes, or without any when the time is over. The question was
-   * checked before.
+   * Serves a validated poll: replies as soon as there are changes, or with none after `waitMs`.
    *
-   * @throws {ClusterError} `NO_QUORUM` when etcd has been silent for long, `CANCELLED`.
+   * @throws {ClusterError} `NO_QUORUM` if etcd stays unresponsive, or `CANCELLED`.
    */
   async answer(
     question: WatchRequest & { fromRevision: number },
@@ -154,12 +149,7 @@ export class EtcdWatches {
     return { ok: true, revision, events, nextRevision, ...parts };
   }
 
-  /**
-   * Follows a key until it is deleted.
-   *
-   * @param from the revision from which on a deletion counts.
-   * @returns whether it was; `false` when the signal was aborted before, or nobody can tell.
-   */
+  /** Waits for a key's deletion at or after `from`. Returns `false` if aborted or if unknown. */
   async deleted(key: string, from: number, signal: AbortSignal): Promise<boolean> {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const feed = new WatchFeed(this.#names, { key }, from);
@@ -179,7 +169,7 @@ export class EtcdWatches {
     }
   }
 
-  /** The lowest revision that etcd still has, asked for by one that it does not. */
+  /** Finds etcd's lowest revision by watching from a compacted one. */
   async lowestRevision(revision: number, caller: CallerDeadline): Promise<number> {
     const question = { op: "watch", key: "$", fromRevision: revision } as const;
     const answer = await this.answer({ ...question, waitMs: LEADER_WAIT_MS }, caller);
@@ -187,7 +177,7 @@ export class EtcdWatches {
     return isInteger(lowest) ? lowest : revision + 1;
   }
 
-  /** Ends all of them. */
+  /** Ends the idle watches, and the others after their poll. */
   stop(): void {
     this.#isStopped = true;
     for (const followers of this.#idle.values()) for (const each of followers) each.end();
@@ -217,7 +207,7 @@ export class EtcdWatches {
     this.#idle.set(name, idle);
     follower.follow();
     follower.idleSince = this.#clock.now();
-    // A question sets no timer of its own: the one that is set looks since when nobody asks.
+    // Polls update `idleSince` instead of resetting the timer.
     if (follower.linger === undefined) this.#lingerFor(follower, WATCH_LINGER_MS);
   }
 
@@ -236,7 +226,7 @@ export class EtcdWatches {
     });
   }
 
-  /** Resolves when there is something to tell, or time is over. */
+  /** Resolves when there is something to report, or at `until`. */
   async #news(follower: Follower, until: Millis, caller: CallerDeadline): Promise<void> {
     const { feed } = follower;
     while (!feed.isReady) {
@@ -272,7 +262,7 @@ function nameOf({ key, prefix }: Selector, revision: number, skip: number): stri
   return JSON.stringify([key, prefix, revision, skip]);
 }
 
-/** The error for a revision that etcd has forgotten. */
+/** The error for a compacted revision. */
 export function compacted(revision: number, lowest: number): CommandError {
   return new CommandError(
     "COMPACTED",

@@ -1,10 +1,10 @@
 import { ETCD_CODES, EtcdError } from "./client.ts";
 import { ETCD_ANSWER_BYTES, ETCD_REASON_CHARACTERS } from "./limits.ts";
 
-/** A flag, and the length of the message: what gRPC puts before each. */
+/** gRPC's message prefix: a compression flag and the length. */
 const HEADER_BYTES = 5;
 
-/** Cuts what comes on a stream of HTTP/2 into messages of gRPC, and never keeps more than one. */
+/** Splits an HTTP/2 stream into gRPC messages, buffering at most one. */
 export class AnswerReader {
   readonly #onMessage: (message: Uint8Array) => void;
   readonly #maxBytes: number;
@@ -17,18 +17,14 @@ export class AnswerReader {
     this.#onMessage = onMessage;
   }
 
-  /** Whether part of a message has come whose rest has not. */
+  /** Whether a message is incomplete. */
   get isCutOff(): boolean {
     return this.#bytes > 0;
   }
 
-  /**
-   * Takes what came.
-   *
-   * @throws {EtcdError} when it is larger than allowed, or not of gRPC.
-   */
+  /** Adds received bytes. Throws an `EtcdError` for an oversized or malformed message. */
   push(buffer: Uint8Array): void {
-    // Callers must not get a `Buffer`, which does some things in another way.
+    // Callers must not get a `Buffer`, some of whose methods behave differently.
     const chunk = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
     this.#parts.push(chunk);
     this.#bytes += chunk.length;
@@ -66,14 +62,12 @@ function sizeOf(bytes: Uint8Array, maxBytes: number): number {
   throw new EtcdError(ETCD_CODES.RESOURCE_EXHAUSTED, text, { answerBytes: size });
 }
 
-/** The error of an answer that etcd would not give. */
+/** The error for an invalid response. */
 export function notEtcd(what: string, cause?: unknown): EtcdError {
   return new EtcdError(ETCD_CODES.INTERNAL, `invalid response from etcd: ${what}`, { cause });
 }
 
-/**
- * What etcd says when it wants to know who asks: by its codes such a request would make no sense.
- */
+/** Authentication failures that etcd reports with misleading status codes. */
 const UNKNOWN_USER: ReadonlySet<string> = new Set([
   "etcdserver: authentication failed, invalid user ID or password",
   "etcdserver: revision of auth store is old",
@@ -88,7 +82,7 @@ export function isWrongMember(reason: string): boolean {
   return /^etcdserver: (?:rpc not supported for learner|not capable)$/.test(reason);
 }
 
-/** The status by which gRPC ends an answer, from its headers or trailers. */
+/** The error in a response's gRPC status, if any, from its headers or trailers. */
 export function statusOf(headers: Readonly<Record<string, unknown>>): EtcdError | undefined {
   const code = Number(headers["grpc-status"] ?? NaN);
   if (code === 0) return undefined;
@@ -98,7 +92,7 @@ export function statusOf(headers: Readonly<Record<string, unknown>>): EtcdError 
   return new EtcdError(UNKNOWN_USER.has(reason) ? ETCD_CODES.UNAUTHENTICATED : code, reason);
 }
 
-/** gRPC writes what is not plain ASCII as `%` and two digits. */
+/** gRPC percent-encodes status messages. */
 function reasonOf(text: string): string {
   const short = text.slice(0, ETCD_REASON_CHARACTERS);
   try {

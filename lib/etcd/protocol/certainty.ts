@@ -8,7 +8,7 @@ const READS: ReadonlySet<keyof EtcdCalls> = new Set([
   "status",
 ]);
 
-/** Codes by which etcd refuses: it looked at the request, and did nothing. */
+/** Status codes with which etcd rejects a request without applying it. */
 const REFUSALS: ReadonlySet<number> = new Set([
   ETCD_CODES.INVALID_ARGUMENT,
   ETCD_CODES.NOT_FOUND,
@@ -20,7 +20,7 @@ const REFUSALS: ReadonlySet<number> = new Set([
   ETCD_CODES.UNAUTHENTICATED,
 ]);
 
-/** Whether a request changes nothing, so that it may be made as often as one likes. */
+/** Whether a request is read-only, and so safe to retry. */
 export function isEtcdRead<Name extends keyof EtcdCalls>(
   name: Name,
   request: EtcdCalls[Name]["request"],
@@ -28,7 +28,7 @@ export function isEtcdRead<Name extends keyof EtcdCalls>(
   return READS.has(name) || (name === "txn" && isReadOnly(request as EtcdTxnRequest));
 }
 
-/** Whether etcd answers so when it has certainly not done what it was asked. */
+/** Whether a status code means that the request was certainly not applied. */
 export function isEtcdRefusal(code: number): boolean {
   return REFUSALS.has(code);
 }

@@ -22,7 +22,7 @@ import type {
   EtcdWatchResponse,
 } from "./messages.ts";
 
-/** What etcd is asked once, and answers once. */
+/** etcd's unary calls. */
 export interface EtcdCalls {
   /** Reads keys. */
   range: { request: EtcdRangeRequest; response: EtcdRangeResponse };
@@ -30,54 +30,51 @@ export interface EtcdCalls {
   put: { request: EtcdPutRequest; response: EtcdPutResponse };
   /** Deletes keys. */
   deleteRange: { request: EtcdDeleteRangeRequest; response: EtcdDeleteRangeResponse };
-  /** Does several things at one revision, under conditions. */
+  /** Runs conditional operations in one revision. */
   txn: { request: EtcdTxnRequest; response: EtcdTxnResponse };
-  /** Forgets old revisions. */
+  /** Discards old revisions. */
   compact: { request: EtcdCompactionRequest; response: EtcdBareResponse };
-  /** Makes a lease. */
+  /** Creates a lease. */
   leaseGrant: { request: EtcdLeaseGrantRequest; response: EtcdLeaseResponse };
   /** Ends a lease, and deletes its keys. */
   leaseRevoke: { request: EtcdLeaseRequest; response: EtcdBareResponse };
-  /** Asks how long a lease still lives. */
+  /** Returns a lease's remaining time. */
   leaseTimeToLive: { request: EtcdLeaseTimeToLiveRequest; response: EtcdLeaseTimeToLiveResponse };
-  /** Shows who asks. The client does that by itself when it was given a user. */
+  /** Logs in. A client that has a user does this automatically. */
   authenticate: { request: EtcdAuthenticateRequest; response: EtcdAuthenticateResponse };
-  /** Asks a member how it is. */
+  /** Returns a member's status. */
   status: { request: Readonly<Record<string, never>>; response: EtcdStatusResponse };
 }
 
-/** What is said both ways for as long as both sides like. */
+/** etcd's bidirectional streams. */
 export interface EtcdStreams {
   /** Changes of keys. */
   watch: { request: EtcdWatchRequest; response: EtcdWatchResponse };
-  /** Keeps leases alive: an answer for each request, in order. */
+  /** Renews leases: one response per request, in order. */
   leaseKeepAlive: { request: EtcdLeaseRequest; response: EtcdLeaseResponse };
 }
 
-/** How a request is made. */
+/** Options of a call. */
 export interface EtcdCallOptions {
-  /** Gives it up: it fails with `CANCELLED`. */
+  /** Cancels it with `CANCELLED`. */
   readonly signal?: AbortSignal | undefined;
   /** Milliseconds that one endpoint has to answer. Default: 2,000. */
   readonly timeoutMs?: Millis | undefined;
 }
 
-/** What a stream tells its opener. */
+/** The callbacks of a stream. */
 export interface EtcdStreamHandler<Response> {
-  /** Something was said. */
+  /** Receives a message. */
   onMessage(message: Response): void;
-  /**
-   * The stream is over, and nothing comes after it: with an error, or because etcd ended it in
-   * order. It is not called after `close`, and never before `open` has returned.
-   */
+  /** The stream ended, with an error or normally. Never called after `close`, or within `open`. */
   onEnd(error: EtcdError | undefined): void;
 }
 
-/** A stream that was opened. */
+/** An open stream. */
 export interface EtcdStream<Request> {
-  /** Says something; harmless when the stream is over. What is said before it is open waits. */
+  /** Sends a request, queueing it until the stream is open. Ignored once it has ended. */
   send(request: Request): void;
-  /** Ends it. Its handler hears no more. */
+  /** Ends the stream, without further callbacks. */
   close(): void;
 }
 
@@ -86,38 +83,36 @@ export interface EtcdEndpointView {
   /** Its address, as it was given. */
   readonly address: string;
   /**
-   * - `answers`: it answered what it was last asked;
-   * - `silent`: it did not in time;
-   * - `refused`: nothing listens there, or it would not speak with us;
-   * - `untried`: nobody has asked it yet.
+   * - `answers`: it responded to the last request;
+   * - `silent`: it timed out;
+   * - `refused`: it refused the connection or the handshake;
+   * - `untried`: it has not been contacted yet.
    */
   readonly state: "answers" | "silent" | "refused" | "untried";
-  /** What went wrong the last time that something did, for people. */
+  /** Its most recent error message. */
   readonly lastError?: string;
   /** Set while its name does not resolve. */
   readonly isUnresolved?: true;
-  /** What the member of etcd there said when it was last examined. */
+  /** Its status at the last `examine`. */
   readonly member?: EtcdMemberView;
 }
 
-/** A member of etcd, as it sees itself. */
+/** An etcd member's own status. */
 export interface EtcdMemberView {
-  /** Whether it leads the others. */
+  /** Whether it is etcd's leader. */
   readonly isLeader: boolean;
   /** Its version. */
   readonly version: string;
-  /** What is wrong with all of etcd: alarms, such as `NOSPACE`, or that nobody leads. */
+  /** Cluster-wide problems: alarms such as `NOSPACE`, or the lack of a leader. */
   readonly alarms: readonly string[];
 }
 
-/** One etcd, however many endpoints it has. */
+/** A client of one etcd cluster, with failover between its endpoints. */
 export interface EtcdClient {
   /**
-   * Makes a request, and gives the answer of whichever endpoint answers.
-   *
-   * The next endpoint is asked when the one before certainly did nothing. Whatever changes nothing
-   * is asked again in any case; whatever changes something is given back as an error with `sent`,
-   * since only the caller knows whether it may be done twice.
+   * Sends a request. Reads fail over to the next endpoint on any outage, and writes only if they
+   * were certainly not applied. Otherwise the error has `sent` set, since only the caller knows
+   * whether a retry is safe.
    *
    * @throws {EtcdError}
    */
@@ -126,26 +121,26 @@ export interface EtcdClient {
     request: EtcdCalls[Name]["request"],
     options?: EtcdCallOptions,
   ): Promise<EtcdCalls[Name]["response"]>;
-  /** Opens a stream to whichever endpoint answers. When it breaks, its user opens another. */
+  /** Opens a stream to any responding endpoint. If it breaks, the caller opens another. */
   open<Name extends keyof EtcdStreams>(
     name: Name,
     handler: EtcdStreamHandler<EtcdStreams[Name]["response"]>,
   ): EtcdStream<EtcdStreams[Name]["request"]>;
   /** Each endpoint, with what is known of it. */
   endpoints(): readonly EtcdEndpointView[];
-  /** Asks each endpoint how it is: `endpoints` tells it then. One that is silent takes a second. */
+  /** Fetches each endpoint's status for `endpoints`. An unresponsive one takes a second. */
   examine(): Promise<void>;
   /** Ends all streams and connections. Requests that wait fail with `CANCELLED`. */
   close(): void;
 }
 
-/** The codes of gRPC that etcd uses, and this client where nobody answers. */
+/** The gRPC status codes that etcd and this client use. */
 export const ETCD_CODES = {
-  /** Given up, or the client was closed. */
+  /** Aborted, or the client was closed. */
   CANCELLED: 1,
-  /** Of a lease: etcd has no leader, or gave up waiting for it. */
+  /** For lease calls: etcd has no leader, or timed out waiting for it. */
   UNKNOWN: 2,
-  /** The request makes no sense, or the password is wrong. */
+  /** An invalid request, or a wrong password. */
   INVALID_ARGUMENT: 3,
   /** No answer in time. */
   DEADLINE_EXCEEDED: 4,
@@ -153,48 +148,39 @@ export const ETCD_CODES = {
   NOT_FOUND: 5,
   /** The user may not do that. */
   PERMISSION_DENIED: 7,
-  /** Too many requests, no space left, or an answer over the bounds. */
+  /** Too many requests, no space left, or an oversized response. */
   RESOURCE_EXHAUSTED: 8,
-  /** Such as a lease that there is already. */
+  /** For example, the lease already exists. */
   FAILED_PRECONDITION: 9,
   /** The revision is compacted, or has not been reached. */
   OUT_OF_RANGE: 11,
-  /** The other side knows no such request: it is not etcd of version 3. */
+  /** An unknown method: the server is not etcd v3. */
   UNIMPLEMENTED: 12,
-  /** What the other side said is not what etcd says. */
+  /** An invalid response. */
   INTERNAL: 13,
-  /** Nobody answers, or etcd has no leader. */
+  /** No endpoint responds, or etcd has no leader. */
   UNAVAILABLE: 14,
   /**
-   * etcd does not take our user, password or certificate, or wants one; or we do not take its. A
-   * token that has run out is renewed before anybody hears of it.
+   * Our credentials are missing or rejected, or we reject etcd's certificate. Expired tokens are
+   * renewed automatically.
    */
   UNAUTHENTICATED: 16,
 } as const;
 
-/** A request that etcd refused, or that nobody answered. */
+/** A request that etcd refused or did not answer. */
 export class EtcdError extends Error {
   /** Its name, in stack traces. */
   override readonly name = "EtcdError";
-  /** The status of gRPC: see {@linkcode ETCD_CODES}. */
+  /** The gRPC status: see {@linkcode ETCD_CODES}. */
   readonly code: number;
-  /** Whether something may have been changed, or may yet be: never by a read. */
+  /** Whether the request was or may yet be applied. Always false for reads. */
   readonly sent: boolean;
-  /** The address of the endpoint that said it, or that did not answer. */
+  /** The endpoint that failed. */
   readonly endpoint: string | undefined;
-  /**
-   * Bytes of an answer that was too large to be read: a caller that asked for many keys asks for
-   * fewer.
-   */
+  /** The size of an oversized response, so that the caller can request fewer keys. */
   readonly answerBytes: number | undefined;
 
-  /**
-   * Says why there is no answer, or none that helps.
-   *
-   * @param code the status of gRPC.
-   * @param message what etcd said, word for word; or why there is no answer.
-   * @param options `sent`: whether it may have been done; default: false.
-   */
+  /** Takes a gRPC status, and etcd's own message if there is one. `sent` defaults to false. */
   constructor(
     code: number,
     message: string,

@@ -1,20 +1,17 @@
 /**
- * What etcd version 3 is asked and answers, by the names of its `rpc.proto` in camelCase. A request
- * may leave out whatever has its default there; an answer has all its fields.
+ * The messages of etcd v3, named as in its `rpc.proto` but in camelCase. Requests may omit fields
+ * with default values; responses have all fields.
  *
- * Revisions and versions are safe integers. Ids of clusters and members are larger, hence decimal
- * text.
+ * Revisions and versions are safe integers. Cluster and member ids are larger, so they are strings.
  */
 
-/**
- * A lease: a number where that is exact, else its decimal text. Leases that we choose are numbers.
- */
+/** A lease id: a number if exact, as ours always are, and otherwise a decimal string. */
 export type EtcdLeaseId = number | string;
 
-/** What a request has where etcd has bytes: these, or the text whose UTF-8 they are. */
+/** A bytes field of a request. Strings are encoded as UTF-8. */
 export type EtcdBytes = Uint8Array | string;
 
-/** What every answer begins with. */
+/** The header of every response. */
 export interface EtcdHeader {
   /** The cluster that answered. */
   readonly clusterId: string;
@@ -26,9 +23,9 @@ export interface EtcdHeader {
   readonly raftTerm: number;
 }
 
-/** An answer that says no more. */
+/** A response with only a header. */
 export interface EtcdBareResponse {
-  /** Who answered, as of when. */
+  /** The responder and its revision. */
   readonly header: EtcdHeader;
 }
 
@@ -44,17 +41,15 @@ export interface EtcdKeyValue {
   readonly version: number;
   /** Its value; empty where only keys were asked for. */
   readonly value: Uint8Array;
-  /** The lease that it lives by; 0 for none. */
+  /** Its lease; 0 for none. */
   readonly lease: EtcdLeaseId;
 }
 
-/**
- * Some keys: one; with `rangeEnd` all from `key` to before it; with `"\0"` there, all from `key`.
- */
+/** One key, or the range from `key` to before `rangeEnd`. A `rangeEnd` of `"\0"` is unbounded. */
 export interface EtcdKeys {
   /** The only key, or the first one. */
   readonly key: EtcdBytes;
-  /** The key behind the last one. */
+  /** The exclusive end of the range. */
   readonly rangeEnd?: Uint8Array | undefined;
 }
 
@@ -62,13 +57,13 @@ export interface EtcdKeys {
 export interface EtcdRangeRequest extends EtcdKeys {
   /** How many keys at most. Default: all. */
   readonly limit?: number | undefined;
-  /** As of which revision. Default: the latest. */
+  /** The revision to read at. Default: the latest. */
   readonly revision?: number | undefined;
-  /** In which order. Default: by key, ascending. */
+  /** The sort order. Default: by key, ascending. */
   readonly sortOrder?: "NONE" | "ASCEND" | "DESCEND" | undefined;
-  /** By what they are ordered. */
+  /** The field to sort by. */
   readonly sortTarget?: "KEY" | "VERSION" | "CREATE" | "MOD" | "VALUE" | undefined;
-  /** Whether the member's own copy will do, though it may be old. */
+  /** Allows a possibly stale read from the member's own copy. */
   readonly serializable?: boolean | undefined;
   /** Whether values are left out. */
   readonly keysOnly?: boolean | undefined;
@@ -100,9 +95,9 @@ export interface EtcdPutRequest {
   readonly key: EtcdBytes;
   /** Its value. Default: empty. */
   readonly value?: EtcdBytes | undefined;
-  /** The lease that it lives by from now on. Default: none. */
+  /** The lease to attach. Default: none. */
   readonly lease?: EtcdLeaseId | undefined;
-  /** Whether the answer tells what was there before. */
+  /** Whether to return the previous entry. */
   readonly prevKv?: boolean | undefined;
   /** Whether the key, which must exist, keeps its value. */
   readonly ignoreValue?: boolean | undefined;
@@ -112,13 +107,13 @@ export interface EtcdPutRequest {
 
 /** A key was written. */
 export interface EtcdPutResponse extends EtcdBareResponse {
-  /** What was there before, if that was asked for and there was something. */
+  /** The previous entry, if requested and present. */
   readonly prevKv?: EtcdKeyValue;
 }
 
 /** Deletes keys. */
 export interface EtcdDeleteRangeRequest extends EtcdKeys {
-  /** Whether the answer tells what was there before. */
+  /** Whether to return the deleted entries. */
   readonly prevKv?: boolean | undefined;
 }
 
@@ -126,11 +121,11 @@ export interface EtcdDeleteRangeRequest extends EtcdKeys {
 export interface EtcdDeleteRangeResponse extends EtcdBareResponse {
   /** How many. */
   readonly deleted: number;
-  /** What they were, if that was asked for. */
+  /** The deleted entries, if requested. */
   readonly prevKvs: readonly EtcdKeyValue[];
 }
 
-/** What a key is compared with. For an absent key all numbers are 0, and no value compares. */
+/** A comparison's field and operand. For a missing key, numbers are 0 and values never match. */
 export type EtcdCompareTarget =
   | { readonly target: "VERSION"; readonly version: number }
   | { readonly target: "CREATE"; readonly createRevision: number }
@@ -140,7 +135,7 @@ export type EtcdCompareTarget =
 
 /** A condition of a transaction: it must hold of each key in the range. */
 export type EtcdCompare = EtcdKeys & EtcdCompareTarget & {
-  /** How the key's own has to stand to what is given. */
+  /** The operator, with the key's field on the left. */
   readonly result: "EQUAL" | "GREATER" | "LESS" | "NOT_EQUAL";
 };
 
@@ -151,52 +146,52 @@ export type EtcdRequestOp =
   | { readonly requestDeleteRange: EtcdDeleteRangeRequest }
   | { readonly requestTxn: EtcdTxnRequest };
 
-/** What came of one operation, in the place that it had. */
+/** The response to one operation. */
 export type EtcdResponseOp =
   | { readonly responseRange: EtcdRangeResponse }
   | { readonly responsePut: EtcdPutResponse }
   | { readonly responseDeleteRange: EtcdDeleteRangeResponse }
   | { readonly responseTxn: EtcdTxnResponse };
 
-/** Does `success` if all conditions hold, else `failure`, at one revision. */
+/** Runs `success` if all conditions hold and `failure` otherwise, in one revision. */
 export interface EtcdTxnRequest {
   /** The conditions. Default: none. */
   readonly compare?: readonly EtcdCompare[] | undefined;
-  /** What is done if they hold. */
+  /** The operations to run if they hold. */
   readonly success?: readonly EtcdRequestOp[] | undefined;
-  /** What is done if they do not. */
+  /** The operations to run otherwise. */
   readonly failure?: readonly EtcdRequestOp[] | undefined;
 }
 
-/** What came of a transaction. */
+/** The result of a transaction. */
 export interface EtcdTxnResponse extends EtcdBareResponse {
   /** Whether the conditions held. */
   readonly succeeded: boolean;
-  /** What came of each operation that was done. */
+  /** One response for each operation that ran. */
   readonly responses: readonly EtcdResponseOp[];
 }
 
-/** Forgets what keys were before a revision. */
+/** Discards the history before a revision. */
 export interface EtcdCompactionRequest {
   /** The oldest revision that can still be read. */
   readonly revision: number;
-  /** Whether the answer waits until the disk has forgotten, too. */
+  /** Whether to respond only once the history is deleted from disk. */
   readonly physical?: boolean | undefined;
 }
 
-/** Makes a lease. */
+/** Creates a lease. */
 export interface EtcdLeaseGrantRequest {
-  /** Seconds that it lives without being kept alive. */
+  /** Its TTL in seconds. */
   readonly ttl: number;
   /** Its id. Default: etcd chooses one. */
   readonly id?: EtcdLeaseId | undefined;
 }
 
-/** A lease, as it was made or kept alive. */
+/** A lease that was granted or renewed. */
 export interface EtcdLeaseResponse extends EtcdBareResponse {
   /** Its id. */
   readonly id: EtcdLeaseId;
-  /** Seconds that it lives from now on; after a keep-alive 0 if there is no such lease. */
+  /** Its remaining seconds; 0 after a keep-alive if it does not exist. */
   readonly ttl: number;
 }
 
@@ -206,13 +201,13 @@ export interface EtcdLeaseRequest {
   readonly id: EtcdLeaseId;
 }
 
-/** Asks how long a lease still lives. */
+/** Requests a lease's remaining time. */
 export interface EtcdLeaseTimeToLiveRequest extends EtcdLeaseRequest {
   /** Whether the answer names its keys. */
   readonly keys?: boolean | undefined;
 }
 
-/** How long a lease still lives. */
+/** A lease's remaining time. */
 export interface EtcdLeaseTimeToLiveResponse extends EtcdLeaseResponse {
   /** Seconds that it was granted; `ttl` is -1 if there is no such lease. */
   readonly grantedTtl: number;
@@ -220,7 +215,7 @@ export interface EtcdLeaseTimeToLiveResponse extends EtcdLeaseResponse {
   readonly keys: readonly Uint8Array[];
 }
 
-/** Shows who asks. */
+/** A login request. */
 export interface EtcdAuthenticateRequest {
   /** The user. */
   readonly name: string;
@@ -228,13 +223,13 @@ export interface EtcdAuthenticateRequest {
   readonly password: string;
 }
 
-/** A user was recognised. */
+/** A successful login. */
 export interface EtcdAuthenticateResponse extends EtcdBareResponse {
-  /** What later requests show instead of the password. */
+  /** The token for later requests. */
   readonly token: string;
 }
 
-/** How a member is. */
+/** A member's status. */
 export interface EtcdStatusResponse extends EtcdBareResponse {
   /** Its version, such as `3.4.23`. */
   readonly version: string;
@@ -246,7 +241,7 @@ export interface EtcdStatusResponse extends EtcdBareResponse {
   readonly raftIndex: number;
   /** The term of that leader. */
   readonly raftTerm: number;
-  /** What is wrong, for people: an alarm, no leader. */
+  /** Problems such as an alarm, or the lack of a leader. */
   readonly errors: readonly string[];
   /** Bytes of its database that are in use. */
   readonly dbSizeInUse: number;
@@ -258,11 +253,11 @@ export interface EtcdStatusResponse extends EtcdBareResponse {
 export interface EtcdWatchCreateRequest extends EtcdKeys {
   /** The first revision whose changes are wanted. Default: the next one. */
   readonly startRevision?: number | undefined;
-  /** Whether etcd says now and then how far it is, when nothing happens. */
+  /** Whether etcd sends periodic progress notifications while idle. */
   readonly progressNotify?: boolean | undefined;
   /** Changes that are left out. */
   readonly filters?: readonly ("NOPUT" | "NODELETE")[] | undefined;
-  /** Whether changes tell what was there before. */
+  /** Whether events include the previous entry. */
   readonly prevKv?: boolean | undefined;
   /** The watch's number on this stream. Default: etcd chooses one. */
   readonly watchId?: number | undefined;
@@ -271,10 +266,8 @@ export interface EtcdWatchCreateRequest extends EtcdKeys {
 }
 
 /**
- * What is said on a stream of watches.
- *
- * Before 3.4.25 and 3.5.8 the answer to a `progressRequest` may be ahead of events that are still
- * to come.
+ * A request on the watch stream. Before 3.4.25 and 3.5.8, the response to a `progressRequest` may
+ * overtake events.
  */
 export type EtcdWatchRequest =
   | { readonly createRequest: EtcdWatchCreateRequest }
@@ -285,29 +278,26 @@ export type EtcdWatchRequest =
 export interface EtcdEvent {
   /** What happened. */
   readonly type: "PUT" | "DELETE";
-  /** The key as it is now; of a deleted one, `key` and `modRevision` alone. */
+  /** The new entry; for a deletion, only `key` and `modRevision`. */
   readonly kv: EtcdKeyValue;
-  /** What it was before, if that was asked for and is still known. */
+  /** The previous entry, if requested and not compacted. */
   readonly prevKv?: EtcdKeyValue;
 }
 
 /**
- * What etcd says of a watch.
- *
- * To go on after a break, ask from the revision behind that of the last event: `header.revision`
- * may be ahead of events that are still to come. Only without events and flags does it say that all
- * up to there was told.
+ * A response on the watch stream. Resume after the last event's revision, since `header.revision`
+ * may be ahead of pending events. It marks progress only in a response without events or flags.
  */
 export interface EtcdWatchResponse extends EtcdBareResponse {
-  /** Which watch it is about; -1 for all of the stream. */
+  /** The watch's id; -1 for all watches of the stream. */
   readonly watchId: number;
   /** Whether the watch has just begun. */
   readonly created: boolean;
-  /** Whether the watch is over. */
+  /** Whether the watch has ended. */
   readonly canceled: boolean;
   /** The oldest revision that is left, if the watch asked for an older one; else 0. */
   readonly compactRevision: number;
-  /** Why the watch is over, for people. */
+  /** Why it ended. */
   readonly cancelReason: string;
   /** Whether more of the same revision follows. */
   readonly fragment: boolean;

@@ -1,15 +1,15 @@
 /**
- * The port by which a node speaks with an etcd: `lib/io/etcd` has the real one, the tests a false
- * one. Nothing of it is loaded by a node that keeps its state itself.
+ * The etcd client interface, implemented in `lib/io/etcd` and faked in tests. Nodes with the
+ * embedded backend do not load it.
  *
- * | owns                                                  | file           |
- * |-------------------------------------------------------|----------------|
- * | requests, streams, errors                             | `client.ts`    |
- * | what is said                                          | `messages.ts`  |
- * | what changes nothing, and what was certainly not done | `certainty.ts` |
- * | the protobuf encoding of messages                     | `schemas.ts`, `protobuf.ts` |
- * | gRPC framing and status                               | `answer_reader.ts` |
- * | limits of a connection                                | `limits.ts`    |
+ * | owns                              | file                        |
+ * |-----------------------------------|-----------------------------|
+ * | calls, streams, errors            | `client.ts`                 |
+ * | message types                     | `messages.ts`               |
+ * | which requests are safe to retry  | `certainty.ts`              |
+ * | the protobuf encoding of messages | `schemas.ts`, `protobuf.ts` |
+ * | gRPC framing and status           | `answer_reader.ts`          |
+ * | limits of a connection            | `limits.ts`                 |
  *
  * @module
  */

@@ -4,20 +4,16 @@ import { ETCD_ANSWER_DEPTH } from "./limits.ts";
 
 // protobufjs reads and writes the wire format. This file maps its values to our message types.
 
-/** A flag, and the length of the message: what gRPC puts before each. */
+/** gRPC's message prefix: a compression flag and the length. */
 const HEADER_BYTES = 5;
-/** How the value of a field is laid out (protobuf's wire types). */
+/** Protobuf's wire types. */
 const WIRE = { number: 0, bytes: 2 } as const;
 const EMPTY = new Uint8Array();
 const NONE: readonly never[] = Object.freeze([]);
 
 /**
- * What a field holds.
- *
- * - `whole`: a number that must be exact; `id`: 64 bits without a sign, as decimal text; `lease`: a
- *   number where that is exact, else its text;
- * - an array of names: one of them, by its place;
- * - another message.
+ * A field's type. `whole` is a safe integer, `id` a uint64 as a decimal string, and `lease` a
+ * number if exact and otherwise a string. An array of names is an enum, and a schema a message.
  */
 export type FieldType =
   | "bytes"
@@ -35,9 +31,9 @@ export interface Field {
   readonly number: number;
   /** What it holds. */
   readonly type: FieldType;
-  /** Whether there may be several: the field is an array. */
+  /** Whether it is an array. */
   readonly isRepeated?: boolean;
-  /** Whether a message that was read lacks it when it was not there, instead of the default. */
+  /** Whether an absent field is omitted when decoding, rather than set to its default. */
   readonly isOptional?: boolean;
 }
 
@@ -57,14 +53,14 @@ export interface Schema {
   readonly byName: ReadonlyMap<string, NamedField>;
   /** The same by their numbers. */
   readonly byNumber: readonly (NamedField | undefined)[];
-  /** What a message has whose fields are all absent. */
+  /** The values of absent fields. */
   readonly defaults: Readonly<Record<string, unknown>>;
 }
 
 /** The keys of any member of a union. */
 export type KeyOf<T> = T extends unknown ? keyof T : never;
 
-/** Describes a message. Its names are checked against its type, and no field can be forgotten. */
+/** Defines a schema. The compiler checks that it has exactly the fields of `T`. */
 export function schemaOf<T>(fields: { readonly [Name in KeyOf<T>]: Field }): Schema {
   const named = Object.entries<Field>(fields)
     .map(([name, field]) => ({ name, ...field, wire: wireOf(field.type) }));
@@ -89,7 +85,7 @@ function defaultOf({ isRepeated, type }: Field): unknown {
   return { bytes: EMPTY, text: "", flag: false, whole: 0, id: "0", lease: 0 }[type];
 }
 
-/** A message with the header that gRPC puts before it. */
+/** Encodes a message with its gRPC prefix. */
 export function encodeMessage(schema: Schema, message: object): Uint8Array {
   const writer = protobuf.Writer.create().bool(false).fixed32(0);
   const { buffer, byteOffset, length } = writeMessage(writer, schema, message).finish();
@@ -120,11 +116,7 @@ function writeField(writer: protobuf.Writer, field: NamedField, value: unknown):
   else writer.bytes(value as Uint8Array);
 }
 
-/**
- * Reads a message. Its bytes are parts of what was given, not copies.
- *
- * @throws {SyntaxError} when it is not one.
- */
+/** Decodes a message, or throws a `SyntaxError`. Its bytes fields are views of `bytes`. */
 export function decodeMessage(schema: Schema, bytes: Uint8Array): object {
   try {
     return readMessage(schema, bytes, 0);

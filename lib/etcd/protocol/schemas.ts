@@ -105,7 +105,7 @@ const COMPARE = schemaOf<EtcdCompare>({
   lease: maybe(8, "lease"),
   rangeEnd: maybe(64, "bytes"),
 });
-/** A transaction may hold others, and so may its answer: these two are completed further below. */
+/** Transactions nest, so these two schemas are filled in below. */
 const REQUEST_OPERATION: Schema = schemaOf<object>({});
 const RESPONSE_OPERATION: Schema = schemaOf<object>({});
 
@@ -176,13 +176,13 @@ const WATCH_RESPONSE = schemaOf<EtcdWatchResponse>({
   events: many(11, EVENT),
 });
 
-/** Where a request goes, and how it and its answers are laid out. */
+/** A gRPC method. */
 export interface Method {
-  /** The path of HTTP/2. */
+  /** Its HTTP/2 path. */
   readonly path: string;
   /** The request. */
   readonly request: Schema;
-  /** The answer, or each of them. */
+  /** The response, or each message of a stream. */
   readonly response: Schema;
 }
 
@@ -190,7 +190,7 @@ function method(path: string, request: Schema, response: Schema): Method {
   return { path: `/etcdserverpb.${path}`, request, response };
 }
 
-/** All that is asked of etcd. */
+/** The etcd methods that we use. */
 export const METHODS: Readonly<Record<keyof EtcdCalls | keyof EtcdStreams, Method>> = {
   range: method("KV/Range", RANGE_REQUEST, RANGE_RESPONSE),
   put: method("KV/Put", PUT_REQUEST, PUT_RESPONSE),
