@@ -1,30 +1,30 @@
 import type { Millis } from "../core/mod.ts";
 import type { Rehearsal } from "./rehearsal.ts";
 
-/** What is done to the cluster, and when. */
+/** A fault to inject, and when. */
 export type Fault =
   & {
-    /** Milliseconds from the beginning. */
+    /** Milliseconds from the start of the run. */
     at: Millis;
   }
   & (
-    /** Killed, or without power; with `forMs`, a new node starts at its place after that. */
+    /** A kill or a power loss. With `forMs`, a new node then starts at the same address. */
     | { type: "kill" | "silence"; member: number; forMs?: Millis }
     /** Stopped, and continued after `forMs`. */
     | { type: "pause"; member: number; forMs: Millis }
-    /** Each message to it waits 0 to `byMs`. */
+    /** Each message to the member is delayed by 0 to `byMs`. */
     | { type: "slow"; member: number; byMs: Millis; forMs: Millis }
     /** Its clock jumps forward. */
     | { type: "jump"; member: number; byMs: Millis }
     | { type: "leave"; member: number }
     | { type: "join"; member: number }
-    /** The network falls into parts. */
+    /** The network splits into parts. */
     | { type: "partition"; parts: number[][]; forMs: Millis }
     /** What `from` sends does not reach `to`. */
     | { type: "cut"; from: number; to: number; forMs: Millis }
   );
 
-/** Sees to it that the faults happen, and that the timeline says so. */
+/** Schedules the faults, and records each in the timeline when it happens. */
 export function schedule(rehearsal: Rehearsal, faults: readonly Fault[]): void {
   for (const fault of faults) {
     rehearsal.at(fault.at, () => happen(rehearsal, fault));
@@ -89,10 +89,7 @@ function happen(rehearsal: Rehearsal, fault: Fault): void {
   }
 }
 
-/**
- * Makes a member join through another one, unless it is a member already: it may have been
- * restarted.
- */
+/** Joins a member through any running one, unless it is already running. */
 function joinSomewhere(rehearsal: Rehearsal, member: number): void {
   const running = [...rehearsal.processes].filter((process) => process.isRunning);
   const [through] = running;

@@ -11,17 +11,17 @@ import {
 import type { SharedView } from "./shared_view.ts";
 
 /**
- * The members as one of thousands keeps them: only of those with whom it had to do it has entries
- * of its own. All others are as they were in the shared view, and cost it nothing.
+ * A copy-on-write roster for clusters of thousands: it has its own entries only for members that it
+ * has dealt with, and reads all others from the shared view.
  */
 export class LightRoster extends Roster {
   readonly #view: SharedView;
-  /** Entries of its own whose members are in the shared view, too. */
+  /** The number of own entries that shadow a record of the shared view. */
   #taken = 1;
   /** Members of the shared view that it has forgotten. */
   readonly #forgotten = new Set<NodeId>();
 
-  /** Knows everybody in the shared view. */
+  /** Starts with every member of the shared view. */
   constructor(view: SharedView, self: MemberRecord, random: Random, profile: Profile) {
     const digest = view.digestWithout(self.id);
     super(self, random, profile, { live: new LightLiveList(view, self.id, random), digest });
@@ -79,7 +79,7 @@ export class LightRoster extends Roster {
     return this.#view.placeOf(id) !== undefined && !this.#forgotten.has(id);
   }
 
-  /** The entry of a member of the shared view, if it still is as one was looking for. */
+  /** The entry for a record of the shared view, if it is still live and still matches. */
   #unchanged(
     common: MemberRecord | undefined,
     isWanted: (record: MemberRecord) => boolean,
@@ -92,19 +92,19 @@ export class LightRoster extends Roster {
 }
 
 /**
- * A shuffled order of thousands of members that is made as it is used: place by place, like the
- * shuffle of Fisher and Yates. It remembers only who does not stand where the shared view has them.
+ * A probe order that is shuffled lazily (Fisher-Yates), and stores only the positions that differ
+ * from the shared view.
  */
 export class LightLiveList extends LiveList {
   readonly #view: SharedView;
   readonly #random: Random;
-  /** Who stands at a place, where that is not whom the shared view has there. */
+  /** The members at positions that differ from the shared view. */
   readonly #moved = new Map<number, NodeId>();
   #size: number;
   /** The members before it were probed in this round. */
   #cursor = 0;
 
-  /** Has everybody in the shared view but one. */
+  /** Starts with every member of the shared view except `self`. */
   constructor(view: SharedView, self: NodeId, random: Random) {
     super(random);
     this.#view = view;

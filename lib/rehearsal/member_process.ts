@@ -7,24 +7,20 @@ import {
 } from "../membership/swim/mod.ts";
 import { Alarm, type DriftingClock, SimProcess, type SimWorld } from "../simulation/mod.ts";
 
-/** One life of one member: a machine, and a clock of its own. */
+/** One run of a simulated member: a membership machine with its own clock. */
 export class MemberProcess extends SimProcess {
-  /** Its node id: another one in each life. */
+  /** Its node id, which changes with each restart. */
   readonly id: NodeId;
-  /** What decides. */
+  /** Its state machine. */
   readonly machine: Membership;
-  /** What time it is for its machine. */
+  /** Its local clock. */
   readonly clock: DriftingClock;
-  /** When the machine wants its next tick. */
+  /** Fires at the machine's next deadline. */
   readonly alarm: Alarm;
-  /** Messages sent, and their size as frames where sizes are measured. */
+  /** Messages sent, and their bytes as frames if `measuresBytes` is on. */
   readonly sent = { messages: 0, bytes: 0 };
 
-  /**
-   * Starts one life.
-   *
-   * @param ticked told when the machine's next deadline is due.
-   */
+  /** `ticked` is called when the machine's next deadline is due. */
   constructor(
     world: SimWorld,
     identity: { number: number; generation: number },
@@ -40,25 +36,21 @@ export class MemberProcess extends SimProcess {
   }
 }
 
-/** The id of one life of a member: later lives have greater ids, as ids by time have. */
+/** A member's node id. Later generations have greater ids, as with UUIDv7. */
 export function processId(number: number, generation: number): NodeId {
   const last = (generation * 0x100_0000 + number).toString(16).padStart(12, "0");
   return `01900000-0000-7000-8000-${last}`;
 }
 
-/** Where a member listens, in all of its lives. */
+/** A member's address, which is the same across restarts. */
 export function processAddress(number: number): string {
   return `10.0.${number >> 8}.${number & 255}:8001`;
 }
 
-/** Probe periods after which members that know each other from the beginning are all at work. */
+/** Probe periods until all light members have started probing. */
 const LIGHT_PERIODS = 2;
 
-/**
- * How long it takes until everybody's news of everybody is sent as often as it is sent at all.
- *
- * @param isLight whether nobody has any news.
- */
+/** How long the initial gossip takes to die down. Light members have none. */
 export function formationMs(
   profile: Readonly<Profile>,
   nodes: number,
@@ -69,7 +61,7 @@ export function formationMs(
   return (rounds * 1.2 + 10) * profile.gossipIntervalMs + 2 * profile.probeIntervalMs;
 }
 
-/** Has every member join with the records of all others. */
+/** Joins every member, giving it the records of all others. */
 export function joinAll(
   processes: readonly MemberProcess[],
   input: (process: MemberProcess, input: MembershipInput) => void,

@@ -12,34 +12,31 @@ import {
   PROGRAM_BYTES,
 } from "./limits.ts";
 
-/** What makes a rehearsal large. */
+/** The parameters that determine a rehearsal's memory use. */
 export interface RehearsalSize {
-  /** Members at the beginning. */
+  /** The initial number of members. */
   readonly nodes: number;
-  /** For how long they run. */
+  /** The simulated duration. */
   readonly durationMs: Millis;
-  /** Their timing. */
+  /** The timing profile. */
   readonly profile: Readonly<Profile>;
   /** The share of transmissions that are lost, 0 to 1. */
   readonly loss: number;
-  /** What is done to them. */
+  /** The faults to inject. */
   readonly faults: readonly Fault[];
 }
 
-/** Milliseconds between two suspicions of a member that is slow, in the mean. */
+/** Mean milliseconds between suspicions of a slow member. */
 const SLOW_NEWS_MS = 1_500;
-/** The share of probes that suspect a member wrongly, at most: it may be suspected already. */
+/** The largest share of probes that cause a false suspicion: the target may be suspect already. */
 const LOST_PROBES_MAX = 0.08;
 
-/**
- * About how many bytes of memory a rehearsal takes: so that one that does not fit is refused before
- * it begins, and does not end without a word after minutes.
- */
+/** Estimates a rehearsal's memory, so that one that would run out is refused up front. */
 export function rehearsalBytes(size: RehearsalSize): number {
   return PROGRAM_BYTES + HEAP_SLACK * keptBytes(size);
 }
 
-/** About how many bytes its members and its timeline keep at its end. */
+/** Estimates the live data of the members and timeline at the end of a run. */
 export function keptBytes({ nodes, durationMs, profile, loss, faults }: RehearsalSize): number {
   const probes = durationMs / profile.probeIntervalMs;
   const wrong = nodes * probes * lostProbes(loss, profile);
@@ -48,25 +45,24 @@ export function keptBytes({ nodes, durationMs, profile, loss, faults }: Rehearsa
     wrong + faults.reduce((sum, each) => sum + newsOf(each), 0),
   );
   if (nodes <= FULL_MEMBERS) return nodes * (nodes * FULL_PAIR_BYTES + news * NEWS_BYTES);
-  // Past `FULL_MEMBERS` a member keeps only those that it had to do with: whom it probed, or told
-  // some news, and who did so with it.
+  // A light roster holds only the members that it has exchanged probes or gossip with.
   const met = Math.min(nodes, 2 * probes + news * retransmitLimit(profile, nodes));
   return nodes * (MEMBER_BYTES + met * PAIR_BYTES + news * NEWS_BYTES);
 }
 
 /**
- * The share of probes that get no answer for loss alone. One loss is made good in time, and two on
- * each way are not: the direct one, and those through the helpers. The factor is measured.
+ * The share of probes that fail from packet loss alone. One loss is retransmitted in time, so it
+ * takes two on the direct path and on each helper's. The factor is measured.
  */
 function lostProbes(loss: number, { helpers }: Readonly<Profile>): number {
   return Math.min(LOST_PROBES_MAX, (5.6 * loss ** 2) ** (1 + helpers));
 }
 
-/** Of how many changes all members hear. */
+/** How many membership changes a fault causes. */
 function newsOf(fault: Fault): number {
   switch (fault.type) {
     case "partition":
-      // Each part holds the others for dead, and then hears that they live.
+      // Each side declares the others dead, and later learns that they are alive.
       return 2 * fault.parts.flat().length;
     case "slow":
       return 1 + fault.forMs / SLOW_NEWS_MS;

@@ -1,6 +1,6 @@
 /**
- * Rehearsals: a cluster of membership machines in the simulated world (`lib/simulation`), to see
- * what would happen before it does. Pure: one seed is one run, on any machine.
+ * Rehearsals: membership machines in the simulated world (`lib/simulation`), to preview how a
+ * cluster reacts to faults. Pure: a seed gives the same run on any machine.
  *
  *     faults ──► Rehearsal ──inputs──► MemberProcess: Membership, a clock of its own
  *                  │   ▲                    │
@@ -8,12 +8,11 @@
  *                  ▼
  *               Timeline ──► summarize, plot
  *
- * Time is milliseconds since the cluster was formed. A run begins with all members knowing each
- * other; what they told each other for that is neither simulated message by message nor counted.
+ * Time is in milliseconds since the cluster formed. A run starts with all members knowing each
+ * other; the gossip for that is neither simulated in detail nor counted.
  *
- * Past two hundred members they are *light*: the same machines, but their rosters (`LightRoster`)
- * share one copy of what all believed at the beginning (`SharedView`), and keep for themselves only
- * whom they had to do with. So ten thousand form in two seconds.
+ * Above two hundred, members are *light*: the machines are the same, but their rosters
+ * (`LightRoster`) are copy-on-write over one `SharedView`. Ten thousand then form in two seconds.
  *
  * @module
  */

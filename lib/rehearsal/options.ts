@@ -2,38 +2,26 @@ import type { Millis } from "../core/mod.ts";
 import type { Membership, MembershipOptions, Profile } from "../membership/swim/mod.ts";
 import type { Conditions } from "../simulation/mod.ts";
 
-/** What a rehearsal is made of. */
+/** Options of a rehearsal. */
 export interface RehearsalOptions {
-  /** Members at the beginning, who all know each other. */
+  /** The initial number of members, which all know each other. */
   nodes: number;
-  /** One seed is one run. */
+  /** The same seed gives the same run. */
   seed: number;
   /** Timing. Default `lan`. */
   profile?: Readonly<Profile>;
   /** Default {@linkcode CALM}. */
   conditions?: Partial<Conditions>;
-  /** Whether Lifeguard's parts are on. Default `true`. */
+  /** Whether the Lifeguard extensions are on. Default `true`. */
   lifeguard?: boolean;
-  /**
-   * Whether members share one copy of what all believe, and know each other from the beginning
-   * without having been told: ten thousand fit into memory so. Default: past two hundred.
-   */
+  /** Whether members share their initial view, so that ten thousand fit. Default: above 200. */
   light?: boolean;
-  /**
-   * By how much the clocks differ in speed: each runs at 1 ± this. Default 0.0001, a poor
-   * crystal's.
-   */
+  /** Clock drift: each clock runs at 1 ± this. Default 0.0001, that of a poor crystal. */
   clockSpread?: number;
-  /**
-   * Whether messages are written as JSON, to know their size; costs half the speed. Default
-   * `false`.
-   */
+  /** Whether to serialize messages to measure them, which halves the speed. Default `false`. */
   measuresBytes?: boolean;
-  /**
-   * Told the simulated time again and again, negative while the cluster forms: a long run says how
-   * far it is. Default: nobody.
-   */
+  /** Reports progress as simulated time, which is negative while the cluster forms. */
   told?: (now: Millis) => void;
-  /** Makes a machine; a test may inject a bug into it. */
+  /** Creates a machine. Tests use it to inject bugs. */
   create?: (options: MembershipOptions) => Membership;
 }

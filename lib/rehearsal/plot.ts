@@ -2,22 +2,22 @@ import type { Millis } from "../core/mod.ts";
 import type { MemberState } from "../membership/swim/mod.ts";
 import type { Belief, Mark, Timeline } from "./timeline.ts";
 
-/** Pixels of a label's letters. */
+/** The font size of labels, in pixels. */
 const LABEL = 10;
-/** Pixels of a lane of labels. */
+/** The height of a lane of labels, in pixels. */
 const LANE = 13;
 
 /** What a plot shows. */
 export interface PlotOptions {
-  /** Members; each gets a row of what the others believe of it. */
+  /** The number of members. Each gets a band that shows how the others see it. */
   nodes: number;
-  /** Where the plot ends. */
+  /** The end of the time axis. */
   endMs: Millis;
-  /** A line above it. */
+  /** The heading. */
   title: string;
 }
 
-/** Colours that differ in lightness too, for those who do not see red and green apart. */
+/** Colours that also differ in lightness, for red-green colour blindness. */
 const COLOURS: Readonly<Record<MemberState | "unknown", string>> = {
   alive: "#9fd8a4",
   suspect: "#f2b134",
@@ -29,40 +29,37 @@ const COLOURS: Readonly<Record<MemberState | "unknown", string>> = {
 const LEFT = 128;
 const TOP = 58;
 const WIDTH = 1_000;
-/** Pixels behind the end at least: the last labels may need more. */
+/** The minimum right margin in pixels: the last labels may need more. */
 const RIGHT = 24;
 const GAP = 6;
-/** Pixels of a subject's band at least, whatever the number of its observers. */
+/** The minimum height of a band, in pixels. */
 const BAND_LEAST = 14;
-/** Pixels of all bands together that are aimed at, the gaps aside. */
+/** The target height of all bands together, without gaps, in pixels. */
 const BANDS = 600;
-/** Pixels of a line that has the name of its observer beside it, in letters that can be read. */
+/** The height of a line that is labelled with its observer, in pixels. */
 const NAMED_LINE = 9;
-/**
- * Members up to whom each line has its observer's name: more would make a plot of several screens.
- */
+/** The largest cluster whose lines are all labelled: more would take several screens. */
 const NAMED_MEMBERS = 13;
 /** Rows of a plot: more would be thinner than a pixel can show. */
 const ROWS_MAX = 64;
 const INK = "#1b2430";
 const FAINT = "#5b6470";
 
-/** Where the band of a member is. */
+/** The position of a member's band. */
 interface Band {
   subject: number;
   /** Lanes of labels above it. */
   lanes: number;
   top: number;
   height: number;
-  /** Pixels of the line of one observer. */
+  /** The height of one observer's line. */
   line: number;
 }
 
 /**
- * Draws who believed what when, as SVG text that needs nothing else: a band for each member, in it
- * a line for each of the others, coloured by what that one believes of the member. What was done
- * stands above the band of whom it was done to, or above all, where no label meets another or a
- * colour.
+ * Draws a timeline as a standalone SVG: a band for each member, with a line for each observer,
+ * coloured by the state that it sees. Faults are labelled above the affected member's band, or
+ * above all bands, without overlaps.
  */
 export function plot(timeline: Timeline, options: PlotOptions): string {
   const { nodes, endMs } = options;
@@ -92,7 +89,7 @@ export function plot(timeline: Timeline, options: PlotOptions): string {
     parts.push(...drawBand(bySubject.get(band.subject) ?? [], band, options, x));
   }
   parts.push(...axis(endMs, head, bottom, x));
-  // Before the labels of the bands, which lie over their lines.
+  // Drawn first, so that the bands' labels cover these lines.
   parts.push(...marks(shared, { from: TOP - 4, top: head - 4, end: bottom }));
   for (const band of bands) {
     const { top, height, lanes } = band;
@@ -106,9 +103,7 @@ function allOf(labels: ReadonlyMap<number, readonly Label[]>, shared: readonly L
   return [...shared, ...[...labels.values()].flat()];
 }
 
-/**
- * The members that have a row: all, or of too many first those of whom there is something to see.
- */
+/** The members that get a band. If there are too many, those with events come first. */
 function subjectsOf({ marks, beliefs }: Timeline, nodes: number): number[] {
   const members = Array.from({ length: nodes }, (_, index) => index + 1);
   if (nodes <= ROWS_MAX) return members;
@@ -143,7 +138,7 @@ function bandsOf(
   return bands;
 }
 
-/** Whose band it is, and whose lines; of many observers the first and the last alone. */
+/** Labels a band and its lines; with many observers, only the first and last line. */
 function names({ subject, top, height, line }: Band, nodes: number): string[] {
   const text = (right: number, y: number, size: number, name: string) =>
     `<text x="${right}" y="${round(y)}" text-anchor="end" font-size="${size}" fill="${
@@ -220,10 +215,7 @@ function axis(endMs: Millis, head: number, bottom: number, x: (at: Millis) => nu
   return parts;
 }
 
-/**
- * Draws labels in their lanes, from `from` on, and for each a line down to the end of what it is
- * about.
- */
+/** Draws labels in lanes starting at `from`, each with a vertical line down to `end`. */
 function marks(
   labels: readonly Label[],
   { from, top, end }: { from: number; top: number; end: number },
@@ -255,29 +247,28 @@ function escape(text: string): string {
   return text.replace(/[&<>"']/g, (char) => `&#${char.charCodeAt(0)};`);
 }
 
-/** Pixels that a letter takes at most, in the mean of a text: fonts differ. */
+/** An upper estimate of the mean character width in pixels: fonts differ. */
 const LETTER = 6.2;
 /** Pixels between two labels of a lane, and between a label and its line. */
 const SPACE = 8;
-/** Letters of a label: longer ones are cut, and whole in its title. */
+/** Characters per label. Longer ones are truncated, with the full text in the tooltip. */
 const LETTERS_MAX = 48;
 
-/** What was done, and where a plot says so. */
+/** A mark and its position in the plot. */
 export interface Label {
   readonly mark: Mark;
   readonly text: string;
-  /** Of its line; the text begins behind it. */
+  /** The position of its line, after which the text starts. */
   readonly x: number;
-  /** Where the text ends at the latest. */
+  /** The furthest that the text can extend. */
   readonly end: number;
-  /** From 0, the uppermost. */
+  /** 0 is the top lane. */
   readonly lane: number;
 }
 
 /**
- * Places the labels of marks in lanes, the earliest in the uppermost: each in the first lane in
- * which it meets no other label, no line that comes down from above, and none below with its own
- * line.
+ * Assigns marks to lanes in time order, each to the first lane where neither its text nor its line
+ * crosses another label or line.
  */
 export function placed(marks: readonly Mark[], x: (at: Millis) => number): Label[] {
   const labels: Label[] = [];

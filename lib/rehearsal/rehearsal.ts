@@ -38,29 +38,27 @@ import { LightRoster } from "./light_roster.ts";
 import type { RehearsalOptions } from "./options.ts";
 import { Timeline } from "./timeline.ts";
 
-/** Bytes of a frame beside its JSON. */
+/** Bytes of a frame's length prefix. */
 const FRAME_HEADER_BYTES = 4;
-/**
- * Over the due time of a timer, so that rounding never makes a tick that comes too early for it.
- */
+/** Added to a timer's deadline, so that rounding never makes the tick early. */
 const TICK_MARGIN_MS = 1e-6;
 
-/** Simulated milliseconds between two words on how far it is: of many members each takes long. */
+/** Simulated milliseconds between progress reports: short, since large clusters run slowly. */
 const TOLD_EACH_MS: Millis = 100;
 
-/** A cluster of membership machines over a simulated network and clocks: one seed is one run. */
+/** A cluster of membership machines on a simulated network, deterministic for a given seed. */
 export class Rehearsal {
   /** The timing of every machine. */
   readonly profile: Readonly<Profile>;
   /** How the network behaves; may be changed at any time. */
   readonly conditions: Conditions;
-  /** Who cannot reach whom; may be changed at any time. */
+  /** Network partitions; may be changed at any time. */
   readonly cuts: Cuts;
-  /** Who believed what when. */
+  /** The record of beliefs and faults. */
   readonly timeline: Timeline = new Timeline(REHEARSAL_BELIEFS);
   readonly #options: RehearsalOptions;
   readonly #world: SimWorld;
-  /** The latest life of each member, by number. */
+  /** The latest process of each member, by number. */
   readonly #processes = new Map<number, MemberProcess>();
   readonly #byId = new Map<NodeId, MemberProcess>();
   readonly #network: MessageNetwork;
@@ -86,7 +84,7 @@ export class Rehearsal {
     return this.#world.now;
   }
 
-  /** A number that two runs share only if they went the same way. */
+  /** A hash of the run so far, for checking determinism. */
   get digest(): number {
     return this.#digest >>> 0;
   }
@@ -96,34 +94,34 @@ export class Rehearsal {
     return this.#inputs;
   }
 
-  /** The members, each in its latest life. */
+  /** The latest process of each member. */
   get processes(): Iterable<MemberProcess> {
     return this.#processes.values();
   }
 
-  /** One member in its latest life. */
+  /** A member's latest process. */
   process(number: number): MemberProcess {
     const process = this.#processes.get(number);
     if (process === undefined) throw new RangeError(`There is no member ${number}`);
     return process;
   }
 
-  /** How `observer` sees `subject`'s latest life; `undefined`: it does not know it. */
+  /** The state in which `observer` sees `subject`'s latest process; `undefined` if unknown. */
   stateOf(observer: number, subject: number): MemberState | undefined {
     return this.process(observer).machine.member(this.process(subject).id)?.state;
   }
 
-  /** Whether every member that runs sees every member that runs alive. */
+  /** Whether all running members see each other as alive. */
   get isWhole(): boolean {
     const running = [...this.processes].filter((process) => process.isRunning);
-    // Only one of the members with the same belief is asked.
+    // Check only one member for each distinct view.
     const byView = new Map(running.map(({ machine }) => [machine.viewDigest, machine]));
     return byView.values().every((machine) =>
       running.every(({ id }) => machine.member(id)?.state === "alive")
     );
   }
 
-  /** Whether all members that run believe that of `subject`'s latest life. */
+  /** Whether all other running members see `subject`'s latest process in that state. */
   isSeen(subject: number, state: MemberState): boolean {
     for (const process of this.processes) {
       if (!process.isRunning || process.number === subject) continue;
@@ -132,7 +130,7 @@ export class Rehearsal {
     return true;
   }
 
-  /** Runs on for a while. */
+  /** Advances the simulation. */
   run(durationMs: Millis): void {
     const { told } = this.#options;
     if (told === undefined) return this.#world.advance(durationMs);
@@ -142,34 +140,34 @@ export class Rehearsal {
     }
   }
 
-  /** Runs until `isDone`, looked at after each event; says how long it took, if it was in time. */
+  /** Runs until `isDone`, checked after each event. Returns the time taken, unless it times out. */
   runUntil(isDone: () => boolean, withinMs: Millis): Millis | undefined {
     return this.#world.advanceUntil(isDone, withinMs);
   }
 
-  /** Calls back at a time of the rehearsal. */
+  /** Schedules a callback at a simulated time. */
   at(time: Millis, run: () => void): void {
     this.#world.at(time, run);
   }
 
-  /** Calls back after a while. */
+  /** Schedules a callback after a delay. */
   after(delay: Millis, run: () => void): void {
     this.#world.after(delay, run);
   }
 
-  /** Hands a member's machine an input, unless nobody is there to take it. */
+  /** Delivers an input to a member. It is queued if the member is paused, and dropped if dead. */
   input(process: MemberProcess, input: MembershipInput): void {
     if (process.isRunning) return this.#handle(process, input);
     if (input.type !== "tick") process.perform(() => this.#handle(process, input));
   }
 
-  /** A new member, or a new life of one that ended, joins through `host`. */
+  /** Starts a new or restarted member, which joins through `host`. */
   join(number: number, host: number): void {
     const known = this.#processes.get(number);
     invariant(known?.isRunning !== true, "it is a member already");
     const process = this.#create(number, known === undefined ? 0 : known.generation + 1);
     const through = this.process(host);
-    // A round trip to ask, another to be answered: the handshake and the join.
+    // Two round trips: the handshake and the join.
     this.after(this.#roundTripMs() * 2, () => {
       if (!through.isRunning) return;
       const members = through.machine.snapshot();
@@ -178,12 +176,12 @@ export class Rehearsal {
     });
   }
 
-  /** kill -9: its links break at once, and its address refuses. */
+  /** kill -9: its connections break at once, and new ones are refused. */
   kill(number: number): void {
     this.#end(this.process(number), "killed");
   }
 
-  /** Its machine loses power: nothing answers, and nobody is told. */
+  /** A power loss: it stops responding, and no peer is notified. */
   silence(number: number): void {
     this.#end(this.process(number), "silent");
   }
@@ -193,11 +191,11 @@ export class Rehearsal {
     const process = this.process(number);
     if (!process.isRunning) return;
     process.pause();
-    // When it goes on, the time comes first that it has missed.
+    // On resuming, it first gets a tick for the time that it missed.
     process.perform(() => this.#handle(process, { type: "tick" }));
   }
 
-  /** SIGCONT: what came in the meantime is there. */
+  /** SIGCONT: it then handles the queued inputs. */
   resume(number: number): void {
     this.process(number).resume();
   }
@@ -210,7 +208,7 @@ export class Rehearsal {
     this.#arm(process);
   }
 
-  /** Messages, and bytes where they are measured, that all lives of all members sent. */
+  /** The messages and, if measured, bytes sent by all processes. */
   traffic(): { messages: number; bytes: number } {
     const total = { messages: 0, bytes: 0 };
     for (const { sent } of this.#byId.values()) {
@@ -302,7 +300,7 @@ export class Rehearsal {
       case "relink":
       case "reach":
       case "out-of-reach":
-        // Links are not modelled: what is lost or late is so for each message by itself.
+        // Connection management is not modelled: each message is lost or delayed on its own.
         return;
     }
   }
@@ -319,10 +317,7 @@ export class Rehearsal {
     this.#network.carry(from, target, () => this.#arrive(from, target, message));
   }
 
-  /**
-   * While all learn of all only probes go, without news: a thousand members' news would take
-   * minutes.
-   */
+  /** While forming, only bare probes are sent: a thousand members' gossip would take minutes. */
   #sendWhileForming(
     from: MemberProcess,
     target: MemberProcess | undefined,
@@ -346,7 +341,7 @@ export class Rehearsal {
     }
   }
 
-  /** Nothing, or a later life, listens where an ended process did. */
+  /** Refuses a message to a killed process, whose address is now closed or has a new process. */
   #refuse(from: MemberProcess, target: MemberProcess): void {
     const latest = this.process(target.number);
     if (latest.state === "silent" || latest.state === "paused") return;
@@ -367,8 +362,8 @@ export class Rehearsal {
       this.cuts.reaches(subject.number, observer.number);
     const isAccused = member.state === "suspect" || member.state === "dead";
     this.#trace(observer.number, subject.number, cause.length);
-    // As a node does: a link to one of the dead would wait for its next retransmission when it is
-    // back.
+    // Drop the connection, as a real node does: it would otherwise wait for its next retransmission
+    // when the member returns.
     if (member.state === "dead") this.#network.dropLink(observer, subject);
     this.timeline.believe({
       at: this.now,

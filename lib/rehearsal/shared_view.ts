@@ -2,16 +2,16 @@ import type { NodeId } from "../core/mod.ts";
 import { type MemberRecord, ViewDigest } from "../membership/swim/mod.ts";
 import { processAddress, processId } from "./member_process.ts";
 
-/** What all members of a large cluster believe when a rehearsal begins, in one copy. */
+/** The initial member list of a large rehearsal, shared by all members. */
 export class SharedView {
-  /** Everybody, alive. */
+  /** All members, alive. */
   readonly records: readonly MemberRecord[];
   readonly #places = new Map<NodeId, number>();
   readonly #byName = new Map<string, MemberRecord>();
   readonly #byAddress = new Map<string, MemberRecord>();
   readonly #digest = new ViewDigest();
 
-  /** Has members 1 to `nodes`, each in its first life. */
+  /** Creates members 1 to `nodes`, each of generation 0. */
   constructor(nodes: number) {
     this.records = Array.from({ length: nodes }, (_, place): MemberRecord => ({
       id: processId(place + 1, 0),
@@ -30,7 +30,7 @@ export class SharedView {
     }
   }
 
-  /** Its digest without one of the members, who adds itself. */
+  /** The digest without one member, which adds its own record. */
   digestWithout(id: NodeId): ViewDigest {
     const digest = new ViewDigest(this.#digest);
     const record = this.get(id);
@@ -38,22 +38,22 @@ export class SharedView {
     return digest;
   }
 
-  /** The record of a member; `undefined` when it came later. */
+  /** A member's record; `undefined` if it joined later. */
   get(id: NodeId): MemberRecord | undefined {
     return this.records[this.placeOf(id) ?? -1];
   }
 
-  /** Where a member stands in `records`. */
+  /** A member's index in `records`. */
   placeOf(id: NodeId): number | undefined {
     return this.#places.get(id);
   }
 
-  /** Who had that name. */
+  /** Looks up a member by name. */
   named(name: string): MemberRecord | undefined {
     return this.#byName.get(name);
   }
 
-  /** Who listened at that address. */
+  /** Looks up a member by address. */
   listeningAt(address: string): MemberRecord | undefined {
     return this.#byAddress.get(address);
   }

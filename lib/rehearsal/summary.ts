@@ -2,40 +2,37 @@ import type { Millis } from "../core/mod.ts";
 import type { Rehearsal } from "./rehearsal.ts";
 import type { Belief, Mark } from "./timeline.ts";
 
-/** How the end of one member became known. */
+/** How quickly one member's failure was detected. */
 export interface Detection {
   /** Its number. */
   member: number;
   /** When it was killed or lost power. */
   endedAt: Millis;
-  /** From then on: until the first suspected it. */
+  /** Time from then until the first member suspected it. */
   suspectedMs: Millis | undefined;
-  /** Until the first held it for dead. */
+  /** Time until the first member declared it dead. */
   firstDeadMs: Millis | undefined;
-  /** Until the last did; `undefined` while some member that runs does not. */
+  /** Time until the last one did; `undefined` if a running member never did. */
   allDeadMs: Millis | undefined;
 }
 
-/** What came of a rehearsal. */
+/** The results of a rehearsal. */
 export interface Summary {
-  /** One for each end that was not in order. */
+  /** One for each kill or power loss. */
   detections: Detection[];
-  /**
-   * Suspicions, and verdicts, of members that ran and could be reached, by each member that came to
-   * believe so.
-   */
+  /** Suspicions of members that were running and reachable, counted once per observer. */
   wrongSuspicions: number;
-  /** As `wrongSuspicions`. */
+  /** False declarations of death, counted likewise. */
   wrongDeaths: number;
-  /** Whether in the end all that run see all that run alive. */
+  /** Whether all running members see each other as alive at the end. */
   isWhole: boolean;
-  /** Per member that is left, and second. */
+  /** Messages per member and second. */
   messagesPerSecond: number;
-  /** As frames; 0 where sizes are not measured. */
+  /** Frame bytes per member and second; 0 if not measured. */
   bytesPerSecond: number;
 }
 
-/** Sums a rehearsal up. */
+/** Summarizes a rehearsal. */
 export function summarize(rehearsal: Rehearsal): Summary {
   const { beliefs, marks } = rehearsal.timeline;
   const { messages, bytes } = rehearsal.traffic();
@@ -62,7 +59,7 @@ function detect(rehearsal: Rehearsal, end: Mark): Detection {
   );
   const since = (belief: Belief | undefined) =>
     belief === undefined ? undefined : belief.at - end.at;
-  // A life that a restart follows ends with it.
+  // Consider only the process that ended, not its successor after a restart.
   const generation = after.find((belief) => belief.state !== "alive")?.generation;
   const ofLife = after.filter((belief) => belief.generation === generation);
   const deaths = ofLife.filter(({ state }) => state === "dead" || state === "left");

@@ -1,50 +1,46 @@
 import type { Millis } from "../core/mod.ts";
 import type { MemberState } from "../membership/swim/mod.ts";
 
-/** That a member changed its belief in another one. */
+/** A change in how one member sees another. */
 export interface Belief {
   /** Milliseconds of the rehearsal. */
   at: Millis;
-  /** Who believes. */
+  /** The observing member. */
   observer: number;
-  /** Of whom. */
+  /** The observed member. */
   subject: number;
-  /** Which life of the subject: restarted, it is a new member at the same place. */
+  /** The subject's generation: after a restart it is a new member at the same address. */
   generation: number;
-  /** What. */
+  /** The new state. */
   state: MemberState;
   /** Why, as a fragment of a sentence. */
   cause: string;
-  /** The members on whose word. */
+  /** The members that reported it. */
   by: number[];
   /** Suspect or dead, although the subject ran and the two could reach each other. */
   isWrong: boolean;
 }
 
-/** Something that was done to the cluster. */
+/** A fault or other notable event. */
 export interface Mark {
   /** Milliseconds of the rehearsal. */
   at: Millis;
-  /** Whom it was done to; `undefined`: the network. */
+  /** The affected member; `undefined` for the network. */
   member: number | undefined;
-  /** What, for a person. */
+  /** Its description. */
   text: string;
 }
 
-/** Who believed what when, and what was done: in the order of time. */
+/** The beliefs and marks of a rehearsal, in time order. */
 export class Timeline {
-  /** What came to be believed. */
+  /** The changes of belief. */
   readonly beliefs: Belief[] = [];
-  /** What was done. */
+  /** The faults and other events. */
   readonly marks: Mark[] = [];
   readonly #limit: number;
   #dropped = 0;
 
-  /**
-   * Begins empty.
-   *
-   * @param limit beliefs that are kept; later ones are only counted.
-   */
+  /** Keeps the first `limit` beliefs, and only counts later ones. */
   constructor(limit: number) {
     this.#limit = limit;
   }
@@ -60,7 +56,7 @@ export class Timeline {
     else this.#dropped++;
   }
 
-  /** Records what is done. */
+  /** Records a mark. */
   mark(mark: Mark): void {
     this.marks.push(mark);
   }

@@ -1,16 +1,16 @@
 import { type Millis, type Random, randomBetween } from "../core/mod.ts";
 
-/** How the network behaves towards every message. */
+/** The behaviour of the simulated network. */
 export interface Conditions {
   /**
-   * - `links`: messages keep their order, and a lost one is a late one, as over TCP; a killed
-   *   process breaks its links, and its address refuses;
-   * - `datagrams`: each message for itself, and a lost one is lost, as in the papers.
+   * - `links`: like TCP. Messages keep their order and loss becomes delay; a killed process resets
+   *   its connections and refuses new ones.
+   * - `datagrams`: messages are independent and can be lost, as in the papers.
    */
   transport: "links" | "datagrams";
-  /** One way, in the mean: each message takes 0.5 to 1.5 of it. */
+  /** The mean one-way latency: each message takes 0.5 to 1.5 times this. */
   latencyMs: Millis;
-  /** On top of the latency: evenly 0 to this. Datagrams overtake each other by it. */
+  /** Extra jitter, uniform from 0 to this. It reorders datagrams. */
   spreadMs: Millis;
   /** The share of transmissions that are lost, 0 to 1. */
   loss: number;
@@ -18,7 +18,7 @@ export interface Conditions {
   duplication: number;
 }
 
-/** One site, nothing lost. */
+/** A local network without loss. */
 export const CALM: Readonly<Conditions> = {
   transport: "links",
   latencyMs: 1,

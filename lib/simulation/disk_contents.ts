@@ -8,7 +8,7 @@ import {
   textChecksum,
 } from "../core/mod.ts";
 
-/** One change of a disk, as text: nothing in it is shared with the memory of a process. */
+/** One disk write, serialized so that it shares no objects with a process. */
 export type DiskRecord =
   | { type: "identity"; identity: string }
   | {
@@ -22,20 +22,20 @@ export type DiskRecord =
   | { type: "blobs"; put: readonly StoredBlob[]; deleted: readonly number[] }
   | { type: "adopt"; index: number; snapshot: string; through: number };
 
-/** A record as its bytes on the disk, with a checksum before it. */
+/** Encodes a record, with a checksum in front. */
 export function recordText(record: DiskRecord): string {
   const text = JSON.stringify(record);
   return `${textChecksum(text)} ${text}`;
 }
 
-/** What is left of a record that was not written to its end, or not all of it. */
+/** Corrupts a record as an interrupted write would. */
 export function tornRecord(text: string, random: Random): string {
   const cut = randomBelow(random, text.length);
-  // Blocks reach a disk in any order: the end may be there and the middle not.
+  // Blocks reach a disk in any order: the end may be written while the middle is not.
   return random.next() < 0.5 ? text.slice(0, cut) : text.slice(0, cut) + "\0" + text.slice(cut + 1);
 }
 
-/** Reads a record back; `undefined` when it is not as it was written. */
+/** Decodes a record; `undefined` if its checksum does not match. */
 export function wholeRecord(text: string): DiskRecord | undefined {
   const body = text.slice(text.indexOf(" ") + 1);
   return text === `${textChecksum(body)} ${body}` && body !== "" ? JSON.parse(body) : undefined;
@@ -43,7 +43,7 @@ export function wholeRecord(text: string): DiskRecord | undefined {
 
 /** What a disk holds. */
 export class DiskContents {
-  /** Who the node is, as text. */
+  /** The node's identity, as JSON. */
   identity: string | undefined;
   /** The blobs, by id. */
   blobs: Map<number, string> = new Map();
@@ -54,7 +54,7 @@ export class DiskContents {
   /** Saved states by index, chunk by chunk. */
   #states = new Map<number, string[]>();
 
-  /** The same once more, to be changed apart. */
+  /** An independent copy. */
   copy(): DiskContents {
     const copy = new DiskContents();
     copy.identity = this.identity;
@@ -67,11 +67,8 @@ export class DiskContents {
   }
 
   /**
-   * The last entries are gone, as many as that.
-   *
-   * @param count one at least.
-   * @returns whether that shows: all may be gone for which the snapshot stands, but not the last of
-   * several.
+   * Drops the last `count` entries (at least one), and returns whether that is detectable. It is
+   * not if no entry remains and the snapshot covers all that were dropped.
    */
   lose(count: number): boolean {
     const lost = [...this.#entries.keys()].slice(-count);
@@ -80,7 +77,7 @@ export class DiskContents {
     return isCutShort || lost.some((index) => !this.holds(index, undefined));
   }
 
-  /** What consensus has; `undefined` when it never stored anything. */
+  /** The Raft log; `undefined` if nothing was ever stored. */
   log(): StoredLog | undefined {
     if (this.#vote === undefined && this.#snapshot === undefined && this.#entries.size === 0) {
       return undefined;
@@ -92,13 +89,11 @@ export class DiskContents {
     };
   }
 
-  /**
-   * Whether an entry is there, or a snapshot that stands for it; any of that index without a term.
-   */
+  /** Whether an entry is stored or covered by the snapshot. Without `term`, any term matches. */
   holds(index: number, term: number | undefined): boolean {
     const entry = this.#entries.get(index);
     if (entry !== undefined) {
-      // As nodes write it, its text shows that without being read.
+      // Fast path for the field order that nodes write.
       return term === undefined || entry.startsWith(`{"index":${index},"term":${term},`) ||
         JSON.parse(entry).term === term;
     }
@@ -120,7 +115,7 @@ export class DiskContents {
     return { meta, chunks: chunks.map((chunk) => JSON.parse(chunk)) };
   }
 
-  /** Takes a change that is surely there. */
+  /** Applies a durable record. */
   apply(record: DiskRecord): void {
     switch (record.type) {
       case "identity":
@@ -137,7 +132,7 @@ export class DiskContents {
       case "state": {
         const { index, first, chunks } = record;
         if (first === 0) this.dropUnadopted();
-        // Another copy may share the chunks: they are never added to.
+        // Build a new array, since a copy may share the old one.
         this.#states.set(index, [...(this.#states.get(index) ?? []).slice(0, first), ...chunks]);
         return;
       }
@@ -152,7 +147,7 @@ export class DiskContents {
     }
   }
 
-  /** Removes every state but the latest snapshot's; says whether there was another. */
+  /** Removes every state but the latest snapshot's, and returns whether there were any. */
   dropUnadopted(): boolean {
     const { size } = this.#states;
     const latest = this.#snapshot === undefined ? undefined : JSON.parse(this.#snapshot).index;

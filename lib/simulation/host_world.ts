@@ -14,49 +14,48 @@ import type { Sleeper } from "./scheduler.ts";
 import { SimProcess } from "./sim_process.ts";
 import { SimWorld } from "./sim_world.ts";
 
-/** Over the due time, so that rounding never makes a timer fire before its delay has passed. */
+/** Added to a timer's delay, so that rounding never makes it fire early. */
 const TIMER_MARGIN_MS = 1e-6;
 /** Milliseconds since 1970 at which simulated time begins. */
 const WALL_EPOCH_MS = 1_790_000_000_000;
-/** The port before the first that the system chooses. */
+/** Ephemeral ports start after this one. */
 const EPHEMERAL_PORT = 40_000;
 
 /** The queue of connections at a listener. */
 export interface Backlog {
-  /** A connection is made. */
+  /** A connection was established. */
   add(link: Link): void;
-  /** One was reset before it was accepted. */
+  /** A connection was reset before it was accepted. */
   died(): void;
 }
 
-/** Something that waits for its time. */
+/** A deferred action. */
 interface Waiting {
   readonly at: Millis;
   readonly run: () => void;
 }
 
-/** A world of machines at hosts, whose processes see it through ports. */
+/** A simulated world of hosts, whose processes use it through `Ports`. */
 export class HostWorld extends SimWorld {
   /**
-   * Whether a message is read from its text, as from a wire; otherwise the receiver gets the
-   * sender's own object, which is faster, and the same as long as nobody changes what was sent or
-   * received.
+   * Whether received messages are parsed from JSON. Otherwise the receiver gets the sender's
+   * object, which is faster, and equivalent as long as neither mutates it.
    */
   readonly isDecoding: boolean;
-  /** Told of every message that a process sends. */
+  /** Called with every message sent. */
   onMessage: (from: HostProcess, message: Message) => void = () => {};
-  /** The process at each host, in its latest life. */
+  /** The latest process on each host. */
   readonly #processes = new Map<string, HostProcess>();
   #lastId = 0;
   #lastPort = EPHEMERAL_PORT;
 
-  /** Begins without a process. */
+  /** Starts without processes. */
   constructor(random: Random, conditions: Partial<Conditions> = {}, isDecoding = true) {
     super(random, conditions);
     this.isDecoding = isDecoding;
   }
 
-  /** Starts a process at a host: a new life when there was one before. */
+  /** Starts a process on a host, as the next generation if it had one before. */
   boot(number: number): HostProcess {
     const host = hostOf(number);
     const generation = (this.#processes.get(host)?.generation ?? -1) + 1;
@@ -70,12 +69,12 @@ export class HostWorld extends SimWorld {
     return process;
   }
 
-  /** The process at a host, in its latest life. */
+  /** The latest process on a host. */
   processAt(host: string): HostProcess | undefined {
     return this.#processes.get(host);
   }
 
-  /** A port that nobody has had. */
+  /** An unused port. */
   nextPort(): number {
     return ++this.#lastPort;
   }
@@ -86,41 +85,37 @@ export class HostWorld extends SimWorld {
     return `01900000-0000-7000-8000-${last}`;
   }
 
-  /**
-   * Told of each step that two runs of one seed must share; a subclass that compares runs overrides
-   * it.
-   */
+  /** Called with each step that must be deterministic. Override it to compare runs. */
   trace(_text: string): void {}
 }
 
 /**
- * One life of one process: everything that it sees of the world.
+ * One process, with its view of the world.
  *
- * While it waits for its disk it is blocked, as by any system call: what happens to it waits, and
- * what it does to the world behind the sync happens when the sync has returned, or never, if it
- * dies before.
+ * A disk sync blocks it like a system call: incoming events wait, and its output after the sync
+ * takes effect only when the sync returns, or never if it dies first.
  */
 export class HostProcess extends SimProcess {
   /** Where it runs. */
   readonly world: HostWorld;
   /** The address of its machine. */
   readonly host: string;
-  /** What it draws from. */
+  /** Its random number generator. */
   readonly random: Random;
   /** Its clock. */
   readonly clock: HostClock;
   /** Where it listens, by port. */
   readonly listeners: Map<number, Backlog> = new Map();
-  /** The ends of links that it holds: its system breaks them when it is killed. */
+  /** Its open connections, which are reset when it is killed. */
   readonly links: Set<{ orphan(): void }> = new Set();
-  /** Told when it dies. */
+  /** Called when it dies. */
   onDeath: () => void = () => {};
   #diskBusyUntil: Millis = 0;
-  /** What it has done behind a sync that has not returned, in order. */
+  /** Output held back by a sync in progress, in order. */
   readonly #outbox: Waiting[] = [];
   #dieInSync: (() => void) | undefined;
 
-  /** Starts one life: {@linkcode HostWorld.boot} does. */
+  /** Use {@linkcode HostWorld.boot}. */
   constructor(
     world: HostWorld,
     identity: { number: number; host: string; generation: number },
@@ -139,33 +134,29 @@ export class HostProcess extends SimProcess {
     return this.blockedUntil > this.world.now;
   }
 
-  /** What time it is for its code: behind a sync the sync has taken its time. */
+  /** The time as its code sees it, which includes any sync that it has started. */
   get time(): Millis {
     return Math.max(this.world.now, this.blockedUntil);
   }
 
-  /** Lets something happen to it: now, when it goes on, or never. */
+  /** Delivers an event: now, once the process can run, or never if it is dead. */
   override perform(run: () => void): void {
     if (this.isDead) return;
     super.perform(run, this.slowMs === 0 ? 0 : this.slowMs * this.world.random.next());
   }
 
-  /** Whether what it does to the world happens now: no sync is before it. */
+  /** Whether its output takes effect at once, with no sync ahead of it. */
   get actsNow(): boolean {
     return !this.isDead && !this.isSyncing && this.#outbox.length === 0;
   }
 
-  /** Lets it do something to the world: now, or when the sync before it has returned. */
+  /** Performs an output: now, or when the preceding sync returns. */
   emit(run: () => void): void {
     if (this.actsNow) run();
     else this.#outbox.push({ at: this.blockedUntil, run });
   }
 
-  /**
-   * Syncs its disk, and waits for that, as it should.
-   *
-   * @returns when the sync begins and ends: several of one turn follow each other.
-   */
+  /** Syncs its disk, blocking if `isAwaited`. Returns the start and end; syncs never overlap. */
   sync(durationMs: Millis, isAwaited = true): { from: Millis; to: Millis } {
     const { world } = this;
     const from = Math.max(this.time, this.#diskBusyUntil);
@@ -181,7 +172,7 @@ export class HostProcess extends SimProcess {
     return { from, to };
   }
 
-  /** It dies while it next waits for its disk, but within a time: by `kill` or by `silence`. */
+  /** Makes it die during its next sync, or after `withinMs` at the latest. */
   dieInSync(how: "kill" | "silence", withinMs: Millis): void {
     const die = () => this[how]();
     this.#dieInSync = die;
@@ -199,7 +190,7 @@ export class HostProcess extends SimProcess {
     this.end("silent");
   }
 
-  /** Ends it; what it had not yet done to the world never happens. */
+  /** Ends it, discarding the output that was held back. */
   override end(how: "killed" | "silent"): boolean {
     if (!super.end(how)) return false;
     this.listeners.clear();
@@ -207,7 +198,7 @@ export class HostProcess extends SimProcess {
     return true;
   }
 
-  /** What it did behind a sync that has returned happens before what waits for it. */
+  /** Releases output held back by a finished sync before delivering new events. */
   protected override goOn(): void {
     const { now } = this.world;
     while (this.isRunning && (this.#outbox[0]?.at ?? Infinity) <= now) this.#outbox.shift()?.run();
@@ -215,33 +206,28 @@ export class HostProcess extends SimProcess {
   }
 }
 
-/** A monotonic clock with a zero and a speed of its own. */
+/** A monotonic clock with its own offset and rate. */
 export class DriftingClock {
   #offset: Millis;
   readonly #rate: number;
 
-  /**
-   * Sets the clock.
-   *
-   * @param offset what it shows at 0 of the simulation.
-   * @param rate its milliseconds for each one of the simulation.
-   */
+  /** `offset` is its reading at simulated time 0, and `rate` its relative speed. */
   constructor(offset: Millis, rate: number) {
     this.#offset = offset;
     this.#rate = rate;
   }
 
-  /** What it shows at a time of the simulation. */
+  /** Converts simulated time to this clock's. */
   localTime(simulated: Millis): Millis {
     return this.#offset + simulated * this.#rate;
   }
 
-  /** When it will show `local`, in time of the simulation. */
+  /** Converts this clock's time to simulated time. */
   simulatedTime(local: Millis): Millis {
     return (local - this.#offset) / this.#rate;
   }
 
-  /** Leaps forward: a virtual machine was moved, a lid was closed. */
+  /** Jumps forward, as after a VM migration or a suspend. */
   jump(byMs: Millis): void {
     this.#offset += byMs;
   }
@@ -253,24 +239,24 @@ export class HostClock extends DriftingClock implements Clock {
   readonly #rate: number;
   #wallOffset = 0;
 
-  /** Belongs to a process. */
+  /** Creates the clock of `process`. */
   constructor(process: HostProcess, offset: Millis, rate: number) {
     super(offset, rate);
     this.#process = process;
     this.#rate = rate;
   }
 
-  /** What it shows. */
+  /** The monotonic time. */
   now(): Millis {
     return this.localTime(this.#process.time);
   }
 
-  /** What date it shows. */
+  /** The wall time, in milliseconds since 1970. */
   wallTime(): number {
     return WALL_EPOCH_MS + this.#process.time + this.#wallOffset;
   }
 
-  /** Rings once, when the process can notice. */
+  /** Fires once, after the delay and when the process can run. */
   setTimer(delay: Millis, callback: () => void): Timer {
     const timer = new HostTimer(this.#process, callback);
     const { world, time } = this.#process;
@@ -279,16 +265,15 @@ export class HostClock extends DriftingClock implements Clock {
     return timer;
   }
 
-  /** Somebody sets the date. */
+  /** Shifts the wall clock. */
   setWall(byMs: number): void {
     this.#wallOffset += byMs;
   }
 }
 
-/** A timer of a process. */
 class HostTimer implements Timer, Sleeper {
   readonly #process: HostProcess;
-  /** `undefined` once it was cancelled: it may lie in the queue for long, and holds nothing. */
+  /** Cleared on cancel, since the timer may stay queued for long. */
   #callback: (() => void) | undefined;
 
   constructor(process: HostProcess, callback: () => void) {
@@ -301,8 +286,8 @@ class HostTimer implements Timer, Sleeper {
   }
 
   /**
-   * A process that cannot notice yet may still cancel it. A cancelled timer is still an event: what
-   * a seed leads to depends on the turns that promises take behind each event.
+   * A blocked process may still cancel the timer. A cancelled one counts as an event too, since the
+   * run of a seed depends on the promise turns that follow each event.
    */
   wake(): boolean {
     if (this.#callback !== undefined) this.#process.perform(() => this.#callback?.());

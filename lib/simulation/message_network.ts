@@ -3,18 +3,16 @@ import type { SimProcess } from "./sim_process.ts";
 import type { SimWorld } from "./sim_world.ts";
 import { Stream } from "./stream.ts";
 
-/**
- * Carries single messages between processes, late, twice or not at all: links without their making.
- */
+/** Carries single messages, with delay, duplication and loss, but without connection setup. */
 export class MessageNetwork {
   readonly #world: SimWorld;
   /**
-   * One for each direction that was used, by sender and receiver; an ended life's are dropped with
-   * it. `undefined`: it was made, and nothing is on its way. Among thousands that are nearly all.
+   * Streams by sender and receiver, dropped when a process ends. `undefined` means connected but
+   * idle, which saves memory for nearly all pairs in a large cluster.
    */
   readonly #streams = new Map<SimProcess, Map<SimProcess, Stream<() => void> | undefined>>();
 
-  /** Lies in a world, and behaves as its conditions and cuts say. */
+  /** Follows the world's conditions and cuts. */
   constructor(world: SimWorld) {
     this.#world = world;
   }
@@ -27,12 +25,12 @@ export class MessageNetwork {
     }
   }
 
-  /** Whether one has sent to the other. */
+  /** Whether two processes are connected, in either direction. */
   hasLink(a: SimProcess, b: SimProcess): boolean {
     return this.#streams.get(a)?.has(b) === true || this.#streams.get(b)?.has(a) === true;
   }
 
-  /** Ends the link between two; what is on its way still arrives. */
+  /** Drops the connection between two processes. Messages in flight still arrive. */
   dropLink(a: SimProcess, b: SimProcess): void {
     this.#streams.get(a)?.delete(b);
     this.#streams.get(b)?.delete(a);
@@ -42,8 +40,7 @@ export class MessageNetwork {
     const streams = this.#streamsOf(from);
     let stream = streams.get(to);
     const isMade = stream === undefined && streams.has(to);
-    // A dial that got no answer in its time is given up, and what waited for it; a made link is
-    // not.
+    // A connection attempt times out and drops its queue. An established connection does not.
     const since = stream?.diallingSince;
     if (since !== undefined && this.#world.now - since > DIAL_MS) {
       stream?.close();

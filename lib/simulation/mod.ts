@@ -1,32 +1,31 @@
 /**
- * The simulated world: time, machines with clocks and disks of their own, and the network between
- * them. Rehearsals stand on it, and the tests that run whole nodes or single machines of the
- * protocols.
+ * The simulated world: time, hosts with their own clocks and disks, and the network between them.
+ * Rehearsals use it, as do tests of whole nodes and of single protocol machines.
  *
- *     SimWorld: time, chance, Conditions, Cuts
+ *     SimWorld: time, randomness, Conditions, Cuts
  *        │ wakes          ▲ transit, signal
  *        ▼                │
  *     Alarm ──► SimProcess: running, paused, killed or silent; DriftingClock
- *                  │    └── MessageNetwork ── Stream         what machines say, message by message
+ *                  │    └── MessageNetwork ── Stream         messages between protocol machines
  *                  ▼
  *               HostProcess in a HostWorld                   what a node sees: the ports of `core`
  *                  ├── SimNetwork ── SimLink ── Stream
  *                  ├── SimDisk ── DiskContents
- *                  └── ScriptedProcesses                     programs: scripts behind their port
+ *                  └── ScriptedProcesses                     scripts in place of child processes
  *
- * Pure: one seed is one run, on any machine. Nothing here waits: a test that runs programs with
- * promises lets them take their turns between two steps of the world.
+ * Pure: a seed gives the same run on any machine. Nothing here is asynchronous: a test that uses
+ * promises lets them run between steps of the world.
  *
- * | what may happen         | over links                                   | as datagrams |
- * |-------------------------|----------------------------------------------|--------------|
- * | loss, a cut             | the message and all behind it come late: after 200 ms, doubled each time | lost |
- * | order, duplication      | in order, once                               | overtaking, twice |
- * | killed                  | links are reset, dials refused               | silence |
- * | no power                | silence                                      | silence |
- * | stopped, goes on        | what came waits for it                       | the same |
+ * | fault              | over links                                             | as datagrams |
+ * |--------------------|--------------------------------------------------------|--------------|
+ * | loss, a cut        | delays it and later messages by 200 ms, doubling       | lost         |
+ * | order, duplication | in order, once                                         | both occur   |
+ * | killed             | connections are reset, new ones refused                | no response  |
+ * | power loss         | no response                                            | no response  |
+ * | paused             | messages wait until the process resumes                | the same     |
  *
- * Not modelled: full receive windows, bandwidth; between machines alone, the making of links, too
- * (a first message takes one latency, not three).
+ * Not modelled: receive windows, bandwidth, and in `MessageNetwork` the TCP handshake (a first
+ * message takes one latency, not three).
  *
  * @module
  */

@@ -1,48 +1,37 @@
 import type { Millis } from "../core/mod.ts";
 
-/** Something that sleeps until a time: one object serves for all of its wakings. */
+/** A reusable event, which avoids allocating a closure for each wake-up. */
 export interface Sleeper {
-  /**
-   * Its time has come.
-   *
-   * @param at the time that it was woken for.
-   * @returns whether anything happened: it may have been put off, or be gone.
-   */
+  /** Called at the scheduled time `at`. Returns false if it was rescheduled or cancelled. */
   wake(at: Millis): boolean;
 }
 
-/** What happens at its time. */
+/** A scheduled event. */
 export type SimEvent = (() => void) | Sleeper;
 
 /** Simulated time. */
 export interface Scheduler {
   /** Simulated milliseconds. */
   readonly now: Millis;
-  /** Lets something happen at a time; one that has passed is now. */
+  /** Schedules an event. A time in the past means now. */
   at(time: Millis, event: SimEvent): void;
-  /** Lets something happen after a while. */
+  /** Schedules an event after a delay. */
   after(delay: Millis, event: SimEvent): void;
 }
 
-/** The one timer of a machine: it rings when the machine's earliest deadline is due. */
+/** A machine's single timer, set to its earliest deadline. */
 export class Alarm implements Sleeper {
   readonly #scheduler: Scheduler;
   readonly #ring: () => void;
   #due: Millis = Infinity;
 
-  /**
-   * Stands still until it is set.
-   *
-   * @param ring told when the time has come.
-   */
+  /** Starts unset. `ring` is called when it fires. */
   constructor(scheduler: Scheduler, ring: () => void) {
     this.#scheduler = scheduler;
     this.#ring = ring;
   }
 
-  /**
-   * Rings at that time, unless it rings earlier anyway: a sleeper that is woken early looks again.
-   */
+  /** Sets it, unless it is already set earlier: the machine then sets it again when it wakes. */
   set(at: Millis): void {
     const due = Math.max(at, this.#scheduler.now);
     if (due >= this.#due) return;
@@ -50,13 +39,13 @@ export class Alarm implements Sleeper {
     this.#scheduler.at(due, this);
   }
 
-  /** Does not ring before it is set again. */
+  /** Cancels it. */
   clear(): void {
     this.#due = Infinity;
   }
 
   wake(at: Millis): boolean {
-    // It was set for an earlier time since, or cleared.
+    // It has been rescheduled or cancelled since.
     if (this.#due !== at) return false;
     this.#due = Infinity;
     this.#ring();

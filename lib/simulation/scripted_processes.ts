@@ -12,66 +12,62 @@ import {
 } from "../core/mod.ts";
 import type { HostProcess } from "./host_world.ts";
 
-/** Milliseconds that a line takes from one process of a machine to another. */
+/** Milliseconds that a line takes through a pipe. */
 const PIPE_MS = 0.01;
-/** Milliseconds that the system takes to start a program, and to tell of its end. */
+/** Milliseconds that the system takes to start a program, or to report its exit. */
 const START_MS = 1;
-/** How a program ends that a signal ends. */
+/** Exit statuses by signal. */
 const SIGNALLED = {
   TERM: { code: null, signal: "SIGTERM" },
   KILL: { code: null, signal: "SIGKILL" },
 } as const;
 
-/** What a scripted program has of its world. */
+/** The environment of a scripted program. */
 export interface ScriptWorld {
   /** How it was started. */
   readonly start: ProgramStart;
-  /** Its chance. */
+  /** Its random number generator. */
   readonly random: Random;
   /** Simulated milliseconds. */
   readonly now: Millis;
-  /** Whether it has not ended. */
+  /** Whether it is still running. */
   readonly isRunning: boolean;
   /** Writes lines to its standard output, in one piece. */
   say(...lines: string[]): void;
   /** Writes a line to its standard error. */
   sayError(line: string): void;
-  /** Does something later, unless it has ended. */
+  /** Schedules a callback, which is skipped if the program has exited. */
   after(delay: Millis, run: () => void): void;
-  /** Takes nothing of its input from now on, or goes on. */
+  /** Stops or resumes reading its input. */
   setReading(isReading: boolean): void;
-  /** Ends. */
+  /** Exits. */
   exit(code: number): void;
 }
 
 /** What a scripted program does. */
 export interface Script {
-  /** It reads a line. */
+  /** Handles a line of input. */
   line(text: string): void;
-  /** It reads the end of its input; absent: it ends. */
+  /** Handles the end of input. Default: exit with 0. */
   inputEnded?(): void;
-  /** It is asked to end; absent: it ends by the signal. */
+  /** Handles SIGTERM. Default: die. */
   terminated?(): void;
-  /** Bytes of memory that it has; absent: 10 MB. */
+  /** Its memory use in bytes. Default: 10 MB. */
   residentBytes?(): number;
 }
 
-/** A script, begun as a program is started: by the name of the program. */
+/** Script factories by program name. */
 export type Scripts = Readonly<Record<string, (world: ScriptWorld) => Script>>;
 
-/** Programs of a simulated machine: scripts, behind the port of real ones. */
+/** An implementation of `Processes` that runs scripts. */
 export class ScriptedProcesses implements Processes {
-  /** Those that run, by their process id. */
+  /** The running programs, by process id. */
   readonly #running = new Map<number, ScriptedProcess>();
   readonly #owner: HostProcess;
   readonly #scripts: Scripts;
   #lastPid = 0;
 
-  /**
-   * Begins with none.
-   *
-   * @param owner whose they are: they outlive it by reading the end of their input.
-   */
+  /** When `owner` dies, its programs see the end of their input. */
   constructor(owner: HostProcess, scripts: Scripts) {
     this.#owner = owner;
     this.#scripts = scripts;
@@ -106,7 +102,7 @@ export class ScriptedProcesses implements Processes {
     return process;
   }
 
-  /** What those of them take that run. */
+  /** Reports the resource use of those `leaders` that are running. */
   usage(leaders: readonly number[], told: (usage: UsageOfGroups) => void): void {
     const usage = new Map<number, ProcessUsage>();
     for (const pid of leaders) {
@@ -118,20 +114,19 @@ export class ScriptedProcesses implements Processes {
     told(usage);
   }
 
-  /** Kills one, as `kill -9` of somebody does; says whether it ran. */
+  /** Kills a program from outside, like `kill -9`. Returns whether it was running. */
   kill(pid: number): boolean {
     const process = this.#running.get(pid);
     process?.end(SIGNALLED.KILL);
     return process !== undefined;
   }
 
-  /** The process ids of those that run. */
+  /** The ids of the running programs. */
   get pids(): number[] {
     return [...this.#running.keys()];
   }
 }
 
-/** One scripted program that runs. */
 class ScriptedProcess implements RunningProcess, ScriptWorld {
   readonly pid: number;
   readonly start: ProgramStart;
@@ -140,12 +135,12 @@ class ScriptedProcess implements RunningProcess, ScriptWorld {
   readonly #handler: ProcessHandler;
   readonly #gone: () => void;
   #script: Script | undefined;
-  /** What it was sent and has not read. */
+  /** Unread input. */
   #input: string[] = [];
   #isInputOver = false;
   #isReading = true;
   #isOver = false;
-  /** Whether its owner was told that it has not taken what it was sent. */
+  /** Whether the owner saw back-pressure, and is waiting for `writable`. */
   #owesWritable = false;
 
   constructor(
@@ -181,7 +176,7 @@ class ScriptedProcess implements RunningProcess, ScriptWorld {
     this.#read();
   }
 
-  // What its owner does:
+  // The owner's side:
 
   write(line: string): boolean {
     if (this.#isOver) return true;
@@ -204,12 +199,12 @@ class ScriptedProcess implements RunningProcess, ScriptWorld {
     });
   }
 
-  /** Its owner is gone. */
+  /** The owner has died. */
   orphan(): void {
     this.end();
   }
 
-  // What it does itself:
+  // The script's side:
 
   say(...lines: string[]): void {
     this.#tell(() => {
@@ -256,13 +251,13 @@ class ScriptedProcess implements RunningProcess, ScriptWorld {
   }
 
   #finish(how: ProgramEnd): void {
-    // What it said comes before its end: both take the same time.
+    // Earlier output reaches the owner before the exit does.
     this.#tell(() => this.#handler.ended(how), START_MS);
     this.#isOver = true;
     this.#gone();
   }
 
-  /** Its owner hears of it, when it can. */
+  /** Notifies the owner, once it can run. */
   #tell(run: () => void, delayMs: Millis = PIPE_MS): void {
     if (this.#isOver) return;
     this.#owner.world.after(delayMs, () => this.#owner.perform(run));

@@ -29,22 +29,22 @@ import {
 } from "./disk_contents.ts";
 import type { HostProcess } from "./host_world.ts";
 
-/** What one sync takes on a disk that is well: from, to. */
+/** The range of sync times on a healthy disk. */
 export const SYNC_MS: readonly [Millis, Millis] = [0.2, 3];
-/** The share of syncs that a busy disk draws out, and how far. */
+/** The share of syncs that stall, and for how long. */
 const STALL_CHANCE = 0.01;
 const STALL_MS = [10, 80] as const;
-/** What becomes of a record whose sync was under way. */
+/** The possible fates of a record whose sync was interrupted. */
 const FATES = ["whole", "torn", "lost"] as const;
 
-/** A record that some life wrote, and when the sync behind it began and returned. */
+/** A written record, and when its sync began and returned. */
 interface Write {
   record: DiskRecord;
   from: Millis;
   to: Millis;
 }
 
-/** What was noted of what the disk holds, beside it and behind each change. */
+/** An entry of the side record of what the disk should hold, written after each change. */
 interface Note {
   readonly at: Millis;
   readonly held: Held;
@@ -52,67 +52,58 @@ interface Note {
 
 /** What a disk held at some moment. */
 export interface DiskCopy {
-  /** What was surely on it. */
+  /** Its durable contents. */
   readonly contents: DiskContents;
-  /** What was noted of that. */
+  /** The side record of what it should hold. */
   readonly held: Held;
 }
 
-/** What a disk may lose while nobody looks. */
+/** What a disk can lose while its node is down. */
 export type Loss = "its last entries" | "its log" | "everything";
 
 /**
- * A disk that outlives processes, and does what a real one with a write-ahead log does
- * (`SqliteStore`).
+ * A disk that outlives processes, and behaves like `SqliteStore` with its write-ahead log.
  *
- * Each change is one record and one sync, which takes time. When the process or its machine dies,
- * all whose sync had returned is there; of the one under way the record may be there whole, not at
- * all, or in part, which is found and dropped at the next opening; what came after it was never
- * written.
+ * Each change is one record and one sync, which takes time. After a crash, every record whose sync
+ * returned is present. The one being synced is complete, missing or torn, and a torn one is dropped
+ * at the next mount. Later records were never written.
  */
 export class SimDisk {
   readonly #random: SeededRandom;
   readonly #snapshotEntries: number;
-  /** What was surely on the disk, at the last look. */
+  /** The durable contents, as of the last `#fold`. */
   #contents = new DiskContents();
-  /** In order; those before the last that a loss of power spares are dropped. */
+  /** The side record's entries, in order, from the last synced one on. */
   #notes: Note[] = [];
-  /** What was written since, in order. */
+  /** Writes not yet folded into `#contents`, in order. */
   #journal: Write[] = [];
   #owner: HostProcess | undefined;
   #isAwaited: (record: DiskRecord) => boolean = () => true;
-  /** With the sync of which record the process dies, and how. */
+  /** Selects a record during whose sync the process dies, and how. */
   #death: { how: "kill" | "silence"; isIts: (record: DiskRecord) => boolean } | undefined;
-  /** A record of which only this much reached the disk. */
+  /** What reached the disk of an interrupted record. */
   #tail = "";
-  /** What one sync takes: from, to. */
+  /** The range of sync times. */
   syncMs: readonly [Millis, Millis] = SYNC_MS;
-  /**
-   * - `full`: there is no room for a record;
-   * - `failing`: a sync fails, and whether its record is there nobody knows.
-   */
+  /** `full`: writes are refused. `failing`: syncs fail, and may or may not store the record. */
   fault: "full" | "failing" | undefined;
   /** Characters of blobs at which it reports that it is nearly full. */
   blobCapacity: number = Infinity;
-  /** What became of the records whose sync was under way when their process died. */
+  /** Counts the fates of records whose sync was interrupted by a crash. */
   readonly fates: { whole: number; torn: number; lost: number } = { whole: 0, torn: 0, lost: 0 };
-  /** How often a life ended when a state was saved in part, or not adopted yet. */
+  /** How often a crash left a state partly saved, or saved but not adopted. */
   unfinished = 0;
 
-  /**
-   * Begins empty.
-   *
-   * @param snapshotEntries entries after which a node takes a snapshot.
-   */
+  /** Starts empty. A node takes a snapshot every `snapshotEntries` entries. */
   constructor(seed: number, snapshotEntries = SNAPSHOT_ENTRIES) {
     this.#random = new SeededRandom(seed);
     this.#snapshotEntries = snapshotEntries;
   }
 
   /**
-   * The disk as one life of a process sees it.
+   * Opens the disk for a process.
    *
-   * @param isAwaited whether the process waits for the sync of a record: it should, of each.
+   * @param isAwaited whether the process waits for a record's sync. Returning false injects a bug.
    */
   mount(process: HostProcess, isAwaited: (record: DiskRecord) => boolean = () => true): Store {
     this.#settle();
@@ -130,12 +121,12 @@ export class SimDisk {
     return new MountedDisk(this, process, this.#contents.copy(), this.#snapshotEntries);
   }
 
-  /** What is noted at present. */
+  /** The current side record. */
   get held(): Held {
     return this.#notes.at(-1)?.held ?? NOTHING_HELD;
   }
 
-  /** Notes what is held; in the memory of the machine, unless it is synced: power spares that. */
+  /** Updates the side record. Unless `isSynced`, a power loss may undo the update. */
   note(held: Held, isSynced = false): void {
     const process = this.#owner as HostProcess;
     if (process.isDead) return;
@@ -143,7 +134,7 @@ export class SimDisk {
     this.#notes.push({ at: process.time, held });
   }
 
-  /** Something of it is gone, while its process is dead; says whether what is left shows it. */
+  /** Loses data while the process is dead. Returns whether the loss is detectable. */
   lose(what: Loss): boolean {
     const held = this.#recorded();
     this.#settle();
@@ -156,24 +147,21 @@ export class SimDisk {
     return true;
   }
 
-  /**
-   * Whether an entry is surely there, or a state that it is part of; any of that index without a
-   * term.
-   */
+  /** Whether an entry is durable, possibly in a snapshot. Without `term`, any term matches. */
   holds(index: number, term: number | undefined): boolean {
     const { world, diedAt = Infinity } = this.#owner ?? { world: { now: -Infinity } };
     this.#fold(Math.min(world.now, diedAt));
     return this.#contents.holds(index, term);
   }
 
-  /** What is on it for sure now. */
+  /** Copies the durable contents. */
   copy(now: Millis): DiskCopy {
     this.#fold(now);
     const held = this.#notes.findLast(({ at }) => at <= now)?.held ?? NOTHING_HELD;
     return { contents: this.#contents.copy(), held };
   }
 
-  /** While its process is dead somebody puts back what it was. */
+  /** Restores an earlier copy while the process is dead. */
   putBack({ contents, held }: DiskCopy): void {
     this.#settle();
     this.#owner = undefined;
@@ -181,12 +169,12 @@ export class SimDisk {
     this.#contents = contents.copy();
   }
 
-  /** The process dies while it syncs the next record of a kind. */
+  /** Makes the process die while it syncs the next matching record. */
   dieWriting(how: "kill" | "silence", isIts: (record: DiskRecord) => boolean): void {
     this.#death = { how, isIts };
   }
 
-  /** Writes a record, and waits until it is there. */
+  /** Writes and syncs a record. */
   write(record: DiskRecord): void {
     const process = this.#owner as HostProcess;
     if (this.fault === "full") throw failed("database or disk is full");
@@ -203,7 +191,7 @@ export class SimDisk {
     return randomBetween(this.#random, ...range);
   }
 
-  /** What was there by then is surely there. */
+  /** Applies the writes whose sync had returned by that time. */
   #fold(by: Millis): void {
     for (let write = this.#journal[0]; write !== undefined; write = this.#journal[0]) {
       if (write.to > by) return;
@@ -212,7 +200,7 @@ export class SimDisk {
     }
   }
 
-  /** The life before is over: what it had under way is there or not. */
+  /** Decides the fate of the previous process's unfinished write. */
   #settle(): void {
     const diedAt = this.#owner?.diedAt ?? Infinity;
     this.#fold(diedAt);
@@ -222,7 +210,7 @@ export class SimDisk {
     this.#recover();
   }
 
-  /** What its record says: the latest note, or after a loss of power perhaps an earlier one. */
+  /** The side record after a crash: its latest entry or, after a power loss, maybe an earlier.  */
   #recorded(): Held {
     const process = this.#owner;
     const diedAt = process?.diedAt ?? Infinity;
@@ -239,7 +227,7 @@ export class SimDisk {
     else if (fate === "torn") this.#tail = tornRecord(text, this.#random);
   }
 
-  /** Reads the end of the log: a record that is not whole was never reported as written. */
+  /** Recovers the log's tail. A torn record is dropped, as it was never acknowledged. */
   #recover(): void {
     const record = wholeRecord(this.#tail);
     this.#tail = "";
@@ -248,14 +236,14 @@ export class SimDisk {
   }
 }
 
-/** The store of one life: it reads what it has written itself, whether or not that lasts. */
+/** One process's view of the disk: it reads its own writes, durable or not. */
 class MountedDisk implements Store {
   readonly isDurable = true;
   readonly snapshotEntries: number;
   readonly #disk: SimDisk;
   readonly #process: HostProcess;
   readonly #seen: DiskContents;
-  /** Whether something failed: what the disk holds then is unknown until it is mounted again. */
+  /** Set after a failure: the contents are then unknown until the next mount. */
   #isBroken = false;
   readonly blobs: BlobStore = {
     ids: () => this.#seen.blobs.keys(),
@@ -338,7 +326,7 @@ class MountedDisk implements Store {
     this.#isBroken = true;
   }
 
-  /** Before entries are taken away: the record must not say more than what is there afterwards. */
+  /** Before truncating: the side record must never claim more than the log holds. */
   #lower(last: number): void {
     const { held } = this.#disk;
     if (held.last > last) this.#disk.note(heldDuring(held, last), true);

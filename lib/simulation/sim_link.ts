@@ -14,7 +14,7 @@ import {
 import type { HostProcess } from "./host_world.ts";
 import { Stream } from "./stream.ts";
 
-/** What travels: the text of a message, the third step of the handshake, the end, or a break. */
+/** A message, the handshake's final ACK, a FIN or an RST. */
 type Packet =
   | { type: "message"; text: string; message: Message }
   | { type: "opened" }
@@ -32,14 +32,12 @@ export class SimLink implements Link {
   readonly #process: HostProcess;
   readonly #opened: () => void;
   readonly #died: () => void;
-  /**
-   * Whether this end was given to its owner: the near one always, the far one when it is connected.
-   */
+  /** Whether the owner has this end: at once for the dialler, after the ACK for the listener. */
   #isMade: boolean;
   #peer!: SimLink;
   #out!: Stream<Packet>;
   #handler: LinkHandler | undefined;
-  /** What arrived and has not been read: the reader is paused, or there is none yet. */
+  /** Packets not yet read, because the reader is paused or not attached. */
   #unread: Packet[] = [];
   #isPaused = false;
   /** Characters sent that the other side has not read. */
@@ -49,8 +47,8 @@ export class SimLink implements Link {
   #failure: LinkFailure | undefined;
 
   /**
-   * Two ends of one connection; `opened` is told at the far end when the near end is connected,
-   * `died` when it was reset before.
+   * Creates both ends and returns the near one. At the far end, `opened` is called when the
+   * handshake completes, or `died` if it is reset first.
    */
   static pair(
     near: { process: HostProcess; address: Address },
@@ -90,14 +88,14 @@ export class SimLink implements Link {
     return this.#waiting < LINK_HIGH_WATER_BYTES;
   }
 
-  /** The near end is connected: the far end is accepted, before anything that is sent. */
+  /** Completes the handshake, so that the far end is accepted before any message. */
   open(): void {
     this.#emit({ type: "opened" });
   }
 
   attach(handler: LinkHandler): void {
     this.#handler = handler;
-    // Never within the call.
+    // Never call the handler synchronously.
     this.#process.world.after(0, () => this.#process.perform(() => this.#readAll()));
   }
 
@@ -117,7 +115,7 @@ export class SimLink implements Link {
     return this.isWritable;
   }
 
-  /** What is sent is on its way at once. */
+  /** Nothing is buffered. */
   flush(): void {}
 
   drained(callback: () => void): void {
@@ -144,14 +142,14 @@ export class SimLink implements Link {
     else this.#process.clock.setTimer(LINGER_MS, () => this.#finish());
   }
 
-  /** The process is gone: its system breaks the connection, at once or behind what it had sent. */
+  /** The process was killed: resets the connection, at once or after the data in flight. */
   orphan(): void {
     if (this.#state === "open" && this.#process.world.random.next() < 0.5) {
       this.#out.send({ type: "reset" });
     } else this.crash();
   }
 
-  /** Breaks the connection: what is on its way is lost. */
+  /** Resets the connection, losing the data in flight. */
   crash(): void {
     this.#state = "closed";
     this.#out.close();
@@ -164,7 +162,7 @@ export class SimLink implements Link {
     world.signal(number, peer.#process.number, () => peer.#arrive({ type: "reset" }));
   }
 
-  /** What is sent behind a sync leaves when the sync has returned. */
+  /** A packet sent after a sync leaves when the sync returns. */
   #emit(packet: Packet): void {
     if (this.#process.actsNow) this.#transmit(packet);
     else this.#process.emit(() => this.#transmit(packet));
@@ -181,7 +179,7 @@ export class SimLink implements Link {
     this.#out.send(packet);
   }
 
-  /** A firewall refuses what is sent: this end is reset at once, the far one when it sends, too. */
+  /** A firewall rejected a packet: resets this end now, and the far end when it next sends. */
   #refused(): void {
     this.#soon(() => this.#arrive({ type: "reset" }));
   }
@@ -209,7 +207,7 @@ export class SimLink implements Link {
     });
   }
 
-  /** Nobody holds this end any more: the host says so, if it answers at all. */
+  /** This end is closed, so its host responds with a reset if it has power. */
   #answerReset(packet: Packet): void {
     if (packet.type === "reset" || packet.type === "end") return;
     const { world, host } = this.#process;

@@ -18,7 +18,7 @@ import { SimLink } from "./sim_link.ts";
 /** Milliseconds until a first unanswered SYN is sent again, as Linux does; it doubles each time. */
 const SYN_RETRY_MS = 1_000;
 
-/** All that a node needs of the world, as a process sees it; a disk is mounted beside. */
+/** The `Ports` of a simulated process. A disk is mounted separately. */
 export function portsOf(process: HostProcess): Ports {
   const { clock, random, world } = process;
   return { clock, random, ids: { next: () => world.nextId() }, network: new SimNetwork(process) };
@@ -28,7 +28,7 @@ export function portsOf(process: HostProcess): Ports {
 export class SimNetwork implements Network {
   readonly #process: HostProcess;
 
-  /** Looks at the world from a process. */
+  /** Creates the network port of `process`. */
   constructor(process: HostProcess) {
     this.#process = process;
   }
@@ -58,12 +58,12 @@ export class SimNetwork implements Network {
     new Dialling(this.#process, address, handler, true).begin(SYN_RETRY_MS);
   }
 
-  /** The queue at a listener: a process that died in it holds up nobody. */
+  /** Creates a listener's accept queue, which ignores connections that were reset in it. */
   protected backlog(accept: (link: Link) => void): Backlog {
     return { add: accept, died: () => {} };
   }
 
-  /** Connects: SYN, SYN and ACK, ACK, each again until it arrives. */
+  /** Connects with a three-way handshake, retransmitting as needed. */
   dial(address: Address, timeout: Millis, handler: DialHandler): Timer {
     const dialling = new Dialling(this.#process, address, handler);
     this.#process.clock.setTimer(timeout, () => {
@@ -74,7 +74,7 @@ export class SimNetwork implements Network {
   }
 }
 
-/** One attempt to connect: SYN, SYN and ACK, ACK. */
+/** One connection attempt. */
 class Dialling {
   readonly #process: HostProcess;
   readonly #address: Address;
@@ -93,7 +93,7 @@ class Dialling {
     process.world.trace(`${process.number} dials ${formatAddress(address)}`);
   }
 
-  /** Sends a SYN, and again until the dialling is over. */
+  /** Sends a SYN, and retransmits it until the attempt ends. */
   begin(retryMs: Millis): void {
     const { world } = this.#process;
     const target = world.processAt(this.#address.host);
@@ -125,7 +125,7 @@ class Dialling {
     });
   }
 
-  /** The SYN is there: the system answers, whatever its process does. */
+  /** The SYN has arrived. The kernel responds, even if the process is paused. */
   #arrive(): void {
     const { world } = this.#process;
     const target = world.processAt(this.#address.host);

@@ -3,44 +3,44 @@ import type { Scheduler } from "./scheduler.ts";
 
 /**
  * - `running`;
- * - `paused`: it does nothing, and what is sent to it waits in its machine (SIGSTOP, a long pause);
- * - `killed`: its machine says so: links break, dials are refused;
- * - `silent`: its machine is off, or cut from everything: nothing answers.
+ * - `paused`: events queue up, as under SIGSTOP;
+ * - `killed`: its host resets its connections and refuses new ones;
+ * - `silent`: its host is off or isolated, and nothing responds.
  */
 export type ProcessState = "running" | "paused" | "killed" | "silent";
 
-/** Something that happened to a process and that it has not noticed. */
+/** An event that the process has not handled yet. */
 interface Waiting {
   readonly at: Millis;
   readonly run: () => void;
 }
 
-/** One life of one process: whether it runs, and what waits until it does. */
+/** One run of a process: its state and its queued events. */
 export class SimProcess {
   /** Where it runs: 1 for the first machine. */
   readonly number: number;
-  /** 0 for the first process at its place; each restart counts up. */
+  /** 0 for the first process on its host, incremented by each restart. */
   readonly generation: number;
-  /** What happens to it, or each message to it, waits evenly 0 to this: a slow machine. */
+  /** Simulates a slow host: each event or message is delayed by 0 to this, uniformly. */
   slowMs: Millis = 0;
-  /** Until when it waits in a call of its system; nothing happens to it meanwhile. */
+  /** Until when it is blocked in a system call, and handles no events. */
   protected blockedUntil: Millis = -Infinity;
   readonly #scheduler: Scheduler;
   #state: ProcessState = "running";
   #diedAt: Millis = Infinity;
-  /** What happens to it keeps its order: nothing happens before this. */
+  /** The time of the latest queued event: later ones must not overtake it. */
   #busyUntil: Millis = -Infinity;
-  /** What happened to it and it has not noticed, in order. */
+  /** Queued events, in order. */
   readonly #inbox: Waiting[] = [];
 
-  /** Starts one life. */
+  /** Starts running. */
   constructor(scheduler: Scheduler, number: number, generation: number) {
     this.#scheduler = scheduler;
     this.number = number;
     this.generation = generation;
   }
 
-  /** How it is. */
+  /** Its state. */
   get state(): ProcessState {
     return this.#state;
   }
@@ -50,7 +50,7 @@ export class SimProcess {
     return this.#state === "running";
   }
 
-  /** Whether it is over. */
+  /** Whether it was killed or lost power. */
   get isDead(): boolean {
     return this.#state === "killed" || this.#state === "silent";
   }
@@ -65,11 +65,7 @@ export class SimProcess {
     return this.#diedAt;
   }
 
-  /**
-   * Lets something happen to it: now, when it goes on, or never.
-   *
-   * @param delayMs how much later than all before it.
-   */
+  /** Delivers an event, in order and no sooner than `delayMs` from now; never if it is dead. */
   perform(run: () => void, delayMs: Millis = 0): void {
     if (this.isDead) return;
     const { now } = this.#scheduler;
@@ -85,24 +81,24 @@ export class SimProcess {
     if (this.#state === "running") this.#state = "paused";
   }
 
-  /** SIGCONT: what came in the meantime is there. */
+  /** SIGCONT: it then handles the queued events. */
   resume(): void {
     if (this.#state !== "paused") return;
     this.#state = "running";
     this.goOn();
   }
 
-  /** Ends it: by `kill -9`, or by the power of its machine; says whether it lived. */
+  /** Ends it by `kill -9` or a power loss. Returns whether it was alive. */
   end(how: "killed" | "silent"): boolean {
     const lived = !this.isDead;
-    // The machine of a process that is over may lose its power, too.
+    // The host of a dead process can still lose power.
     if (lived || how === "silent") this.#state = how;
     if (!lived) return false;
     this.#diedAt = this.#scheduler.now;
     return true;
   }
 
-  /** What waits for its turn, and whose time has come, happens. */
+  /** Handles the queued events that are due. */
   protected goOn(): void {
     const { now } = this.#scheduler;
     while (this.#state === "running" && this.blockedUntil <= now) {

@@ -2,25 +2,19 @@ import { Heap, type Millis, type Random } from "../core/mod.ts";
 import { CALM, type Conditions, transit } from "./conditions.ts";
 import type { Scheduler, SimEvent } from "./scheduler.ts";
 
-/** Time, chance, and the ways between machines. One seed is one run. */
+/** Simulated time, randomness and network paths, deterministic for a given seed. */
 export class SimWorld implements Scheduler {
-  /** The one source of all that is left to chance. */
+  /** The only source of randomness. */
   readonly random: Random;
   /** How the network behaves; it may be changed while the world runs. */
   readonly conditions: Conditions;
-  /** Who cannot reach whom, by the numbers of the processes. */
+  /** Network partitions, by process number. */
   readonly cuts: Cuts = new Cuts();
   readonly #queue = new EventQueue<SimEvent>();
   #now: Millis;
   #events = 0;
 
-  /**
-   * Begins where nothing is to come yet.
-   *
-   * @param random seeded: one seed is one run.
-   * @param conditions where the network is not {@linkcode CALM}.
-   * @param startsAt what time it is at the beginning.
-   */
+  /** `conditions` override {@linkcode CALM}, and `startsAt` is the initial time. */
   constructor(random: Random, conditions: Partial<Conditions> = {}, startsAt: Millis = 0) {
     this.random = random;
     this.conditions = { ...CALM, ...conditions };
@@ -37,35 +31,28 @@ export class SimWorld implements Scheduler {
     return this.#events;
   }
 
-  /** Lets something happen at a time; one that has passed is now. */
+  /** Schedules an event. A time in the past means now. */
   at(time: Millis, event: SimEvent): void {
     this.#queue.add(Math.max(time, this.#now), event);
   }
 
-  /** Lets something happen after a while. */
+  /** Schedules an event after a delay. */
   after(delay: Millis, event: SimEvent): void {
     this.at(this.#now + delay, event);
   }
 
-  /**
-   * One transmission between two processes: how long it takes, or `undefined` when it does not
-   * arrive.
-   */
+  /** The duration of one transmission between two processes; `undefined` if it is lost. */
   transit(from: number, to: number): Millis | undefined {
     return this.cuts.reaches(from, to) ? transit(this.random, this.conditions) : undefined;
   }
 
-  /** Something that TCP itself says, or a datagram: it arrives, or is lost, once. */
+  /** Sends a datagram or a TCP control packet once, without retransmission. */
   signal(from: number, to: number, arrive: () => void): void {
     const transitMs = this.transit(from, to);
     if (transitMs !== undefined) this.after(transitMs, arrive);
   }
 
-  /**
-   * Lets the next event happen, if it is due by then; otherwise it is `end` afterwards.
-   *
-   * @returns whether anything happened.
-   */
+  /** Runs the next event if it is due by `end`. Otherwise advances to `end` and returns false. */
   step(end: Millis): boolean {
     while (this.#queue.nextAt <= end) {
       const { at, event } = this.#queue.take() as { at: Millis; event: SimEvent };
@@ -85,10 +72,7 @@ export class SimWorld implements Scheduler {
     while (this.step(end));
   }
 
-  /**
-   * Lets time pass until `isDone`, looked at after each event; says how long it took, if it was in
-   * time.
-   */
+  /** Runs until `isDone`, checked after each event. Returns the time taken, unless it times out. */
   advanceUntil(isDone: () => boolean, withinMs: Millis): Millis | undefined {
     const start = this.#now;
     const end = start + withinMs;
@@ -104,7 +88,7 @@ interface Item<Event> {
   readonly event: Event;
 }
 
-/** What happens next, by time; events of one time keep the order of their adding. */
+/** Events by time, and in insertion order for equal times. */
 export class EventQueue<Event> {
   readonly #heap = new Heap<Item<Event>>(isBefore);
   #order = 0;
@@ -135,16 +119,15 @@ function isBefore(a: Item<unknown>, b: Item<unknown>): boolean {
 }
 
 /**
- * Who cannot reach whom: partitions, and single directions. What is cut is silent, as when a cable
- * is pulled, or it refuses, as a firewall does that answers for the host behind it: dials are
- * refused, and links reset.
+ * Network partitions and one-way cuts. A cut either drops packets, like a pulled cable, or rejects
+ * them, like a firewall that refuses new connections and resets open ones.
  */
 export class Cuts<Id extends number | string = number> {
-  /** The part of each member, while there is a partition; a member of none reaches everybody. */
+  /** Each member's side of the partition. A member on no side reaches all others. */
   readonly #parts = new Map<Id, number>();
-  /** Directions that are cut one by one, as `from>to`. */
+  /** One-way cuts, as `from>to`. */
   readonly #ways = new Set<string>();
-  /** Those of them that refuse. */
+  /** The one-way cuts that reject. */
   readonly #refusing = new Set<string>();
   #isPartitionRefusing = false;
 
@@ -157,17 +140,13 @@ export class Cuts<Id extends number | string = number> {
     return part === undefined || other === undefined || part === other;
   }
 
-  /** Whether what `from` sends to `to` is refused, where it does not reach it. */
+  /** Whether packets from `from` to `to` are rejected rather than delivered or dropped. */
   refuses(from: Id, to: Id): boolean {
     if (this.reaches(from, to)) return false;
     return this.#isPartitionRefusing || this.#refusing.has(`${from}>${to}`);
   }
 
-  /**
-   * Cuts the network into parts; an earlier partition is over.
-   *
-   * @param isRefusing whether each part refuses what the others send.
-   */
+  /** Replaces any partition with a new one, which rejects packets if `isRefusing`. */
   partition(parts: readonly (readonly Id[])[], isRefusing = false): void {
     this.#parts.clear();
     this.#isPartitionRefusing = isRefusing;
@@ -185,19 +164,19 @@ export class Cuts<Id extends number | string = number> {
     this.#refusing.add(`${from}>${to}`);
   }
 
-  /** Mends one direction. */
+  /** Restores one direction. */
   mend(from: Id, to: Id): void {
     this.#ways.delete(`${from}>${to}`);
     this.#refusing.delete(`${from}>${to}`);
   }
 
-  /** Ends the partition; directions that were cut one by one stay so. */
+  /** Ends the partition. One-way cuts remain. */
   unite(): void {
     this.#parts.clear();
     this.#isPartitionRefusing = false;
   }
 
-  /** Mends everything. */
+  /** Removes the partition and all cuts. */
   heal(): void {
     this.unite();
     this.#ways.clear();

@@ -1,18 +1,14 @@
 import type { Millis } from "../core/mod.ts";
 import type { Scheduler } from "./scheduler.ts";
 
-/**
- * Milliseconds until TCP sends again what was not acknowledged: Linux's least; it doubles each
- * time.
- */
+/** TCP's initial retransmission timeout: Linux's minimum. It doubles with each attempt. */
 const RETRANSMIT_MIN_MS = 200;
-/** Milliseconds that TCP waits at most between two attempts. */
+/** TCP's maximum retransmission timeout. */
 const RETRANSMIT_MAX_MS = 120_000;
 
 /**
- * One direction of a connection, as TCP makes it of a network that loses: in order and complete,
- * but late. What is lost, or sent while the way is cut, waits for a retransmission, and all behind
- * it too.
+ * One direction of a TCP connection: ordered and reliable. A lost item waits for a retransmission,
+ * and delays everything behind it.
  */
 export class Stream<Item> {
   readonly #scheduler: Scheduler;
@@ -27,11 +23,10 @@ export class Stream<Item> {
   #stuckSince: Millis | undefined;
 
   /**
-   * Makes a direction that nothing was sent in yet.
+   * Creates an empty stream.
    *
-   * @param attempt one transmission: how long it takes, or `undefined` when it is lost.
-   * @param deliver told of each item at its arrival.
-   * @param isMade whether an earlier stream of the same connection has delivered.
+   * @param attempt returns one transmission's duration, or `undefined` if it is lost.
+   * @param isMade whether the connection is already established.
    */
   constructor(
     scheduler: Scheduler,
@@ -45,15 +40,12 @@ export class Stream<Item> {
     this.#hasDelivered = isMade;
   }
 
-  /**
-   * Since when nothing has got through, on a stream that never delivered: a connection not yet
-   * made.
-   */
+  /** Since when the stream has been stuck without ever delivering, like a pending connect. */
   get diallingSince(): Millis | undefined {
     return this.#hasDelivered ? undefined : this.#stuckSince;
   }
 
-  /** Whether nothing waits or is on its way: another stream may go on in its place. */
+  /** Whether nothing is queued or in flight, so that the stream can be replaced. */
   get isQuiet(): boolean {
     return this.#waiting.length === 0 && this.#lastArrival <= this.#scheduler.now;
   }
@@ -72,7 +64,7 @@ export class Stream<Item> {
     } else this.#arrive(item, transitMs);
   }
 
-  /** Stops delivering, even what is on its way. */
+  /** Stops delivering, even items in flight. */
   close(): void {
     this.#isClosed = true;
     this.#waiting = [];

@@ -8,18 +8,18 @@ import {
 } from "../core/mod.ts";
 import { GUESTS, GUESTS_KNOWN } from "./limits.ts";
 
-/** The latest moment that a date can show, in milliseconds since 1970. */
+/** The largest valid `Date`, in milliseconds since 1970. */
 const LAST_MOMENT_MS = 8.64e15;
 
-/** A program of the tutorial's kind that said hello: listed, neither probed nor a voter. */
+/** A program that joined with the tutorial protocol: listed, but never probed or a voter. */
 export interface Guest {
-  /** Its own id as text: the tutorial draws a number. */
+  /** The id that it chose, as a string: the tutorial uses a random number. */
   id: string;
   /** As `host:port`. */
   address: string;
-  /** The member that it said hello to; it is forgotten with that member. */
+  /** The member that it contacted. The guest is dropped when that member goes. */
   host: NodeId;
-  /** When it said hello, in milliseconds since 1970. */
+  /** When it joined, in milliseconds since 1970. */
   since: number;
 }
 
@@ -27,16 +27,14 @@ export interface Guest {
 export class Guests {
   readonly #guests = new Map<string, Guest>();
 
-  /** All, the latest last. */
+  /** All guests, oldest first. */
   all(): Guest[] {
     return [...this.#guests.values()];
   }
 
   /**
-   * Remembers a guest, in the place of the oldest of the same host, or of all, where those are too
-   * many.
-   *
-   * @returns whether it is news: it is told again and again.
+   * Adds a guest, evicting the oldest of its host or overall at the limits. Returns false for a
+   * repeated announcement.
    */
   add(guest: Guest): boolean {
     const known = this.#guests.get(guest.id);
@@ -56,7 +54,7 @@ export class Guests {
   }
 }
 
-/** Reads a guest as another member tells of it; `undefined` when it is malformed. */
+/** Parses a guest announced by a member; `undefined` if it is malformed. */
 export function parseGuest(value: unknown, isMember: (id: NodeId) => boolean): Guest | undefined {
   if (!isJsonObject(value)) return undefined;
   const { id, address, host, since } = value;
@@ -66,17 +64,14 @@ export function parseGuest(value: unknown, isMember: (id: NodeId) => boolean): G
   return { id, address, host, since };
 }
 
-/**
- * The tutorial's description of a node. Its ids were numbers and its ports texts; both kinds are
- * taken.
- */
+/** The tutorial's node description. It used numeric ids and string ports; we accept either. */
 interface TutorialNode {
   nodeId: string | number;
   nodeIpAddr: string;
   port: string | number;
 }
 
-/** Reads who sends a tutorial join; `undefined` when it is malformed. */
+/** Parses the sender of a tutorial join; `undefined` if it is malformed. */
 export function parseTutorialNode(value: unknown): TutorialNode | undefined {
   if (!isJsonObject(value)) return undefined;
   const { nodeId, nodeIpAddr, port } = value;
@@ -89,15 +84,15 @@ export function parseTutorialNode(value: unknown): TutorialNode | undefined {
 
 /** The `host:port` of a tutorial node. */
 export function tutorialAddress(node: TutorialNode): string {
-  // It took its address from its network interface, whose text ends with the size of the network.
+  // The tutorial takes its address from a network interface, with a CIDR suffix.
   const ip = node.nodeIpAddr.replace(/\/\d{1,3}$/, "");
   const host = ip.includes(":") ? `[${ip}]` : ip;
   return `${host}:${node.port}`;
 }
 
 /**
- * Answers a tutorial join in its own shape, with ids and ports of the kinds that it used itself: a
- * program in a typed language reads the answer with the type that it sent.
+ * Builds the reply to a tutorial join. Ids and ports have the JSON types that the sender used,
+ * since a statically typed program decodes the reply into the same struct.
  */
 export function tutorialAnswer(
   asked: TutorialNode,
@@ -114,7 +109,7 @@ export function tutorialAnswer(
   };
 }
 
-/** A number for an id, below the tutorial's own bound of 100 million: its last random bits. */
+/** A numeric id from a UUID's last random bits, below the tutorial's limit of 100 million. */
 function numberOf(id: NodeId): number {
   return Number.parseInt(id.replaceAll("-", "").slice(-12), 16) % 100_000_000;
 }

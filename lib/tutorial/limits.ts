@@ -1,16 +1,13 @@
-/** The bounds of guests, each with its unit and why that number. */
+/** Limits on guests. */
 
-/** Guests that one link may introduce: each costs every member a message and a line of its log. */
+/** Guests per connection: each costs every member a message and a log line. */
 export const GUESTS_PER_LINK = 64;
-/** Guests that one node remembers, the newest: they say hello once and never good-bye. */
+/** The newest guests kept per host member: guests never announce that they leave. */
 export const GUESTS = 16;
-/**
- * Guests that one node knows of in all, the newest: they go with every answer to `members` and each
- * `joined`.
- */
+/** The newest guests kept in total: they are in every `members` reply and `joined` message. */
 export const GUESTS_KNOWN = 256;
 /**
- * Milliseconds between two tellings of a node's guests: members that missed the first, or took this
- * node for dead meanwhile, hear of them again.
+ * Milliseconds between announcements of a node's guests, for members that missed the first or
+ * declared this node dead meanwhile.
  */
 export const GUESTS_TOLD_MS = 30_000;

@@ -1,12 +1,12 @@
 /**
- * The nodes of the tutorial that Muster grew out of: they say one sentence in JSON, are listed as
- * guests, and are never probed.
+ * Support for nodes from the tutorial that Muster grew out of. They send one JSON message, are
+ * listed as guests, and are never probed.
  *
- * | owns                              | file          |
- * |-----------------------------------|---------------|
- * | who they are, told to all members | `guests.ts`   |
- * | what they say when they come      | `tutorial.ts` |
- * | bounds                            | `limits.ts`   |
+ * | owns                                     | file          |
+ * |------------------------------------------|---------------|
+ * | the guest list and the message formats   | `guests.ts`   |
+ * | handling joins, and announcing guests    | `tutorial.ts` |
+ * | limits                                   | `limits.ts`   |
  *
  * @module
  */

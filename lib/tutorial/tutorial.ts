@@ -28,23 +28,23 @@ class Introduced {
 
 /** What the tutorial's part needs of the node. */
 export interface TutorialContext {
-  /** Who and where the node says that it is. */
+  /** The node's advertised identity and address. */
   readonly self: NodeIdentity;
   /** Its clock. */
   readonly ports: { readonly clock: Clock };
-  /** Whom it tells of guests. */
+  /** Receives `guest` events. */
   readonly events: EventSink;
 }
 
-/** Lists programs of the tutorial's kind as guests, which every member hears of. */
+/** Lists tutorial nodes as guests, and announces them to all members. */
 export class Tutorial implements JoinAnswerSection {
   /** Its name among the parts. */
   readonly name = "tutorial";
-  /** The hello of a tutorial's program, and what members tell of it. */
+  /** A tutorial node's join, and members' announcements of it. */
   readonly messages: Messages = {
     "tutorial-join": {
       from: "anyone",
-      // A program that says so has no token: the tutorial is for plain clusters.
+      // Tutorial nodes have no token, so this is meant for unsecured clusters.
       needs: ADMIN_NEEDS,
       receive: (connection, message) => this.#receive(connection, message),
     },
@@ -56,11 +56,7 @@ export class Tutorial implements JoinAnswerSection {
   /** Set once this node has a guest. */
   #again: Timer | undefined;
 
-  /**
-   * Knows of no guest yet.
-   *
-   * @param members what lists the guests behind the members.
-   */
+  /** Appends the guests to the `members` report. */
   constructor(context: TutorialContext, membership: MembershipService, members: MembersReport) {
     this.#context = context;
     this.#membership = membership;
@@ -79,7 +75,7 @@ export class Tutorial implements JoinAnswerSection {
     if (Array.isArray(guests)) { for (const guest of guests) this.#hear(guest); }
   }
 
-  /** Answers a join of the tutorial's kind in its own shape, and lists who sent it as a guest. */
+  /** Replies to a tutorial join in its own format, and lists the sender as a guest. */
   #receive(connection: Connection, message: Message): void {
     const { self, ports } = this.#context;
     const source = parseTutorialNode(message["source"]);
@@ -97,7 +93,7 @@ export class Tutorial implements JoinAnswerSection {
       return refuse(connection, new ClusterError("OVERLOADED", reason));
     }
     const { host, port } = parseAddress(self.address);
-    // The tutorial's answer has no type: it is the one message without.
+    // This reply is the only message without a type.
     connection.send(tutorialAnswer(source, { id: self.id, host, port }) as Message);
     const address = tutorialAddress(source);
     const since = ports.clock.wallTime();
@@ -107,7 +103,7 @@ export class Tutorial implements JoinAnswerSection {
     this.#again ??= ports.clock.setTimer(GUESTS_TOLD_MS, () => this.#tellAgain());
   }
 
-  /** Stops telling. */
+  /** Stops announcing guests. */
   stop(): void {
     this.#again?.cancel();
   }
@@ -120,7 +116,7 @@ export class Tutorial implements JoinAnswerSection {
     this.#again = ports.clock.setTimer(GUESTS_TOLD_MS, () => this.#tellAgain());
   }
 
-  /** A guest said hello to this node, or to the member that tells of it. */
+  /** Records a guest of this node, or one that another member announced. */
   #hear(value: unknown): void {
     const isMember = (id: string) => this.#membership.member(id) !== undefined;
     const guest = parseGuest(value, isMember);
@@ -130,7 +126,6 @@ export class Tutorial implements JoinAnswerSection {
   }
 }
 
-/** Shows a guest. */
 function viewGuest(guest: Guest): MemberView {
   return {
     id: guest.id,
