@@ -240,6 +240,15 @@ export class ClusterError extends Error {
   }
 }
 
+/** `instanceof ClusterError` for what a handler threw: on a proxy, that operator can throw too. */
+export function isClusterError(thrown: unknown): thrown is ClusterError {
+  try {
+    return thrown instanceof ClusterError;
+  } catch {
+    return false;
+  }
+}
+
 /** What any thrown thing says of itself, for a log line or an error's text. */
 export function messageOf(thrown: unknown): string {
   try {

@@ -2,6 +2,7 @@ import {
   ClusterError,
   ERROR_CHARACTERS,
   ERROR_CODE_CHARACTERS,
+  isClusterError,
   isInDoubt,
   isInteger,
   type Message,
@@ -43,7 +44,7 @@ export function numberOf(message: Message): { id?: number } {
 
 /** Wraps anything but a `ClusterError` as `HANDLER_FAILED`. */
 export function failureOf(what: string, thrown: unknown): ClusterError {
-  if (thrown instanceof ClusterError) return thrown;
+  if (isClusterError(thrown)) return thrown;
   return new ClusterError("HANDLER_FAILED", `${what} failed: ${messageOf(thrown)}`);
 }
 

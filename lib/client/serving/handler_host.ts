@@ -5,6 +5,7 @@ import {
   checkCallback,
   type Clock,
   ClusterError,
+  isClusterError,
   isJsonObject,
   type Json,
   type Message,
@@ -157,7 +158,11 @@ export class HandlerHost {
       }
       this.#channel.send(reply.toMessage(id));
     } catch (thrown) {
-      if (!(thrown instanceof ClusterError || context.isAbandoned)) this.#channel.report?.(thrown);
+      try {
+        if (!(isClusterError(thrown) || context.isAbandoned)) this.#channel.report?.(thrown);
+      } catch {
+        // Printing a value runs its code, which may throw.
+      }
       this.#channel.send({
         ...errorMessage(sendableFailure(service, thrown), { id }),
         // A queue that feeds this service does not retry such a job.

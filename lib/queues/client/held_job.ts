@@ -3,6 +3,7 @@ import {
   copyToSend,
   DRAIN_MS,
   type ErrorCode,
+  isClusterError,
   isJsonObject,
   type Json,
   messageOf,
@@ -264,6 +265,6 @@ function isFinal(error: unknown): boolean {
 }
 
 function errorText(error: unknown): string {
-  const text = error instanceof ClusterError ? messageOf(error) : stackOf(error);
+  const text = isClusterError(error) ? messageOf(error) : stackOf(error);
   return text.slice(0, JOB_ERROR_CHARACTERS);
 }

@@ -15,7 +15,9 @@ export function queueOperations(cluster) {
       return attempt === 1 ? job.fail() : [first, await job.step("second", () => attempt)];
     }
     if (body === "odd") {
-      throw Object.defineProperty(Object.create(null), "code", { get: () => null.code });
+      const { proxy, revoke } = Proxy.revocable({}, {});
+      revoke();
+      throw proxy;
     }
     if (body === "quit") throw Object.assign(new Error(), { stack: 1 });
     if (body === "huge step") await job.step("huge", () => "x".repeat(70_000));
