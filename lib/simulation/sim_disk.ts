@@ -210,7 +210,7 @@ export class SimDisk {
     this.#recover();
   }
 
-  /** The side record after a crash: its latest entry or, after a power loss, maybe an earlier.  */
+  /** The side record after a crash: its latest entry, unless a power loss undid some. */
   #recorded(): Held {
     const process = this.#owner;
     const diedAt = process?.diedAt ?? Infinity;

@@ -49,7 +49,7 @@ export class Backups {
   readonly #noLeaderError: (cause: unknown) => ClusterError;
   readonly #open = new Map<number, OpenBackup>();
 
-  /** @param noLeaderError explains why there is no leader and what to do. */
+  /** `noLeaderError` explains why there is no leader and what to do. */
   constructor(
     id: NodeId,
     ports: Pick<Ports, "clock" | "random">,

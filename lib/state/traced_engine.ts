@@ -25,6 +25,7 @@ export class TracedEngine implements StateEngine {
   tracer: CallTracer | undefined;
   readonly #engine: StateEngine;
 
+  /** Wraps `engine`. Nothing is traced until `tracer` is set. */
   constructor(engine: StateEngine) {
     this.#engine = engine;
     this.clock = engine.clock;

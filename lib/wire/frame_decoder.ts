@@ -67,7 +67,7 @@ export class FrameDecoder {
   #hasBegun = false;
   #line = { scanned: 0, depth: 0, inString: false, escaped: false };
 
-  /** @param frameBytes the largest payload to accept, in bytes. */
+  /** `frameBytes` is the largest payload to accept, in bytes. */
   constructor(frameBytes = FRAME_BYTES) {
     this.frameBytes = frameBytes;
   }

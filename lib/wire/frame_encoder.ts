@@ -48,7 +48,7 @@ export class FrameEncoder {
   #alone = 0;
   #lastWords: Uint8Array | undefined;
 
-  /** @param frameBytes the largest payload that the peer accepts, in bytes. */
+  /** `frameBytes` is the largest payload that the peer accepts, in bytes. */
   constructor(frameBytes = FRAME_BYTES) {
     this.#frameBytes = frameBytes;
   }

@@ -4,7 +4,9 @@ import { ANSWER_MARGIN_MS } from "./limits.ts";
 
 /** A caller's deadline (often shorter than an election), abort signal and trace context. */
 export class CallerDeadline {
+  /** Aborted when the caller gives up. */
   readonly signal: AbortSignal | undefined;
+  /** The W3C trace context, if any. */
   readonly traceparent: string | undefined;
   /** When the request arrived. */
   readonly since: Millis;
@@ -12,7 +14,7 @@ export class CallerDeadline {
   readonly at: Millis;
   readonly #clock: Clock;
 
-  /** @throws {TypeError} if `signal` is not an `AbortSignal`. */
+  /** Starts the timeout now. Throws a `TypeError` if `signal` is not an `AbortSignal`. */
   constructor(clock: Clock, { signal, timeoutMs, traceparent }: AskOptions) {
     checkSignal(signal);
     this.#clock = clock;
@@ -24,11 +26,12 @@ export class CallerDeadline {
       : this.since + timeoutMs - Math.min(ANSWER_MARGIN_MS, timeoutMs / 5);
   }
 
+  /** Whether the deadline has passed. */
   get isOver(): boolean {
     return this.#clock.now() >= this.at;
   }
 
-  /** @throws {ClusterError} `CANCELLED` if the caller has aborted. */
+  /** Throws `CANCELLED` if the caller has aborted. */
   check(): void {
     if (this.signal?.aborted !== true) return;
     throw new ClusterError("CANCELLED", "The caller gave up", { cause: this.signal.reason });

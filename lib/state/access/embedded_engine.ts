@@ -116,7 +116,7 @@ export class EmbeddedEngine implements StateEngine {
   readonly #numbered: NumberedCommands;
   readonly #batches: CommandBatches;
 
-  /** @param isRepeatable whether a command type is idempotent and needs no sequence number. */
+  /** `isRepeatable` says whether a command type is idempotent and needs no sequence number. */
   constructor(
     clock: Clock,
     route: StateRoute,

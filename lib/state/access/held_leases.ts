@@ -20,7 +20,7 @@ export class HeldLeases {
   readonly #turns: SharedTurns;
   #ending = new AbortController();
 
-  /** @param whyEnded the error message for leases that end because their holder stops. */
+  /** `whyEnded` is the error message for leases that end because their holder stops. */
   constructor(engine: StateEngine, whyEnded = "This node is leaving the cluster") {
     this.#engine = engine;
     this.#whyEnded = whyEnded;

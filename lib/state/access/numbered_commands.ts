@@ -19,6 +19,7 @@ export class NumberedCommands {
   /** Set once the session is open. */
   #requestIds: RequestIds | undefined;
 
+  /** Does not open the session yet. */
   constructor(owner: SessionOwner) {
     this.#owner = owner;
   }
