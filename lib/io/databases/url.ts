@@ -69,9 +69,9 @@ const FOREIGN = new RegExp(`^(${
 
 /** An unknown option with such a name may ask for security, so it is never ignored. */
 const SECURITY = /ssl|tls|^gss|^krb|cert|cipher|encrypt|secur|verif|trust|keystore|publickey|auth/;
-/** PostgreSQL's own settings that match it. */
+/** PostgreSQL's own settings that match it, and custom ones, which have a dot. */
 const SECURITY_SETTINGS =
-  /\.|^(rowsecurity|passwordencryption|sessionauthorization|sslrenegotiationlimit)$/;
+  /^(?!(.*\.)?(ssl|tls)\.).*\.|^(rowsecurity|passwordencryption|sessionauthorization|sslrenegotiationlimit)$/;
 
 /** The variables of libpq that ask for security. Each is `PG` and the key of its option. */
 const VARIABLES = `SSLMODE SSL REQUIRESSL SSLROOTCERT SSLCERT SSLKEY SSLCERTMODE SSLCRL SSLCRLDIR

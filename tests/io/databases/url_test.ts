@@ -50,12 +50,14 @@ Deno.test("security that cannot be given is refused by name", () => {
   const options = "sslmode=verify sslmode= tls=custom gssencmode=require sslcrl=f ssl-cipher=x " +
     'sslidentity=f sslmod=require slmode=REQUIRED ssl={ ssl={"crl":"x"} tls-version=TLSv1.1 ' +
     "sslcertmode=require trustCertificateKeyStoreUrl=f channel_binding=yes service=x " +
+    "ssl.ca=f ssl.rejectUnauthorized=true tls.enabled=true javax.net.ssl.trustStore=f " +
     "charset=utf8?sslmode=require sslrootcert=a&sslrootcert=b allowNativePasswords=false";
   for (const option of options.split(" ")) {
     for (const base of [PG, MY]) {
       assertThrows(() => parse(base + option), TypeError, `"${option.split("=")[0]}"`);
     }
   }
+  assertEquals(parse(`${PG}app.auth_mode=strict`).options.get("app.auth_mode"), "strict");
   assertThrows(() => parse(`${MY}channel_binding=require`), TypeError, "channel_binding");
   assertThrows(() => parse(`${PG}channel_binding=disable&channel_binding=require`), TypeError);
   assertThrows(() => parse("mysql://u@db/app&ssl-mode=REQUIRED"), TypeError, '"?"');
