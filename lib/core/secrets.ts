@@ -8,10 +8,10 @@ const USER_INFO = [
 ];
 /** `USER:PASSWORD@HOST` without a scheme, as in Go's MySQL driver. */
 const BARE_USER_INFO =
-  /((?:^|[\s"'])[\w.-]{1,64}:)(?!\/|PASSWORD@)[^\s"]{1,1024}(?=@(?:tcp\(|unix\(|[\w.-]+:\d))/g;
+  /((?:^|[\s"'])[\w.-]{1,64}:)(?!\/|PASSWORD@)[^\s"]{1,1024}(?=@(?:tcp\(|unix\(|[\w.-]+(?::\d|\/)))/g;
 /** In a query, or in a connection string of libpq or ADO.NET. */
 const PARAMETER =
-  /((?:pass(?:word|wd|phrase)?\d?|pwd|secret|token|(?:api|access)[-_]?key|signature|[?&](?:key|sig|ssl(?==(?:\{|%7B))))=)(?:'[^']*'|\{\S*\}|[^\s&"]+)/gi;
+  /((?:pass(?:word|wd|phrase)?\d?|pwd|secret|token|(?:api|access)[-_]?key|signature|[?&](?:key|sig|ssl(?==(?:\{|%7B))))(?:=| = ))(?:'(?:\\.|[^'\\]){0,1024}'|\\?"[^"\s][^"]{0,1024}"|\{\S*\}|[^\s&"]+)/gi;
 /** The secret part of one of our tokens. Its id stays, since it tells which token was meant. */
 const TOKEN = /(muster-1-[0-9a-f]{64}-[a-z][0-9a-f]{10}-)[0-9a-f]+/gi;
 

@@ -71,6 +71,11 @@ Deno.test("a password is hidden whatever its characters, and other text stays", 
       `/srv/postgres:/u:${SECRET}@db`,
       `https://${SECRET}@host/1`,
       `host=db password='a ${SECRET}'`,
+      `host=db password = ${SECRET}`,
+      `host=db password='a\\' ${SECRET}'`,
+      `Server=db;Password="a ${SECRET}"`,
+      JSON.stringify(`Server=db;Password="a ${SECRET}"`),
+      `"app:${SECRET}@db/app"`,
       `http://host/?access_token=${SECRET}`,
     ]
   ) assert(!withoutSecrets(text).includes(SECRET), text);
