@@ -1,6 +1,6 @@
 import { ClusterError } from "../../core/mod.ts";
+import type { MasterLog } from "../../state/mod.ts";
 import { PUBLISHED_BYTES, PUBLISHED_JOBS } from "../protocol/mod.ts";
-import type { EngineContext } from "./master_term.ts";
 
 /** Bytes that a stored payload takes beyond its text. */
 const BLOB_OVERHEAD_BYTES = 64;
@@ -20,11 +20,13 @@ export class Admission {
   readonly pending: Growth = { jobs: 0, bytes: 0 };
   /** The commands in flight that may take away any amount of room, such as a change of limits. */
   unsized = 0;
-  readonly #context: EngineContext;
+  readonly #log: MasterLog;
+  readonly #unsavedBytes: () => number;
 
-  /** Nothing is in flight yet. */
-  constructor(context: EngineContext) {
-    this.#context = context;
+  /** `unsavedBytes` tells how much of the applied jobs is still on its way to the disk. */
+  constructor(log: MasterLog, unsavedBytes: () => number) {
+    this.#log = log;
+    this.#unsavedBytes = unsavedBytes;
   }
 
   /** Counts a command until it has been applied or has failed. */
@@ -51,12 +53,11 @@ export class Admission {
    * @throws {ClusterError} `OVERLOADED` until earlier ones are applied and on disk, or `NO_SPACE`.
    */
   checkFanOut({ jobs, bytes }: Growth): void {
-    const { log, node, table } = this.#context;
     const { pending } = this;
-    const unsavedBytes = node.store.isDurable ? table.copy.catalog.blobs.unsavedBytes : 0;
+    const unsavedBytes = this.#unsavedBytes();
     if (pending.jobs >= PUBLISHED_JOBS || pending.bytes + unsavedBytes >= PUBLISHED_BYTES / 2) {
       throw new ClusterError("OVERLOADED", "Earlier jobs are still being stored");
     }
-    log.checkRoom(pending.bytes + bytes + (pending.jobs + jobs) * BLOB_OVERHEAD_BYTES);
+    this.#log.checkRoom(pending.bytes + bytes + (pending.jobs + jobs) * BLOB_OVERHEAD_BYTES);
   }
 }

@@ -58,7 +58,10 @@ export class MasterTerm {
     this.context = context;
     this.catalog = table.copy.catalog;
     this.signal = signal;
-    this.admission = new Admission(context);
+    this.admission = new Admission(
+      context.log,
+      () => node.store.isDurable ? this.catalog.blobs.unsavedBytes : 0,
+    );
     this.clocks = new VoterClocks(node, consensus, rpc, this.catalog.record);
   }
 
