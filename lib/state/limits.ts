@@ -6,7 +6,7 @@ export const BACKUPS = 4;
 export const BACKUP_IDLE_MS = 30_000;
 /** Milliseconds between attempts to start a backup without a master: elections take longer. */
 export const BACKUP_RETRY_MS = 50;
-/** Idle milliseconds after which a backup may be evicted for a new one. */
+/** Idle milliseconds after which a backup counts as abandoned, and may give way to a new one. */
 export const BACKUP_YIELD_MS = 2_000;
 /** Milliseconds between retries of a failed mirror read. The cached keys apply meanwhile. */
 export const MIRROR_RETRY_MS = 1_000;

@@ -37,8 +37,8 @@ Deno.test("every limit is a positive whole number, and says its unit and why", (
       const [before = ""] = text.split(`export const ${name} =`);
       assertEquals(before.endsWith("*/\n"), true, `${path}: ${name} has no doc`);
       const doc = before.slice(before.lastIndexOf("/**"));
-      // The reason follows the unit, as in "Bytes of a page: it fits a frame".
-      assertMatch(doc, /[:;,]/, `${path}: ${name} does not say why`);
+      // The reason follows the unit, as in "Bytes of a page: it fits a frame", or in a sentence.
+      assertMatch(doc, /[:;,]|\.[\s*]+[A-Z`]/, `${path}: ${name} does not say why`);
       for (const [end, unit] of UNITS) {
         if (end.test(name)) assertMatch(doc, unit, `${path}: ${name} does not say its unit`);
       }

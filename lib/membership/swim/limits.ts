@@ -13,7 +13,7 @@ export const CROWD = 8;
  * may then pause for 5 s in the `lan` profile.
  */
 export const CROWD_PATIENCE_PERIODS = 8;
-/** Milliseconds between warnings that a member is out of our reach. */
+/** Milliseconds between warnings that a member is unreachable, so as not to flood the log. */
 export const OUT_OF_REACH_TOLD_MS = 600_000;
 /**
  * Milliseconds for which a gone member's address is dialled every `RETURN_DIAL_MS`: an hour, enough

@@ -23,7 +23,7 @@ export const BYTES_TOGETHER = 524_288;
 export const SINGLY_MS = 60_000;
 /** Idle milliseconds until a node's session expires: longer than any election or restart. */
 export const SESSION_TTL_MS = 60_000;
-/** Milliseconds between retries of a failed keep-alive or lock request. */
+/** Milliseconds between retries of a failed keep-alive or lock request: many fit a lease. */
 export const LEASE_RETRY_MS = 100;
 /**
  * Milliseconds that a failed lock or lease request waits for its cleanup (revoking the lease and

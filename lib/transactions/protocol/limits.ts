@@ -22,7 +22,7 @@ export const TX_STEP_MS = 10_000;
 export const PHASE_TWO_MS = 1_000;
 /** Milliseconds without an answer about a database, after which the next member is asked too. */
 export const HEDGE_MS = 500;
-/** Milliseconds for which the member that stood in for another is asked first. */
+/** Milliseconds for which a member that stood in is asked first: each expiry costs one wait. */
 export const STAND_IN_MS = 60_000;
 /** Milliseconds between recovery sweeps: an orphaned branch holds its locks until the next. */
 export const RECOVERY_MS = 2_000;
