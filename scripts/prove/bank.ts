@@ -15,6 +15,7 @@ import { assertEquals } from "@std/assert";
 import { type ClusterClient, ClusterError } from "../../lib/mod.ts";
 import { BankCluster, FAULTS, type Step, TRANSACTION_MS } from "./bank_cluster.ts";
 import { NetworkLab } from "./network_lab.ts";
+import { whenReady } from "./secured_voters.ts";
 import { SilentFaults } from "./silent_faults.ts";
 import { flagNumber } from "./table.ts";
 
@@ -59,7 +60,7 @@ export async function proveBank(options: BankOptions): Promise<void> {
   const queue = bank.client.queue("jobs");
   const retries = { attempts: 1_000, backoffMs: 500, maxBackoffMs: 2_000 };
   const limits = { concurrency: 8, ...lab && { runTimeoutMs: TRANSACTION_MS } };
-  await queue.create({ to: "go", transactional: true, ...limits, ...retries });
+  await whenReady(() => queue.create({ to: "go", transactional: true, ...limits, ...retries }));
   await using silent = lab && new SilentFaults({
     lab,
     voters: bank.voters,
@@ -73,9 +74,10 @@ export async function proveBank(options: BankOptions): Promise<void> {
   {
     await using load = new Load(bank);
     outcomes = load.outcomes;
+    await waitFor("a commit by every client", STALL_MS, () => load.unsuccessful.size === 0);
     if (silent === undefined) await killInTurn(bank, load, options);
     else await silent.inflict((share) => load.prepareFault(share * jobs));
-    log?.(`Transfers: ${load}`);
+    log?.(`Transfers: ${load}. Errors: ${JSON.stringify(load.reasons)}`);
   }
 
   const healedAt = performance.now();
@@ -103,6 +105,10 @@ export async function proveBank(options: BankOptions): Promise<void> {
 /** Clients that transfer money until they are disposed of. */
 class Load implements AsyncDisposable {
   readonly outcomes: Outcomes = { committed: [], aborted: [], unknown: [] };
+  /** How many transfers failed, by error code. */
+  readonly reasons: Record<string, number> = {};
+  /** The clients that have never committed. */
+  readonly unsuccessful: Set<number> = new Set(range(0, CLIENTS));
   isResting = false;
   readonly #bank: BankCluster;
   readonly #clients: Promise<void>[];
@@ -133,13 +139,25 @@ class Load implements AsyncDisposable {
     await Promise.all(this.#clients);
   }
 
+  #failed({ code, details }: ClusterError): keyof Outcomes {
+    const reason = String(details?.["reason"] ?? code);
+    this.reasons[reason] = (this.reasons[reason] ?? 0) + 1;
+    return code === "TX_UNKNOWN" ? "unknown" : "aborted";
+  }
+
   async #run(client: number): Promise<void> {
     while (!this.#isOver) {
       if (!this.isResting) {
         const id = ++this.#lastId;
-        const outcome = await transfer(this.#bank, client, id);
+        const outcome = await transfer(this.#bank, client, id).then(
+          () => "committed" as const,
+          (thrown) => this.#failed(ClusterError.from(thrown)),
+        );
         this.outcomes[outcome].push(id);
-        if (outcome === "committed") continue;
+        if (outcome === "committed") {
+          this.unsuccessful.delete(client);
+          continue;
+        }
       }
       await delay(randomInt(5 * POLL_MS));
     }
@@ -172,7 +190,7 @@ async function commitOn(node: string, client: ClusterClient): Promise<void> {
   }, { timeoutMs: TRANSACTION_MS });
 }
 
-async function transfer(bank: BankCluster, client: number, id: number): Promise<keyof Outcomes> {
+async function transfer(bank: BankCluster, client: number, id: number): Promise<void> {
   const book = (resource: string, amount: number): Step[] => [
     [
       resource,
@@ -181,12 +199,7 @@ async function transfer(bank: BankCluster, client: number, id: number): Promise<
     [resource, `insert into ledger values (${id}, ${amount})`],
   ];
   const amount = randomInt(1, 100);
-  try {
-    await bank.transact(client, { python: book("orders", -amount), go: book("stock", amount) });
-    return "committed";
-  } catch (error) {
-    return ClusterError.from(error).code === "TX_UNKNOWN" ? "unknown" : "aborted";
-  }
+  await bank.transact(client, { python: book("orders", -amount), go: book("stock", amount) });
 }
 
 async function enqueueJobs(bank: BankCluster, from: number, to: number): Promise<void> {

@@ -6,7 +6,7 @@ import { LocalCluster } from "../../tests/support/local_cluster.ts";
 import { buildGoProgram, PYTHON_PROGRAM } from "../../tests/transactions/programs.ts";
 import { until } from "../../tests/transactions/support.ts";
 import { DATABASE_HOSTS, type NetworkLab } from "./network_lab.ts";
-import { SecuredVoters, VOTER_NAMES } from "./secured_voters.ts";
+import { SecuredVoters, VOTER_NAMES, whenReady } from "./secured_voters.ts";
 
 /** What is killed, in turn. */
 export const FAULTS = ["clients", "master", "workers", "PostgreSQL", "MariaDB"] as const;
@@ -64,7 +64,9 @@ export class BankCluster implements AsyncDisposable {
     }
     await this.voters.startAll();
     this.client = this.voters.admin;
-    const token = await this.voters.token("client", "admin");
+    const role = { op: "role-put", name: "teller", rules: ["transact", "call:*"] };
+    await whenReady(() => this.client.call("muster.security", role));
+    const token = await this.voters.token("client", role.name);
     this.#supervisor = await stack.use(new LocalCluster()).found();
     for (const [name, program] of programs) {
       const services = [name, `${name}-transact`];

@@ -17,6 +17,7 @@ import type { ClusterClient, ClusterError, JobInfo, Queue } from "../../lib/mod.
 import { DatabaseServer } from "../../tests/support/database_server.ts";
 import { DATABASE_HOSTS, NetworkLab } from "./network_lab.ts";
 import { Fleet } from "./queue_workers/fleet.ts";
+import { whenReady } from "./secured_voters.ts";
 import { SilentFaults } from "./silent_faults.ts";
 import { flagNumber } from "./table.ts";
 
@@ -49,7 +50,7 @@ const [pulled, served, receipts, ticks] = [
   cluster.queue("ticks"),
 ];
 const options = { leaseMs: 4_000, backoffMs: 100, maxBackoffMs: 200 };
-for (const queue of [pulled, served, receipts, ticks]) await queue.create(options);
+for (const queue of [pulled, served, receipts, ticks]) await whenReady(() => queue.create(options));
 for (const name of ["large", "unserved"]) await cluster.queue(name).create(options);
 await served.alter({ to: "run" });
 const schedule = cluster.schedule("tick");
