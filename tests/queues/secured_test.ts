@@ -28,7 +28,7 @@ async function assertBlocked(node: SecuredNode): Promise<void> {
   await until(async () => /^muster_schedule_blocked\{.*\} 1$/m.test(await metrics()));
   await until(async () => /^muster_queue_blocked\{.*\} 1$/m.test(await metrics()));
   for (const [noun, name] of [["queue", "mail"], ["schedule", "digest"]]) {
-    await until(async () => (await node.out(`${noun} list`)).includes("blocked"));
+    await until(async () => /blocked.*\n\w+: It was/.test(await node.out(`${noun} list`)));
     assertMatch(await node.out(`${noun} show ${name}`), /problem +It was defined by client:/);
     assertMatch((await node.http(`GET /api/v1/${noun}s`, node.admin)).text, /"problem":"It was/);
     const resumed = await node.run(`${noun} resume ${name}`);

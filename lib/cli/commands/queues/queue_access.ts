@@ -67,6 +67,12 @@ export function tableOf(
   );
 }
 
+/** The lines below a table that say why some of its rows are blocked. */
+export function problemsText(rows: readonly { name: string; problem?: string }[]): string {
+  return rows.map(({ name, problem }) => problem ? `\n${sanitize(`${name}: ${problem}`)}` : "")
+    .join("");
+}
+
 /** Labelled values, leaving out the absent ones. A value may have several lines. */
 export function fieldsOf(fields: JsonObject): string {
   return formatTable(

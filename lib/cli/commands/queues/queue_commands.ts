@@ -4,7 +4,7 @@ import type { Command } from "../../command.ts";
 import { UsageError } from "../../exit_code.ts";
 import { formatBytes, sanitize } from "../../terminal/mod.ts";
 import { OPTION_FLAGS, optionsOf, optionTexts } from "./option_flags.ts";
-import { commandOf, fieldsOf, jobsText, tableOf } from "./queue_access.ts";
+import { commandOf, fieldsOf, jobsText, problemsText, tableOf } from "./queue_access.ts";
 
 const NOT_DURABLE =
   "not durable: jobs are only in memory; start the nodes with --data to keep them";
@@ -58,7 +58,8 @@ export const QUEUE_COMMANDS: readonly Command[] = [
         return [name, statusOf(info), ready, delayed, running, dead, done, oldest, consumers];
       });
       const header = "QUEUE STATUS READY DELAYED RUNNING DEAD DONE OLDEST CONSUMERS";
-      return [{ queues }, rows.length === 0 ? "no queues" : tableOf(context, header, rows)];
+      const text = rows.length === 0 ? "no queues" : tableOf(context, header, rows);
+      return [{ queues }, text + problemsText(queues)];
     },
   }),
   commandOf({

@@ -6,7 +6,14 @@ import type { Command } from "../../command.ts";
 import { UsageError } from "../../exit_code.ts";
 import { sanitize } from "../../terminal/mod.ts";
 import { periodOf, periodText } from "./option_flags.ts";
-import { commandOf, fieldsOf, type Report, tableOf, timeText } from "./queue_access.ts";
+import {
+  commandOf,
+  fieldsOf,
+  problemsText,
+  type Report,
+  tableOf,
+  timeText,
+} from "./queue_access.ts";
 
 function whenText({ cron, timeZone = "UTC", everyMs }: ScheduleInfo): string {
   return everyMs === undefined ? `${cron} (${timeZone})` : `every ${periodText(everyMs)}`;
@@ -87,7 +94,8 @@ export const SCHEDULE_COMMANDS: readonly Command[] = [
         { schedules },
         rows.length === 0
           ? "no schedules"
-          : tableOf(context, "SCHEDULE QUEUE WHEN NEXT RUNS MISSES", rows),
+          : tableOf(context, "SCHEDULE QUEUE WHEN NEXT RUNS MISSES", rows) +
+            problemsText(schedules),
       ];
     },
   }),
