@@ -1,11 +1,11 @@
 import { FRAME_BYTES } from "../core/mod.ts";
 import { READ_BUFFER_BYTES, READ_BUFFER_SMALL_BYTES } from "./limits.ts";
 import {
-  type ForeignSpeech,
-  foreignSpeech,
+  type ForeignProtocol,
+  foreignProtocol,
   isHttp2Settings,
   mayBecomeHttp,
-} from "./foreign_speech.ts";
+} from "./foreign_protocol.ts";
 
 /** Bytes of a frame's length prefix. */
 export const HEADER_BYTES = 4;
@@ -28,10 +28,10 @@ export class WireError extends Error {
   /** `TOO_LARGE` for a length over the limit, else `BAD_MESSAGE`. */
   readonly code: "TOO_LARGE" | "BAD_MESSAGE";
   /** The other protocol that the connection began with. */
-  readonly foreign: ForeignSpeech | undefined;
+  readonly foreign: ForeignProtocol | undefined;
 
   /** Creates the error. */
-  constructor(code: "TOO_LARGE" | "BAD_MESSAGE", message: string, foreign?: ForeignSpeech) {
+  constructor(code: "TOO_LARGE" | "BAD_MESSAGE", message: string, foreign?: ForeignProtocol) {
     super(message);
     this.code = code;
     this.foreign = foreign;
@@ -157,7 +157,7 @@ export class FrameDecoder {
       );
     }
     const begun = this.#buffer.subarray(this.#start, this.#end);
-    const foreign = foreignSpeech(begun, this.statusPage);
+    const foreign = foreignProtocol(begun, this.statusPage);
     const what = foreign.complaint || `A frame of ${length} bytes is over the limit`;
     const message = `${what}; the limit is ${this.frameBytes} bytes`;
     return new WireError("TOO_LARGE", message, this.#hasBegun ? undefined : foreign);

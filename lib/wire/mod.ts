@@ -10,7 +10,7 @@
  * @module
  */
 export * from "./error_message.ts";
-export * from "./foreign_speech.ts";
+export * from "./foreign_protocol.ts";
 export * from "./frame_decoder.ts";
 export * from "./frame_encoder.ts";
 export { isNestedDeeper } from "./json_text.ts";

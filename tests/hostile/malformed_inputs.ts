@@ -12,7 +12,7 @@ export interface Attack {
   reason: string;
   /**
    * Whether its own programs would understand another answer, when it comes first: see
-   * foreign_speech.
+   * foreign_protocol.
    */
   isForeign?: boolean;
 }

@@ -17,7 +17,7 @@ import { ROUNDS } from "./limits.ts";
 import { forgotten } from "./locks.ts";
 import { judgeOrder, orderCompares } from "./order_compares.ts";
 import { type Plan, planCommand, type PlannedCommand } from "./plans.ts";
-import { rangesBehind } from "./replay.ts";
+import { rangesToReplay } from "./replay.ts";
 import type { EtcdRequests } from "./requests.ts";
 import { doneAndTooLarge, type Sending, type StampedRequests } from "./stamped_requests.ts";
 import type { StampVerdict } from "./stamps.ts";
@@ -119,7 +119,7 @@ export class KeyCommands {
   /** Recomputes the result of a command applied at `revision` from the keys just before it. */
   async #replay(command: PlannedCommand, { caller }: Sending, revision: number): Promise<Outcome> {
     try {
-      const ranges = rangesBehind(this.#names, command);
+      const ranges = rangesToReplay(this.#names, command);
       const { kvs } = await this.#stamped.read(ranges, caller, revision - 1);
       const puts = kvs.map((kv) => putOf(this.#names, kv));
       if (command.type === "lock-release") {

@@ -68,7 +68,7 @@ export class KeepAliveStream {
     invariant(first !== undefined, "each answer is to a keep-alive");
     first.timer.cancel();
     try {
-      this.#requests.heed(header, 0);
+      this.#requests.checkHeader(header, 0);
       first.resolve(ttl);
     } catch (error) {
       first.reject(error as EtcdError);

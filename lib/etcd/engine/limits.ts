@@ -17,9 +17,9 @@ export const SHORTEST_LEASE_S = 2;
  */
 export const SINGLE_REQUESTS = 4;
 /** Commands per batch: each is one of the 128 operations, and nests up to four more. */
-export const GATHERED = 100;
+export const BATCH_COMMANDS = 100;
 /** Bytes of values per batch, unless one alone is larger: a tenth of etcd's request limit. */
-export const GATHERED_BYTES = 131_072;
+export const BATCH_VALUE_BYTES = 131_072;
 
 /** Milliseconds between retries: etcd takes longer to start or to elect a leader. */
 export const RETRY_MS = 50;

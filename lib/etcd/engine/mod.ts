@@ -9,7 +9,7 @@
  * **A put.** `EtcdEngine.apply` validates the command with the store's rules, and numbers it in
  * this node's session unless the client has. `planCommand` turns it into a transaction, `stamp`
  * makes that idempotent, and `EtcdRequests` retries it until etcd replies. The plan converts the
- * reply to a result. Under load, single-key commands are batched (`GatheredRequests`).
+ * reply to a result. Under load, single-key commands are batched (`BatchedRequests`).
  *
  * **Exactly once.** A command's transaction first checks and then writes its *stamp*: its sequence
  * number, in a slot attached to the session's lease (see `stamp`). If the stamp shows that it was
@@ -62,7 +62,7 @@
  * | `<` and `>` on values                     | `order_compares.ts`                              |
  * | exactly-once: stamps, recomputed results  | `stamps.ts`, `stamped_requests.ts`, `commands.ts`, `replay.ts` |
  * | numbering of commands                     | `sent_commands.ts`                               |
- * | batching                                  | `gathered_requests.ts`                           |
+ * | batching                                  | `batched_requests.ts`                            |
  * | deletions from a full etcd                | `full_etcd.ts`                                   |
  * | retries, and checks of etcd's identity    | `requests.ts`                                    |
  * | reads                                     | `reads.ts`                                       |

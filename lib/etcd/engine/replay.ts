@@ -9,7 +9,7 @@ import type { PlannedCommand } from "./plans.ts";
  * The ranges that determine a command's result. Read at the preceding revision, they let `evaluate`
  * recompute a result whose reply was lost or incomplete.
  */
-export function rangesBehind(names: KeyNames, command: PlannedCommand): EtcdRangeRequest[] {
+export function rangesToReplay(names: KeyNames, command: PlannedCommand): EtcdRangeRequest[] {
   const ranges = new Map<string, EtcdRangeRequest>();
   const add = (what: { key?: string; prefix?: string }, limit?: number, keysOnly = false) => {
     const range = what.key === undefined

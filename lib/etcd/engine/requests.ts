@@ -119,7 +119,7 @@ export class EtcdRequests {
     const known = LINEARIZABLE.has(name) && !isStale ? this.#revision : 0;
     return this.client.call(name, request, { signal, timeoutMs }).then((answer) => {
       this.check();
-      this.heed(answer.header, known);
+      this.checkHeader(answer.header, known);
       return answer;
     });
   }
@@ -154,7 +154,7 @@ export class EtcdRequests {
    * @param known a revision that etcd had reached before the request.
    * @throws {ClusterError} `OTHER_CLUSTER` or `DIVERGED`.
    */
-  heed({ clusterId, revision }: EtcdHeader, known: number): void {
+  checkHeader({ clusterId, revision }: EtcdHeader, known: number): void {
     // A header that grpc-proxy wrote itself says nothing about the store.
     if (clusterId === "0") return;
     this.#cluster ??= clusterId;

@@ -9,7 +9,7 @@ import { type Clock, ClusterError } from "../../core/mod.ts";
 import type { CallerDeadline, Doubt } from "../../state/access/mod.ts";
 import { CommandError, leaseNotFound } from "../../state/store/mod.ts";
 import { answerBytesOf, isOf, refusalOf } from "./errors.ts";
-import { GatheredRequests } from "./gathered_requests.ts";
+import { BatchedRequests } from "./batched_requests.ts";
 import type { KeyNames } from "./key_names.ts";
 import type { EtcdLeases } from "./leases.ts";
 import { ETCD_OPERATIONS } from "./limits.ts";
@@ -39,13 +39,13 @@ export class StampedRequests {
   readonly #names: KeyNames;
   readonly #requests: EtcdRequests;
   readonly #leases: EtcdLeases;
-  readonly #gathered: GatheredRequests;
+  readonly #batched: BatchedRequests;
 
   constructor(names: KeyNames, requests: EtcdRequests, leases: EtcdLeases, clock: Clock) {
     this.#names = names;
     this.#requests = requests;
     this.#leases = leases;
-    this.#gathered = new GatheredRequests(requests, clock);
+    this.#batched = new BatchedRequests(requests, clock);
   }
 
   /**
@@ -68,7 +68,7 @@ export class StampedRequests {
     try {
       const answer = key === undefined
         ? await this.#requests.ask("txn", request, caller, doubt)
-        : await this.#gathered.ask({ key, id, txn: request }, caller, doubt);
+        : await this.#batched.ask({ key, id, txn: request }, caller, doubt);
       const verdict = readStamped(txn, answer, guards.length > 0) ??
         await this.#doneBefore(sending);
       // The command was applied, whatever fails from here on.

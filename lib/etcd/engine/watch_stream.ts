@@ -148,9 +148,9 @@ export class WatchStream {
     this.#pauseMs = STREAM_RETRY_MS;
     this.#probeLater();
     try {
-      this.#requests.heed(message.header, 0);
+      this.#requests.checkHeader(message.header, 0);
     } catch {
-      // `heed` has already failed the engine.
+      // `checkHeader` has already failed the engine.
       return this.stop();
     }
     const id = message.created ? this.#confirm(message) : this.#ownIds.get(message.watchId);

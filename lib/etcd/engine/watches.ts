@@ -23,7 +23,7 @@ import { WatchFeed } from "./watch_feed.ts";
 import type { EtcdWatcher, WatchStream } from "./watch_stream.ts";
 
 /** An etcd watch that is kept between polls. */
-class Follower implements EtcdWatcher {
+class PooledWatch implements EtcdWatcher {
   readonly feed: WatchFeed;
   /** Called when there may be something to report. */
   wake: (() => void) | undefined;
@@ -104,7 +104,7 @@ export class EtcdWatches {
   readonly #clock: Clock;
   readonly #stream: WatchStream;
   /** Idle watches, by selector and position. */
-  readonly #idle = new Map<string, Follower[]>();
+  readonly #idle = new Map<string, PooledWatch[]>();
   #isStopped = false;
 
   constructor(names: KeyNames, requests: EtcdRequests, clock: Clock, stream: WatchStream) {
@@ -127,22 +127,22 @@ export class EtcdWatches {
     const selector: Selector = question.key === undefined
       ? { prefix: question.prefix }
       : { key: question.key };
-    const follower = this.#resume(selector, fromRevision, skip);
-    if (follower === undefined) return this.#failed(tooManyWatches());
+    const watch = this.#resume(selector, fromRevision, skip);
+    if (watch === undefined) return this.#failed(tooManyWatches());
     const untilMs = isInteger(waitMs, 0, WATCH_POLL_MS) ? waitMs : WATCH_POLL_MS;
     try {
-      await this.#news(follower, Math.min(this.#clock.now() + untilMs, caller.at), caller);
+      await this.#news(watch, Math.min(this.#clock.now() + untilMs, caller.at), caller);
     } catch (error) {
-      follower.end();
+      watch.end();
       throw error;
     }
-    const { feed } = follower;
+    const { feed } = watch;
     if (feed.compacted !== undefined) {
-      follower.end();
+      watch.end();
       return this.#failed(compacted(fromRevision, feed.compacted));
     }
     const history = feed.take();
-    this.#park(follower);
+    this.#park(watch);
     const { events, nextRevision } = history;
     const revision = Math.max(this.#requests.revision, nextRevision - 1);
     const parts = history.skip === 0 ? {} : { skip: history.skip };
@@ -153,9 +153,9 @@ export class EtcdWatches {
   async deleted(key: string, from: number, signal: AbortSignal): Promise<boolean> {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const feed = new WatchFeed(this.#names, { key }, from);
-    const follower = new Follower(feed, this.#clock, this.#stream);
-    follower.wake = () => {
-      if (feed.compacted !== undefined || follower.refusal !== undefined) return resolve(false);
+    const watch = new PooledWatch(feed, this.#clock, this.#stream);
+    watch.wake = () => {
+      if (feed.compacted !== undefined || watch.refusal !== undefined) return resolve(false);
       if (feed.isReady && feed.take().events.some(({ type }) => type === "delete")) resolve(true);
     };
     const end = () => resolve(false);
@@ -165,7 +165,7 @@ export class EtcdWatches {
       return await promise;
     } finally {
       stopListening();
-      follower.end();
+      watch.end();
     }
   }
 
@@ -180,11 +180,11 @@ export class EtcdWatches {
   /** Ends the idle watches, and the others after their poll. */
   stop(): void {
     this.#isStopped = true;
-    for (const followers of this.#idle.values()) for (const each of followers) each.end();
+    for (const idle of this.#idle.values()) for (const each of idle) each.end();
     this.#idle.clear();
   }
 
-  #resume(selector: Selector, from: number, skip: number): Follower | undefined {
+  #resume(selector: Selector, from: number, skip: number): PooledWatch | undefined {
     const name = nameOf(selector, from, skip);
     const idle = this.#idle.get(name);
     const known = idle?.pop();
@@ -195,60 +195,60 @@ export class EtcdWatches {
     }
     if (this.#stream.size >= ETCD_WATCHES) return undefined;
     const feed = new WatchFeed(this.#names, selector, from, skip);
-    return new Follower(feed, this.#clock, this.#stream);
+    return new PooledWatch(feed, this.#clock, this.#stream);
   }
 
-  #park(follower: Follower): void {
-    if (this.#isStopped) return follower.end();
-    const { selector, position: { revision, skip } } = follower.feed;
+  #park(watch: PooledWatch): void {
+    if (this.#isStopped) return watch.end();
+    const { selector, position: { revision, skip } } = watch.feed;
     const name = nameOf(selector, revision, skip);
     const idle = this.#idle.get(name) ?? [];
-    idle.push(follower);
+    idle.push(watch);
     this.#idle.set(name, idle);
-    follower.follow();
-    follower.idleSince = this.#clock.now();
+    watch.follow();
+    watch.idleSince = this.#clock.now();
     // Polls update `idleSince` instead of resetting the timer.
-    if (follower.linger === undefined) this.#lingerFor(follower, WATCH_LINGER_MS);
+    if (watch.linger === undefined) this.#lingerFor(watch, WATCH_LINGER_MS);
   }
 
-  #lingerFor(follower: Follower, delay: Millis): void {
-    follower.linger = this.#clock.setTimer(delay, () => {
-      follower.linger = undefined;
-      const { idleSince, feed: { selector, position: { revision, skip } } } = follower;
+  #lingerFor(watch: PooledWatch, delay: Millis): void {
+    watch.linger = this.#clock.setTimer(delay, () => {
+      watch.linger = undefined;
+      const { idleSince, feed: { selector, position: { revision, skip } } } = watch;
       if (idleSince === undefined) return;
       const leftMs = idleSince + WATCH_LINGER_MS - this.#clock.now();
-      if (leftMs > 0) return this.#lingerFor(follower, leftMs);
-      follower.end();
+      if (leftMs > 0) return this.#lingerFor(watch, leftMs);
+      watch.end();
       const name = nameOf(selector, revision, skip);
-      const left = (this.#idle.get(name) ?? []).filter((each) => each !== follower);
+      const left = (this.#idle.get(name) ?? []).filter((each) => each !== watch);
       if (left.length === 0) this.#idle.delete(name);
       else this.#idle.set(name, left);
     });
   }
 
   /** Resolves when there is something to report, or at `until`. */
-  async #news(follower: Follower, until: Millis, caller: CallerDeadline): Promise<void> {
-    const { feed } = follower;
+  async #news(watch: PooledWatch, until: Millis, caller: CallerDeadline): Promise<void> {
+    const { feed } = watch;
     while (!feed.isReady) {
       caller.check();
-      if (follower.refusal !== undefined) {
-        throw errorOf(refusalOf(follower.refusal, this.#names.prefix).error);
+      if (watch.refusal !== undefined) {
+        throw errorOf(refusalOf(watch.refusal, this.#names.prefix).error);
       }
       const now = this.#clock.now();
-      const { silentSince } = follower;
+      const { silentSince } = watch;
       const hopelessAt = silentSince === undefined ? Infinity : silentSince + LEADER_WAIT_MS;
       if (now >= hopelessAt) {
-        throw noAnswer(this.#requests.client.endpoints(), follower.lastError);
+        throw noAnswer(this.#requests.client.endpoints(), watch.lastError);
       }
       if (now >= until) return;
       const { promise, resolve } = Promise.withResolvers<void>();
       const timer = this.#clock.setTimer(Math.min(until, hopelessAt) - now, resolve);
-      follower.wake = resolve;
+      watch.wake = resolve;
       const stopListening = onAbort(caller.signal, resolve);
       await promise;
       timer.cancel();
       stopListening();
-      follower.wake = undefined;
+      watch.wake = undefined;
       this.#requests.check();
     }
   }

@@ -101,13 +101,13 @@ Deno.test("what etcd would refuse again is not asked again", async () => {
 Deno.test("an etcd that knows less than it did, or is another, is asked no more", () => {
   const about = { clusterId: "1", memberId: "1", revision: 7, raftTerm: 1 };
   const lost = new Asking();
-  lost.requests.heed(about, 0);
-  lost.requests.heed(about, 7);
+  lost.requests.checkHeader(about, 0);
+  lost.requests.checkHeader(about, 7);
   // Another member of etcd may be behind, where nobody asked for the latest.
-  lost.requests.heed({ ...about, revision: 5 }, 5);
+  lost.requests.checkHeader({ ...about, revision: 5 }, 5);
   assertEquals([lost.requests.revision, lost.requests.cluster], [7, "1"]);
   const { code, message } = assertThrows(
-    () => lost.requests.heed({ ...about, revision: 6 }, 7),
+    () => lost.requests.checkHeader({ ...about, revision: 6 }, 7),
     ClusterError,
   );
   assertEquals([code, message.includes("is at revision 6, and was at 7")], ["DIVERGED", true]);
@@ -115,8 +115,8 @@ Deno.test("an etcd that knows less than it did, or is another, is asked no more"
   assertEquals([lost.failures, lost.requests.isOver], [["DIVERGED"], true]);
 
   const swapped = new Asking();
-  swapped.requests.heed(about, 0);
-  const other = () => swapped.requests.heed({ ...about, clusterId: "2" }, 0);
+  swapped.requests.checkHeader(about, 0);
+  const other = () => swapped.requests.checkHeader({ ...about, clusterId: "2" }, 0);
   assertThrows(other, ClusterError, "its cluster is 2, and this node began with 1");
   assertEquals(swapped.failures, ["OTHER_CLUSTER"]);
 });

@@ -9,7 +9,13 @@ import {
 } from "../../core/mod.ts";
 import { CallerDeadline, type Doubt } from "../../state/access/mod.ts";
 import { mayBeDone, noAnswer } from "./errors.ts";
-import { GATHERED, GATHERED_BYTES, LAST_TRY_MS, SINGLE_REQUESTS, TRY_MS } from "./limits.ts";
+import {
+  BATCH_COMMANDS,
+  BATCH_VALUE_BYTES,
+  LAST_TRY_MS,
+  SINGLE_REQUESTS,
+  TRY_MS,
+} from "./limits.ts";
 import type { EtcdRequests } from "./requests.ts";
 import type { StampId } from "./stamps.ts";
 
@@ -39,7 +45,7 @@ interface Waiting extends KeyRequest {
  * The parts of a batch have different keys and are independent. Each has its own stamp, and can be
  * retried alone.
  */
-export class GatheredRequests {
+export class BatchedRequests {
   readonly #requests: EtcdRequests;
   readonly #clock: Clock;
   readonly #nobody: CallerDeadline;
@@ -112,8 +118,8 @@ export class GatheredRequests {
         each.judge({ isUnknown: false });
         continue;
       }
-      const isFull = together.length >= GATHERED ||
-        (together.length > 0 && bytes + each.bytes > GATHERED_BYTES);
+      const isFull = together.length >= BATCH_COMMANDS ||
+        (together.length > 0 && bytes + each.bytes > BATCH_VALUE_BYTES);
       const key = `k/${each.key}`;
       const slot = slotOf(each.id);
       if (isFull || taken.has(key) || taken.has(slot)) {

@@ -1,5 +1,5 @@
 /** A foreign protocol, recognized from the first bytes of a connection. */
-export interface ForeignSpeech {
+export interface ForeignProtocol {
   /** Its common name. */
   readonly name: string;
   /** The error text for a peer that sent it to a node. */
@@ -62,7 +62,7 @@ export function mayBecomeHttp(bytes: Uint8Array): boolean {
  * @param bytes all bytes received so far: at least four.
  * @param statusPage the URL of the node's web console, if it has one.
  */
-export function foreignSpeech(bytes: Uint8Array, statusPage?: string): ForeignSpeech {
+export function foreignProtocol(bytes: Uint8Array, statusPage?: string): ForeignProtocol {
   const text = asciiOf(bytes).slice(0, KNOWN_BY_BYTES);
   if (HTTP_METHODS.test(text) || HTTP_REQUEST.test(asciiOf(bytes))) {
     const complaint = "This is HTTP, and this port speaks JSON frames";

@@ -2,7 +2,11 @@ import { assert, assertEquals } from "@std/assert";
 import type { EtcdTxnRequest } from "../../../lib/etcd/protocol/mod.ts";
 import { LEADER_WAIT_MS, sleep } from "../../../lib/core/mod.ts";
 import { kvClientOf, resultOf } from "../../../lib/state/mod.ts";
-import { GATHERED, GATHERED_BYTES, SINGLE_REQUESTS } from "../../../lib/etcd/engine/limits.ts";
+import {
+  BATCH_COMMANDS,
+  BATCH_VALUE_BYTES,
+  SINGLE_REQUESTS,
+} from "../../../lib/etcd/engine/limits.ts";
 import { failureOf } from "../../support/local_cluster.ts";
 import { FalseEngines } from "./false_engines.ts";
 import { LeapingClock } from "./leaping_clock.ts";
@@ -111,15 +115,15 @@ function sizesOf({ etcd }: FalseEngines): number[] {
 
 Deno.test("the first four go alone, and those behind them together, as far as etcd takes it", async () => {
   const alone = new Array<number>(SINGLE_REQUESTS).fill(1);
-  const half = GATHERED_BYTES / 2;
+  const half = BATCH_VALUE_BYTES / 2;
   const table: [count: number, bytes: number, sizes: number[]][] = [
     [SINGLE_REQUESTS, 1, []],
     [SINGLE_REQUESTS + 1, 1, [1]],
-    [SINGLE_REQUESTS + GATHERED, 1, [GATHERED]],
-    [SINGLE_REQUESTS + GATHERED + 2, 1, [GATHERED, 2]],
+    [SINGLE_REQUESTS + BATCH_COMMANDS, 1, [BATCH_COMMANDS]],
+    [SINGLE_REQUESTS + BATCH_COMMANDS + 2, 1, [BATCH_COMMANDS, 2]],
     [SINGLE_REQUESTS + 4, half - 100, [2, 2]],
     [SINGLE_REQUESTS + 4, half + 100, [1, 1, 1, 1]],
-    [SINGLE_REQUESTS + 2, 2 * GATHERED_BYTES, [1, 1]],
+    [SINGLE_REQUESTS + 2, 2 * BATCH_VALUE_BYTES, [1, 1]],
   ];
   for (const [count, bytes, sizes] of table) {
     using engines = slowEngines();

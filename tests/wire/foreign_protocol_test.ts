@@ -1,5 +1,9 @@
 import { assertEquals } from "@std/assert";
-import { foreignSpeech, isHttp2Settings, mayBecomeHttp } from "../../lib/wire/foreign_speech.ts";
+import {
+  foreignProtocol,
+  isHttp2Settings,
+  mayBecomeHttp,
+} from "../../lib/wire/foreign_protocol.ts";
 
 const TEXT = new TextEncoder();
 
@@ -38,13 +42,13 @@ Deno.test("another protocol is known from how its programs begin", () => {
   ];
   for (const [given, name, isAnswered] of table) {
     const bytes = typeof given === "string" ? TEXT.encode(given) : given;
-    const speech = foreignSpeech(bytes);
-    assertEquals([speech.name, speech.answer !== undefined], [name, isAnswered], `${given}`);
+    const protocol = foreignProtocol(bytes);
+    assertEquals([protocol.name, protocol.answer !== undefined], [name, isAnswered], `${given}`);
   }
 });
 
 Deno.test("only a person at a terminal is told what to type", () => {
-  const isTold = (bytes: Uint8Array) => foreignSpeech(bytes).complaint.includes("to type");
+  const isTold = (bytes: Uint8Array) => foreignProtocol(bytes).complaint.includes("to type");
   assertEquals(isTold(TEXT.encode("help\n")), true);
   assertEquals(isTold(TEXT.encode("\t~ a")), true);
   for (const byte of [0, 8, 14, 31, 127, 200]) {
@@ -54,12 +58,12 @@ Deno.test("only a person at a terminal is told what to type", () => {
 
 Deno.test("an answer of HTTP has a body of the length that it says, and none for HEAD", () => {
   const answerTo = (request: string) =>
-    new TextDecoder().decode(foreignSpeech(TEXT.encode(request)).answer);
+    new TextDecoder().decode(foreignProtocol(TEXT.encode(request)).answer);
   const [head = "", body = ""] = answerTo("GET / HTTP/1.1\r\n").split("\r\n\r\n");
   assertEquals(/Content-Length: (\d+)/.exec(head)?.[1], `${body.length}`);
   assertEquals(answerTo("HEAD / HTTP/1.1\r\n"), `${head}\r\n\r\n`);
   assertEquals([body.includes("start it with --http"), body.includes("undefined")], [true, false]);
-  const { answer } = foreignSpeech(TEXT.encode("GET / HTTP/1.1\r\n"), "http://a:8080");
+  const { answer } = foreignProtocol(TEXT.encode("GET / HTTP/1.1\r\n"), "http://a:8080");
   const page = new TextDecoder().decode(answer);
   assertEquals([page.includes("is http://a:8080,"), page.includes("--http")], [true, false]);
 });
