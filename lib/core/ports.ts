@@ -87,6 +87,8 @@ export interface LinkHandler {
    * @param characters how long its text was, where the link knows: what it weighs in a queue.
    */
   message(message: Message, characters?: number): void;
+  /** Part of a frame arrived, and nothing has been sent for a second while frames were arriving. */
+  slowFrame?(): void;
   /** The link is over. */
   closed(failure: LinkFailure): void;
 }

@@ -75,3 +75,5 @@ export const TCP_LIMITS: TcpLimits = {
   strangers: STRANGERS_AT_ONCE,
   waitsWhenDrained: !IS_DENO || Deno.build.os !== "windows",
 };
+/** Milliseconds after which a frame counts as slow to arrive: half of a client's ping interval. */
+export const SLOW_FRAME_MS = 1_000;

@@ -21,6 +21,7 @@ import {
   FLOOD_SLICES,
   FRAMES_A_LOOK,
   MUCH_BYTES,
+  SLOW_FRAME_MS,
   TCP_LIMITS,
   TIMED_CHARACTERS,
 } from "./tcp_limits.ts";
@@ -63,6 +64,8 @@ export class TcpLink implements Link {
   /** Writes that have ended, and the one under way that `stalledMs` saw, with when it did first. */
   #writes = 0;
   #seen = { write: -1, at: 0 as Millis };
+  /** The first read that ended within a frame since this many bytes had been sent. */
+  #partial = { sentBytes: -1, at: 0 };
   readonly #endTurn = () => {
     this.#isFlushQueued = false;
     this.flush();
@@ -263,6 +266,7 @@ export class TcpLink implements Link {
           await this.#yieldTurn();
           continue;
         }
+        if (this.#decoder.pendingBytes > 0) this.#noticeSlowFrame();
         // The other side has its answers before this one asks for more.
         this.flush();
         const space = this.#decoder.space();
@@ -284,6 +288,12 @@ export class TcpLink implements Link {
       this.flush();
     }
     if (!this.#hasReadAll || !this.#isWriting) this.#finish();
+  }
+
+  #noticeSlowFrame(): void {
+    const [sentBytes, now] = [this.#encoder.totalBytes, performance.now()];
+    if (sentBytes !== this.#partial.sentBytes) this.#partial = { sentBytes, at: now };
+    else if (now - this.#partial.at >= SLOW_FRAME_MS) this.#handler?.slowFrame?.();
   }
 
   #received(bytes: number, room: number): void {

@@ -156,6 +156,15 @@ export class Connection implements LinkHandler {
     this.#handler.message(this, message, characters);
   }
 
+  /** A client's pings wait behind its upload, so it would take this node for silent. */
+  slowFrame(): void {
+    const { role, isDialled } = this.peer;
+    // Muster's libraries name this capability. A hand-written client may not expect the message.
+    if (role === "client" && isDialled !== true && this.supports("streams")) {
+      this.send({ type: "pong" });
+    }
+  }
+
   closed(failure: LinkFailure): void {
     this.isOver = true;
     this.#handler.closed(this, failure);
