@@ -64,7 +64,8 @@ export class InterestSync {
     const { all, version } = this.#subscribers;
     const added = ids.flatMap((id) => all.get(id) ?? []).map(({ interest }) => interest);
     const removed = ids.filter((id) => !all.has(id));
-    return { session: this.#partner.session, version, added, removed };
+    const silent = ids.filter((id) => all.get(id)?.isSilent);
+    return { session: this.#partner.session, version, added, removed, silent };
   }
 
   async #run(): Promise<void> {

@@ -149,13 +149,14 @@ export class Mesh implements MeshContext, Receiver {
 
   #subscriptionChanged(id: number): void {
     const subscriber = this.subscribers.all.get(id);
-    if (subscriber !== undefined) this.#local.set(id, this.routes.add(this, subscriber.interest));
-    else {
-      this.routes.delete(this.#local.get(id) as Target<Receiver>);
+    const target = this.#local.get(id);
+    if (subscriber === undefined) {
+      this.routes.delete(target as Target<Receiver>);
       this.#local.delete(id);
-    }
+    } else if (target !== undefined) target.isSilent = subscriber.isSilent;
+    else this.#local.set(id, this.routes.add(this, subscriber.interest));
     for (const { interest, sequences } of this.#members.values()) {
-      sequences.delete(id);
+      if (subscriber === undefined) sequences.delete(id);
       interest.invalidate(id);
       void interest.sync();
     }

@@ -36,6 +36,8 @@ export interface InterestUpdate {
   readonly added: readonly Interest[];
   /** The ids of those that have ended. */
   readonly removed: readonly number[];
+  /** The ids of those in `added` whose client is silent. Members before 0.3.0 ignore it. */
+  readonly silent?: readonly number[];
 }
 
 /** A subscription, the sequence number of its last event, and its events unless it gets all. */
@@ -124,13 +126,14 @@ export function parseSubscribe(
 
 /** Reads what a member says of its subscriptions. */
 export function parseInterest(body: unknown): InterestUpdate {
-  const { session, version, since = 0, added, removed } = Object(body) as JsonObject;
+  const { session, version, since = 0, added, removed, silent = [] } = Object(body) as JsonObject;
   const isInterest = (item: unknown): boolean =>
     Array.isArray(item) && item.length === 3 && isInteger(item[0]) && isName(item[1]) &&
     (item[2] === null || isName(item[2]));
   if (
     isName(session) && isInteger(version) && isInteger(since) &&
-    isArrayOf(added, SUBSCRIPTIONS, isInterest) && isArrayOf(removed, SUBSCRIPTIONS, isInteger)
+    isArrayOf(added, SUBSCRIPTIONS, isInterest) && isArrayOf(removed, SUBSCRIPTIONS, isInteger) &&
+    isArrayOf(silent, SUBSCRIPTIONS, isInteger)
   ) return body as InterestUpdate;
   throw new ClusterError("BAD_REQUEST", "Malformed list of subscriptions");
 }

@@ -18,7 +18,7 @@ import {
   SUBSCRIBE_SERVICE,
   type SystemServices,
 } from "../rpc/mod.ts";
-import { RateLimitedWarnings } from "../transport/mod.ts";
+import { ClientSilence, RateLimitedWarnings } from "../transport/mod.ts";
 import { EventClient, type Publication, type TopicHandler } from "./client/mod.ts";
 import {
   checkName,
@@ -257,7 +257,13 @@ export class PubSub implements Part {
       closed.resolve(reason);
     });
     const subscriber = await this.#subscribe(request, owner, abort.signal, principal);
-    if (!abort.signal.aborted) streamFeed(subscriber, pipe);
+    if (abort.signal.aborted) throw await closed.promise;
+    if (subscriber.interest[2] !== null && call.connection?.peer.role === "client") {
+      const setSilent = (isSilent: boolean): void =>
+        this.#mesh.subscribers.setSilent(subscriber, isSilent);
+      pipe.onClose(call.connection.slot(ClientSilence).watch(this.#node.ports.clock, setSilent));
+    }
+    streamFeed(subscriber, pipe);
     throw await closed.promise;
   }
 

@@ -115,7 +115,7 @@ export class RemoteMember implements Receiver, SyncPartner {
   }
 
   /** Returns `false` if the update builds on a version that this node lacks. */
-  learn({ session, version, since, added, removed }: InterestUpdate): boolean {
+  learn({ session, version, since, added, removed, silent }: InterestUpdate): boolean {
     if (!this.#adopt(session) || (since ?? -1) > this.#version) return false;
     if (version <= this.#version) return true;
     this.#version = version;
@@ -126,6 +126,11 @@ export class RemoteMember implements Receiver, SyncPartner {
     for (const interest of added) {
       if (this.#targets.has(interest[0]) || this.#targets.size >= SUBSCRIPTIONS) continue;
       this.#targets.set(interest[0], this.#context.routes.add(this, interest));
+    }
+    const silentIds = new Set(silent);
+    for (const id of kept) {
+      const target = this.#targets.get(id);
+      if (target !== undefined) target.isSilent = silentIds.has(id);
     }
     return true;
   }

@@ -38,6 +38,8 @@ export class Subscriber {
   readonly waiting: Set<() => void> = new Set();
   /** Tells its reader that there is more, or that it has ended. */
   wake: (() => void) | undefined;
+  /** Whether its client has gone silent. Tracked only in a group. */
+  isSilent = false;
 
   /** Has no reader yet. */
   constructor(interest: Interest, owner: string, backlog: Backlog) {
@@ -63,7 +65,7 @@ export class Subscriber {
 export class Subscribers {
   /** By id. */
   readonly all: Map<number, Subscriber> = new Map();
-  /** One was added or removed. */
+  /** One was added, removed or changed. */
   readonly onChange: Signal<[id: number]> = new Signal();
   /** Events that they were given, that they were too slow for, and that did not get here. */
   readonly counts = { delivered: 0, slow: 0, transit: 0 };
@@ -115,6 +117,14 @@ export class Subscribers {
       this.onChange.emit(id);
     });
     return subscriber;
+  }
+
+  /** Makes a group pass over a subscriber, or choose it again. It keeps its backlog. */
+  setSilent(subscriber: Subscriber, isSilent: boolean): void {
+    if (subscriber.isSilent === isSilent) return;
+    subscriber.isSilent = isSilent;
+    this.version++;
+    this.onChange.emit(subscriber.interest[0]);
   }
 
   #addUsage(principal: string | undefined, count: number, bytes: number): void {

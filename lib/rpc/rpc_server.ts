@@ -209,6 +209,7 @@ export class RpcServer implements MessageHandler {
     const pipe = context.pipe = new Pipe(message["idleMs"]);
     const lane = connection.slot(Outbox).lane();
     context.remote = connection.link.remote;
+    context.connection = connection;
     pipe.attachCaller(call.id, lane);
     this.#registry.streams.add(pipe);
     calls.streams++;

@@ -20,6 +20,7 @@ import {
   SUBSCRIBE_SERVICE,
 } from "./call_context.ts";
 import { ChunkReader, openStream, type Pipe, type Stream } from "../streams/mod.ts";
+import type { Connection } from "../transport/mod.ts";
 import { Forward } from "./forward.ts";
 import type { CallTracker } from "./call_tracker.ts";
 import { isLongPoll } from "./waiting_calls.ts";
@@ -63,6 +64,8 @@ export class ServedCall implements CallContext {
   client: string | undefined;
   /** Set for a stream, and for a call from a client: the other end of its connection. */
   remote: Address | undefined;
+  /** Set for a stream that arrived over a connection. */
+  declare connection?: Connection;
   /** Set for a job: even when abandoned, the call fails only once its worker has stopped. */
   declare waitsForHandler?: true;
   /**

@@ -70,3 +70,7 @@ export const STRANGER_MS = 10_000;
 export const LOOKUP_MS = 6_000;
 /** Addresses of one name that are used: the most that `--expect` takes, in both IP versions. */
 export const ADDRESSES_PER_NAME = 128;
+/** Milliseconds between checks of a client with offers or groups: it is back as soon. */
+export const CLIENT_CHECK_MS = 1_000;
+/** Silent checks until it is passed over, with a ping halfway: before it reconnects elsewhere. */
+export const CLIENT_SILENT_CHECKS = 4;

@@ -40,6 +40,7 @@
  * | a link that somebody opens, until it is a connection    | `acceptor.ts`                      |
  * | hello, welcome and refuse: written, read and judged     | `handshake.ts`, `queue_store.ts`                     |
  * | one connection; all of them, and their keep-alives      | `connection.ts`, `connections.ts`  |
+ * | a client that has gone silent                           | `client_silence.ts`                |
  * | which part handles a message, and who may send it       | `router.ts`, `link_standing.ts`    |
  * | the links to members                                    | `peer_pool.ts`, `member_links.ts`  |
  * | a link that this node opens: to one address, or to the first of several | `dial.ts`, `first_link.ts`         |
@@ -55,6 +56,7 @@
 export * from "./listening.ts";
 export * from "./acceptor.ts";
 export * from "./handshake.ts";
+export * from "./client_silence.ts";
 export * from "./connection.ts";
 export * from "./connections.ts";
 export * from "./router.ts";

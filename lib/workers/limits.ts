@@ -58,10 +58,6 @@ export const WORKER_INPUT_CHARACTERS = 1_048_576;
 export const MEMORY_LOOK_MS = 5_000;
 /** Calls that wait for clients which offer one service: as many as for a program. */
 export const OFFERED_CALLS_WAITING = 256;
-/** Milliseconds between two looks at an offering client: it is passed over, or back, as soon. */
-export const OFFER_LOOK_MS = 1_000;
-/** Silent looks until it is passed over, with a ping halfway: before it offers elsewhere. */
-export const OFFER_SILENT_LOOKS = 4;
 /**
  * Milliseconds that a group's lock outlives the member that ran it: what it ran has read the end of
  * its input by then.

@@ -21,6 +21,8 @@ export interface Target<Where> {
   sequence: number;
   /** When its group last chose it. */
   turn: number;
+  /** Whether its client has gone silent. Groups prefer the others. */
+  isSilent: boolean;
   /** The positions of its events in the current round. */
   picked: number[];
 }
@@ -40,7 +42,7 @@ export class Routes<Where extends Destination> {
 
   /** Adds a subscription. */
   add(destination: Where, interest: Interest): Target<Where> {
-    const target = { destination, interest, sequence: 0, turn: 0, picked: [] };
+    const target = { destination, interest, sequence: 0, turn: 0, isSilent: false, picked: [] };
     this.#index.add(interest[1], target);
     return target;
   }
@@ -89,7 +91,8 @@ export class Routes<Where extends Destination> {
     return Array.from(groups.values(), (group) => {
       if (group.length === 1) return group;
       const reachable = group.filter(({ destination }) => destination.isReachable);
-      return reachable.length > 0 ? reachable : group;
+      const responsive = reachable.filter(({ isSilent }) => !isSilent);
+      return [responsive, reachable].find(({ length }) => length > 0) ?? group;
     });
   }
 

@@ -9,11 +9,10 @@ import {
   SERVICES_PER_NODE,
 } from "../../core/mod.ts";
 import type { ConnectionCalls, ServiceRegistry } from "../../rpc/mod.ts";
-import { accessFault, type Connection } from "../../transport/mod.ts";
+import { accessFault, ClientSilence, type Connection } from "../../transport/mod.ts";
 import { errorMessage, numberOf } from "../../wire/mod.ts";
 import { CALLS_PER_WORKER } from "../limits.ts";
 import { type Offerer, OfferPool } from "./offer_pool.ts";
-import { watchOfferer } from "./offer_watch.ts";
 
 /** What one connection offers. */
 class Offered {
@@ -105,6 +104,8 @@ export class ClientOffers {
       transactional,
       concurrency: most,
       running: 0,
+      isPassedOver: false,
+      isHeld: false,
       settled: new Set(),
     };
     connection.onClosed.push(() => {
@@ -115,18 +116,27 @@ export class ClientOffers {
     return offered.offerer;
   }
 
+  /** A silent client is passed over only while others offer all of its services. */
   #watch({ services }: Offered, offerer: Offerer): void {
     const pools = () => Array.from(services, (service) => this.#poolOf(service));
     const isReplaceable = () =>
       pools().every((pool) => pool.isServed(offerer) || this.#isOfferedElsewhere(pool.service));
-    watchOfferer(this.#clock, offerer.connection, isReplaceable, (isPassedOver) => {
-      offerer.isPassedOver = isPassedOver;
+    const { connection } = offerer;
+    let hasGivenWay = false;
+    connection.slot(ClientSilence).watch(this.#clock, (isSilent) => {
+      const { isPassedOver: wasPassedOver, isHeld: wasHeld } = offerer;
+      // Only once in each silence: two busy clients would keep giving way to each other.
+      offerer.isPassedOver = isSilent && (wasPassedOver || !hasGivenWay) && isReplaceable();
+      hasGivenWay = isSilent && (hasGivenWay || offerer.isPassedOver);
+      // Muster's libraries answer pings. A hand-written client may only answer calls.
+      offerer.isHeld = isSilent && connection.supports("streams");
+      if (offerer.isPassedOver === wasPassedOver && offerer.isHeld === wasHeld) return;
       for (const pool of pools()) {
         try {
           this.#register(pool);
         } catch {
           // The node itself has taken the name meanwhile.
-          offerer.connection.close(`"${pool.service}" is now served by the node`);
+          connection.close(`"${pool.service}" is now served by the node`);
         }
       }
       for (const settled of offerer.settled) settled();

@@ -6,7 +6,6 @@
  * |----------------------------------------------------|--------------------|
  * | who offers what, over which connection             | `client_offers.ts` |
  * | the clients that offer one service, and what waits | `offer_pool.ts`    |
- * | a client that has gone silent                      | `offer_watch.ts`   |
  *
  * @module
  */

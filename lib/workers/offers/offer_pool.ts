@@ -32,8 +32,10 @@ export interface Offerer {
   readonly concurrency: number;
   /** Calls that it has, of all services. */
   running: number;
-  /** Whether it gets no calls for now, because it is silent. */
-  isPassedOver?: boolean;
+  /** Whether it is silent, and others take its calls. */
+  isPassedOver: boolean;
+  /** Whether it is silent, so that calls stay queued and can still go elsewhere. */
+  isHeld: boolean;
   /** Told when it may have time for another call. */
   readonly settled: Set<() => void>;
 }
@@ -228,7 +230,7 @@ export class OfferPool implements Swept {
     for (const offerer of this.#offerers) {
       const { running, concurrency, connection } = offerer;
       if (running >= concurrency || connection.isOver || connection.isClosing) continue;
-      if (offerer.isPassedOver) continue;
+      if (offerer.isPassedOver || offerer.isHeld) continue;
       if (free === undefined || running < free.running) free = offerer;
     }
     return free;

@@ -92,6 +92,10 @@ Deno.test("an offer that makes no sense is refused whole", async () => {
 Deno.test("a silent client gets no calls while another offers its service", async () => {
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
+  using moving = await WireClient.greet(parseAddress(a.address).port, {
+    capabilities: ["streams"],
+  });
+  await moving.ask({ type: "offer", id: 1, services: ["moved"] });
   using silent = await offering(a, "both");
   using alone = await offering(a, "only");
   b.handle("both", () => "from b");
@@ -100,6 +104,10 @@ Deno.test("a silent client gets no calls while another offers its service", asyn
   await eventually("b knows of the offers", () => offers("both") && offers("only"), [b]);
   await eventually("the silent client is passed over", () => !offers("both"), [b]);
   assertEquals(await a.call("both"), "from b");
+  // A library that lost its connection offers again elsewhere, and the call waits for that.
+  const moved = a.call("moved", null, { timeoutMs: 15_000 });
+  b.handle("moved", () => "moved to b");
+  assertEquals(await moved, "moved to b");
   const only = a.call("only");
   await answerNext(alone, "it may only have been busy");
   assertEquals(await only, "it may only have been busy");
