@@ -124,3 +124,12 @@ func TestACallIsAnsweredHoweverItsHandlerEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestAPongDoesNotHideAStalledMember(t *testing.T) {
+	member := newPeer(nil, func(context.Context, []byte) error { return nil })
+	member.silentSince = time.Now().Add(-2 * stallTimeout)
+	member.receive(message{Type: "pong"})
+	if !member.isSilentFor(stallTimeout) {
+		t.Fatal("a member that only answers pings would go on getting requests")
+	}
+}
