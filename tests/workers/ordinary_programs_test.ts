@@ -39,6 +39,18 @@ Deno.test("ordinary programs under supervision", { ignore }, (t) =>
       assert(!isAlive(Number(lines[lines.indexOf("deaf") - 1])));
     });
 
+    await t.step("a reload lets a daemon drain for longer than a worker may", async () => {
+      script("consumer", "trap 'sleep 6; echo drained; exit' TERM; echo on; sleep 60 & wait");
+      const command = ["sh", "consumer"];
+      const consumer = await node.serve("consumer", { command, protocol: "none", cwd });
+      await logged("on");
+      Deno.removeSync(`${cwd}/consumer`);
+      script("consumer", "exec cat");
+      await consumer.reload();
+      assert(lines.includes("drained"));
+      await consumer.stop();
+    });
+
     await t.step("all that a daemon prints is logged", async () => {
       lines.length = 0;
       const loud = await daemon(
