@@ -21,6 +21,7 @@
  * | all of it, as one part of a node                     | `rpc.ts`                               |
  * | calls over connections: asked, answered, given up    | `connection_calls.ts`, `outgoing_call.ts` |
  * | those that wait for an answer, or for room           | `pending_calls.ts`, `queued_call.ts`   |
+ * | long polls, and the room reserved for other calls    | `waiting_calls.ts`                     |
  * | calls to a member, be it this node itself            | `rpc_client.ts`, `in_process_calls.ts` |
  * | calls of others, served                              | `rpc_server.ts`, `reply_queue.ts`                        |
  * | calls in distributed transactions                    | `participation.ts`, `call_tracker.ts`  |

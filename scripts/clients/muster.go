@@ -758,6 +758,9 @@ func (p *peer) await(ctx context.Context, id uint64, answer chan message) (messa
 }
 
 func (p *peer) receive(m message) {
+	if m.Type == "pong" {
+		return // A member that answers only pings still counts as stalled.
+	}
 	p.mutex.Lock()
 	p.silentSince = time.Time{}
 	answer, cancel := p.pending[m.ID], p.serving[m.ID]
