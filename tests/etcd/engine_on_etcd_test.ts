@@ -26,7 +26,7 @@ async function refused(error: EtcdError): Promise<[code: string, message: string
   return [code, message, clock.now(), closed];
 }
 
-Deno.test("a node that etcd refuses is told at once what to look at", async () => {
+Deno.test("a node that etcd refuses fails at once with advice", async () => {
   const look = "check --state-user and its password, or --state-ca, --state-cert and --state-key";
   const table: [of: number, says: string, code: string, advice: string][] = [
     [ETCD_CODES.UNAUTHENTICATED, "no certificate", "UNAUTHENTICATED", look],
@@ -60,14 +60,14 @@ Deno.test("a node that finds no etcd says where it looked, after five seconds", 
   assertEquals([clock.now() > 4_500, clock.now() <= 5_000], [true, true]);
 });
 
-Deno.test("an etcd that refuses for another reason is told as that", async () => {
+Deno.test("other refusals at start-up keep their own error", async () => {
   const [code, , , closed] = await refused(
     new EtcdError(ETCD_CODES.RESOURCE_EXHAUSTED, "etcdserver: too many requests"),
   );
   assertEquals([code, closed], ["OVERLOADED", 1]);
 });
 
-Deno.test("a user that may read only the prefix hears the same in the end", async () => {
+Deno.test("a refusal that comes only after the first rights check is still reported", async () => {
   const clock = new LeapingClock();
   using etcd = new FalseEtcd({ clock });
   const old = new EtcdError(ETCD_CODES.UNAUTHENTICATED, "invalid auth token");

@@ -20,7 +20,7 @@ function elect({ etcd }: PlayedLeadership, id: string, address: string): void {
   etcd.answer("put", { key, value }, () => {});
 }
 
-Deno.test("a master says so to all members, and to each that is linked later", async () => {
+Deno.test("a master announces itself to all members, and on later connections", async () => {
   using played = new PlayedLeadership();
   const { leadership, clock, told, leading } = played;
   leadership.joined();
@@ -46,7 +46,7 @@ Deno.test("a master says so to all members, and to each that is linked later", a
   assertEquals(leadership.isLeading, false);
 });
 
-Deno.test("each change of who leads is told once, with its reason", async () => {
+Deno.test("each leader change is reported once, with its reason", async () => {
   using played = new PlayedLeadership();
   const { leadership, clock } = played;
   played.set({ id: "b", state: "alive" });
@@ -70,7 +70,7 @@ Deno.test("each change of who leads is told once, with its reason", async () => 
   assertEquals([played.told, played.leading], [[], []], "they know it from etcd");
 });
 
-Deno.test("a caller that may ask has the master hand over to a member that it names, or to any", async () => {
+Deno.test("an authorized caller transfers leadership to a named member, or to any", async () => {
   using played = new PlayedLeadership();
   const { leadership, clock } = played;
   leadership.joined();
@@ -86,7 +86,7 @@ Deno.test("a caller that may ask has the master hand over to a member that it na
   }
 });
 
-Deno.test("what a member said of a later master stands until etcd says more", async () => {
+Deno.test("an announced later master stands until etcd reports a change", async () => {
   const [a, b, c] = IDS;
   using played = new PlayedLeadership(a);
   const { leadership, clock, etcd } = played;
@@ -115,7 +115,7 @@ Deno.test("an observer never leads", async () => {
   assertEquals([played.leading, played.leadership.roleOf("a")], [[], "observer"]);
 });
 
-Deno.test("only news of the master count, and its own farewell", () => {
+Deno.test("only newer terms, and the master's own resignation, are accepted from members", () => {
   const [a, b, c] = IDS;
   const table: [from: string, master: string | null, term: number, view: string][] = [
     [c, null, 5, `${b} in 5`],
@@ -180,7 +180,7 @@ Deno.test("a master that membership does not know is looked for after a second",
   }
 });
 
-Deno.test("leadership is handed to who can lead, by the master itself", async () => {
+Deno.test("only the master transfers leadership, and only to an eligible member", async () => {
   using played = new PlayedLeadership();
   const { leadership, clock, called } = played;
   const tags = { "muster.observer": "true" };
@@ -213,7 +213,7 @@ Deno.test("leadership is handed to who can lead, by the master itself", async ()
   assertEquals([await transfer("a"), leadership.isLeading], ["a", true]);
 });
 
-Deno.test("a member that leaves waits no longer than it may for an etcd that is silent", async () => {
+Deno.test("a leaving member waits for a silent etcd only until its deadline", async () => {
   using played = new PlayedLeadership();
   const { leadership, clock, etcd } = played;
   leadership.joined();
@@ -224,7 +224,7 @@ Deno.test("a member that leaves waits no longer than it may for an etcd that is 
   assertEquals(clock.now() - since, 700);
 });
 
-Deno.test("how etcd is, is asked once in two seconds, however often somebody looks", async () => {
+Deno.test("etcd's health is checked at most every two seconds", async () => {
   using played = new PlayedLeadership();
   const { leadership, clock, etcd } = played;
   let asked = 0;
@@ -242,7 +242,7 @@ Deno.test("how etcd is, is asked once in two seconds, however often somebody loo
   assertEquals(leadership.isMajorityDead(), true);
 });
 
-Deno.test("a state is claimed once, and with a table that this node does not know never", async () => {
+Deno.test("a prefix is claimed once, and never if it has an unknown table", async () => {
   using played = new PlayedLeadership();
   const { leadership, etcd, clock } = played;
   const where = `The prefix "${PREFIX}" in etcd`;

@@ -18,7 +18,7 @@ async function reported(engines: FalseEngines, op: "locks" | "leases"): Promise<
   return await serve?.({ op }, new ServedCall("muster.locks", "n", 1_000, null)) as Json;
 }
 
-Deno.test("locks are told also while etcd elects a leader", async () => {
+Deno.test("locks are listed even while etcd elects a leader", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const lock = await acquireLock(engines.first, "job", { ttlMs: 10_000 });
   let refusals = 2;
@@ -33,7 +33,7 @@ Deno.test("locks are told also while etcd elects a leader", async () => {
   await lock.release();
 });
 
-Deno.test("a lock is told with its queue, and a lease with its keys, page by page", async () => {
+Deno.test("locks are listed with their queues, and leases with their keys, in pages", async () => {
   const clock = new LeapingClock();
   using engines = new FalseEngines({ clock });
   const { first } = engines;
@@ -105,7 +105,7 @@ Deno.test("the keys of leases are those of one revision, on however many pages",
   assertEquals(await Promise.all(deleted), [1]);
 });
 
-Deno.test("a page of leases asks etcd of no more than it can tell at once", async () => {
+Deno.test("a page of leases limits its lookups in etcd", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { etcd, first } = engines;
   const client = etcd.client();

@@ -11,7 +11,7 @@ import { eventually } from "../support/eventually.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { EtcdNodes } from "./etcd_nodes.ts";
 
-Deno.test("a cluster on etcd has a master and no voters, and all that members can do together", async () => {
+Deno.test("a cluster on etcd has a master, no voters, and the shared features", async () => {
   await using cluster = new EtcdNodes();
   const a = await cluster.start("a", undefined, { profile: "lan" });
   const b = await cluster.start("b", a, { profile: "lan" });
@@ -63,7 +63,7 @@ Deno.test("a cluster on etcd has a master and no voters, and all that members ca
   assert(performance.now() - leftAt < 3_000);
 });
 
-Deno.test("half a cluster never has its state elsewhere than the other half", async () => {
+Deno.test("members of one cluster cannot use different state backends", async () => {
   await using cluster = new EtcdNodes();
   const a = await cluster.start("a");
   const plain = await failureOf(cluster.startPlain(a));
@@ -81,7 +81,7 @@ Deno.test("half a cluster never has its state elsewhere than the other half", as
   assertStringIncludes(message, "without --state");
 });
 
-Deno.test("a state has one cluster: a second is refused while it runs, and the next goes on with it", async () => {
+Deno.test("a second founder is refused while the cluster runs, and continues it afterwards", async () => {
   await using cluster = new EtcdNodes();
   const first = await cluster.start("a");
   await eventually("it leads", () => first.master === first.id, [first]);
@@ -96,7 +96,7 @@ Deno.test("a state has one cluster: a second is refused while it runs, and the n
   assertEquals((await next.kv.get("kept"))?.value, 1);
 });
 
-Deno.test("the state of a secured cluster is opened by no node that knows nothing of tokens", async () => {
+Deno.test("an unsecured node cannot open a secured cluster's state", async () => {
   await using cluster = new EtcdNodes();
   const first = await cluster.start("a");
   await first.leave();
@@ -106,7 +106,7 @@ Deno.test("the state of a secured cluster is opened by no node that knows nothin
   assertEquals([refused.code, refused.message.includes("--token")], ["OTHER_CLUSTER", true]);
 });
 
-Deno.test("an etcd that is silent, or refuses, is told before a node starts", async () => {
+Deno.test("a silent or refusing etcd is reported before the node starts", async () => {
   await using cluster = new EtcdNodes();
   const ports = systemPorts();
   const { etcd } = cluster;
@@ -117,7 +117,7 @@ Deno.test("an etcd that is silent, or refuses, is told before a node starts", as
   assert(silent instanceof ClusterError);
 });
 
-Deno.test("two that went on with one state, each for itself, find each other by its master", async () => {
+Deno.test("two nodes started separately on one prefix find each other through the master", async () => {
   await using cluster = new EtcdNodes();
   const first = await cluster.start("a");
   await eventually("it leads", () => first.master === first.id, [first]);
@@ -137,7 +137,7 @@ Deno.test("two that went on with one state, each for itself, find each other by 
   await eventually("they are members of one cluster", areTogether, nodes);
 });
 
-Deno.test("a folder with a restored state is not started on an etcd, and says how it is", async () => {
+Deno.test("a restored data directory is refused with etcd, with advice", async () => {
   await using cluster = new EtcdNodes();
   const ports = systemPorts();
   const engine = await engineOnEtcd(cluster.etcd.client(), ports, "/muster/");

@@ -81,7 +81,7 @@ Deno.test("a table that lives in keys is changed by its commands, and read as ke
   assertThrows(() => state.table({ ...TALLY, name: "other" }), TypeError, 'no table "other"');
 });
 
-Deno.test("a state that stops ends all that its node had there", async () => {
+Deno.test("stopping the state ends everything that the node had in etcd", async () => {
   using shared = new Shared();
   const { state, engines: { etcd } } = shared;
   const tally = state.table<Tally, object>(TALLY);
@@ -103,7 +103,7 @@ Deno.test("the leases of a program that lost its rights are found, and ended", a
   assertEquals([...await state.ownedLeases()], []);
 });
 
-Deno.test("a backup is asked of etcd itself", () => {
+Deno.test("a backup request refers the caller to etcd's own tools", () => {
   using shared = new Shared();
   const serve = shared.state.services["muster.backup"]?.serve;
   const context = new ServedCall("muster.backup", "n", 1_000, null);

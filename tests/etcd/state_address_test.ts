@@ -2,7 +2,7 @@ import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { readEtcdAccess } from "../../lib/etcd/mod.ts";
 import { readStateAddress } from "../../lib/etcd/state_address.ts";
 
-Deno.test("an address of a state names endpoints, TLS and the place of one cluster", () => {
+Deno.test("a state URL gives endpoints, TLS and a prefix", () => {
   const table: [string, [string[], boolean, string]][] = [
     ["etcd://10.0.0.5", [["10.0.0.5:2379"], false, "/muster/"]],
     ["etcd://a:1,b:2,a:1/", [["a:1", "b:2"], false, "/muster/"]],
@@ -16,7 +16,7 @@ Deno.test("an address of a state names endpoints, TLS and the place of one clust
   assertEquals(readStateAddress(`etcd://a/${"x".repeat(256)}`)?.prefix.length, 258);
 });
 
-Deno.test("an address of a state that makes no sense is refused with what to write", () => {
+Deno.test("an invalid state URL is refused with the expected form", () => {
   const table = [
     ["etcd", "etcd://HOST:PORT"],
     ["http://a:1", "etcd://HOST:PORT"],
@@ -32,7 +32,7 @@ Deno.test("an address of a state that makes no sense is refused with what to wri
   }
 });
 
-Deno.test("files and a user belong to the state that they are for", async () => {
+Deno.test("TLS files and a user must match the state URL", async () => {
   const read = (path: string) => Promise.resolve(`text of ${path}`);
   const found = await readEtcdAccess(
     { url: "etcds://a", ca: "ca", cert: "c", key: "k", user: "ada", password: "x" },

@@ -37,7 +37,7 @@ const STALLS: Readonly<Record<string, Stalls>> = {
 };
 
 for (const [how, stalls] of Object.entries(STALLS)) {
-  Deno.test(`in a crowd of machines that stall ${how} while they start nobody is held for dead`, () => {
+  Deno.test(`in a crowd of machines that stall ${how} while they start, none is declared dead`, () => {
     const all = [1, 2, 3, 4].map((seed) => deaths(seed, stalls));
     assert(all.every((count) => count === 0), `deaths: ${all}`);
   });

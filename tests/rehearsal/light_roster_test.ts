@@ -70,7 +70,7 @@ function compareRosters(seed: number): void {
 
 // A test takes a moment: then also slips in the roster are tried against it.
 for (let from = 1; from <= 60; from += 4) {
-  Deno.test(`a light roster tells the same as one that keeps everybody, by seeds from ${from}`, () => {
+  Deno.test(`a light roster behaves like a full one, by seeds from ${from}`, () => {
     for (let seed = from; seed < from + 4; seed++) compareRosters(seed);
   });
 }
@@ -101,7 +101,7 @@ Deno.test("a light list goes round all members, each time in another order", () 
   assertEquals(list.draw(3, (id) => id !== kept).length, 3);
 });
 
-Deno.test("a light list of one has that one, and of nobody nobody", () => {
+Deno.test("a light list works with one member and with none", () => {
   const list = new LightLiveList(new SharedView(2), processId(1, 0), new SeededRandom(3));
   assertEquals([list.next(), list.next()], [processId(2, 0), processId(2, 0)]);
   list.remove(processId(2, 0));

@@ -27,7 +27,7 @@ function newsOf(size: Partial<RehearsalSize>): number {
   return (keptBytes({ ...SIZE, ...size }) / nodes - nodes * FULL_PAIR_BYTES) / NEWS_BYTES;
 }
 
-Deno.test("members of a small rehearsal keep each other, and what became of them", () => {
+Deno.test("a small rehearsal's memory estimate covers full rosters and their changes", () => {
   assertEquals(keptBytes(SIZE), 100 * 100 * FULL_PAIR_BYTES);
   assertEquals(rehearsalBytes(SIZE), PROGRAM_BYTES + 2 * keptBytes(SIZE));
   const table: [fault: Fault, news: number][] = [
@@ -44,14 +44,14 @@ Deno.test("members of a small rehearsal keep each other, and what became of them
   }
 });
 
-Deno.test("losses make members suspect each other, and of each so much is kept and no more", () => {
+Deno.test("the memory estimate for false suspicions under loss is bounded", () => {
   // Ten probes each, of which one goes wrong when the direct one and that by a helper are lost.
   assertAlmostEquals(newsOf({ loss: 0.1 }), 100 * 10 * (5.6 * 0.1 ** 2) ** 2, 1e-6);
   assertAlmostEquals(newsOf({ loss: 1 }), 100 * 10 * 0.08, 1e-6);
   assertAlmostEquals(newsOf({ loss: 1, durationMs: 5_000_000 }), 100 * NEWS_MAX, 1e-6);
 });
 
-Deno.test("members of a large rehearsal keep those that they had to do with", () => {
+Deno.test("a large rehearsal's memory estimate covers only the members that have met", () => {
   const each = (size: Partial<RehearsalSize>) => {
     const { nodes } = { ...SIZE, ...size };
     return keptBytes({ ...SIZE, ...size }) / nodes;

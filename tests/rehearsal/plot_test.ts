@@ -43,7 +43,7 @@ function checkPlot(name: string, svg: string): void {
   else assertEquals(svg, Deno.readTextFileSync(file));
 }
 
-Deno.test("the plot of three members is as it was looked at", () => {
+Deno.test("the plot of three members matches the reviewed one", () => {
   const steps: Step[] = [
     [2_100, 1, 3, "suspect"],
     [2_100, 2, 3, "suspect"],
@@ -64,7 +64,7 @@ Deno.test("the plot of three members is as it was looked at", () => {
   checkPlot("three", plot(timelineOf(steps, marks), { nodes: 3, endMs: 9_000, title: "Three" }));
 });
 
-Deno.test("a belief that was given up in the moment in which it came is not drawn", () => {
+Deno.test("a belief of zero duration is not drawn", () => {
   const steps: Step[] = [[500, 1, 2, "suspect"], [500, 1, 2, "dead"], [0, 2, 1, "left"]];
   const svg = plot(timelineOf(steps, []), { nodes: 2, endMs: 1_000, title: "" });
   const drawn = [...svg.matchAll(/member (\d) sees \d as (\w+)/g)].map(([, ...belief]) => belief);
@@ -94,7 +94,7 @@ function outlineOf(svg: string, member: number): string {
 // The last of which every line has its observer's name, and one whose lines are thinner than their
 // gaps.
 for (const nodes of [13, 14, 16]) {
-  Deno.test(`the plot of ${nodes} members is as it was looked at`, () => {
+  Deno.test(`the plot of ${nodes} members matches the reviewed one`, () => {
     const steps = [...allBelieve(nodes, 2, 200, "suspect"), ...allBelieve(nodes, 2, 500, "dead")];
     const marks: Mark[] = [
       { at: 180, member: 2, text: "is killed" },
@@ -220,7 +220,7 @@ Deno.test("a plot has no text on a colour, and names every band and line", () =>
   }
 });
 
-Deno.test("members are counted once, however often they came to believe a thing", () => {
+Deno.test("members are counted once, however often they reach a belief", () => {
   const belief = {
     subject: 1,
     generation: 0,

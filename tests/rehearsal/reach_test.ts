@@ -52,7 +52,7 @@ function assertWithin(share: number, value: number, wanted: number, what: string
   assert(Math.abs(value / wanted - 1) <= share, `${what}: ${value}, and not about ${wanted}`);
 }
 
-Deno.test("a thousand members form at once, in little memory, and each sends as of a hundred", async () => {
+Deno.test("a thousand members form at once, in little memory, with the per-member traffic of a hundred", async () => {
   await collectGarbage();
   const before = Deno.memoryUsage().heapUsed;
   const startedAt = performance.now();
@@ -72,7 +72,7 @@ Deno.test("a thousand members form at once, in little memory, and each sends as 
   assertEquals(thousand.timeline.beliefs, []);
 });
 
-Deno.test("light members notice silence as soon as those that keep everything themselves", () => {
+Deno.test("light members detect silence as quickly as full ones", () => {
   assertWithin(
     0.1,
     firstSuspicionMs(true),
@@ -82,7 +82,7 @@ Deno.test("light members notice silence as soon as those that keep everything th
 });
 
 for (const nodes of [24, 300]) {
-  Deno.test(`${nodes} light members learn of deaths, of who leaves and of who comes, like all others`, () => {
+  Deno.test(`${nodes} light members learn of deaths, leaves and joins like full ones`, () => {
     const rehearsal = new Rehearsal({ nodes, seed: 2, light: true });
     const isSeen = (member: number, state: "alive" | "dead" | "left") =>
       rehearsal.runUntil(() => rehearsal.isSeen(member, state), 15_000) !== undefined;
@@ -133,7 +133,7 @@ async function keptBy({ nodes, durationMs, loss, faults }: RehearsalSize): Promi
   return bytes;
 }
 
-Deno.test("what a rehearsal keeps is as much as was reckoned before", async () => {
+Deno.test("a rehearsal's memory use matches the estimate", async () => {
   for (const measured of MEASURED) {
     const size = { ...measured, profile: PROFILES.lan };
     const [bytes, reckoned] = [await keptBy(size), keptBytes(size)];

@@ -38,7 +38,7 @@ Deno.test("another seed is another run", () => {
   assertNotEquals(other, first);
 });
 
-Deno.test("a run that says how far it is goes the same way", () => {
+Deno.test("progress reports do not change a run", () => {
   const told: number[] = [];
   const options = { nodes: 5, seed: 1, conditions: { loss: 0.05 } };
   const [silent, telling] = [options, { ...options, told: (now: number) => void told.push(now) }]
@@ -59,7 +59,7 @@ for (let seed = 1; seed <= 10; seed++) {
   });
 }
 
-Deno.test("a summary tells how an end became known, and that nobody was wronged", () => {
+Deno.test("a summary reports detection times, and no false accusations", () => {
   const rehearsal = new Rehearsal({ nodes: 5, seed: 4, measuresBytes: true });
   schedule(rehearsal, [{ type: "kill", member: 3, at: 1_000 }]);
   rehearsal.run(10_000);
@@ -74,7 +74,7 @@ Deno.test("a summary tells how an end became known, and that nobody was wronged"
   assert(bytesPerSecond > 50 * messagesPerSecond, `${bytesPerSecond}`);
 });
 
-Deno.test("an end that nobody has noticed yet has no times", () => {
+Deno.test("an undetected failure has no detection times", () => {
   const rehearsal = new Rehearsal({ nodes: 3, seed: 4 });
   schedule(rehearsal, [{ type: "silence", member: 3, at: 1_000 }]);
   rehearsal.run(1_001);
@@ -88,7 +88,7 @@ Deno.test("an end that nobody has noticed yet has no times", () => {
   });
 });
 
-Deno.test("a summary counts an end again for each life, and who is still alive to somebody for ever", () => {
+Deno.test("a summary counts each generation's failure, and observers that never detect it", () => {
   const rehearsal = new Rehearsal({ nodes: 3, seed: 4 });
   const believe = (at: number, observer: number, generation: number, state: MemberState) =>
     rehearsal.timeline.believe({
@@ -130,7 +130,7 @@ Deno.test("traffic is per member and second, and none when no time has passed", 
   assertEquals([messagesPerSecond, bytesPerSecond], [messages / 20, bytes / 20]);
 });
 
-Deno.test("only who is there is told, stopped or hit, and only who ended comes back", () => {
+Deno.test("faults and inputs affect only live members, and only dead ones can rejoin", () => {
   const rehearsal = new Rehearsal({ nodes: 3, seed: 4 });
   assertThrows(() => rehearsal.process(4), RangeError, "There is no member 4");
   assertThrows(() => rehearsal.join(2, 1), Error, "it is a member already");
@@ -195,7 +195,7 @@ Deno.test("a cluster is whole when every member sees every other alive, and not 
   assertEquals([rehearsal.isWhole, rehearsal.isSeen(3, "dead")], [true, true]);
 });
 
-Deno.test("what is to come is run in its time, and no later than the time that is given", () => {
+Deno.test("callbacks run at their time, and not beyond the run's limit", () => {
   const rehearsal = new Rehearsal({ nodes: 2, seed: 4 });
   const ran: string[] = [];
   assertEquals(rehearsal.now, 0);
@@ -242,7 +242,7 @@ Deno.test("a plot is one SVG document that needs nothing else, with a line for e
   assert(/sees 3 as dead/.test(text) && /sees 1 as left/.test(text));
 });
 
-Deno.test("a summary of a run that has not begun has no rates, and one of a moment has", () => {
+Deno.test("a summary has rates only once time has passed", () => {
   const rehearsal = new Rehearsal({ nodes: 3, seed: 4, measuresBytes: true });
   const rates = () => {
     const { messagesPerSecond, bytesPerSecond } = summarize(rehearsal);
@@ -273,7 +273,7 @@ function overheard(options: Omit<RehearsalOptions, "seed">) {
   return { rehearsal, take, toSend };
 }
 
-Deno.test("all hear at once of who is killed in a small cluster, and in a large one those with a link to it", () => {
+Deno.test("a kill is noticed at once by all of a small cluster, and by connected members of a large one", () => {
   const broken = (heard: string[]) => heard.filter((each) => each.includes("link-broken"));
   const small = overheard({ nodes: 4 });
   small.rehearsal.silence(4);
@@ -289,7 +289,7 @@ Deno.test("all hear at once of who is killed in a small cluster, and in a large 
   assertEquals([told[0], (told[1] ?? 0) > 0], [0, true]);
 });
 
-Deno.test("dialling a former life shows whether nobody is there, or another node", () => {
+Deno.test("dialling a dead process finds either a closed port or another node", () => {
   const { rehearsal, take, toSend } = overheard({ nodes: 3 });
   const first = rehearsal.process(3).id;
   const dial = (to: string) => {

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { type Belief, processAddress, processId, Timeline } from "../../lib/rehearsal/mod.ts";
 
-Deno.test("a life has an id after all ids of the life before it, and its address for ever", () => {
+Deno.test("a restart gives a greater id and keeps the address", () => {
   assertEquals(processId(1, 0), "01900000-0000-7000-8000-000000000001");
   assertEquals(processId(258, 2), "01900000-0000-7000-8000-000002000102");
   assertEquals([1, 255, 256, 258].map(processAddress), [

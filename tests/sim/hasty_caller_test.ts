@@ -10,7 +10,7 @@ const ASKED: Readonly<Record<string, (node: Node, timeoutMs: number) => Promise<
 };
 
 for (const [what, ask] of Object.entries(ASKED)) {
-  Deno.test(`who has half a second for a ${what} hears that no majority answers the master`, async () => {
+  Deno.test(`a ${what} with a timeout of half a second reports that no majority answers the master`, async () => {
     for (const [hasSession, timeoutMs] of [[true, 500], [false, 500], [true, 1_000]] as const) {
       const cluster = await SimCluster.of(3, timeoutMs);
       const { world } = cluster;

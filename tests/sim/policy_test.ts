@@ -10,7 +10,7 @@ const SEEDS = 5;
 const BUG_SEEDS = 50;
 
 for (const name of Object.keys(POLICY_SCENARIOS)) {
-  Deno.test(`who is to be refused acts no more: ${name}`, async () => {
+  Deno.test(`a refused principal can no longer act: ${name}`, async () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       try {
         await playPolicies(name, seed);
@@ -24,7 +24,7 @@ for (const name of Object.keys(POLICY_SCENARIOS)) {
   });
 }
 
-Deno.test("what watched the nodes of a plain cluster leaves those of a secured one alone", async () => {
+Deno.test("simulating a plain cluster does not affect a later secured one", async () => {
   await SimCluster.of(3, 1);
   await playPolicies("a joiner after a removal", 3);
 });

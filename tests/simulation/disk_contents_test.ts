@@ -4,7 +4,7 @@ import { recordText, tornRecord, wholeRecord } from "../../lib/simulation/disk_c
 
 const RECORD = { type: "identity", identity: "a text that is long enough to be torn" } as const;
 
-Deno.test("a record is read back as it was written, and as none when a letter of it is another", () => {
+Deno.test("a record round-trips, and is rejected if one character changes", () => {
   const text = recordText(RECORD);
   assertEquals(wholeRecord(text), RECORD);
   for (let at = 0; at < text.length; at++) {

@@ -23,7 +23,7 @@ function written(isSnapshotTaken = false, last = 5) {
   return { world, disk };
 }
 
-Deno.test("what a disk holds for sure is what the syncs of its process have left", () => {
+Deno.test("a disk's durable contents are what its process has synced", () => {
   const { disk } = written();
   assertEquals([1, 5, 6].map((index) => disk.holds(index, undefined)), [true, true, false]);
   assertEquals([disk.holds(2, 1), disk.holds(2, 7)], [true, false]);
@@ -79,7 +79,7 @@ Deno.test("a disk that holds only a node's identity shows that everything else i
   }
 });
 
-Deno.test("entries that a snapshot stands for may all be gone, but not the last of them alone", () => {
+Deno.test("losing all entries covered by a snapshot goes unnoticed, but losing only the last does not", () => {
   const contents = () => {
     const made = new DiskContents();
     const [snapshot, texts] = [JSON.stringify(metaOf(3)), entries(1, 3).map((each) => each)];
@@ -153,7 +153,7 @@ Deno.test("one to five of the last entries are lost", () => {
   assertEquals([...left].toSorted(), [4, 5, 6, 7, 8]);
 });
 
-Deno.test("a disk that is put back is what it was, and its node is none the wiser", () => {
+Deno.test("a disk restored from a copy opens without detecting a loss", () => {
   const { world, disk } = written();
   const copy = disk.copy(world.now);
   const process = world.boot(1);
@@ -167,7 +167,7 @@ Deno.test("a disk that is put back is what it was, and its node is none the wise
   assertEquals(again.identity(), { id: "a", cluster: "c" });
 });
 
-Deno.test("a process dies in the sync of the record that it is to die with, and of no other", () => {
+Deno.test("a process dies in the sync of the selected record only", () => {
   const world = new HostWorld(new SeededRandom(1));
   const disk = new SimDisk(1);
   const process = world.boot(1);
@@ -224,7 +224,7 @@ Deno.test("a disk takes as long for a sync as it is told, but for one in a hundr
   assert(stalls.length > 1 && stalls.length < 30 && Math.min(...stalls) >= 10, stalls.join());
 });
 
-Deno.test("neither a process that is over writes anything, nor a store that was closed", () => {
+Deno.test("a dead process or a closed store writes nothing", () => {
   const { world, disk } = written();
   const process = world.boot(1);
   const store = disk.mount(process);
@@ -242,7 +242,7 @@ Deno.test("neither a process that is over writes anything, nor a store that was 
   assertEquals([disk.held.last, disk.held.commit], [5, 0]);
 });
 
-Deno.test("after a loss of power a disk's record says what it said at some time since it was synced", () => {
+Deno.test("a power loss rolls the side record back no further than its last sync", () => {
   const commits = new Set<number | null>();
   for (let seed = 1; seed <= 60; seed++) {
     const world = new HostWorld(new SeededRandom(seed));
@@ -264,7 +264,7 @@ Deno.test("after a loss of power a disk's record says what it said at some time 
   assertEquals([...commits].toSorted(), [1, 2, 3]);
 });
 
-Deno.test("a process that dies while it installs a snapshot finds no loss, wherever that was", () => {
+Deno.test("a crash at any point of a snapshot install is not reported as a loss", () => {
   for (let seed = 1; seed <= 60; seed++) {
     const [how, index] = [seed % 2 === 0 ? "kill" : "silence", seed % 3 === 0 ? 20 : 3] as const;
     const world = new HostWorld(new SeededRandom(seed));
@@ -283,7 +283,7 @@ Deno.test("a process that dies while it installs a snapshot finds no loss, where
   }
 });
 
-Deno.test("a process that dies while entries give way to fewer finds no loss, wherever that was", () => {
+Deno.test("a crash at any point of a log truncation is not reported as a loss", () => {
   const counts = new Set<number | undefined>();
   for (let seed = 1; seed <= 60; seed++) {
     const world = new HostWorld(new SeededRandom(seed));

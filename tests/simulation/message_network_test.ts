@@ -45,7 +45,7 @@ Deno.test("a transmission takes half to one and a half of the latency, and what 
   }
 });
 
-Deno.test("what never happens costs no draw: it leaves the run of a seed as it is", () => {
+Deno.test("a fault with probability zero draws no random number", () => {
   let draws = 0;
   const random = { next: () => ++draws && 0.5 };
   for (

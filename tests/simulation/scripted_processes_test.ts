@@ -37,7 +37,7 @@ Deno.test("a scripted program answers lines in order, and ends at the end of its
   assertEquals([heard.at(-1), processes.count], ["ended 0", 0]);
 });
 
-Deno.test("what it said before it crashed comes before its end, and nothing comes after", () => {
+Deno.test("a program's output precedes its crash, and nothing follows it", () => {
   let late = 0;
   const { world, process, heard } = machine((world) => ({
     line() {
@@ -53,7 +53,7 @@ Deno.test("what it said before it crashed comes before its end, and nothing come
   assertEquals([heard, late], [["last", "ended 7"], 0]);
 });
 
-Deno.test("one that does not read is told of, and that it does again", () => {
+Deno.test("a program that stops reading causes back-pressure until it resumes", () => {
   const { world, process, heard } = machine((world) => {
     world.setReading(false);
     world.after(50, () => world.setReading(true));
@@ -70,7 +70,7 @@ Deno.test("one that does not read is told of, and that it does again", () => {
   assertEquals(heard, ["a", "writable", "b"]);
 });
 
-Deno.test("one that does not read hears of the end of its input when it goes on, and is no burden once it is gone", () => {
+Deno.test("a program sees the end of its input when it resumes reading, and exerts no back-pressure once gone", () => {
   const reading: ((isReading: boolean) => void)[] = [];
   const start = () =>
     machine((world) => {
@@ -94,7 +94,7 @@ Deno.test("one that does not read hears of the end of its input when it goes on,
   assertEquals(killed.process.write("b"), true);
 });
 
-Deno.test("one that is asked to end may do something before, and one that knows nothing of it ends", () => {
+Deno.test("a program may handle SIGTERM, and dies without a handler", () => {
   for (const [isAware, end] of [[true, "ended 3"], [false, "ended SIGTERM"]] as const) {
     const { world, process, heard } = machine((own) => {
       return { line() {}, ...isAware && { terminated: () => own.exit(3) } };
@@ -116,7 +116,7 @@ Deno.test("all programs of a machine hear that their owner is gone", () => {
   assertEquals([processes.count, others.count], [0, 0]);
 });
 
-Deno.test("one that ignores being asked to end is killed", () => {
+Deno.test("a program that ignores SIGTERM is killed", () => {
   const { world, process, heard } = machine(() => ({ line() {}, terminated() {} }));
   world.advance(5);
   process.kill("TERM");
@@ -127,7 +127,7 @@ Deno.test("one that ignores being asked to end is killed", () => {
   assertEquals(heard, ["ended SIGKILL"]);
 });
 
-Deno.test("programs outlive their owner by what they take to read the end of their input", () => {
+Deno.test("programs outlive their owner until they read the end of their input", () => {
   const { world, host, processes, heard } = machine((world) => ({
     line() {},
     inputEnded: () => world.after(30, () => world.exit(0)),
@@ -140,7 +140,7 @@ Deno.test("programs outlive their owner by what they take to read the end of the
   assertEquals([processes.count, heard], [0, []]);
 });
 
-Deno.test("an owner that is stopped hears of its programs when it goes on", () => {
+Deno.test("a paused owner gets its programs' events when it resumes", () => {
   const { world, host, process, heard } = machine(echo);
   world.advance(5);
   host.pause();
@@ -162,7 +162,7 @@ Deno.test("a simulated program without a script cannot be started", () => {
   assertEquals(processes.count, 1);
 });
 
-Deno.test("what programs take is told of those that run, and of nobody else", () => {
+Deno.test("resource use is reported only for running programs", () => {
   const { world, processes, process } = machine(() => ({ line() {}, residentBytes: () => 5 }));
   const other = processes.spawn({ command: ["it"] }, {} as ProcessHandler);
   const usage = (...pids: number[]): unknown => {
@@ -179,7 +179,7 @@ Deno.test("what programs take is told of those that run, and of nobody else", ()
   assertEquals(usage(process.pid, other.pid), [bytes(other.pid, 5)]);
 });
 
-Deno.test("one that is killed says nothing more, and takes nothing", () => {
+Deno.test("a killed program neither writes nor reads", () => {
   const { world, processes, process, heard } = machine((world) => ({
     line: (text) => world.sayError(text),
   }));
@@ -192,7 +192,7 @@ Deno.test("one that is killed says nothing more, and takes nothing", () => {
   assertEquals(heard, ["error: a", "ended SIGKILL"]);
 });
 
-Deno.test("one that ends before it begins never begins", () => {
+Deno.test("a program that ends before it starts never runs", () => {
   let begun = 0;
   const { world, process, heard } = machine(() => ({ line() {}, begun: begun++ }));
   process.kill("KILL");

@@ -74,7 +74,7 @@ Deno.test("a write whose sync was cut off by a crash is there whole or not at al
   assert(Math.min(total.whole, total.torn, total.lost) > 0, JSON.stringify(total));
 });
 
-Deno.test("a process that waits for its disk is heard of only afterwards, and notices nothing", () => {
+Deno.test("a process blocked in a sync neither sends nor receives until it returns", () => {
   const world = new HostWorld(new SeededRandom(1));
   const disk = new SimDisk(1);
   disk.syncMs = [100, 100];
@@ -112,7 +112,7 @@ Deno.test("a disk says after how many entries its node takes a snapshot", () => 
   assertEquals([of(new SimDisk(1, 7)), of(new SimDisk(1))], [7, SNAPSHOT_ENTRIES]);
 });
 
-Deno.test("whether what was written in a sync that fails is there, nobody knows", () => {
+Deno.test("a failed sync may or may not store its record", () => {
   const counts = new Set<number | undefined>();
   for (let seed = 1; seed <= 20; seed++) {
     const world = new HostWorld(new SeededRandom(seed));

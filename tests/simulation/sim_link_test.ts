@@ -188,7 +188,7 @@ function unattended() {
   return { world, near, far, link: ends[0] as Link, farLink: ends[1] as Link };
 }
 
-Deno.test("what comes before a handler is attached waits, and is read behind the turn that attaches it", () => {
+Deno.test("packets that arrive before attach are delivered in a later turn", () => {
   const { world, link, farLink } = unattended();
   link.send({ type: "early" });
   world.advance(100);
@@ -199,7 +199,7 @@ Deno.test("what comes before a handler is attached waits, and is read behind the
   assertEquals(got, ["early"]);
 });
 
-Deno.test("an end that nobody has attached anything to is over as soon as it is closed", () => {
+Deno.test("an end without a handler closes at once", () => {
   const { world, near, far, link, farLink } = unattended();
   const ended: string[] = [];
   farLink.attach({ message: () => {}, closed: ({ kind }) => ended.push(kind) });
@@ -281,7 +281,7 @@ Deno.test("a dial tells apart nobody, a closed port, a firewall and silence", ()
   assertEquals(dialled(world, near, far.host), ["timeout"]);
 });
 
-Deno.test("a dial that nothing answers knocks again after a second, and after twice that each time", () => {
+Deno.test("an unanswered SYN is resent after a second, with doubling delays", () => {
   for (
     const [healedAt, connectedAt] of [[500, 1_000], [1_500, 3_000], [3_500, 7_000]] as const
   ) {
@@ -300,7 +300,7 @@ Deno.test("a dial that nothing answers knocks again after a second, and after tw
   }
 });
 
-Deno.test("a dial that is over, however it ended, knocks no more", () => {
+Deno.test("a finished dial sends no more SYNs", () => {
   for (const how of ["connected", "timeout", "cancelled"]) {
     const world = new Traced(new SeededRandom(1));
     const [near, far] = [world.boot(1), world.boot(2)];
@@ -332,7 +332,7 @@ Deno.test("what a killed process had sent arrives before the break, or is lost w
   assertEquals([...seen].toSorted(), ["0 reset", "1 reset"]);
 });
 
-Deno.test("an end that is closed reads on what was held back, and answers the end of the other", () => {
+Deno.test("a closing end reads its held-back packets, and answers the peer's FIN", () => {
   const { world, link, farLink, got, ended } = linked(true);
   const closed: string[] = [];
   link.attach({ message: () => {}, closed: ({ kind }) => closed.push(kind) });
@@ -407,7 +407,7 @@ Deno.test("a link is over here a while after it was closed, also when the other 
   assertEquals(ended, ["local"]);
 });
 
-Deno.test("a machine that was started again resets what it knows nothing of, and one that is off does not", () => {
+Deno.test("a restarted host resets unknown connections, and a powered-off one does not", () => {
   for (const isStartedAgain of [true, false]) {
     const { world, far, link } = linked(true);
     const ended: string[] = [];

@@ -11,13 +11,13 @@ function start() {
   return { world, process, happened, note };
 }
 
-Deno.test("what happens to a process that runs happens at once", () => {
+Deno.test("a running process handles events at once", () => {
   const { process, happened, note } = start();
   process.perform(note("a"));
   assertEquals(happened, ["a 0"]);
 });
 
-Deno.test("what happens to a process that is paused waits, and happens in order when it goes on", () => {
+Deno.test("a paused process handles its events in order when it resumes", () => {
   const { world, process, happened, note } = start();
   process.pause();
   assertEquals([process.state, process.isRunning, process.isDead], ["paused", false, false]);
@@ -32,7 +32,7 @@ Deno.test("what happens to a process that is paused waits, and happens in order 
   assertEquals(happened.at(-1), "c 10");
 });
 
-Deno.test("what a process is late for keeps its order, and nothing overtakes it", () => {
+Deno.test("delayed events keep their order", () => {
   const { world, process, happened, note } = start();
   process.perform(note("late"), 20);
   process.perform(note("less late"), 5);
@@ -43,7 +43,7 @@ Deno.test("what a process is late for keeps its order, and nothing overtakes it"
   assertEquals(happened, ["late 20", "less late 20", "in time 20"]);
 });
 
-Deno.test("a process that pauses in the middle of what waited leaves the rest until it goes on", () => {
+Deno.test("pausing while draining the queue leaves the rest queued", () => {
   const { process, happened, note } = start();
   process.pause();
   process.perform(note("a"));
@@ -55,7 +55,7 @@ Deno.test("a process that pauses in the middle of what waited leaves the rest un
   assertEquals(happened, ["a 0", "b 0"]);
 });
 
-Deno.test("what waits for its time when a process goes on still waits for it", () => {
+Deno.test("resuming does not deliver events before their time", () => {
   const { world, process, happened, note } = start();
   process.perform(note("late"), 20);
   process.pause();
@@ -66,7 +66,7 @@ Deno.test("what waits for its time when a process goes on still waits for it", (
   assertEquals(happened, ["late 20"]);
 });
 
-Deno.test("nothing happens to a process that is over, and what waited is lost", () => {
+Deno.test("a dead process gets no events, and its queue is lost", () => {
   for (const how of ["killed", "silent"] as const) {
     const { world, process, happened, note } = start();
     process.pause();
@@ -84,7 +84,7 @@ Deno.test("nothing happens to a process that is over, and what waited is lost", 
   }
 });
 
-Deno.test("the machine of a process that is over may lose its power, and is not killed after that", () => {
+Deno.test("a dead process's host can lose power, and a later kill does not undo that", () => {
   const { world, process } = start();
   process.end("killed");
   assertEquals(process.isPowered, true);
@@ -105,7 +105,7 @@ Deno.test("each start at a place is a new life of it, with a clock and a number 
   assertEquals(world.processAt("10.0.0.9"), undefined);
 });
 
-Deno.test("a process that waits for the death of a process hears of it once", () => {
+Deno.test("onDeath is called once", () => {
   for (const how of ["kill", "silence"] as const) {
     const process = new HostWorld(new SeededRandom(1)).boot(1);
     let deaths = 0;
@@ -149,7 +149,7 @@ Deno.test("syncs follow each other on one disk, and only those that are awaited 
   assertEquals([process.isSyncing, seen], [false, ["sent at 0", "sent at 20", "and at 20"]]);
 });
 
-Deno.test("what never waits costs no draw: it leaves the run of a seed as it is", () => {
+Deno.test("a process that is not slow draws no random number", () => {
   let draws = 0;
   const world = new HostWorld({ next: () => (draws++, 0.5) });
   const [quick, slow] = [world.boot(1), world.boot(2)];
@@ -164,7 +164,7 @@ Deno.test("what never waits costs no draw: it leaves the run of a seed as it is"
   assertEquals(draws, 1, "nor what happens to nobody");
 });
 
-Deno.test("a process at a slow machine notices everything later, evenly up to what it is slow by", () => {
+Deno.test("a slow process handles events late, uniformly up to slowMs", () => {
   const world = new HostWorld(new SeededRandom(1));
   let latest = 0;
   for (let number = 1; number <= 50; number++) {

@@ -37,7 +37,7 @@ Deno.test("a step is one event, and none when nothing is due by its end", () => 
   assertEquals([world.step(3), count, world.now], [false, 2, 3]);
 });
 
-Deno.test("a run until something holds ends with the event that makes it so, or at its limit", () => {
+Deno.test("advanceUntil stops at the event that satisfies it, or at its limit", () => {
   const world = worldAt(10);
   let count = 0;
   for (const at of [11, 12, 13]) world.at(at, () => count++);
@@ -79,7 +79,7 @@ Deno.test("an alarm that was cleared does not ring, until it is set again", () =
   assertEquals(rung, [40]);
 });
 
-Deno.test("a clock shows its own time, and when it will show another", () => {
+Deno.test("a drifting clock converts to and from simulated time", () => {
   const clock = new DriftingClock(1_000, 1.5);
   assertEquals([clock.localTime(0), clock.localTime(100)], [1_000, 1_150]);
   assertEquals(clock.simulatedTime(1_150), 100);
@@ -123,7 +123,7 @@ Deno.test("a timer that is cancelled never rings, also when its process could no
   assertEquals([rung.length, draws], [2, 0], "nor does it cost a draw");
 });
 
-Deno.test("a date that somebody sets moves no timer, and a leap of the clock moves no date", () => {
+Deno.test("setting the wall clock moves no timer, and a clock jump moves no date", () => {
   const world = new HostWorld(new SeededRandom(1));
   const { clock } = world.boot(1);
   const [local, date] = [clock.now(), clock.wallTime()];
@@ -197,7 +197,7 @@ Deno.test("cuts: parts do not reach each other, single directions stay cut, heal
   assertEquals(reach(), [true, true, true, true, true]);
 });
 
-Deno.test("cuts: what refuses does not arrive, and what arrives is not refused", () => {
+Deno.test("cuts: a packet is never both refused and delivered", () => {
   const cuts = new Cuts();
   // Whether a reaches b, and whether it is refused there.
   const told = (a: number, b: number) => [cuts.reaches(a, b), cuts.refuses(a, b)];

@@ -79,7 +79,7 @@ Deno.test("a stream is quiet while nothing waits in it and nothing is on its way
   assertEquals(stream.isQuiet, true);
 });
 
-Deno.test("a stream that has never delivered is dialling since the first that got stuck", () => {
+Deno.test("a stream that never delivered is dialling since its first lost item", () => {
   const world = new SimWorld(new SeededRandom(1));
   const plan = [undefined, undefined, 5, undefined, 5];
   const stream = new Stream<string>(world, () => plan.shift(), () => {});
@@ -95,7 +95,7 @@ Deno.test("a stream that has never delivered is dialling since the first that go
   assertEquals(seen, [undefined, undefined, 3, 3, 3, undefined, undefined]);
 });
 
-Deno.test("after what was lost has got through, the next that is lost waits 200 ms again", () => {
+Deno.test("the retransmission delay returns to 200 ms after a success", () => {
   const world = new SimWorld(new SeededRandom(1));
   const arrived: number[] = [];
   const plan = [undefined, undefined, 5, undefined, 5];
@@ -123,7 +123,7 @@ Deno.test("a stream waits two minutes at most between two attempts", () => {
   ]);
 });
 
-Deno.test("what is sent behind what is stuck keeps its place, and comes no earlier", () => {
+Deno.test("items behind a lost one keep their order and wait for it", () => {
   const world = new SimWorld(new SeededRandom(1));
   const arrived: string[] = [];
   const plan = [50, 1, undefined, 9];

@@ -6,7 +6,7 @@ import type { ListRequest, StateEngine, StateRequest } from "../../lib/state/acc
 const read = (name: string, isPrefix = false): Need => ({ action: "read", name, isPrefix });
 const write = (name: string): Need => ({ action: "write", name });
 
-Deno.test("a program that may hold a lock sees it; one that may see the cluster sees what else is kept", () => {
+Deno.test("the right to a lock shows its keys, and the see right shows other system keys", () => {
   assertEquals(needOfReading("a"), read("a"));
   assertEquals(needOfReading("a/", true), read("a/", true));
   assertEquals(needOfReading("$lock/job/7"), {
@@ -111,7 +111,7 @@ Deno.test("a program lists what it may read, and a page is empty only where ther
   }
 });
 
-Deno.test("a program is told of changes and reads in a transaction as if it had listed the keys", async () => {
+Deno.test("watches and transactions filter keys as lists do", async () => {
   const all = keyed("$leader", "$lock/a/1", "a");
   const watched = { ok: true, revision: 9, events: all, nextRevision: 10 };
   const events = async (request: object) => {
@@ -142,7 +142,7 @@ Deno.test("a program is told of changes and reads in a transaction as if it had 
   }
 });
 
-Deno.test("what names no other keys, and every error, is told as it is", async () => {
+Deno.test("replies without other keys, and errors, pass through unfiltered", async () => {
   const error = { code: "COMPACTED", message: "gone", retryable: false };
   const refused = { ok: false, revision: 9, error };
   const requests = [

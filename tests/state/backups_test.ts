@@ -119,7 +119,7 @@ Deno.test("a member without a copy of the state passes a backup on, and says whe
   assertEquals((await failureOf(chunk(1, 0))).code, "BAD_REQUEST", "it has none itself");
 });
 
-Deno.test("a backup that nobody reads is forgotten, and each part that is read puts that off", async () => {
+Deno.test("an idle backup expires, and each chunk read postpones that", async () => {
   const { begin, chunk, clock } = backupsOf(9);
   const backup = await begin();
   clock.advance(BACKUP_IDLE_MS - 1);
@@ -131,7 +131,7 @@ Deno.test("a backup that nobody reads is forgotten, and each part that is read p
   assertEquals(clock.due, []);
 });
 
-Deno.test("so many backups are read at once, and one more only where another was left or read", async () => {
+Deno.test("concurrent backups are limited, unless one is idle or finished", async () => {
   const { begin, chunk, clock } = backupsOf(1);
   const all: number[] = [];
   for (let at = 0; at < BACKUPS; at++) all.push(await begin());
@@ -150,7 +150,7 @@ Deno.test("so many backups are read at once, and one more only where another was
   assertEquals((await failureOf(chunk(second, 0))).code, "BAD_REQUEST", "it was left");
 });
 
-Deno.test("the backup that was left for longest gives way", async () => {
+Deno.test("the longest-idle backup is evicted first", async () => {
   const { begin, chunk, clock } = backupsOf(9);
   const all: number[] = [];
   for (let at = 0; at < BACKUPS; at++) {
@@ -169,7 +169,7 @@ Deno.test("the backup that was left for longest gives way", async () => {
   for (const each of [first, second]) assertEquals(await chunk(each, 1), { chunk: 1 });
 });
 
-Deno.test("a backup that was read to its end goes before any that was left", async () => {
+Deno.test("a finished backup is evicted before an idle one", async () => {
   const { begin, chunk, clock } = backupsOf(0);
   const all: number[] = [];
   for (let at = 0; at < BACKUPS; at++) all.push(await begin());

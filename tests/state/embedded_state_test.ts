@@ -100,7 +100,7 @@ Deno.test("commands have a number, unless doing them twice changes nothing", asy
   state.stop();
 });
 
-Deno.test("where a node traces, what programs ask is recorded, and what goes on by itself is not", async () => {
+Deno.test("tracing records application requests, and not background ones", async () => {
   const { state, ask } = stateOfOne();
   const recorded: unknown[] = [];
   const operate: CallTracer["operate"] = (operation, traceparent, run) => {
@@ -131,7 +131,7 @@ Deno.test("where a node traces, what programs ask is recorded, and what goes on 
   state.stop();
 });
 
-Deno.test("a copy of keys is followed as soon as the node has one of the state", async () => {
+Deno.test("a mirror starts following as soon as the node becomes a replica", async () => {
   const { one, state } = stateOfOne();
   await state.kv.put("p/a", 1);
   one.hasCopy = false;
@@ -151,7 +151,7 @@ Deno.test("a copy of keys is followed as soon as the node has one of the state",
   await running;
 });
 
-Deno.test("a program has as long as its call, and a command says who is behind it", async () => {
+Deno.test("a client's request has its call's deadline, and its commands carry its principal", async () => {
   const { one, state, ask } = stateOfOne();
   const command = { type: "put", key: "a", value: 1, principal: "client:another" };
   await ask("muster.kv", { op: "apply", command }, { principal: "client:c1" });

@@ -44,7 +44,7 @@ Deno.test("a registered table's command is proposed with its table, and no other
   assertEquals(tables, ["tally", undefined]);
 });
 
-Deno.test("what a table gives to nobody but the leader no client may propose", async () => {
+Deno.test("clients cannot propose a table's leader-only commands", async () => {
   const { apply, tables } = leaderOf();
   for (const type of ["tally-reset", "advance", "expire", "tally-unheard-of"]) {
     assertEquals((await failureOf(apply({ type }))).code, "BAD_REQUEST", type);
@@ -66,7 +66,7 @@ Deno.test("while a node has not said that it knows the table, the error names it
   assertEquals((await apply({ type: "put", key: "a", value: 1 })).ok, true);
 });
 
-Deno.test("a caller that waits for an older node is told so in the end, and that nothing was done", async () => {
+Deno.test("a command blocked by an older node finally fails, and is certainly not applied", async () => {
   const clock = new ManualClock();
   const route = scriptedRoute((_, body) => {
     const { command } = body as { command: { type: string } };

@@ -70,7 +70,7 @@ function mirrorOf(engine: ScriptedEngine, node: { hasCopyHere: boolean }) {
 
 const SHARED = { prefix: "p/", stale: true };
 
-Deno.test("where a copy of the state is a mirror follows it, and keeps what it had while that cannot be read", async () => {
+Deno.test("a mirror follows the local replica, and keeps its keys while that is unreadable", async () => {
   const engine = new ScriptedEngine();
   const { mirror, seen, running } = mirrorOf(engine, { hasCopyHere: true });
   assertEquals(mirror.changedAt, 0);
@@ -107,7 +107,7 @@ Deno.test("where a copy of the state is a mirror follows it, and keeps what it h
   await running;
 });
 
-Deno.test("a mirror that fell behind what is remembered reads all anew", async () => {
+Deno.test("a mirror rereads all keys after a compaction", async () => {
   const engine = new ScriptedEngine();
   const { mirror, seen, running } = mirrorOf(engine, { hasCopyHere: true });
   await engine.answer(page(7, []));
@@ -121,7 +121,7 @@ Deno.test("a mirror that fell behind what is remembered reads all anew", async (
   await running;
 });
 
-Deno.test("without a copy of the state nothing is asked before somebody says that the keys changed", async () => {
+Deno.test("a mirror on a non-replica reads only when a change is announced", async () => {
   const engine = new ScriptedEngine();
   const node = { hasCopyHere: false };
   const { mirror, seen, running } = mirrorOf(engine, node);
@@ -152,7 +152,7 @@ Deno.test("without a copy of the state nothing is asked before somebody says tha
   await running;
 });
 
-Deno.test("a change that no copy ever has is believed no more after a while", async () => {
+Deno.test("an announced change that no replica has is eventually ignored", async () => {
   const engine = new ScriptedEngine();
   const { mirror, running } = mirrorOf(engine, { hasCopyHere: false });
   mirror.tell(Number.MAX_SAFE_INTEGER);

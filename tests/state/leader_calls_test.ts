@@ -108,7 +108,7 @@ Deno.test("a call that meets a former leader goes to the next one", async () => 
   }
 });
 
-Deno.test("a master of a version without the service is named at once, and not asked until time is over", async () => {
+Deno.test("a master too old for the service is named at once, without retries", async () => {
   const played = new Played({ a: "UNKNOWN_SERVICE" });
   await played.lead("a");
   const ended = played.call(5_000, undefined, true);
@@ -121,7 +121,7 @@ Deno.test("a master of a version without the service is named at once, and not a
   );
 });
 
-Deno.test("what a master that ends may have done is asked of the next only if it may be done twice", async () => {
+Deno.test("a call that a stopping master may have run is resent only if repeatable", async () => {
   const ending = new ClusterError("SHUTTING_DOWN", "It leaves", OUTCOME_UNKNOWN);
   for (const isRepeatable of [false, true]) {
     const played = new Played({ a: ending });
@@ -193,7 +193,7 @@ Deno.test("a node that has left waits for no leader, and asks none", async () =>
   assertEquals([played.clock.due, played.waiting], [[], 0]);
 });
 
-Deno.test("a former leader that is silent is waited for only where nothing may be done twice", async () => {
+Deno.test("a silent former leader is waited for only if the call is not repeatable", async () => {
   const played = new Played({}, "a");
   await played.lead("a");
   const [once, again] = [played.call(1_000), played.call(1_000, undefined, true)];
@@ -202,7 +202,7 @@ Deno.test("a former leader that is silent is waited for only where nothing may b
   assertEquals([once, again, played.waiting], [[], ["done by b"], 0]);
 });
 
-Deno.test("a caller that may be asked twice is waited for while no other leads, and until the caller gives up", async () => {
+Deno.test("a repeatable call waits until the leader changes or the caller aborts", async () => {
   const played = new Played({ b: "FORBIDDEN" }, "a");
   await played.lead("a");
   const giveUp = new AbortController();
@@ -221,7 +221,7 @@ Deno.test("a caller that may be asked twice is waited for while no other leads, 
   assertEquals(patient, ["FORBIDDEN"]);
 });
 
-Deno.test("a caller that leads is asked to hand over, as soon as there is one", async () => {
+Deno.test("a transfer waits for a leader, and then asks it to hand over", async () => {
   const played = new Played();
   const [any, named] = [played.calls.transfer(undefined), played.calls.transfer("c")];
   await turn();

@@ -28,7 +28,7 @@ async function heardBy(principal: string | undefined, answer: Json): Promise<Jso
   return await serve?.({ op: "leases" }, context) as Json;
 }
 
-Deno.test("a program is told of a lease the names of those keys alone that it may read", async () => {
+Deno.test("a lease listing shows only the key names that the caller may read", async () => {
   assertEquals(await heardBy(undefined, LEASES), LEASES);
   assertEquals(await heardBy("client:c1", LEASES), {
     leases: [{ lease: 7, keyCount: 2, keys: ["mine/a"] }],
@@ -70,7 +70,7 @@ Deno.test("locks are told with who holds them and who waits, and how long each l
   state.stop();
 });
 
-Deno.test("the master alone knows them, and the next one answers in its place", async () => {
+Deno.test("only the master lists locks, and its successor takes over", async () => {
   const { one, state, ask } = await withLeases([1, 60_000]);
   one.lead("n2");
   const asking = ask("muster.locks", { op: "leases" }, { timeoutMs: 1_000.5 });

@@ -31,7 +31,7 @@ function routeOf(
 const GET = { op: "get", key: "a" } as const;
 const NEWER = { op: "apply", command: { type: "of a later version" } } as unknown as StateRequest;
 
-Deno.test("what this node can answer it is asked as it is, and another by its service", async () => {
+Deno.test("local requests are served in process, and others through the service", async () => {
   const own = { ok: true, revision: 1, result: { type: "get", entry: null } };
   const asked: StateRequest[] = [];
   const { route, called } = routeOf((request) => {
@@ -47,7 +47,7 @@ Deno.test("what this node can answer it is asked as it is, and another by its se
   route.stop();
 });
 
-Deno.test("an own answer that does not come is given up when its time is over, each by itself", async () => {
+Deno.test("each local request times out at its own deadline", async () => {
   let answerLate: (answer: unknown) => void = () => {};
   const { clock, route } = routeOf(() => new Promise((resolve) => answerLate = resolve));
   const [short, long] = [100, 5_000].map((ms) => route.ask("n1", GET, ms));
@@ -65,7 +65,7 @@ Deno.test("an own answer that does not come is given up when its time is over, e
   route.stop();
 });
 
-Deno.test("what this node cannot answer fails as it says, and nothing waits for it any more", async () => {
+Deno.test("a failed local request keeps its error, and is no longer tracked", async () => {
   const denied = new ClusterError("NOT_MASTER", "another leads");
   const { clock, route } = routeOf(() => Promise.reject(denied));
   const attempt = route.ask("n1", GET, 100);
@@ -75,7 +75,7 @@ Deno.test("what this node cannot answer fails as it says, and nothing waits for 
   route.stop();
 });
 
-Deno.test("a watch that nobody waits for any more is told so", async () => {
+Deno.test("an abandoned watch is aborted", async () => {
   const told: unknown[] = [];
   const { route } = routeOf((_, signal) => {
     signal?.addEventListener("abort", () => told.push("aborted"));
@@ -89,7 +89,7 @@ Deno.test("a watch that nobody waits for any more is told so", async () => {
   route.stop();
 });
 
-Deno.test("a watch that was answered, or refused, hears nothing when the time for that is over", async () => {
+Deno.test("a finished watch is not aborted when its deadline passes", async () => {
   const answers = [Promise.resolve("answered"), Promise.reject(new Error("refused"))];
   for (const answer of answers) {
     let signal: AbortSignal | undefined;
@@ -105,7 +105,7 @@ Deno.test("a watch that was answered, or refused, hears nothing when the time fo
   }
 });
 
-Deno.test("a master that knows whom it has not heard from says so, and any other does not", () => {
+Deno.test("a timeout names the silent voters if the master knows them", () => {
   const silent: VoterName[] = [];
   const asked: number[] = [];
   const silentSince = (since: number) => {

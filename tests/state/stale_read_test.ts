@@ -61,7 +61,7 @@ async function staleReads(node: Node): Promise<Record<string, string>> {
   };
 }
 
-Deno.test("alone after a restart a voter reads what it knows to be agreed on, in every way", async () => {
+Deno.test("a voter alone after a restart serves stale reads of what it knows is committed", async () => {
   const [first, second, third] = await threeThatDied();
   const alone = await second.start();
   const { get, list, watch, backup } = await staleReads(alone);
@@ -75,7 +75,7 @@ Deno.test("alone after a restart a voter reads what it knows to be agreed on, in
   for (const each of [first, second, third]) await each.end();
 });
 
-Deno.test("where nobody noted what was agreed on no read answers before a master has told", async () => {
+Deno.test("without a stored commit index, reads wait for a master", async () => {
   const all = await threeThatDied();
   const [first, second, third] = all;
   for (const each of all) forgetCommit(each);
@@ -100,7 +100,7 @@ Deno.test("where nobody noted what was agreed on no read answers before a master
   for (const each of all) await each.end();
 });
 
-Deno.test("a copy that may be read answers where the asked node's may not yet", async () => {
+Deno.test("a ready replica serves a stale read that the local one cannot yet", async () => {
   const asked: string[] = [];
   const route = scriptedRoute((node) => {
     asked.push(node);
@@ -117,7 +117,7 @@ Deno.test("a copy that may be read answers where the asked node's may not yet", 
   assertEquals(asked, ["a", "b"]);
 });
 
-Deno.test("a copy is ready once something of it is known to be agreed on", () => {
+Deno.test("a replica is ready once it knows some of its log to be committed", () => {
   const config = { voters: ["a"], learners: [] };
   const vote = { term: 1, votedFor: null };
   const founded = { index: 0, term: 0, config };

@@ -4,7 +4,7 @@ import { distantLeader, noQuorum, unheardLeader } from "../../lib/state/state_er
 
 const ADA = { id: "id of ada", name: "ada", address: "a:1" };
 
-Deno.test("a caller that finds no master hears whom it misses, what to do, and which folder has the latest", () => {
+Deno.test("a no-master error names the missing voters, the remedy and the newest data directory", () => {
   const none = noQuorum({ silent: [], left: [] }, undefined);
   assertStringIncludes(none.message, "none is elected yet");
   assertEquals([none.code, none.details?.["missing"]], ["NO_QUORUM", []]);
@@ -18,7 +18,7 @@ Deno.test("a caller that finds no master hears whom it misses, what to do, and w
   assertEquals(none.message, "No majority of the voters agrees on a master: none is elected yet");
 });
 
-Deno.test("a caller whose node alone does not get to the master hears why, not that there is none", () => {
+Deno.test("a node that alone cannot reach the master reports that, not a missing master", () => {
   const cause = new ClusterError("UNREACHABLE", "Cannot reach 172.17.0.2:8001: no route");
   const { code, message } = noQuorum({ silent: [], left: [] }, cause);
   assertEquals(code, "NO_QUORUM");
@@ -29,13 +29,13 @@ Deno.test("a caller whose node alone does not get to the master hears why, not t
   assertStringIncludes(noQuorum({ silent: [ADA], left: [] }, cause).message, "no answer from ada");
 });
 
-Deno.test("where nobody knows who votes, those that are away are named: it may be any of them", () => {
+Deno.test("if the voters are unknown, all absent members are named", () => {
   const { message, details } = noQuorum({ silent: [], left: [], away: [ADA] }, undefined);
   assertStringIncludes(message, "knows the voters; start the missing members: ada (a:1)");
   assertEquals(details?.["missing"], ["ada"]);
 });
 
-Deno.test("a node too far away for the timing is told that, and not to give the others up", () => {
+Deno.test("a node too distant for its timing gets that advice, and not to remove the others", () => {
   const pace = { text: "use --profile wan on every node", roundTripMs: 412.6 };
   const { message, details } = noQuorum({ silent: [ADA], left: [] }, undefined, "", pace);
   assertStringIncludes(message, "no answer from ada (a:1); use --profile wan on every node");
@@ -56,7 +56,7 @@ Deno.test("a master that no majority answers names who is silent", () => {
   assertEquals(message, said);
 });
 
-Deno.test("a master that is too far away is told of, whether it had a majority or not", () => {
+Deno.test("a distant master is reported, with or without a majority", () => {
   const pace = { text: "use --profile wan on every node", roundTripMs: 412.6 };
   const unheard = unheardLeader([ADA], undefined, pace);
   assertStringIncludes(unheard.message, "no answer from ada (a:1); use --profile wan");

@@ -58,7 +58,7 @@ class PlayedLog {
   }
 }
 
-Deno.test("leases are ended by who leads, each after its whole time since then", () => {
+Deno.test("the leader expires each lease a full TTL after its election", () => {
   const log = new PlayedLog();
   log.commit({ type: "lease-grant", ttlMs: TTL_MS });
   assertEquals(log.pass(3 * TTL_MS), [], "a follower's clock ends nothing");
@@ -76,7 +76,7 @@ Deno.test("leases are ended by who leads, each after its whole time since then",
   assertEquals(log.pass(3 * TTL_MS), [], "a node that stops proposes nothing");
 });
 
-Deno.test("history is compacted by who leads", () => {
+Deno.test("the leader compacts history", () => {
   const log = new PlayedLog();
   const write = () => log.commit({ type: "put", key: "a", value: 1 });
   const most = HISTORY_REVISIONS + HISTORY_SLACK_REVISIONS;

@@ -87,7 +87,7 @@ Deno.test("a stale watch from now on needs no majority, and tells what the copy 
   assertEquals(outcome.ok ? outcome.events.map(({ key }) => key) : outcome.error, ["a"]);
 });
 
-Deno.test("a watch without news is answered when its time is over, or when nobody waits any more", async () => {
+Deno.test("a watch without changes returns at its timeout, or when aborted", async () => {
   const table: [what: string, waitMs: unknown, passMs: number][] = [
     ["in its time", 50, 50],
     ["in the longest time", undefined, WATCH_POLL_MS],
@@ -150,7 +150,7 @@ Deno.test("a member without a copy of the state, or with one that may lack somet
   state.stop();
 });
 
-Deno.test("a watch whose changes are there is answered at once, and others as late as they say", async () => {
+Deno.test("a watch with pending changes returns at once, and others after waitMs", async () => {
   const { one, state, clock, ask } = stateOfOne();
   await one.commit({ type: "put", key: "a", value: 1 });
   const watch = (about: object) => ask("muster.state", { ...READS.watch, ...about }, {}, "n2");
@@ -166,7 +166,7 @@ Deno.test("a watch whose changes are there is answered at once, and others as la
   state.stop();
 });
 
-Deno.test("a watch whose changes are forgotten before it was told of them says so", async () => {
+Deno.test("a watch whose changes were compacted before delivery fails", async () => {
   const { one, state, ask } = stateOfOne();
   const watching = ask("muster.state", { ...READS.watch, waitMs: 5_000 }, {}, "n2");
   await turn();

@@ -5,7 +5,7 @@ import type { StateEngine } from "../../lib/state/access/mod.ts";
 import { WATCHES_PER_TOKEN } from "../../lib/state/limits.ts";
 import { servedBy } from "../../lib/state/mod.ts";
 
-Deno.test("programs with one token have a part of all watches, however many links they open", async () => {
+Deno.test("watches are limited per token, across all its connections", async () => {
   const news = Promise.withResolvers<unknown>();
   const answer = { ok: true, revision: 1, events: [], nextRevision: 2 };
   const engine = { clock: { now: () => 0 }, watch: () => news.promise } as unknown as StateEngine;

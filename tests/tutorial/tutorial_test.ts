@@ -61,7 +61,7 @@ Deno.test("a join of the tutorial is answered with our address, and lists who se
   assertEquals(guests, ["7 127.0.0.1:9001"]);
 });
 
-Deno.test("a guest is told of again and again, is news once, and nobody hears of it from one that ends", () => {
+Deno.test("a guest is announced repeatedly, reported once, and no longer announced after stop", () => {
   const { connection, member, guests, clock, events, tutorial } = desk();
   assertEquals(clock.due, []);
   connection.message(JOIN);
@@ -132,7 +132,7 @@ Deno.test("guests are forgotten with the member that they said hello to, and wit
   }
 });
 
-Deno.test("a program of the tutorial, which knows no good-bye, is told none when the node leaves", () => {
+Deno.test("a tutorial node gets no bye when the node leaves", () => {
   const told = [false, true].map((hasJoined) => {
     const { link, connection } = desk();
     if (hasJoined) connection.message(JOIN);

@@ -13,7 +13,7 @@ function nested(levels: number): Json {
   return JSON.parse("[".repeat(levels) + "]".repeat(levels));
 }
 
-Deno.test("an error says its code, its words and whether to try again, and what it answers", () => {
+Deno.test("an error message has its code, text, retryable flag and request id", () => {
   const error = new ClusterError("TIMEOUT", "No answer", { details: { node: "a" } });
   const message = { type: "error", code: "TIMEOUT", message: "No answer", retryable: true };
   assertEquals(errorMessage(error), { ...message, details: { node: "a" } });
@@ -57,7 +57,7 @@ Deno.test("an error is cut to what every node reads, and details that do not fit
   }
 });
 
-Deno.test("whatever is thrown becomes an error of who ran it, but for errors of the cluster", () => {
+Deno.test("anything thrown but a ClusterError becomes HANDLER_FAILED", () => {
   const own = new ClusterError("LOCKED", "Another has it");
   assertEquals(failureOf("The service", own), own);
   for (const [thrown, message] of [[new Error("no"), "no"], ["text", "text"]] as const) {

@@ -186,7 +186,7 @@ Deno.test("a frame may be as large as the limit, behind others too", () => {
   }
 });
 
-Deno.test("only what a connection begins with is another protocol: later it is a broken frame of ours", () => {
+Deno.test("a foreign protocol is detected only at the start of a connection", () => {
   const http = TEXT.encode("GET / HTTP/1.1\r\n");
   const settings = Uint8Array.of(0, 0, 0x12, 4, 0, 0, 0, 0, 0, ...new Uint8Array(0x1204 - 5));
   const table: [bytes: Uint8Array, foreign: string | undefined, reason: string][] = [
@@ -218,7 +218,7 @@ Deno.test("a method of HTTP that comes in pieces is waited for, and other bytes 
   assertThrows(fed("help\n"), WireError, "This is text");
 });
 
-Deno.test("the buffer of an idle link is small, of a busy one larger, and a giant's is given back", () => {
+Deno.test("the buffer is small when idle, larger when busy, and shrinks after a huge frame", () => {
   const decoder = new FrameDecoder();
   assertEquals(decoder.bufferBytes, READ_BUFFER_SMALL_BYTES);
   feed(decoder, frame("x".repeat(READ_BUFFER_SMALL_BYTES - 5)));
@@ -232,7 +232,7 @@ Deno.test("the buffer of an idle link is small, of a busy one larger, and a gian
   assertEquals(decoder.bufferBytes, READ_BUFFER_BYTES);
 });
 
-Deno.test("what has begun to arrive is whole when the buffer grows behind a frame that was taken", () => {
+Deno.test("a partial frame survives the buffer growing after an earlier frame", () => {
   const decoder = new FrameDecoder();
   const [first, second] = ["a".repeat(100), "b".repeat(2 * READ_BUFFER_SMALL_BYTES)];
   const bytes = join([frame(first), frame(second)]);

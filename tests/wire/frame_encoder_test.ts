@@ -60,7 +60,7 @@ Deno.test("an array holds what fits its two bounds", () => {
   }
 });
 
-Deno.test("what was queued before both sides said batch goes alone", () => {
+Deno.test("messages queued before batch was negotiated get a frame each", () => {
   const encoder = new FrameEncoder();
   add(encoder, 2);
   encoder.batch = true;
@@ -116,7 +116,7 @@ Deno.test("characters of every width are counted and written in full", () => {
   assertEquals(encoder.waiting, 0);
 });
 
-Deno.test("last words go out instead of all that waits, once, and what comes after them as ever", () => {
+Deno.test("final bytes replace the queue once, and later messages are sent normally", () => {
   const encoder = new FrameEncoder();
   encoder.batch = true;
   add(encoder, 3);
@@ -150,7 +150,7 @@ Deno.test("what waits is counted to the last character, whatever was taken of it
   assertEquals(encoder.take(), undefined);
 });
 
-Deno.test("messages of before a batch go alone also when some of them were taken already", () => {
+Deno.test("pre-batch messages get a frame each even after some were taken", () => {
   const encoder = new FrameEncoder();
   add(encoder, 4, "x".repeat(WRITE_CHUNK_BYTES / 2));
   encoder.take();
@@ -220,7 +220,7 @@ Deno.test("a frame is as large as its limit, and a byte more is refused, in lett
   }
 });
 
-Deno.test("a hello ends as a request of other servers does, and nothing else does", () => {
+Deno.test("only a hello ends with a blank line", () => {
   const encoder = new FrameEncoder();
   encoder.add({ type: "hello" });
   encoder.add({ type: "bye" });
@@ -228,7 +228,7 @@ Deno.test("a hello ends as a request of other servers does, and nothing else doe
   assertEquals(texts, ['{"type":"hello"}\r\n\r\n', '{"type":"bye"}']);
 });
 
-Deno.test("after last words nothing of what they replaced keeps later messages apart", () => {
+Deno.test("messages after the final bytes are batched, regardless of those replaced", () => {
   const encoder = new FrameEncoder();
   add(encoder, 4);
   encoder.batch = true;

@@ -18,7 +18,7 @@ Deno.test("a string ends at the first quote that no backslash makes a part of it
   for (const [text, from, end] of table) assertEquals(endOfString(text, from), end, text);
 });
 
-Deno.test("signs are counted to one more than is asked for", () => {
+Deno.test("countSign stops at one more than the limit", () => {
   assertEquals([0, 1, 2, 3, 9].map((most) => countSign("a,b,c,", ",", most)), [1, 2, 3, 3, 3]);
   assertEquals(countSign("abc", ",", 5), 0);
 });
@@ -49,7 +49,7 @@ Deno.test("brackets in strings are not depth, whatever is escaped before them", 
   for (const [text, isDeeper] of table) assertEquals(isNestedDeeper(text, 64), isDeeper, text);
 });
 
-Deno.test("what nests too deep is refused before it is parsed, at the very limit, alone and in company", () => {
+Deno.test("excessive nesting is refused before parsing, exactly at the limit, alone or in a batch", () => {
   const nested = (levels: number) =>
     `{"type":"a","b":${"[".repeat(levels - 1)}${"]".repeat(levels - 1)}}`;
   for (const [wrap, mayBatch] of [["", false], ["", true], ["batch", true]] as const) {

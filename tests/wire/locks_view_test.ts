@@ -11,7 +11,7 @@ Deno.test("locks and leases are read as a member told them", () => {
   assertEquals(readLeases({ leases: structuredClone(leases) }), leases);
 });
 
-Deno.test("what another version leaves out of locks and leases, or writes otherwise, is nothing", () => {
+Deno.test("missing or mistyped fields of locks and leases get defaults", () => {
   const lock = { name: "job", token: 0, holder: NOBODY, waiters: [] };
   const odd = { name: "job", token: "7", holder: "n1", waiters: { lease: 4 } };
   assertEquals(readLocks({ locks: [{ name: "job" }, odd, "job"] }), [lock, lock]);

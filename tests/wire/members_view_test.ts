@@ -30,7 +30,7 @@ Deno.test("an answer reads as it was written, with the fields of later versions"
   assertEquals<unknown>(readMembersView(view), view);
 });
 
-Deno.test("what another node left out, or meant otherwise, is nothing in particular", () => {
+Deno.test("missing or mistyped fields of a members reply get defaults", () => {
   const empty = { cluster: null, master: null, term: 0, members: [] };
   for (const answer of [{}, { cluster: 1, master: {}, term: "3", members: "none" }]) {
     assertEquals(readMembersView(answer), empty);
@@ -87,7 +87,7 @@ Deno.test("guests stand behind all members, wherever they were and whatever thei
   assertEquals(last.members.map(({ id }) => id), [idOf(2), "41"]);
 });
 
-Deno.test("pages that make no way are refused", async () => {
+Deno.test("pagination that makes no progress is refused", async () => {
   const page: Message = { type: "members", members: [], next: idOf(5) };
   assertEquals(
     (await failureOf(wholeAnswer(page, () => Promise.resolve(page)))).code,
@@ -95,7 +95,7 @@ Deno.test("pages that make no way are refused", async () => {
   );
 });
 
-Deno.test("what does not say where the next page begins, in 64 characters, is the last one", async () => {
+Deno.test("a page without a valid next cursor of up to 64 characters is the last", async () => {
   const [fits, tooLong] = ["a".repeat(64), "a".repeat(65)];
   const asked: unknown[] = [];
   const pages = (first: JsonObject, ...rest: JsonObject[]) =>

@@ -33,7 +33,7 @@ function fieldsOfAll(heard: readonly Heard[]): Map<string, Record<string, string
   return all;
 }
 
-Deno.test("what an older member counts on is said today, by every message of its type", async () => {
+Deno.test("every message still has the fields that older members rely on", async () => {
   const today = fieldsOfAll(await memberTalk());
   const missing = [...fieldsOfAll(OLDER)].flatMap(([key, fields]) => {
     const said = today.get(key);
@@ -44,7 +44,7 @@ Deno.test("what an older member counts on is said today, by every message of its
   assertEquals(missing, []);
 });
 
-Deno.test("what an older member said is understood today, and nothing of it is refused", async () => {
+Deno.test("every message of an older member is still accepted", async () => {
   await using node = await NodeUnderAttack.start();
   const older = saidFirst("join")["member"] as { id: string; name: string };
   // The node takes the place of the one that led: that another does, in its term, would end it.

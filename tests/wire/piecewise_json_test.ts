@@ -49,7 +49,7 @@ const signs = fc.constantFrom(
   '"[,"',
 );
 
-Deno.test("a text in pieces means what it means at once", () => {
+Deno.test("piecewise parsing gives the same value as JSON.parse", () => {
   fc.assert(
     fc.property(
       fc.json({ maxDepth: 6 }),
@@ -176,7 +176,7 @@ function messagesInPieces(text: string): { message: unknown; steps: number } {
   }
 }
 
-Deno.test("what takes long to parse is known before, and taken in many pieces", () => {
+Deno.test("slow input is detected up front, and parsed in many pieces", () => {
   for (const unit of ["[],", "{},", "1,", `${"[".repeat(60)}${"]".repeat(60)},`, '{"a":[1]},']) {
     const text = filled(unit);
     assert(isCostlyJson(text), unit);
@@ -188,7 +188,7 @@ Deno.test("what takes long to parse is known before, and taken in many pieces", 
   for (const text of cheap) assert(!isCostlyJson(text));
 });
 
-Deno.test("in pieces the same is refused, in the same words", () => {
+Deno.test("piecewise parsing refuses the same input with the same message", () => {
   const refused = [
     filled("[],").replace("[],[],0]}", "[],[],0]"),
     filled('{"\\u005f_proto__":1},'),

@@ -24,7 +24,7 @@ Deno.test("a member's numbers are read as it told them", () => {
   assertEquals(readMemberStats(structuredClone(stats)), stats);
 });
 
-Deno.test("numbers that another version leaves out, or writes otherwise, are none", () => {
+Deno.test("missing or mistyped counters get defaults", () => {
   const nothing = { replies: 0, failures: {}, running: 0, waiting: 0, workers: null, latency: [] };
   const served = { service: "echo", ...nothing, callsPerSecond: 0, failuresPerSecond: 0 };
   const called = { service: "sum", retries: 0, retriesLeft: 0, breakers: [] };

@@ -18,7 +18,7 @@ function slowEngines(): FalseEngines {
   return new FalseEngines({ clock: new LeapingClock(), faults: { delayMs: [1, 2] } });
 }
 
-Deno.test("many that write at once ask etcd little more often than a few do", async () => {
+Deno.test("many concurrent writers send few more requests than a few writers", async () => {
   using engines = slowEngines();
   const { etcd, first, second } = engines;
   const kv = kvClientOf(first);
@@ -37,7 +37,7 @@ Deno.test("many that write at once ask etcd little more often than a few do", as
   }
 });
 
-Deno.test("those that write one key at once do so one after the other", async () => {
+Deno.test("concurrent writes to one key are applied in sequence", async () => {
   using engines = slowEngines();
   const { clock, first } = engines;
   const kv = kvClientOf(first);
@@ -53,7 +53,7 @@ Deno.test("those that write one key at once do so one after the other", async ()
   assertEquals(taken.filter(({ succeeded }) => succeeded).length, 1);
 });
 
-Deno.test("what etcd refuses of one does not befall those that went with it", async () => {
+Deno.test("a refused request does not fail the rest of its batch", async () => {
   using engines = slowEngines();
   const { first } = engines;
   const kv = kvClientOf(first);
@@ -70,7 +70,7 @@ Deno.test("what etcd refuses of one does not befall those that went with it", as
   assertEquals((await kv.get("101"))?.version, 1);
 });
 
-Deno.test("an answer that is lost leaves nothing done twice, nor who gave up waiting", async () => {
+Deno.test("lost replies apply nothing twice, and do not block cancelled callers", async () => {
   using engines = slowEngines();
   const { clock, etcd, first } = engines;
   const kv = kvClientOf(first);
@@ -89,7 +89,7 @@ Deno.test("an answer that is lost leaves nothing done twice, nor who gave up wai
   assertEquals(new Set(written.slice(1).map(({ version }) => version)), new Set([1]));
 });
 
-Deno.test("while no etcd answers, many hear so as soon as one does", async () => {
+Deno.test("while etcd is down, batched callers fail as soon as a single one does", async () => {
   using engines = slowEngines();
   const { clock, etcd, first } = engines;
   const kv = kvClientOf(first);
@@ -113,7 +113,7 @@ function sizesOf({ etcd }: FalseEngines): number[] {
   return sizes;
 }
 
-Deno.test("the first four go alone, and those behind them together, as far as etcd takes it", async () => {
+Deno.test("the first four requests go alone, and the rest in batches within etcd's limits", async () => {
   const alone = new Array<number>(SINGLE_REQUESTS).fill(1);
   const half = BATCH_VALUE_BYTES / 2;
   const table: [count: number, bytes: number, sizes: number[]][] = [
@@ -142,7 +142,7 @@ Deno.test("the first four go alone, and those behind them together, as far as et
   }
 });
 
-Deno.test("a caller that gave up before its turn has written nothing, and leaves no doubt", async () => {
+Deno.test("a request cancelled before it is sent is certainly not applied", async () => {
   using engines = slowEngines();
   const { etcd, first } = engines;
   const kv = kvClientOf(first);
@@ -168,7 +168,7 @@ Deno.test("a caller that gave up before its turn has written nothing, and leaves
   for (const each of silent) assertEquals((await each).details?.["outcome"], "unknown");
 });
 
-Deno.test("a caller that was sent with others, and has no time for the answer, is left in doubt", async () => {
+Deno.test("a batched request that times out has an unknown outcome", async () => {
   using engines = slowEngines();
   const { etcd, first } = engines;
   const kv = kvClientOf(first);

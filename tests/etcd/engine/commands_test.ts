@@ -71,7 +71,7 @@ Deno.test("a transaction that reads and writes is done once, though its answer i
   assertEquals((await kv.get("b"))?.version, 1);
 });
 
-Deno.test("a caller that sends a command again hears what it came to, whatever changed since", async () => {
+Deno.test("a resent command returns its original result, whatever changed since", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, second } = engines;
   const kv = kvClientOf(first);
@@ -118,7 +118,7 @@ Deno.test("a caller that sends a command again hears what it came to, whatever c
   }
 });
 
-Deno.test("a caller that asks after a command too late hears whether it was done", async () => {
+Deno.test("a late retry reports whether the command was applied", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, second, etcd } = engines;
   const { session } = resultOf(await first.apply({ type: "session-open", ttlMs: 60_000 }));
@@ -156,7 +156,7 @@ Deno.test("a caller that asks after a command too late hears whether it was done
   }
 });
 
-Deno.test("a repeated command that nobody can tell of any more was perhaps done", async () => {
+Deno.test("a retry whose stamp cannot be read has an unknown outcome", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, second, etcd } = engines;
   const { session } = resultOf(await first.apply({ type: "session-open", ttlMs: 60_000 }));
@@ -185,7 +185,7 @@ Deno.test("a repeated command that nobody can tell of any more was perhaps done"
   assertEquals((await kvClientOf(first).get("a"))?.version, 1);
 });
 
-Deno.test("a put says whether its lease is over, or the caller's session", async () => {
+Deno.test("a put distinguishes an expired lease from an expired session", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first } = engines;
   const { session } = resultOf(await first.apply({ type: "session-open", ttlMs: 60_000 }));
@@ -203,7 +203,7 @@ Deno.test("a put says whether its lease is over, or the caller's session", async
   }
 });
 
-Deno.test("a transaction that etcd would not take is refused with how many it does", async () => {
+Deno.test("a transaction with too many operations is refused, naming the limit", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const kv = kvClientOf(engines.first);
   await kv.put("a", 1);
@@ -233,7 +233,7 @@ function isRead({ success = [], failure = [] }: EtcdTxnRequest): boolean {
   return [...success, ...failure].every((each) => "requestRange" in each);
 }
 
-Deno.test("where others change the same all the time, that is said, and nothing is done", async () => {
+Deno.test("constant contention fails a command without applying it", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, etcd } = engines;
   const [kv, tally] = [kvClientOf(first), first.copyOf(TALLY)];
@@ -259,7 +259,7 @@ Deno.test("where others change the same all the time, that is said, and nothing 
   assertEquals(resultOf<unknown>(await tally.apply(add)), { ...counted as object, count: 2 });
 });
 
-Deno.test("a lock that is claimed and released all the time is no lock to be had", async () => {
+Deno.test("acquiring a lock fails under constant contention", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, etcd } = engines;
   const { lease } = resultOf(await first.apply({ type: "lease-grant", ttlMs: 60_000 }));
@@ -302,7 +302,7 @@ Deno.test("a deletion from a full etcd counts what it deleted, though its answer
   assertEquals((await failureOf(kv.delete("a/1"))).code, "OVERLOADED");
 });
 
-Deno.test("what a full etcd refuses for another reason is told as that", async () => {
+Deno.test("a full etcd's other refusals keep their own error", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, etcd } = engines;
   const kv = kvClientOf(first);

@@ -23,7 +23,7 @@ class Told {
   }
 }
 
-Deno.test("a node that may lead stands once it has seen that nobody does", () => {
+Deno.test("a standing node campaigns once it sees that there is no master", () => {
   const told = new Told();
   assertEquals(told.hear({ type: "stand" }), []);
   assertEquals(told.see(5), ["campaign"]);
@@ -32,7 +32,7 @@ Deno.test("a node that may lead stands once it has seen that nobody does", () =>
   assertEquals(told.see(7, ["a", 7]), []);
 });
 
-Deno.test("a node that may not lead, or no longer may, does not stand", () => {
+Deno.test("a node that is not standing, or has retired, does not campaign", () => {
   const told = new Told();
   assertEquals([told.see(4), told.election.view], [[], { leader: undefined, term: 0 }]);
   assertEquals(told.hear({ type: "retire" }), []);
@@ -43,7 +43,7 @@ Deno.test("a node that may not lead, or no longer may, does not stand", () => {
   assertEquals([told.see(8), told.election.nextDeadline()], [[], undefined]);
 });
 
-Deno.test("each later master is told, also when it is the same member", () => {
+Deno.test("every new term is reported, even with the same master", () => {
   const told = new Told();
   assertEquals(told.see(5, ["b", 5]), ["b in 5: reported by etcd"]);
   assertEquals(told.see(6, ["b", 5]), []);
@@ -51,7 +51,7 @@ Deno.test("each later master is told, also when it is the same member", () => {
   assertEquals(told.see(10), ["nobody in 9: its lease ended"]);
 });
 
-Deno.test("a master whose lease may be over leads no more, and waits until its key is gone", () => {
+Deno.test("a master whose lease may have expired steps down, and waits until its key is gone", () => {
   const told = new Told();
   told.hear({ type: "stand" });
   told.see(5);
@@ -64,7 +64,7 @@ Deno.test("a master whose lease may be over leads no more, and waits until its k
   assertEquals(told.see(9), ["campaign"]);
 });
 
-Deno.test("news from before a term does not end it, and news from after it do", () => {
+Deno.test("keys read before a term do not end it, and keys read after it do", () => {
   const told = new Told();
   told.hear({ type: "stand" });
   told.see(5);
@@ -73,7 +73,7 @@ Deno.test("news from before a term does not end it, and news from after it do", 
   assertEquals(told.see(10, ["b", 10]), ["release", "b in 10: its key in etcd is gone"]);
 });
 
-Deno.test("an answer that comes when another leads already is not an election", () => {
+Deno.test("a late campaign reply is ignored if another node already leads", () => {
   const told = new Told();
   told.hear({ type: "stand" });
   told.see(5);
@@ -82,7 +82,7 @@ Deno.test("an answer that comes when another leads already is not an election", 
   assertEquals(told.election.view, { leader: "b", term: 11 });
 });
 
-Deno.test("the member that is named has a moment for itself", () => {
+Deno.test("a named successor gets a head start", () => {
   const [named, other] = [new Told(), new Told()];
   for (const [told, next] of [[named, "a"], [other, "c"]] as const) {
     told.hear({ type: "stand" });
@@ -105,7 +105,7 @@ Deno.test("a node that was not elected tries again, unless the keys name another
   assertEquals(told.election.nextDeadline(), undefined);
 });
 
-Deno.test("without etcd nobody knows who leads, but a master whose lease still lives", () => {
+Deno.test("without etcd the leader is unknown, except to a master with a valid lease", () => {
   const told = new Told();
   told.see(5, ["b", 5]);
   assertEquals(told.hear({ type: "blind" }), [

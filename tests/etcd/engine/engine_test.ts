@@ -36,7 +36,7 @@ for (let seed = 1; seed <= 10; seed++) {
   });
 }
 
-Deno.test("a prefix is one cluster's alone", async () => {
+Deno.test("a prefix belongs to one cluster", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() }, "/m/");
   const { first, second } = engines;
   assertEquals([first.id, await first.start()], [undefined, undefined]);
@@ -61,7 +61,7 @@ Deno.test("another etcd in the place of the first ends the engine", async () => 
   }
 });
 
-Deno.test("without an answer the error names the endpoint, and whether there is doubt", async () => {
+Deno.test("an unanswered request names the endpoint, and whether the outcome is unknown", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const kv = kvClientOf(engines.first);
   await kv.put("a", 1);
@@ -100,7 +100,7 @@ Deno.test("policies of services are changed once, whichever node asks", async ()
   assertEquals(changes.filter(isChange).length, 1);
 });
 
-Deno.test("what other programs put there is shown, even if it is not a value of ours", async () => {
+Deno.test("other applications' values are shown even if they are not valid JSON values", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const [kv, client] = [kvClientOf(engines.first), engines.etcd.client()];
   const { revision } = await kv.put("a", 1);
@@ -171,7 +171,7 @@ Deno.test("leases, locks and watches outlive an etcd that is silent, or killed",
   }
 });
 
-Deno.test("a deletion from a full etcd that comes late finds nothing of what was put since", async () => {
+Deno.test("a delayed delete on a full etcd spares keys put since", async () => {
   const clock = new LeapingClock();
   using engines = new FalseEngines({ clock });
   const { etcd, first } = engines;
@@ -190,7 +190,7 @@ Deno.test("a deletion from a full etcd that comes late finds nothing of what was
   assertEquals((await kvClientOf(first).get("a"))?.key, "a");
 });
 
-Deno.test("the write by which an etcd becomes full was done, whatever that says of it", async () => {
+Deno.test("the write that fills etcd counts as applied, despite etcd's error", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const client = engines.etcd.client();
   let isFilling = false;
@@ -220,7 +220,7 @@ Deno.test("the write by which an etcd becomes full was done, whatever that says 
 /** Before 3.4.20 a full etcd takes no transaction, whatever is in it. */
 const TAKEN_WHEN_FULL: ReadonlySet<string> = new Set(["range", "deleteRange", "leaseRevoke"]);
 
-Deno.test("from an old etcd that is full keys are deleted, and locks released, by deletions alone", async () => {
+Deno.test("an old, full etcd deletes keys and releases locks through plain deletes", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { etcd, first, second } = engines;
   const kv = kvClientOf(first);

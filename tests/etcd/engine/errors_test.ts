@@ -42,13 +42,13 @@ Deno.test("each refusal of etcd has its code, and a sentence that names the endp
   }
 });
 
-Deno.test("an answer over the bounds is no fault of etcd's", () => {
+Deno.test("an oversized reply is not blamed on etcd", () => {
   const text = "the answer has 5000000 bytes, more than 4194304";
   const error = new EtcdError(ETCD_CODES.RESOURCE_EXHAUSTED, text, { answerBytes: 5_000_000 });
   assertEquals(refusalOf(error, "").error.code, "TOO_LARGE");
 });
 
-Deno.test("an endpoint that does not answer is named with what was heard last", () => {
+Deno.test("an unresponsive endpoint is named with its last error", () => {
   const silent = { address: endpoint, state: "refused", lastError: "connection refused" } as const;
   const none = noAnswer([silent], undefined);
   assertEquals([none.code, none.message, none.details], [

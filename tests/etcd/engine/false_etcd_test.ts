@@ -53,7 +53,7 @@ Deno.test("requests are lost, late and doubled as the seed says", async () => {
   assertEquals(await run({ doubled: 1 }), ["done", 2]);
 });
 
-Deno.test("a killed etcd refuses, a stopped one does later what came", async () => {
+Deno.test("a killed etcd refuses requests, and a paused one handles them later", async () => {
   const clock = new ManualClock();
   using etcd = new FalseEtcd({ clock });
   const client = etcd.client();
@@ -87,7 +87,7 @@ Deno.test("without a leader only serializable reads are answered", async () => {
   assertEquals((await putA(client)).header.raftTerm, 3);
 });
 
-Deno.test("another store in its place is told by its cluster and revision", async () => {
+Deno.test("a replaced store is recognized by its cluster id and revision", async () => {
   using etcd = new FalseEtcd({ clock: new ManualClock() });
   const client = etcd.client();
   const { header } = await putA(client);
@@ -97,7 +97,7 @@ Deno.test("another store in its place is told by its cluster and revision", asyn
   assertEquals([other.clusterId, other.revision], ["42", 1]);
 });
 
-Deno.test("a batch of the past is told with a header that is ahead of it", async () => {
+Deno.test("a batch of past events has a header that is ahead of it", async () => {
   const clock = new ManualClock();
   using etcd = new FalseEtcd({ clock, watchLimits: { revisions: 2 } });
   const client = etcd.client();

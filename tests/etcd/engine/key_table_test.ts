@@ -12,7 +12,7 @@ function said(outcome: Outcome): unknown {
   return outcome.ok ? outcome.result : outcome.error.code;
 }
 
-Deno.test("a table of keys says what came of a command, though the answer of etcd is lost", async () => {
+Deno.test("a key table returns a command's result even if etcd's reply is lost", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() }, "/m/");
   const { first, second, etcd } = engines;
   await kvClientOf(first).put("a", 1);

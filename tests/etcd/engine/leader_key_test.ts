@@ -15,7 +15,7 @@ Deno.test("one member leads, and the next one when its lease has ended", async (
   assertEquals(members.terms.map(([id]) => id), [first.id, second.id]);
 });
 
-Deno.test("a master that leaves in order is followed at once", async () => {
+Deno.test("a master that resigns is replaced at once", async () => {
   using members = new Candidates(3);
   const first = await members.agreed();
   const leftAt = members.clock.now();
@@ -55,7 +55,7 @@ Deno.test("without etcd a master stops in time, and nobody leads until it is bac
   await members.agreed();
 });
 
-Deno.test("nobody stands or looks on whose engine has ended", async () => {
+Deno.test("a node whose engine has ended stops campaigning and watching", async () => {
   using members = new Candidates(3);
   const leader = await members.agreed();
   for (const { engine } of members.all) engine.stop();
@@ -68,7 +68,7 @@ Deno.test("nobody stands or looks on whose engine has ended", async () => {
   ]);
 });
 
-Deno.test("members that have nothing to do ask etcd once a second at most", async () => {
+Deno.test("idle members send etcd at most one request per second", async () => {
   using members = new Candidates(3);
   await members.agreed();
   const { etcd } = members.engines;
@@ -78,7 +78,7 @@ Deno.test("members that have nothing to do ask etcd once a second at most", asyn
 });
 
 for (let seed = 1; seed <= 20; seed++) {
-  Deno.test(`never two lead, whatever happens to etcd, seed ${seed}`, async () => {
+  Deno.test(`two members never lead at once, whatever happens to etcd, seed ${seed}`, async () => {
     const random = new SeededRandom(seed);
     const faults = {
       ...{ lostRequest: 0.05, lostAnswer: 0.05, late: 0.05, doubled: 0.05, brokenStream: 0.05 },

@@ -27,7 +27,7 @@ Deno.test("only the master keeps its lease, however many candidates there are", 
   assertEquals([counts.get("leaseGrant"), counts.get("range")], [5, 5]);
 });
 
-Deno.test("the answer that makes a master may be lost, and it leads by that very key", async () => {
+Deno.test("a candidate whose winning reply is lost still leads with that key", async () => {
   using members = new Candidates(1);
   let [answers, grants] = [0, 0];
   const { etcd } = members.engines;
@@ -56,7 +56,7 @@ Deno.test("a node that may not lead says why, tries again, and keeps no lease", 
   await members.agreed();
 });
 
-Deno.test("the others know whether a master went in order, or its lease ended", async () => {
+Deno.test("other members can tell a handover from an expired lease", async () => {
   using members = new Candidates(3);
   const reasons: string[] = [];
   const first = await members.agreed();
@@ -76,7 +76,7 @@ Deno.test("the others know whether a master went in order, or its lease ended", 
   assertEquals(reasons.at(-1), "its lease ended");
 });
 
-Deno.test("leadership that nobody takes comes back, and the one that handed it over is told", async () => {
+Deno.test("a transfer that no member accepts fails, and leadership returns", async () => {
   using members = new Candidates(1);
   const { leaderKey } = await members.agreed();
   assertEquals([await leaderKey.transfer("a"), leaderKey.isLeading], ["a", true]);
@@ -128,7 +128,7 @@ Deno.test("the leader is known even when the history of its election is forgotte
   assert(clock.now() - since < 500, `${clock.now() - since} ms`);
 });
 
-Deno.test("a master that cannot keep its lease alive gives it back, and is followed sooner", async () => {
+Deno.test("a master that cannot renew its lease revokes it, and is replaced sooner", async () => {
   using members = new Candidates(3);
   const { clock, engines: { etcd } } = members;
   etcd.keepAlive = () => undefined;
@@ -139,7 +139,7 @@ Deno.test("a master that cannot keep its lease alive gives it back, and is follo
   assert(clock.now() - since < TTL_MS, `${clock.now() - since} ms`);
 });
 
-Deno.test("a master is believed in while etcd is silent for less than its lease lives", async () => {
+Deno.test("the master stays known while etcd is silent for less than its lease", async () => {
   using members = new Candidates(1);
   const { all: [a], clock, engines: { etcd } } = members;
   const { leaderKey } = a as Candidate;

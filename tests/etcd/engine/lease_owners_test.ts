@@ -40,7 +40,7 @@ async function owned(engines: FalseEngines): Promise<Ids> {
   return { lease, session, members };
 }
 
-Deno.test("to another program it is as if there were no such lease or session", async () => {
+Deno.test("a client's leases and sessions are invisible to other clients", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() }, "/m/");
   const { first, second } = engines;
   const ids = await owned(engines);
@@ -72,7 +72,7 @@ Deno.test("to another program it is as if there were no such lease or session", 
   assertEquals(new Set(found), new Set(expected));
 });
 
-Deno.test("its owner and the members may do it", async () => {
+Deno.test("the owner and members may use a lease or session", async () => {
   for (const principal of [ADA, undefined]) {
     using engines = new FalseEngines({ clock: new LeapingClock() });
     const ids = await owned(engines);

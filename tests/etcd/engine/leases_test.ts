@@ -26,7 +26,7 @@ Deno.test("leases are granted in whole seconds, and tell what is left of them", 
   assertEquals(await first.timeToLive(lease), { ttlMs: 0, leftMs: 0 });
 });
 
-Deno.test("an id that is taken is drawn anew, and any other refusal is told", async () => {
+Deno.test("a taken lease id is redrawn, and other refusals are reported", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, etcd } = engines;
   const refusals = [ETCD_CODES.FAILED_PRECONDITION, ETCD_CODES.FAILED_PRECONDITION];
@@ -46,7 +46,7 @@ Deno.test("an id that is taken is drawn anew, and any other refusal is told", as
   assertEquals((await failureOf(revoking)).code, "NOT_PERMITTED");
 });
 
-Deno.test("a lease that was ended is ended, though the answer that says so is lost", async () => {
+Deno.test("a revoke succeeds even if its reply is lost", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, etcd } = engines;
   const lease = await grant(first);
@@ -58,7 +58,7 @@ Deno.test("a lease that was ended is ended, though the answer that says so is lo
   assertEquals([again.ok || again.error.code, answers], ["LEASE_NOT_FOUND", 3]);
 });
 
-Deno.test("sessions live while commands come, and are kept alive three times in their time", async () => {
+Deno.test("a session in use is renewed three times per TTL", async () => {
   const clock = new LeapingClock();
   using engines = new FalseEngines({ clock });
   const { first, etcd } = engines;
@@ -111,7 +111,7 @@ Deno.test("keep-alives share a stream for as long as etcd answers", async () => 
   assert(clock.now() - since < 200, `${clock.now() - since} ms`);
 });
 
-Deno.test("a keep-alive fails with its caller's time, and where another etcd answers", async () => {
+Deno.test("a keep-alive fails at its caller's deadline, or if another etcd replies", async () => {
   const clock = new LeapingClock();
   using engines = new FalseEngines({ clock });
   const { first, etcd } = engines;

@@ -22,7 +22,7 @@ async function acquire(engine: StateEngine, lease: number, wait = true): Promise
   return resultOf(await engine.apply({ type: "lock-acquire", name: "job", lease, wait }));
 }
 
-Deno.test("a caller that asks for a lock is told where it stands, however often it asks", async () => {
+Deno.test("repeating lock-acquire returns the caller's position", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, second } = engines;
   const [a, c, d] = [await grant(first), await grant(first), await grant(second)];
@@ -50,7 +50,7 @@ Deno.test("a caller that asks for a lock is told where it stands, however often 
   assert((one.token ?? 0) > (held.token ?? 0));
 });
 
-Deno.test("a lock is for a lease that lives", async () => {
+Deno.test("a lock needs a live lease", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first } = engines;
   const acquire = { type: "lock-acquire", name: "job", wait: true } as const;
@@ -63,7 +63,7 @@ Deno.test("a lock is for a lease that lives", async () => {
   assertEquals(await code(7), "LEASE_NOT_FOUND");
 });
 
-Deno.test("a caller that sends its claim again has the lock once, and not after it was released", async () => {
+Deno.test("a resent lock-acquire takes the lock once, and not again after its release", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, second } = engines;
   const lease = await grant(first);
@@ -76,7 +76,7 @@ Deno.test("a caller that sends its claim again has the lock once, and not after 
   assertEquals((await failureOf(second.apply(claim))).details, { outcome: "unknown" });
 });
 
-Deno.test("a lock whose name begins as another's is another, and each has one holder", async () => {
+Deno.test("locks whose names share a prefix are independent", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, etcd } = engines;
   const [lease, other] = [await grant(first), await grant(first)];
@@ -116,7 +116,7 @@ Deno.test("a lock has 1,024 waiters, and no more", async () => {
   ]);
 });
 
-Deno.test("a caller that follows its claim has the lock in its turn alone, be etcd in trouble meanwhile", async () => {
+Deno.test("a waiter gets the lock only in its turn, even across etcd outages", async () => {
   const clock = new LeapingClock();
   using engines = new FalseEngines({ clock });
   const { first, second, etcd } = engines;
@@ -148,7 +148,7 @@ Deno.test("a caller that follows its claim has the lock in its turn alone, be et
   assert(clock.now() < 10_000, `${clock.now()} ms`);
 });
 
-Deno.test("a waiter makes its claim the holder's by one request, and asks nothing while it waits", async () => {
+Deno.test("a waiter sends no requests while it waits, and one to take the lock", async () => {
   const clock = new LeapingClock();
   using engines = new FalseEngines({ clock });
   const { first, etcd } = engines;

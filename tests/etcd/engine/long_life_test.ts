@@ -28,7 +28,7 @@ Deno.test("watches begin also when the token of their stream has run out", async
   }
 });
 
-Deno.test("a stream goes on while nothing is written, whatever etcd says of progress", async () => {
+Deno.test("an idle stream stays open, however etcd handles progress requests", async () => {
   const clock = new LeapingClock();
   using engines = new FalseEngines({ clock });
   const client = engines.etcd.client();
@@ -58,7 +58,7 @@ Deno.test("a stream goes on while nothing is written, whatever etcd says of prog
   engine.stop();
 });
 
-Deno.test("changes that nobody asks for any more are forgotten, however many", async () => {
+Deno.test("buffered changes that are no longer polled are dropped", async () => {
   const clock = new LeapingClock();
   using engines = new FalseEngines({ clock });
   const { first } = engines;
@@ -77,7 +77,7 @@ Deno.test("changes that nobody asks for any more are forgotten, however many", a
   assertEquals(asked.ok ? undefined : asked.error.code, "COMPACTED");
 });
 
-Deno.test("a long transaction tells what it did, however large what it replaced was", async () => {
+Deno.test("a long transaction returns its result, however large the replaced values", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const kv = kvClientOf(engines.first);
   const keys = Array.from({ length: 70 }, (_, at) => `k/${at}`);
@@ -98,7 +98,7 @@ Deno.test("an etcd that is full ends the leases of programs", async () => {
   assertEquals(resultOf(await first.apply(revoke)), { type: "done", changed: true });
 });
 
-Deno.test("a lease is ended by a command that is known to come once, and else by none", async () => {
+Deno.test("a numbered revoke runs only if its stamp can be written", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first } = engines;
   const grant = async () => resultOf(await first.apply({ type: "lease-grant", ttlMs: 60_000 }));

@@ -49,7 +49,7 @@ Deno.test("126 operations fit beside their stamp, and 127 are refused by name", 
   assertEquals([refused.error.code, refused.error.details?.["limit"]], ["TOO_LARGE", 126]);
 });
 
-Deno.test("a stamp looks at its slot first, and is written with what it stands for", () => {
+Deno.test("a stamped transaction checks its slot first, and writes the stamp with the command", () => {
   const txn = txnOf({ type: "delete", key: "a" });
   assertEquals(
     shown(stamp(names, { session: 9, sequence: 1_025 }, txn)),
@@ -60,7 +60,7 @@ Deno.test("a stamp looks at its slot first, and is written with what it stands f
   );
 });
 
-Deno.test("the order of values is judged by what was read, and holds while that stands", () => {
+Deno.test("< and > on values are evaluated locally, and guarded against changes", () => {
   const kv = {
     key: names.key("a"),
     value: new TextEncoder().encode("10"),

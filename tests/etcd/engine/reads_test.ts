@@ -5,7 +5,7 @@ import { FalseEngines } from "./false_engines.ts";
 import { bytesOf as b } from "./key_text.ts";
 import { LeapingClock } from "./leaping_clock.ts";
 
-Deno.test("a read makes sense, or is told why not", async () => {
+Deno.test("an invalid read is refused with the reason", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first } = engines;
   await kvClientOf(first).put("a", 1);
@@ -33,7 +33,7 @@ Deno.test("a read makes sense, or is told why not", async () => {
   }
 });
 
-Deno.test("fewer large keys are asked for at once, down to one", async () => {
+Deno.test("an oversized page is retried with fewer keys, down to one", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, etcd } = engines;
   const client = etcd.client();

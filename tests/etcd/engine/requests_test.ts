@@ -35,7 +35,7 @@ class Asking {
   }
 }
 
-Deno.test("a silent etcd is asked for three seconds, or as long as its caller has", async () => {
+Deno.test("an unresponsive etcd is retried for three seconds, or until the caller's deadline", async () => {
   const table: [options: AskOptions, tries: Millis[], afterMs: Millis][] = [
     [{}, [2_000, 950], 3_000],
     [{ timeoutMs: 60_000 }, [2_000, 950], 3_000],
@@ -51,7 +51,7 @@ Deno.test("a silent etcd is asked for three seconds, or as long as its caller ha
   }
 });
 
-Deno.test("the last try has time for an answer: no endpoint is called silent for want of it", async () => {
+Deno.test("the last attempt has enough time, so no endpoint is wrongly marked silent", async () => {
   for (const timeoutMs of [130, 1_000, 60_000]) {
     const asking = new Asking();
     asking.etcd.kill();
@@ -60,7 +60,7 @@ Deno.test("the last try has time for an answer: no endpoint is called silent for
   }
 });
 
-Deno.test("a caller that gives up, or stops, hears so at once and leaves nothing behind", async () => {
+Deno.test("a cancelled or stopped request fails at once and leaks nothing", async () => {
   const asking = new Asking();
   const { clock, etcd, requests } = asking;
   etcd.kill();
@@ -79,7 +79,7 @@ Deno.test("a caller that gives up, or stops, hears so at once and leaves nothing
   assertEquals([clock.isIdle, asking.failures], [true, []]);
 });
 
-Deno.test("what etcd would refuse again is not asked again", async () => {
+Deno.test("a permanent refusal is not retried", async () => {
   const { etcd, requests, clock } = new Asking();
   const table = [
     [ETCD_CODES.INVALID_ARGUMENT, "etcdserver: key is not provided", 1],
@@ -98,7 +98,7 @@ Deno.test("what etcd would refuse again is not asked again", async () => {
   }
 });
 
-Deno.test("an etcd that knows less than it did, or is another, is asked no more", () => {
+Deno.test("requests stop if etcd loses revisions or is replaced", () => {
   const about = { clusterId: "1", memberId: "1", revision: 7, raftTerm: 1 };
   const lost = new Asking();
   lost.requests.checkHeader(about, 0);
@@ -121,7 +121,7 @@ Deno.test("an etcd that knows less than it did, or is another, is asked no more"
   assertEquals(swapped.failures, ["OTHER_CLUSTER"]);
 });
 
-Deno.test("only answers that have to be the latest are held to it", async () => {
+Deno.test("only linearizable replies are checked against the latest revision", async () => {
   const key = b("a");
   const table: [name: "range" | "put" | "leaseTimeToLive", request: object, isLatest: boolean][] = [
     ["range", { key }, true],

@@ -6,7 +6,7 @@ import { failureOf } from "../../support/local_cluster.ts";
 import { FalseEngines } from "./false_engines.ts";
 import { LeapingClock } from "./leaping_clock.ts";
 
-Deno.test("an engine waits five seconds for an etcd that starts, and says what it heard", async () => {
+Deno.test("start waits five seconds for etcd, and reports the last error", async () => {
   const clock = new LeapingClock();
   using engines = new FalseEngines({ clock }, "/m/");
   const { first, second, etcd } = engines;
@@ -33,7 +33,7 @@ Deno.test("an engine that may not read its prefix is told so at once", async () 
   assertEquals(message.includes('grant the user readwrite with the prefix "/m/"'), true);
 });
 
-Deno.test("what nobody may ask for is named", async () => {
+Deno.test("unknown and leader-only commands are refused by name", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const say = async (command: object) => {
     const outcome = await engines.first.apply(command as Command);
@@ -47,7 +47,7 @@ Deno.test("what nobody may ask for is named", async () => {
   assertEquals(engines.etcd.requests, 0);
 });
 
-Deno.test("history is forgotten once, and only where all of etcd is the cluster's", async () => {
+Deno.test("compaction is idempotent, and allowed only if the cluster owns all of etcd", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first } = engines;
   const { revision } = await kvClientOf(first).put("a", 1);
@@ -62,7 +62,7 @@ Deno.test("history is forgotten once, and only where all of etcd is the cluster'
   assertEquals([code, message.includes("etcdctl compaction")], ["NOT_SUPPORTED", true]);
 });
 
-Deno.test("a caller that has no time for a first command leaves no doubt about it", async () => {
+Deno.test("a first command that times out before it is sent is certainly not applied", async () => {
   const clock = new LeapingClock();
   using engines = new FalseEngines({ clock });
   const { first, etcd } = engines;

@@ -56,7 +56,7 @@ Deno.test("an engine that stops leaves no timer and no stream, and nobody waitin
   assertEquals((await failureOf(kvClientOf(engine).get("a"))).code, "SHUTTING_DOWN");
 });
 
-Deno.test("the copy of a table that stops leaves nothing to its engine", async () => {
+Deno.test("a stopped table copy leaves nothing running in its engine", async () => {
   using timed = new Timed();
   const copy = timed.engine.copyOf(TALLY);
   await copy.start();
@@ -69,7 +69,7 @@ Deno.test("the copy of a table that stops leaves nothing to its engine", async (
   assertEquals(timed.left, NOTHING);
 });
 
-Deno.test("a node that no longer stands for leadership leaves its lease, and nothing else", async () => {
+Deno.test("a stopped election leaves only its lease behind", async () => {
   using timed = new Timed();
   const self = { id: "a", name: "a", address: "10.0.0.1:8001" };
   const leaderKey = timed.engine.leaderKey({ self, ttlMs: 5_000 });
@@ -99,7 +99,7 @@ Deno.test("a node that stops at any moment of its election keeps no lease alive"
   }
 });
 
-Deno.test("a caller that stops as soon as it hears something leaves nothing, either", async () => {
+Deno.test("stopping right after a notification leaks nothing either", async () => {
   using timed = new Timed();
   const { engine, etcd } = timed;
   const other = new EtcdEngine({
@@ -125,7 +125,7 @@ Deno.test("a caller that stops as soon as it hears something leaves nothing, eit
   other.stop();
 });
 
-Deno.test("a question about a lock's claim ends all that was done for it", async () => {
+Deno.test("a finished poll of a lock claim releases its resources", async () => {
   using timed = new Timed();
   const { engine, clock } = timed;
   const grant = async () =>

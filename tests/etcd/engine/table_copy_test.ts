@@ -6,7 +6,7 @@ import { TALLY, type Tally } from "../../state/store/tally_table.ts";
 import { FalseEngines } from "./false_engines.ts";
 import { LeapingClock } from "./leaping_clock.ts";
 
-Deno.test("a table that is more than keys is one key, which every member has a copy of", async () => {
+Deno.test("a table not stored as keys is one key, copied by every member", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() }, "/m/");
   const [first, second] = [engines.first.copyOf(TALLY), engines.second.copyOf(TALLY)];
   await first.start();
@@ -33,7 +33,7 @@ Deno.test("a table says what is wrong with an etcd that refuses it", async () =>
   assertEquals(refused.code, "NO_SPACE");
 });
 
-Deno.test("a caller that changes a table has it so at once, for two requests, and nobody is told in vain", async () => {
+Deno.test("a change takes two requests, updates the copy at once, and notifies only once", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() }, "/m/");
   const { first, second, etcd } = engines;
   const [copy, other] = [first.copyOf(TALLY), second.copyOf(TALLY)];
@@ -57,7 +57,7 @@ Deno.test("a caller that changes a table has it so at once, for two requests, an
   other.stop();
 });
 
-Deno.test("a command is known again behind 63 others, however late its answer is missed", async () => {
+Deno.test("a command is deduplicated after 63 others", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, second, etcd } = engines;
   const [copy, other] = [first.copyOf(TALLY), second.copyOf(TALLY)];
@@ -71,7 +71,7 @@ Deno.test("a command is known again behind 63 others, however late its answer is
   assertEquals((copy.table as Tally).counts.get("a"), 64);
 });
 
-Deno.test("what is not a table is told as that, with what to do", async () => {
+Deno.test("a corrupt table is reported with advice", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() }, "/m/");
   const copy = engines.first.copyOf(TALLY);
   const [key, encoder] = [new TextEncoder().encode("/m/t/tally"), new TextEncoder()];

@@ -94,7 +94,7 @@ class Members {
 }
 
 Deno.test(
-  `whatever befalls a real etcd, nothing is lost or done twice, and one leads${WHY_NO_ETCD}`,
+  `under faults of a real etcd, writes apply exactly once and one member leads${WHY_NO_ETCD}`,
   {
     ignore: WHY_NO_ETCD !== "",
   },

@@ -44,7 +44,7 @@ async function heard(
   );
 }
 
-Deno.test("a command that etcd may have done is in doubt however the waiting for it ends", async () => {
+Deno.test("a command that etcd may have applied has an unknown outcome, however the wait ends", async () => {
   const table: [end: End, code: string][] = [
     [(_, caller) => void caller.abort(), "CANCELLED"],
     [({ first }) => void first.stop(), "SHUTTING_DOWN"],
@@ -58,7 +58,7 @@ Deno.test("a command that etcd may have done is in doubt however the waiting for
   assertEquals(await heard(PUT, false, () => DENIED), "NOT_PERMITTED: not done");
 });
 
-Deno.test("whatever a command changes, its caller hears that it may be done", async () => {
+Deno.test("every kind of write reports an unknown outcome after a lost reply", async () => {
   const name = "job";
   const table: ((lease: number) => Command)[] = [
     () => ({ type: "delete", key: "before" }),
@@ -74,7 +74,7 @@ Deno.test("whatever a command changes, its caller hears that it may be done", as
   }
 });
 
-Deno.test("a command that was done is not refused because nobody can say what it gave", async () => {
+Deno.test("an applied command whose result is unavailable is not reported as refused", async () => {
   using engines = new FalseEngines({ clock: new LeapingClock() });
   const { first, etcd } = engines;
   const kv = kvClientOf(first);

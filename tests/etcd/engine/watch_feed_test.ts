@@ -27,7 +27,7 @@ function take(feed: WatchFeed): [events: string[], nextRevision: number, skip: n
   return [events.map(({ key, revision }) => `${key}@${revision}`), nextRevision, skip];
 }
 
-Deno.test("a revision in several messages is told when all of it is here", () => {
+Deno.test("a fragmented revision is delivered once it is complete", () => {
   const feed = new WatchFeed(names, { prefix: "" }, 5);
   feed.hear(message(["a@5", "b@6"], { fragment: true }));
   assertEquals([feed.isReady, feed.nextRevision], [false, 5]);
@@ -35,7 +35,7 @@ Deno.test("a revision in several messages is told when all of it is here", () =>
   assertEquals(take(feed), [["a@5", "b@6", "c@6"], 7, 0]);
 });
 
-Deno.test("over another stream it goes on behind what it heard whole, without a repetition", () => {
+Deno.test("a watch resumes on a new stream after its last complete revision", () => {
   const feed = new WatchFeed(names, { prefix: "" }, 5);
   feed.hear(message(["a@5"]));
   feed.hear(message(["b@6"], { fragment: true }));
@@ -46,7 +46,7 @@ Deno.test("over another stream it goes on behind what it heard whole, without a 
   assertEquals(take(feed), [[], 9, 0]);
 });
 
-Deno.test("what comes message by message is told once, whenever somebody takes it", () => {
+Deno.test("each event is delivered once, whenever the reader takes it", () => {
   const feed = new WatchFeed(names, { prefix: "" }, 5);
   feed.hear(message(["a@5"]));
   feed.hear(message(["b@6", "c@8"]));
@@ -55,7 +55,7 @@ Deno.test("what comes message by message is told once, whenever somebody takes i
   assertEquals([take(feed), feed.isReady], [[["d@9"], 10, 0], false]);
 });
 
-Deno.test("what was told before is left out, and the rest of that revision is not", () => {
+Deno.test("a partly delivered revision resumes with its remaining events", () => {
   const feed = new WatchFeed(names, { prefix: "" }, 5, 2);
   feed.hear(message(["a@5", "b@5", "c@5", "d@6"]));
   assertEquals(take(feed), [["c@5", "d@6"], 7, 0]);
@@ -63,7 +63,7 @@ Deno.test("what was told before is left out, and the rest of that revision is no
   assertEquals(take(new WatchFeed(names, { prefix: "" }, 5, 2)), [[], 5, 2]);
 });
 
-Deno.test("only a watch's own word of how far it is counts as progress", () => {
+Deno.test("only progress notifications advance an idle watch", () => {
   const feed = new WatchFeed(names, { prefix: "" }, 5);
   feed.hear(message([], { created: true, header: { ...header, revision: 90 } }));
   assertEquals(feed.nextRevision, 5);

@@ -142,7 +142,7 @@ Deno.test("watches that come while there is no stream wait for the next", () => 
   assertEquals(streams.last.said, ["a@5 as 1", "b@5 as 2", "c@5 as 3"]);
 });
 
-Deno.test("a quiet stream is asked after five seconds whether it lives, and closed when not", () => {
+Deno.test("an idle stream is probed after five seconds, and closed if it does not respond", () => {
   const streams = new Streams();
   const watcher = new Watcher("a");
   streams.watches.add(watcher);
@@ -223,7 +223,7 @@ Deno.test("a watch that etcd ends is told why, and the others go on", () => {
   assertEquals(old?.take(), []);
 });
 
-Deno.test("a watch that a stream of long ago will not have begins over a new one", () => {
+Deno.test("a watch refused by an old stream restarts on a new one", () => {
   const streams = new Streams();
   const [first, later] = [new Watcher("a"), new Watcher("b")];
   streams.watches.add(first);
@@ -241,7 +241,7 @@ Deno.test("a watch that a stream of long ago will not have begins over a new one
   assertEquals([streams.opened.length, later.take().at(-1)], [2, "refused 3"]);
 });
 
-Deno.test("the answer to whether a stream lives is not taken for that to a watch", () => {
+Deno.test("the reply to a probe is not mistaken for a watch's", () => {
   const streams = new Streams();
   const [first, later] = [new Watcher("a"), new Watcher("b")];
   streams.watches.add(first);
@@ -255,7 +255,7 @@ Deno.test("the answer to whether a stream lives is not taken for that to a watch
   assertEquals([streams.opened.length, streams.last.said], [2, ["a@5 as 1", "b@5 as 3"]]);
 });
 
-Deno.test("where another etcd answers nothing is followed any more", () => {
+Deno.test("all watches stop if another etcd replies", () => {
   const streams = new Streams();
   const watcher = new Watcher("a");
   streams.watches.add(watcher);

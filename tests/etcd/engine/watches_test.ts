@@ -41,7 +41,7 @@ class Questions implements Disposable {
   }
 }
 
-Deno.test("a question for changes makes sense, or is told why not", async () => {
+Deno.test("an invalid watch request is refused with the reason", async () => {
   using questions = new Questions();
   const table: [about: object, told: unknown][] = [
     [{}, "BAD_REQUEST"],
@@ -62,7 +62,7 @@ Deno.test("a question for changes makes sense, or is told why not", async () => 
   assertEquals(questions.etcd.openStreams, 1, "whoever asks what is new follows nothing yet");
 });
 
-Deno.test("a question waits as long as it says, and no longer than any may", async () => {
+Deno.test("a poll waits for waitMs, up to the maximum", async () => {
   using questions = new Questions();
   const table: [waitMs: unknown, afterMs: Millis][] = [
     [0, 0],
@@ -78,7 +78,7 @@ Deno.test("a question waits as long as it says, and no longer than any may", asy
   assertEquals(await questions.ask({ key: "a", waitMs: 500 }), [[], 500]);
 });
 
-Deno.test("a caller that follows keys has one watch of etcd, which ends five seconds after it asked last", async () => {
+Deno.test("consecutive polls share one etcd watch, which ends five seconds after the last", async () => {
   using questions = new Questions();
   const { clock, engines: { first }, etcd } = questions;
   const requests = async (about: object) => {
@@ -113,7 +113,7 @@ Deno.test("a caller that follows keys has one watch of etcd, which ends five sec
   assertEquals([await both(), etcd.requests - before], [[[[], 10], [[], 10]], 0]);
 });
 
-Deno.test("where etcd is silent a question fails after three seconds more", async () => {
+Deno.test("a poll fails after etcd has been silent for three seconds", async () => {
   using questions = new Questions();
   const { etcd } = questions;
   const question = { key: "a", fromRevision: 2 };
@@ -129,7 +129,7 @@ Deno.test("where etcd is silent a question fails after three seconds more", asyn
   assertEquals(await questions.ask({ ...question, waitMs: 6_000 }), [[], 6_000]);
 });
 
-Deno.test("a caller that gives a question up leaves no watch and no listener", async () => {
+Deno.test("a cancelled poll leaves no watch and no listener", async () => {
   using questions = new Questions();
   const ending = new AbortController();
   const listeners = listenersOf(ending.signal);
@@ -145,7 +145,7 @@ Deno.test("a caller that gives a question up leaves no watch and no listener", a
   ]);
 });
 
-Deno.test("what etcd will not have followed is said at once", async () => {
+Deno.test("a watch that etcd refuses fails at once", async () => {
   using questions = new Questions();
   const client = questions.etcd.client();
   const denied = new EtcdError(ETCD_CODES.PERMISSION_DENIED, "etcdserver: permission denied");
@@ -168,7 +168,7 @@ Deno.test("what etcd will not have followed is said at once", async () => {
   assertEquals(await watches.deleted("a", 2, new AbortController().signal), false);
 });
 
-Deno.test("there are so many watches of etcd, and one more is refused", async () => {
+Deno.test("watches beyond the limit are refused", async () => {
   using etcd = new FalseEtcd({ clock: new LeapingClock() });
   const { clock } = etcd;
   const requests = new EtcdRequests(etcd.client(), clock, () => {});
@@ -210,7 +210,7 @@ function puts(values: Record<string, string>, fragment = false): EtcdWatchRespon
   };
 }
 
-Deno.test("a change that a broken stream told by half is told once, by the next", async () => {
+Deno.test("a change cut off by a broken stream is delivered once on the next", async () => {
   const { watches, added } = toldWatches();
   const caller = new CallerDeadline(new LeapingClock(), {});
   const answer = watches.answer({ op: "watch", prefix: "", fromRevision: 5 }, caller);
@@ -223,7 +223,7 @@ Deno.test("a change that a broken stream told by half is told once, by the next"
   watches.stop();
 });
 
-Deno.test("what nobody takes fills no memory: etcd tells the rest when it is asked for", async () => {
+Deno.test("a full buffer pauses the watch until it is polled", async () => {
   const { watches, added, ended } = toldWatches();
   const caller = new CallerDeadline(new LeapingClock(), {});
   const about = { op: "watch", prefix: "" } as const;
@@ -240,7 +240,7 @@ Deno.test("what nobody takes fills no memory: etcd tells the rest when it is ask
   watches.stop();
 });
 
-Deno.test("a key is followed until it is deleted, or nobody can tell any more", async () => {
+Deno.test("waiting for a key's deletion ends with it, or when it cannot be observed", async () => {
   using questions = new Questions();
   const { clock, etcd, engines: { first } } = questions;
   const requests = new EtcdRequests(etcd.client(), clock, () => {});

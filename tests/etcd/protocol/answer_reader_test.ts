@@ -32,7 +32,7 @@ Deno.test("messages are whole and in order, however their bytes come", () => {
   }));
 });
 
-Deno.test("the largest answer that may come is read, and of a larger one its size is told before it comes", () => {
+Deno.test("the largest allowed message is read, and a larger one is refused by its announced size", () => {
   const got: number[] = [];
   const read = (size: number) => {
     const reader = new AnswerReader(({ length }) => got.push(length));
@@ -45,7 +45,7 @@ Deno.test("the largest answer that may come is read, and of a larger one its siz
   assertEquals([code, answerBytes], [ETCD_CODES.RESOURCE_EXHAUSTED, ETCD_ANSWER_BYTES + 1]);
 });
 
-Deno.test("the status behind an answer is read as etcd means it, and as a person can", () => {
+Deno.test("a gRPC status is decoded into etcd's code and a readable message", () => {
   const { UNAUTHENTICATED, INTERNAL } = ETCD_CODES;
   const table: [headers: Record<string, string>, code: number | undefined, text?: string][] = [
     [{ "grpc-status": "0", "grpc-message": "fine" }, undefined],

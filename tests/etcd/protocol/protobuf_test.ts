@@ -86,7 +86,7 @@ Deno.test("bytes are laid out as protobuf says", () => {
   assertEquals([...put], [0, 0, 0, 0, 12, ...fields.flat()]);
 });
 
-Deno.test("where etcd has bytes, a request may have the text of them", () => {
+Deno.test("a bytes field of a request accepts a string", () => {
   const { request } = METHODS.put;
   for (const text of ["", "a", "x".repeat(256), "x".repeat(257), "ü", "xx😀", "～".repeat(300)]) {
     const bytes = new TextEncoder().encode(text);
@@ -108,7 +108,7 @@ Deno.test("a message stays as it was written, whatever is written after it", () 
   }
 });
 
-Deno.test("whatever comes is read or refused, never more", () => {
+Deno.test("arbitrary input is either decoded or refused", () => {
   const { response } = METHODS.txn;
   const bytes = fc.uint8Array({ maxLength: 200 });
   const damaged = fc.tuple(anyMessage(response), fc.nat(), fc.nat(255)).map(
@@ -130,7 +130,7 @@ Deno.test("whatever comes is read or refused, never more", () => {
   );
 });
 
-Deno.test("what a later version adds is passed over, what makes no sense is refused", () => {
+Deno.test("unknown fields are skipped, and malformed ones refused", () => {
   const schema = schemaOf<{ count: number; kind: string; name: string }>({
     count: { number: 1, type: "whole" },
     kind: { number: 2, type: ["a", "b"] },
@@ -154,7 +154,7 @@ Deno.test("what a later version adds is passed over, what makes no sense is refu
   for (const bytes of refused) assertThrows(() => read(...bytes), SyntaxError);
 });
 
-Deno.test("what is within a message ends where that does, whatever follows", () => {
+Deno.test("a nested field cannot extend past its message", () => {
   const inner = schemaOf<{ count: number; name: string }>({
     count: { number: 1, type: "whole" },
     name: { number: 2, type: "text" },
@@ -177,7 +177,7 @@ Deno.test("what is within a message ends where that does, whatever follows", () 
   for (const bytes of cut) assertThrows(() => read(...bytes, ...after), SyntaxError);
 });
 
-Deno.test("messages within messages have an end", () => {
+Deno.test("nesting depth is limited", () => {
   const { response } = METHODS.txn;
   let nested: object = {};
   for (let depth = 0; depth < 20; depth++) nested = { responses: [{ responseTxn: nested }] };

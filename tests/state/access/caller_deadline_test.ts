@@ -73,7 +73,7 @@ const REQUESTS: Readonly<
 };
 
 for (const [what, request] of Object.entries(REQUESTS)) {
-  Deno.test(`that there is no majority is told within its caller's time: ${what}`, async () => {
+  Deno.test(`a missing majority is reported within the caller's timeout: ${what}`, async () => {
     for (const timeoutMs of [50, 400, 2_900]) {
       const clock = new ManualClock();
       const engine = engineOf(clock, () => undefined);
@@ -88,7 +88,7 @@ for (const [what, request] of Object.entries(REQUESTS)) {
   });
 }
 
-Deno.test("a caller that has more time than an election takes is told after 3 s", async () => {
+Deno.test("without a leader, a request with a long timeout fails after 3 s", async () => {
   for (const timeoutMs of [5_000, undefined]) {
     const clock = new ManualClock();
     const kv = kvClientOf(engineOf(clock, () => undefined));
@@ -97,7 +97,7 @@ Deno.test("a caller that has more time than an election takes is told after 3 s"
   }
 });
 
-Deno.test("while most voters are dead nobody is waited for as long as for an election", async () => {
+Deno.test("while most voters are dead, requests fail sooner than an election takes", async () => {
   const refuse = (code: "NOT_READY" | "NOT_MASTER") => () =>
     Promise.reject(new ClusterError(code, "Not now"));
   const table: [
@@ -132,7 +132,7 @@ Deno.test("while most voters are dead nobody is waited for as long as for an ele
   }
 });
 
-Deno.test("a master that is slow is no missing majority, and may have done what was asked", async () => {
+Deno.test("a slow master is not a missing majority, and the outcome is unknown", async () => {
   const opened = { ok: true, revision: 1, result: { type: "session", session: 1, ttlMs: 60_000 } };
   const serve = (body: Json): Promise<Json> => {
     const { command } = body as { command?: { type: string } };
@@ -153,7 +153,7 @@ Deno.test("a master that is slow is no missing majority, and may have done what 
   assert(put.at < 500 && get.at < 500, `${put.at} and ${get.at} ms`);
 });
 
-Deno.test("a session that is opened for one goes on for the others", async () => {
+Deno.test("a session opened for one caller remains for the others", async () => {
   const clock = new ManualClock();
   const found: NodeId[] = [];
   const serve = (body: Json): Promise<Json> => {
@@ -182,7 +182,7 @@ Deno.test("a command that is given up while its session is still being opened fa
   assertEquals([error.code, at], ["CANCELLED", 100]);
 });
 
-Deno.test("a caller that waits for work of others leaves neither a timer nor a listener behind", async () => {
+Deno.test("waiting for shared work leaks no timer or listener", async () => {
   const clock = new ManualClock();
   clock.time = 10_000;
   const { signal } = new AbortController();

@@ -56,7 +56,7 @@ Deno.test("commands of one turn go in one request, and each gets its own answer"
   assertEquals(leader.asked, ["n [a,b,c] 50", "n d 50"]);
 });
 
-Deno.test("nothing overtakes a command, and none waits for one with less time", async () => {
+Deno.test("batching keeps order, and does not mix different timeouts", async () => {
   const leader = new Leader();
   const { batches } = leader;
   const put = (key: string, ms: number, node = "n") =>
@@ -75,7 +75,7 @@ Deno.test("more commands than one request takes go in several", async () => {
   assertEquals(leader.asked.map((each) => each.includes("[")), [true, true, false]);
 });
 
-Deno.test("what is refused as a whole is sent one by one, and so is the rest of a minute", async () => {
+Deno.test("a refused batch is resent singly, and batching pauses for a minute", async () => {
   const leader = new Leader();
   leader.refusal = new ClusterError("BAD_REQUEST", 'has no op "apply-all"');
   assertEquals(await leader.put("a", "b"), ["97", "98"]);
@@ -87,7 +87,7 @@ Deno.test("what is refused as a whole is sent one by one, and so is the rest of 
   assertEquals(leader.asked, ["n [e,f] 50"]);
 });
 
-Deno.test("one command that cannot be done leaves the others their answers, or the doubt", async () => {
+Deno.test("one invalid command leaves the others their results or unknown outcomes", async () => {
   const leader = new Leader();
   leader.refusal = new ClusterError("TOO_LARGE", "one of them is", OUTCOME_UNKNOWN);
   leader.failures.set("b", new ClusterError("TOO_LARGE", "this one is"));
@@ -95,7 +95,7 @@ Deno.test("one command that cannot be done leaves the others their answers, or t
   assertEquals(await leader.put("a", "b", "c"), ["97", "TOO_LARGE unknown", "NO_QUORUM unknown"]);
 });
 
-Deno.test("what may pass, or may have been done, is told to each and sent by nobody here", async () => {
+Deno.test("a retryable or in-doubt error fails every command of the batch without a resend", async () => {
   const table: [code: ErrorCode, about: object, heard: string][] = [
     ["NO_QUORUM", {}, "NO_QUORUM refused"],
     ["UNREACHABLE", OUTCOME_UNKNOWN, "UNREACHABLE unknown"],

@@ -35,7 +35,7 @@ Deno.test("a node that does not lead is reported, and the leader is asked again 
   assertEquals([ended, route.clock.due], [[FOUND], []]);
 });
 
-Deno.test("what no other try could better is thrown at once, and is nobody's failure", async () => {
+Deno.test("a permanent error is thrown at once, and not reported as a leader failure", async () => {
   for (const error of [new ClusterError("BAD_REQUEST", "no"), new TypeError("a bug")]) {
     const route = new PlayedRoute();
     const asking = route.engine.get(GET).catch((thrown) => thrown);
@@ -67,7 +67,7 @@ Deno.test("a new master is asked at once, whatever the earlier one still does", 
   assertEquals(waiting, [FOUND]);
 });
 
-Deno.test("a command that another master's election overtook may have been done", async () => {
+Deno.test("a command interrupted by a leader change has an unknown outcome", async () => {
   const route = new PlayedRoute();
   const putting = failureOf(
     route.engine.apply({ type: "put", key: "k", value: 1 }, { timeoutMs: 1_000 }),
@@ -82,7 +82,7 @@ Deno.test("a command that another master's election overtook may have been done"
   assertEquals((await putting).details?.["outcome"], "unknown");
 });
 
-Deno.test("each try has as long as is left, and whole milliseconds", async () => {
+Deno.test("each attempt gets the remaining time, in whole milliseconds", async () => {
   const table: [timeoutMs: number | undefined, passMs: number, tries: number[]][] = [
     [undefined, 2_000, [3_000, 980]],
     [60_000, 2_000, [3_000, 980]],
@@ -107,7 +107,7 @@ Deno.test("each try has as long as is left, and whole milliseconds", async () =>
   }
 });
 
-Deno.test("a caller that gives up hears so at once, in a try, between two, and before the first", async () => {
+Deno.test("an abort fails the request at once: during, between or before attempts", async () => {
   const table: [what: string, reach: (route: PlayedRoute) => Promise<void>][] = [
     ["in a try", () => Promise.resolve()],
     ["between two", (route) => route.answer(DENIED)],
@@ -129,7 +129,7 @@ Deno.test("a caller that gives up hears so at once, in a try, between two, and b
   assertEquals([before, route.asked], [["CANCELLED"], []]);
 });
 
-Deno.test("nobody gives up a try that was answered", async () => {
+Deno.test("an answered attempt is never cancelled", async () => {
   const route = new PlayedRoute();
   const abort = new AbortController();
   const ended = outcomeOf(route.engine.get(GET, { signal: abort.signal }));
@@ -191,7 +191,7 @@ Deno.test("a watch that is refused again and again does not count as one that wa
   assertEquals([ended, route.asked.length], [["NO_QUORUM"], 76]);
 });
 
-Deno.test("an error says what the last try failed with, and a master that knows says it itself", async () => {
+Deno.test("an error carries the last attempt's failure, or the master's own diagnosis", async () => {
   for (const code of ["UNREACHABLE", "NOT_READY"] as const) {
     const route = new PlayedRoute();
     const asking = failureOf(route.engine.get(GET));
@@ -207,7 +207,7 @@ Deno.test("an error says what the last try failed with, and a master that knows 
   }
 });
 
-Deno.test("a master that is there and slow is no missing majority, however long its caller waits", async () => {
+Deno.test("a slow master is not a missing majority, however long the caller waits", async () => {
   for (const timeoutMs of [undefined, 10_000]) {
     const route = new PlayedRoute();
     const asking = failureOf(route.engine.get(GET, { timeoutMs }));
@@ -218,7 +218,7 @@ Deno.test("a master that is there and slow is no missing majority, however long 
   }
 });
 
-Deno.test("a caller that is asked is told which trace a request belongs to", async () => {
+Deno.test("the route receives each request's trace context", async () => {
   const route = new PlayedRoute();
   outcomeOf(route.engine.get(GET, { traceparent: "00-1-2-01" }));
   outcomeOf(route.engine.get(GET));
@@ -226,7 +226,7 @@ Deno.test("a caller that is asked is told which trace a request belongs to", asy
   assertEquals(route.tries.map(({ traceparent }) => traceparent), ["00-1-2-01", undefined]);
 });
 
-Deno.test("a caller whose time is over hears of a missing majority where that is the reason", async () => {
+Deno.test("a timeout is reported as NO_QUORUM if the majority is missing", async () => {
   const table: [what: string, code: string, failure: ClusterError, change: Partial<PlayedRoute>][] =
     [
       ["a slow master", "TIMEOUT", SILENT, {}],

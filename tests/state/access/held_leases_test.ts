@@ -53,7 +53,7 @@ Deno.test("a node that leaves ends its leases before the cluster does, and only 
   assertEquals(state.clock.due, []);
 });
 
-Deno.test("an end is waited for as long as an answer may take, however long a lease lives", async () => {
+Deno.test("releasing leases waits for one request timeout, however long their TTL", async () => {
   const state = new ScriptedState();
   const leases = new HeldLeases(state);
   for (const id of [1, 2]) {
@@ -70,7 +70,7 @@ Deno.test("an end is waited for as long as an answer may take, however long a le
   ]);
 });
 
-Deno.test("a node that stays after all gives leases again, and those that it ended stay so", async () => {
+Deno.test("after a failed leave, new leases are granted and ended ones stay ended", async () => {
   const state = new ScriptedState();
   const leases = new HeldLeases(state);
   const before = await leased(state, leases, 1);
@@ -84,7 +84,7 @@ Deno.test("a node that stays after all gives leases again, and those that it end
   assertEquals([before, after].map(({ isHeld }) => isHeld), [false, true]);
 });
 
-Deno.test("what was asked for before a node was told to stay ends all the same when it goes", async () => {
+Deno.test("a request from before a failed leave still ends when the node leaves", async () => {
   const state = new ScriptedState();
   const leases = new HeldLeases(state);
   const asking = failureOf(leases.lease(900));

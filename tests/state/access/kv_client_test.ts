@@ -17,7 +17,7 @@ function engineOf(...answers: unknown[]) {
 
 const done = (result: unknown) => ({ ok: true, revision: 7, result });
 
-Deno.test("what a program does with its values changes nothing in the state, nor the other way", async () => {
+Deno.test("values are copied into and out of the state", async () => {
   const shared = { list: [1] };
   const spoil = (value: unknown) => void (value as typeof shared).list.push(2);
   const entry = { key: "a", value: shared };
@@ -89,7 +89,7 @@ async function told(watch: AsyncIterable<WatchBatch>): Promise<unknown[]> {
   return all;
 }
 
-Deno.test("a watch finds out where it begins, then asks on from there, and tells only of changes", async () => {
+Deno.test("a watch first fetches the revision, then polls from it, and yields only changes", async () => {
   const { kv, asked } = engineOf(news(8, []), news(9, []), news(10, ["a"]), news(11, ["b"]));
   assertEquals(await told(kv.watch({ prefix: "" })), [[["a"], 10], [["b"], 11], "SHUTTING_DOWN"]);
   const question = { op: "watch", prefix: "" };
@@ -100,7 +100,7 @@ Deno.test("a watch finds out where it begins, then asks on from there, and tells
   ]);
 });
 
-Deno.test("a revision that comes in parts is told as one", async () => {
+Deno.test("a revision split across replies is yielded as one batch", async () => {
   const { kv, asked } = engineOf(news(9, ["a"], 1), news(9, ["b"], 2), news(10, ["c"]));
   const all = await told(kv.watch("k", { fromRevision: 9 }));
   assertEquals(all, [[["a", "b", "c"], 10], "SHUTTING_DOWN"]);

@@ -86,7 +86,7 @@ Deno.test("a lease whose keep-alive nobody answered says so, and names no other 
   assertEquals([lease.isHeld, state.clock.due], [false, []]);
 });
 
-Deno.test("a keep-alive that succeeds makes what failed before it no reason any more", async () => {
+Deno.test("a successful keep-alive clears the earlier failure", async () => {
   const state = new ScriptedState();
   const lease = await granted(state);
   state.clock.advance(300);
@@ -120,7 +120,7 @@ Deno.test("a lease is lost at once when another cluster answers, and revokes not
   assertEquals([await lease.revoke(), state.asked.length, state.clock.due], [false, 2, []]);
 });
 
-Deno.test("a lease is asked after when the way to the cluster broke, not only when it is due", async () => {
+Deno.test("a lease is renewed at once when the connection is lost", async () => {
   const callbacks = new Set<() => void>();
   const state = Object.assign(new ScriptedState(), {
     onLost(callback: () => void) {
@@ -168,7 +168,7 @@ Deno.test("a lease that ends gives up the keep-alive that is under way, and plan
   assertEquals(state.clock.due, []);
 });
 
-Deno.test("a lease lives for half a second to a day, and is believed in for half of that or more", async () => {
+Deno.test("a TTL is half a second to a day, and the margin at most half of it", async () => {
   const table: [ttlMs: number, marginMs: number | undefined, isGranted: boolean][] = [
     [LEASE_MIN_MS - 1, undefined, false],
     [LEASE_MIN_MS, undefined, true],
@@ -192,7 +192,7 @@ Deno.test("a lease lives for half a second to a day, and is believed in for half
   }
 });
 
-Deno.test("a grant that took longer than it is believed is refused", async () => {
+Deno.test("a grant that arrives after its local expiry is refused", async () => {
   const state = new ScriptedState();
   const granting = failureOf(HeldLease.grant(state, 900));
   state.clock.advance(700);
@@ -200,7 +200,7 @@ Deno.test("a grant that took longer than it is believed is refused", async () =>
   assertEquals((await granting).code, "TIMEOUT");
 });
 
-Deno.test("a caller that waits for a lock waits for a majority, and not for members that are all silent", async () => {
+Deno.test("a lock waiter outlasts a missing majority, but not the silence of all members", async () => {
   const state = new ScriptedState();
   const locking = failureOf(acquireLock(state, "door", { ttlMs: 3_600_000 }));
   await state.answer({ ...GRANTED, ttlMs: 3_600_000 });
@@ -231,7 +231,7 @@ Deno.test("a caller that waits for a lock waits for a majority, and not for memb
   assertEquals([code, message], ["UNREACHABLE", "No member has answered for 30 s: silent"]);
 });
 
-Deno.test("a waiter asks for whole milliseconds, and no more of them than it has", async () => {
+Deno.test("a waiter polls for whole milliseconds, within its deadline", async () => {
   const state = new ScriptedState();
   const locking = failureOf(acquireLock(state, "door", { ttlMs: 3_600_000, timeoutMs: 2_000 }));
   await state.answer({ ...GRANTED, ttlMs: 3_600_000 });

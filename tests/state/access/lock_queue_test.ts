@@ -40,7 +40,7 @@ function news(claim: Json, revision: number): Json {
   return { events: [event], nextRevision: revision + 1 } as unknown as Json;
 }
 
-Deno.test("a caller that waits becomes the holder by the news of it, with the revision as token", async () => {
+Deno.test("a waiter becomes the holder through its watch, with the revision as token", async () => {
   const asking = await ask();
   await asking.state.answer(WAITING);
   assertEquals(asked(asking), "watch");
@@ -48,7 +48,7 @@ Deno.test("a caller that waits becomes the holder by the news of it, with the re
   assertEquals(asking.result.lock?.token, 12);
 });
 
-Deno.test("a caller that waits asks again where it stands when the news say something else, or are gone", async () => {
+Deno.test("a waiter sends lock-acquire again after an unexpected event or a compaction", async () => {
   const compacted = { ok: false, error: { code: "COMPACTED", message: "gone", retryable: false } };
   const gone = { events: [{ type: "delete", key: CLAIM.key, revision: 12 }], nextRevision: 13 };
   for (const answer of [compacted, gone, news({ state: "waiting" }, 12), news(null, 12)]) {
@@ -61,7 +61,7 @@ Deno.test("a caller that waits asks again where it stands when the news say some
   }
 });
 
-Deno.test("a lock that is refused leaves nothing behind when its caller hears of it", async () => {
+Deno.test("a refused lock is cleaned up before the caller gets the error", async () => {
   const asking = await ask({ wait: false });
   await asking.state.answer(REFUSED);
   assertEquals([asked(asking), asking.result], ["lease-revoke", {}]);
@@ -69,7 +69,7 @@ Deno.test("a lock that is refused leaves nothing behind when its caller hears of
   assertEquals(asking.result, { code: "LOCKED" });
 });
 
-Deno.test("a caller that gives up hears so soon, also when nobody takes its place in the queue back", async () => {
+Deno.test("a cancelled waiter fails soon, even if its cleanup hangs", async () => {
   const state = new ScriptedState();
   const giveUp = new AbortController();
   const locking = failureOf(
@@ -83,7 +83,7 @@ Deno.test("a caller that gives up hears so soon, also when nobody takes its plac
   assertEquals((await locking).code, "CANCELLED");
 });
 
-Deno.test("without anybody who could clear up, the caller hears at once what went wrong", async () => {
+Deno.test("without a leader, a failed acquire does not wait for cleanup", async () => {
   for (const code of ["NO_QUORUM", "UNREACHABLE"] as const) {
     const asking = await ask({ timeoutMs: 50 });
     await asking.state.answer(new ClusterError(code, "nobody answers"));
@@ -91,7 +91,7 @@ Deno.test("without anybody who could clear up, the caller hears at once what wen
   }
 });
 
-Deno.test("what may pass is asked again while there is time for it, and what does not is not", async () => {
+Deno.test("retryable errors are retried until the deadline, and others are not", async () => {
   const table: [
     code: "NO_QUORUM" | "SHUTTING_DOWN" | "BAD_REQUEST",
     timeoutMs: number,
@@ -163,7 +163,7 @@ Deno.test("a caller that gives up waiting hears that, and leaves the queue", asy
   }
 });
 
-Deno.test("a lease that is granted to who has just given up is given back", async () => {
+Deno.test("a lease granted just after an abort is revoked", async () => {
   const table: [what: string, answer: Json | ClusterError, asked: string[]][] = [
     ["it is granted", LEASE, ["lease-grant", "lease-revoke"]],
     ["it is not", new ClusterError("TOO_MANY", "leases"), ["lease-grant"]],
@@ -180,7 +180,7 @@ Deno.test("a lease that is granted to who has just given up is given back", asyn
   }
 });
 
-Deno.test("nobody waits for long for a lease that is not wanted any more", async () => {
+Deno.test("an aborted lease request waits only briefly for the grant", async () => {
   const state = new ScriptedState();
   const giveUp = new AbortController();
   const locking = failureOf(acquireLock(state, "door", { signal: giveUp.signal }));
@@ -199,7 +199,7 @@ Deno.test("a caller that has not given up hears why there is no lock", async () 
   assertEquals((await locking).code, "TOO_MANY");
 });
 
-Deno.test("nothing is given back to another cluster than the one that was asked", async () => {
+Deno.test("nothing is revoked in a different cluster", async () => {
   const asking = await ask();
   await asking.state.answer(new ClusterError("OTHER_CLUSTER", "a stranger"));
   assertEquals([asking.result, asked(asking)], [{ code: "OTHER_CLUSTER" }, "lock-acquire"]);

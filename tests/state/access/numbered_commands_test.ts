@@ -48,7 +48,7 @@ function sent(route: PlayedRoute): unknown[] {
   });
 }
 
-Deno.test("commands are numbered in one session, and say which answers are there", async () => {
+Deno.test("commands are numbered in one session, and acknowledge earlier results", async () => {
   const route = new PlayedRoute();
   const all = [put(route, "a"), put(route, "b")];
   await turn();
@@ -97,7 +97,7 @@ Deno.test("commands that are answered with values go alone, in their order", asy
   assertEquals((await Promise.all(all)).length, 5);
 });
 
-Deno.test("a session that has ended is opened anew once, for all that were sent in it", async () => {
+Deno.test("an expired session is reopened once for all its commands", async () => {
   const route = new PlayedRoute();
   const all = [put(route, "a"), put(route, "b")];
   await turn();
@@ -112,7 +112,7 @@ Deno.test("a session that has ended is opened anew once, for all that were sent 
   assertEquals(sent(route).slice(3), ["session-open", "a: 6/1, 1", "b: 6/2, 1"]);
 });
 
-Deno.test("a caller that gives up while its session is opened leaves no number behind that is waited for", async () => {
+Deno.test("aborting while the session opens leaks no sequence number", async () => {
   const route = new PlayedRoute();
   const hasty = put(route, "a", 100);
   const patient = put(route, "b");
@@ -144,7 +144,7 @@ Deno.test("a session that could not be opened is opened for the next command", a
   ]]);
 });
 
-Deno.test("a command that was never sent is not said to be perhaps done", async () => {
+Deno.test("a command that was never sent does not have an unknown outcome", async () => {
   const route = new PlayedRoute();
   route.leader = undefined;
   const command = { type: "put", key: "a", value: 1 } as const;
@@ -165,7 +165,7 @@ function session() {
   return { stamps: new RequestIds(opened.index), put };
 }
 
-Deno.test("a command that is slow, while many others are quick, is still known to the state", async () => {
+Deno.test("a slow command's result is retained while many quick ones pass it", async () => {
   const { stamps, put } = session();
   const slow = await stamps.take();
   let quick = 0;
@@ -178,7 +178,7 @@ Deno.test("a command that is slow, while many others are quick, is still known t
   assertEquals(put(slow).ok, true);
 });
 
-Deno.test("so many stamps are in use at once, and each that is given back lets one more be taken", async () => {
+Deno.test("request ids in flight are limited, and each release admits one more", async () => {
   const { stamps } = session();
   const taken = await Promise.all(Array.from({ length: SESSION_COMMANDS }, () => stamps.take()));
   assertEquals(stamps.takeNow(), undefined);

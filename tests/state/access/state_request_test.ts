@@ -2,7 +2,7 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { ClusterError, type Json } from "../../../lib/core/mod.ts";
 import { parseStateRequest } from "../../../lib/state/access/engine.ts";
 
-Deno.test("a request of the state has an operation that there is, and a command has its words", () => {
+Deno.test("a state request needs a known op and its required fields", () => {
   const command = { type: "put", key: "a", value: 1 };
   const requests: Json[] = [{ op: "apply", command }, { op: "get" }, { op: "list" }, {
     op: "watch",

@@ -29,7 +29,7 @@ async function toldWhen(fail: () => ClusterError): Promise<ClusterError> {
   return await failing;
 }
 
-Deno.test("that no master answered says whether a command may have been done", async () => {
+Deno.test("a no-master error says whether the command may have been applied", async () => {
   const refused = await toldWhen(() => new ClusterError("NOT_MASTER", "Another leads"));
   assertEquals([refused.code, refused.details?.["outcome"]], ["NO_QUORUM", undefined]);
   const lost = await toldWhen(() => new ClusterError("UNREACHABLE", "The connection broke"));
@@ -46,14 +46,14 @@ Deno.test("that no master answered says whether a command may have been done", a
   assertEquals([tries > 1, once.code, once.details?.["outcome"]], [true, "NO_QUORUM", "unknown"]);
 });
 
-Deno.test("what reached nobody, or a node that is not a member, was certainly not done", async () => {
+Deno.test("a command that reached no member is certainly not applied", async () => {
   for (const code of ["NO_CLUSTER", "NOT_A_MEMBER"] as const) {
     const { details } = await toldWhen(() => new ClusterError(code, "Nobody answers"));
     assertEquals(details?.["outcome"], undefined, code);
   }
 });
 
-Deno.test("a master that cannot say whether it was done leaves the doubt, whatever comes then", async () => {
+Deno.test("an unknown outcome from the master survives later refusals", async () => {
   const details = { outcome: "unknown" };
   const says = (...answers: ClusterError[]) => toldWhen(() => answers.shift() ?? NOBODY);
   assertEquals((await says()).details?.["outcome"], undefined);
@@ -141,7 +141,7 @@ function heard(
   );
 }
 
-Deno.test("what a member passes on that its caller has numbered keeps the doubt of the first try", async () => {
+Deno.test("a forwarded, client-numbered command keeps its first attempt's unknown outcome", async () => {
   const command = { type: "put", key: "a", value: 1, session: 5, sequence: 9 } as const;
   const table: [answers: (Json | ClusterError)[], heard: string][] = [
     [[EXPIRED], "refused: SESSION_EXPIRED"],

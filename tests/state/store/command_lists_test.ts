@@ -35,7 +35,7 @@ const LISTS: [type: string, field: string, item: (at: number) => unknown, most: 
 for (const [type, field, item, most] of LISTS) {
   const many = (count: number) => Array.from({ length: count }, (_, at) => item(at + 1));
 
-  Deno.test(`what is no list of sound items is refused as "${field}" of "${type}"`, () => {
+  Deno.test(`anything but an array of valid items is refused as "${field}" of "${type}"`, () => {
     const sound = item(1);
     const malformed = [5, "5", true, {}, { length: 1 }, ["5"], [0.5], [-1], [null], [[1]], [{}]];
     for (const items of [...malformed, [sound, -1], [null, sound]]) {

@@ -15,7 +15,7 @@ function stateOf(...commands: unknown[]): State {
 
 const put = (key: string, value: unknown = 1, more = {}) => ({ type: "put", key, value, ...more });
 
-Deno.test("a put with a lease that can be none is refused, and with one that is not there too", () => {
+Deno.test("a put is refused with an invalid or unknown lease", () => {
   const table: [lease: unknown, code: string][] = [
     ...["5", 0, -1, 0.5, null, true, [1], {}, 2 ** 53].map((lease) =>
       [lease, "BAD_REQUEST"] as [unknown, string]
@@ -28,7 +28,7 @@ Deno.test("a put with a lease that can be none is refused, and with one that is 
   }
 });
 
-Deno.test("a list goes on behind the key that it is told, also when that is the prefix itself", () => {
+Deno.test("a list resumes after the given key, even if that equals the prefix", () => {
   const state = stateOf(put("a"), put("ab"), put("ac"), put("b"));
   const keysAfter = (after?: string) => {
     const page = state.list("a", after === undefined ? {} : { after });
@@ -123,7 +123,7 @@ Deno.test("two values are the same JSON when their fields are, in whatever order
   }
 });
 
-Deno.test("a caller that counts the time of leases is told of each grant, keep-alive and end", () => {
+Deno.test("each grant, keep-alive and end yields an input for the lessor", () => {
   const state = new State();
   let index = 0;
   const told = (command: object) => state.apply(++index, command).expiry;

@@ -51,7 +51,7 @@ Deno.test("a full state refuses what writes, and takes it again after deleting a
   assertEquals((tell(put("d")) as { type: string }).type, "put");
 });
 
-Deno.test("what a command would answer needs room as what it writes does", () => {
+Deno.test("a command's result counts against the quota like its writes", () => {
   const { tell } = almostFull(4, "a", "b");
   const get = { type: "get", key: "a" };
   assertEquals(tell(transaction(put("c"), get, get)), "NO_SPACE");

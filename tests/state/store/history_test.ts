@@ -39,7 +39,7 @@ Deno.test("the revision that leaves so many bytes of history is the lowest that 
   }
 });
 
-Deno.test("what compaction forgets is given back to the machine", async () => {
+Deno.test("compaction frees memory", async () => {
   const state = new State();
   const put = (value: object) => {
     apply(state, { type: "put", key: "a", value });

@@ -83,7 +83,7 @@ Deno.test("how long a lease has left is told to the millisecond, and is never le
   assertEquals(clock.leaseLeftMs(0, 8), undefined);
 });
 
-Deno.test("a lease and a session of one id are two things", () => {
+Deno.test("a lease and a session with the same id are distinct", () => {
   const clock = leading(0, lease(7), { ...lease(7, 2_000), kind: "session" });
   clock.handle(1, { type: "ended", kind: "lease", id: 7 });
   const command = { type: "expire", leases: [], sessions: [{ id: 7, counter: 1 }] } as const;
@@ -93,7 +93,7 @@ Deno.test("a lease and a session of one id are two things", () => {
   });
 });
 
-Deno.test("a clock that leaps takes no more than a step from a lease", () => {
+Deno.test("a clock jump shortens a lease by at most one step", () => {
   const clock = leading(0, lease(7));
   const leapt = 100_000;
   assertEquals(clock.handle(leapt, { type: "tick" }), []);

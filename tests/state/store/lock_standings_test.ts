@@ -25,7 +25,7 @@ class Locks {
   }
 }
 
-Deno.test("each lock stands once, with its holder and then those that wait in order", () => {
+Deno.test("each lock is listed once, with its holder and then its waiters", () => {
   const locks = new Locks();
   locks.acquire("b", 3);
   locks.acquire("b", 1);
@@ -43,14 +43,14 @@ Deno.test("each lock stands once, with its holder and then those that wait in or
   assertEquals(first?.token, locks.state.get("$lock/a/2").revision - 1);
 });
 
-Deno.test("a reader goes on behind the holder that it read last", () => {
+Deno.test("a listing resumes after the last holder read", () => {
   const locks = new Locks();
   for (const name of ["a", "b", "c"]) locks.acquire(name, 1);
   const [, second] = locks.state.lockStandings("");
   assertEquals(locks.seen("", holderKey(second as never)), [["c", 1]]);
 });
 
-Deno.test("leases stand in the order of their ids, with some of their keys", () => {
+Deno.test("leases are listed by id, with some of their keys", () => {
   const locks = new Locks();
   for (const key of ["c", "b", "a"]) locks.do({ type: "put", key, value: 1, lease: 2 });
   const found = [...locks.state.leaseStandings(1, 2)];

@@ -37,14 +37,14 @@ const others: [command: object, says: unknown][] = [
 ];
 
 Deno.test.each(others)(
-  "to another program it is as if there were no such lease: %j",
+  "a lease is invisible to other clients: %j",
   (asked, says) => {
     const { outcome } = ownedState().apply(6, { ...asked, principal: EVE });
     assertEquals(outcome.ok ? outcome.result : outcome.error.code, says);
   },
 );
 
-Deno.test.each(others)("its owner and the members may do it: %j", (asked) => {
+Deno.test.each(others)("the owner and members may use a lease: %j", (asked) => {
   const wasLeaseThree = JSON.stringify(asked).includes("3");
   for (const principal of wasLeaseThree ? [undefined] : [ADA, undefined]) {
     const { outcome } = ownedState().apply(6, {

@@ -13,7 +13,7 @@ function putsOf(count: number, bytes: number): PutVersion[] {
   });
 }
 
-Deno.test("a page ends before the entry that is too many or too much, and has one at least", () => {
+Deno.test("a page stops at its count or byte limit, and has at least one entry", () => {
   const quarter = LIST_BYTES / 4;
   const table: [puts: PutVersion[], limit: number | undefined, entries: number, more: boolean][] = [
     [[], undefined, 0, false],

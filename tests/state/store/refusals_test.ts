@@ -163,7 +163,7 @@ for (const [what, commandOf, refused, taken] of FIELDS) {
   });
 }
 
-Deno.test("what is a byte too large is refused as that, wherever it stands", () => {
+Deno.test("one byte over a limit is TOO_LARGE in every position", () => {
   const value = (bytes: number) => "x".repeat(bytes - 2);
   const put = (key: string, bytes: number) => ({ type: "put", key, value: value(bytes) });
   const table: [what: string, commandOf: (bytes: number) => object, most: number][] = [
@@ -187,7 +187,7 @@ Deno.test("what is a byte too large is refused as that, wherever it stands", () 
   }
 });
 
-Deno.test("there are so many leases and sessions, and room for another when one ends", () => {
+Deno.test("leases and sessions are limited, and ending one makes room", () => {
   const table: [make: object, most: number, end: (id: number) => object][] = [
     [{ type: "lease-grant", ttlMs: 5_000 }, LEASES, (lease) => ({ type: "lease-revoke", lease })],
     [{ type: "session-open", ttlMs: 5_000 }, SESSIONS, (session) => ({
@@ -204,7 +204,7 @@ Deno.test("there are so many leases and sessions, and room for another when one 
   }
 });
 
-Deno.test("a lease has so many keys, which may be put again, and no other beside", () => {
+Deno.test("a lease at its key limit accepts overwrites, but no new keys", () => {
   const state = begun();
   const put = (key: string) => codeOf(state, { type: "put", key, value: 1, lease: LEASE });
   for (let at = 0; at < LEASE_KEYS; at++) assertEquals(put(`k${at}`), "ok");
@@ -221,7 +221,7 @@ Deno.test("an ended lease is gone: it has no keys, takes none, and is not ended 
   assertEquals(codeOf(state, { type: "lease-revoke", lease: LEASE }), "LEASE_NOT_FOUND");
 });
 
-Deno.test("reads name a revision, a limit and a key that can be", () => {
+Deno.test("reads validate their revision, limit and key", () => {
   const state = begun();
   for (const revision of [0, 0.5]) {
     const reads = [state.get("a", { revision }), state.list("a", { revision })];
@@ -235,7 +235,7 @@ Deno.test("reads name a revision, a limit and a key that can be", () => {
   assertEquals(codes, ["BAD_REQUEST", "ok", "BAD_REQUEST", "ok", "ok"]);
 });
 
-Deno.test("a watch names a key or a prefix, and a place in history", () => {
+Deno.test("a watch validates its selector and revision", () => {
   const watches = new Watches(begun());
   const table: [start: unknown, code: string][] = [
     [{}, "BAD_REQUEST"],
@@ -256,7 +256,7 @@ Deno.test("a watch names a key or a prefix, and a place in history", () => {
   assertEquals(!again.ok && again.error.code, "BAD_REQUEST");
 });
 
-Deno.test("there are so many watches, and room for another when one ends", () => {
+Deno.test("watches are limited, and ending one makes room", () => {
   const watches = new Watches(begun());
   for (let at = 0; at < WATCHES; at++) assert(watches.add(`${at}`, { key: "a" }).ok);
   const refused = watches.add("another", { key: "a" });

@@ -39,7 +39,7 @@ Deno.test("sessions that keep too much together each keep their newest results",
   assertEquals([table.size, table.bytes], [0, 0]);
 });
 
-Deno.test("what a client has heard is forgotten, and takes no room any more", () => {
+Deno.test("acknowledged results are discarded and free their space", () => {
   const table = new SessionTable();
   const session = table.add(1, 60_000, 1);
   for (const sequence of [1, 2, 3, 4]) table.remember(session, sequence, OUTCOME, 1_000);
@@ -80,7 +80,7 @@ Deno.test("while there is room for all a session may keep its whole share, howev
   assertEquals([session.results.size, session.floor], [4, 0]);
 });
 
-Deno.test("what is too much goes in the order of the sequences, not of the answers", () => {
+Deno.test("results are evicted in sequence order, not in the order applied", () => {
   const table = new SessionTable();
   const session = table.add(1, 60_000, 1);
   const third = SESSION_RESULT_BYTES / 3 - 200;

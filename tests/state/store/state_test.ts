@@ -255,7 +255,7 @@ Deno.test("leases and sessions have the ids that their commands name, or the log
   assertEquals([restored.lease(drawn)?.lease, restored.hasSession(drawn)], [drawn, true]);
 });
 
-Deno.test("a taken id is drawn anew under the same sequence, and what it gave is remembered", () => {
+Deno.test("a command with a taken id is retried under the same sequence, and that result is stored", () => {
   const told = new Told();
   const { session } = told.do({ type: "session-open", ttlMs: 10_000 });
   const grant = { type: "lease-grant", ttlMs: 10_000, session, sequence: 1 };
@@ -459,7 +459,7 @@ Deno.test("a quiet watch outlives compaction, and a watch from the future waits"
   }
 });
 
-Deno.test("a watch asked between a command and its feed loses nothing", () => {
+Deno.test("a watch added between a command and its feed loses nothing", () => {
   const told = new Told();
   const watches = new Watches(told.state);
   watches.add("w", { key: "a" });
@@ -485,7 +485,7 @@ Deno.test("watches go on over a state that a snapshot brought", () => {
   assertEquals(news?.ok && news.events.map(({ key }) => key), ["b", "c"]);
 });
 
-Deno.test("a watch that has news already is not woken for a snapshot, and loses none of them", () => {
+Deno.test("a watch that is already ready is not woken by a snapshot, and loses no events", () => {
   const told = new Told();
   const watches = new Watches(told.state);
   for (const id of ["ready", "quiet"]) watches.add(id, { key: id });
@@ -507,7 +507,7 @@ Deno.test("removed watches are not woken", () => {
   assertEquals(watches.feed(told.tell(put("ab")).events), ["b"]);
 });
 
-Deno.test("a snapshot that is not whole or not one is refused", () => {
+Deno.test("an incomplete or malformed snapshot is refused", () => {
   const told = new Told();
   const lease = told.lease();
   told.do({ type: "session-open", ttlMs: 1_000 });

@@ -48,7 +48,7 @@ Deno.test("a further table is applied, remembered by sessions and kept in snapsh
   assertEquals(copy.digest(), state.digest());
 });
 
-Deno.test("what a further table's commands lack is an outcome, alike on every replica", () => {
+Deno.test("an extension table's invalid commands give the same error on every replica", () => {
   const [one, other] = [new State(registry), new State(registry)];
   for (const state of [one, other]) {
     const { outcome } = state.apply(1, { type: "tally-add", name: 5 }, "tally");
@@ -70,7 +70,7 @@ Deno.test("a node that does not know the table of an entry never answers it, and
   assertThrows(() => known.apply(1, put, "tally"), ClusterError, "newer");
 });
 
-Deno.test("an entry that names no table is of the first four, whatever a client wrote into it", () => {
+Deno.test("an entry that names no table is treated as built-in, whatever its command", () => {
   const outcomes = [new State(), new State(registry)].map((state) =>
     state.apply(1, add("a", 1)).outcome
   );
@@ -91,7 +91,7 @@ Deno.test("a snapshot names each further table that was ever used, also an empty
   assertEquals(error.code, "NEWER_CLUSTER");
 });
 
-Deno.test("tables that would be taken for each other are refused when they are registered", () => {
+Deno.test("tables with conflicting names are refused at registration", () => {
   const wrong = [
     { ...TALLY, name: "keys" },
     { ...TALLY, name: "talk" },

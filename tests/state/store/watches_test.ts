@@ -23,7 +23,7 @@ function sourceAt(revision: number, compactedRevision = 1) {
 
 const changed = (key: string, revision: number): KeyEvent => ({ type: "delete", key, revision });
 
-Deno.test("a watch without news goes on behind all that is known, so that no compaction ends it", () => {
+Deno.test("an idle watch advances to the latest revision, so compaction does not end it", () => {
   const { source } = sourceAt(2);
   const watches = new Watches(source);
   watches.add("w", { key: "quiet" });
@@ -38,7 +38,7 @@ Deno.test("a watch without news goes on behind all that is known, so that no com
   assertEquals(watches.take("w"), silent(5));
 });
 
-Deno.test("what was told of a revision in parts is left out, until the watch is past that revision", () => {
+Deno.test("delivered events of a split revision are skipped until the watch passes it", () => {
   const { source, asked } = sourceAt(5);
   const watches = new Watches(source);
   watches.add("w", { prefix: "", fromRevision: 3, skip: 1 });
