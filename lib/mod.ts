@@ -1,8 +1,8 @@
 /**
- * Muster for programs: be a member of a cluster, offer services, call those of others; or use a
- * cluster without being of it (`connect`).
+ * The Muster library. `join` makes a program a cluster member that offers and calls services;
+ * `connect` uses a cluster as a client.
  *
- * On Deno it needs `--allow-net`, and nothing else. `connect` and `serve` also run on Node.js.
+ * On Deno it needs only `--allow-net`. `connect` and `serve` also run on Node.js.
  *
  * ```ts
  * import { join } from "./mod.ts";
@@ -17,10 +17,10 @@
  * console.log(first.members.map((member) => member.role)); // ["master", "member"]
  * ```
  *
- * What a program holds (`Node`, `ClusterClient`, `KvClient`, `Lease`, `Lock`, `CallContext`) is an
- * interface. Stable within a major version are `join`, `connect`, those interfaces with their
- * options, the events, and the codes of `ClusterError`; what is added to them is optional. Not
- * stable are the commands of the shared state, and whatever is not exported here.
+ * `Node`, `ClusterClient`, `KvClient`, `Lease`, `Lock` and `CallContext` are interfaces. Within a
+ * major version, `join`, `connect`, those interfaces and their options, the events and the
+ * `ClusterError` codes are stable, and additions are optional. The commands of the shared state,
+ * and anything not exported here, are not stable.
  *
  * @module
  */
@@ -62,8 +62,7 @@ import type { Engine } from "./state/mod.ts";
 import type { StateChoice } from "./etcd/mod.ts";
 import { parseToken, type Token, tokenText } from "./security/rules/mod.ts";
 
-// A node, and a client without one: what `join` and `connect` give, and how calls are made and
-// served.
+// Nodes, clients and calls.
 export type {
   CacheOptions,
   CallContext,
@@ -86,7 +85,7 @@ export type {
 export type { ClusterClient, ConnectOptions } from "./client/mod.ts";
 export type { Handler, Handlers, Offer, OfferOptions } from "./client/serving/mod.ts";
 
-// Programs of this machine that serve.
+// Supervised worker programs.
 export type {
   ProgramOptions,
   ProgramView,
@@ -96,7 +95,7 @@ export type {
   WorkerView,
 } from "./node/mod.ts";
 
-// Who is there, and what happens.
+// Members and cluster events.
 export type { ClusterEvent } from "./client/mod.ts";
 export type {
   EventListener,
@@ -172,7 +171,7 @@ export type {
 export type { ParticipantHooks, TransactionalOptions } from "./node/mod.ts";
 export type { SqlResult, SqlSession } from "./core/mod.ts";
 
-// What fails, and how it says so.
+// Errors.
 export { ClusterError, CODES };
 export type { ErrorCode, ErrorData } from "./core/mod.ts";
 
@@ -246,26 +245,24 @@ export type Request = CommandBody;
 /** @deprecated Use {@linkcode RequestId}. */
 export type SessionStamp = Partial<RequestId>;
 
-/** How to join; the names are those of the command line. */
+/** Options for `join`, named after the command-line flags. */
 export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {
   /**
-   * Members to join through, as `HOST[:PORT]`, dialled with overlap. If none lets the node in, it
-   * joins through members that dial it meanwhile because it was one of theirs before (unless it
-   * left them in order and names other nodes here). Empty: it joins nobody. Default
-   * `["127.0.0.1:8001"]`; with `data` only the members that it remembers.
+   * Members to join through, as `HOST[:PORT]`, dialled concurrently. If none admits the node, it
+   * rejoins former peers that dial it meanwhile (unless it left them gracefully and lists other
+   * nodes here). Empty: it dials no one. Default `["127.0.0.1:8001"]`; with `data`, only the
+   * members that it remembers.
    */
   clusterip?: readonly string[];
   /**
-   * A folder for identity, log and state: a node that is started with it again takes its old place
-   * by itself. It needs `--allow-read` and `--allow-write` of the folder. Default: everything is
-   * held in memory.
+   * The data directory, for identity, log and state. A node restarted with it rejoins as the same
+   * member. Needs `--allow-read` and `--allow-write` for it. Default: memory only.
    */
   data?: string;
   /**
-   * What keeps the state: `embedded` (the members themselves), or an existing etcd, given by its
-   * endpoints and a prefix for all keys of this cluster, as
-   * `etcd://HOST:PORT[,HOST:PORT…][/PREFIX]` (`etcds` with TLS), alone or with files and a user.
-   * Default: `embedded`.
+   * The state backend: `embedded` (default; the members store the state), or an existing etcd as
+   * `etcd://HOST:PORT[,HOST:PORT…][/PREFIX]` (`etcds` for TLS), where PREFIX precedes all keys of
+   * this cluster. The object form adds TLS files and a user.
    */
   state?: string | StateChoice;
   /**
@@ -274,34 +271,31 @@ export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {
    * agree. The driver needs `--allow-env='PG*'`.
    */
   queues?: string;
-  /**
-   * The address that others dial, as `HOST[:PORT]`. Default: the node infers it; the default port
-   * is its own.
-   */
+  /** The address that others dial, as `HOST[:PORT]`. Default: inferred, with the node's port. */
   advertise?: string;
   /**
-   * With `makeMasterOnError`, founds a secured cluster: only machines with a token can join.
-   * Default false: anybody who reaches the port can join and call.
+   * With `makeMasterOnError`, creates a secured cluster, which only token holders can join. Default
+   * false: anyone who reaches the port can join and call.
    */
   secure?: boolean;
-  /** Joins a secured cluster: a token to join with, as `muster token create --join` prints it. */
+  /** A join token for a secured cluster, from `muster token create --join`. */
   token?: string;
   /**
-   * Called once with the first tokens of a secured cluster that the node founds: `admin` may do
-   * everything, and `voter` lets the next machine in within the hour.
+   * Called once if the node creates a secured cluster. The `admin` token allows everything; the
+   * `voter` token admits the next machine within an hour.
    */
   onTokens?: (tokens: { readonly admin: string; readonly voter: string }) => void;
   /**
-   * Sends traces of calls to an OpenTelemetry collector: `http://HOST:4318[,RATIO]`. RATIO is the
-   * part of the calls without a trace that begin one, 0.01 by default. Default: no traces.
+   * Exports call traces to an OpenTelemetry collector: `http://HOST:4318[,RATIO]`. RATIO is the
+   * fraction of untraced calls that start a trace, 0.01 by default. Default: no tracing.
    */
   trace?: string;
   /**
-   * Serves the web console, and the cluster over HTTP, at a port or `HOST:PORT` of this machine.
-   * The event `page` says where, also for port 0. Default: no HTTP.
+   * Serves the web console and the HTTP API at a port or `HOST:PORT`. The `page` event reports the
+   * address, which is useful with port 0. Default: no HTTP.
    */
   http?: number | string;
-  /** Names under which a proxy may ask for `http`, as `HOST[:PORT]`; others are refused. */
+  /** Host names, as `HOST[:PORT]`, that a proxy may use to reach `http`; others are refused. */
   httpName?: readonly string[];
   /**
    * The databases in which this node finishes transactions, and which its handlers can `enlist`:
@@ -310,16 +304,16 @@ export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {
   resources?: Readonly<Record<string, string>>;
   /** For development: allows transactions although voters have no `data`. Default: false. */
   volatileTransactions?: boolean;
-  /** Called with every event from the beginning. */
+  /** Receives every event, from startup on. */
   onEvent?: EventListener;
 }
 
 /**
- * Joins a cluster, or founds one with `makeMasterOnError` when nobody answers. Deno only: on
+ * Joins a cluster or, with `makeMasterOnError`, creates one if no member answers. Deno only: on
  * Node.js it fails with `NOT_SUPPORTED`.
  *
- * @returns the node: leave with `await node.leave()`, or by `await using`.
- * @throws {TypeError} when an option makes no sense.
+ * @returns the node; stop it with `await node.leave()` or `await using`.
+ * @throws {TypeError} if an option is invalid.
  * @throws {ClusterError} `NO_CLUSTER`, `ADDRESS_TAKEN`, `NAME_TAKEN`, …; for `data`,
  * `NOT_PERMITTED` (which names the missing permission) or `STORE_FAILED`.
  */
@@ -350,7 +344,7 @@ async function joinWith(options: JoinOptions): Promise<Node> {
   if (advertise !== undefined) {
     nodeOptions.advertise = parseTypedAddress(advertise, nodeOptions.port ?? DEFAULT_PORT);
   }
-  // What makes no sense is said before a folder is touched.
+  // Validate before touching the data directory.
   checkTogether(options, nodeOptions);
   const shown = token === undefined ? undefined : tokenOf(token, "voter", "join");
   const further = {
@@ -383,11 +377,7 @@ async function joinWith(options: JoinOptions): Promise<Node> {
   return await startSecuredNode(start, ports, nodeOptions, onEvent, undefined, further);
 }
 
-/**
- * Checks options that depend on each other.
- *
- * @throws {TypeError} when they contradict each other.
- */
+/** Throws a `TypeError` if options contradict each other. */
 function checkTogether(options: JoinOptions, nodeOptions: NodeOptions): void {
   const { data, secure, token, http, httpName = [], onEvent, onTokens } = options;
   for (const [name, callback] of Object.entries({ onEvent, onTokens })) {
@@ -406,19 +396,18 @@ function checkTogether(options: JoinOptions, nodeOptions: NodeOptions): void {
   if (http === undefined && httpName.length > 0) {
     throw new TypeError("httpName needs the http option");
   }
-  // A secured node may listen anywhere, and whether a folder is of one is not known yet.
+  // A secured node may listen anywhere, and the data directory may turn out to be a secured one.
   const mayBeSecured = secure === true || token !== undefined || data !== undefined;
   completeOptions(mayBeSecured ? { ...nodeOptions, insecure: true } : nodeOptions);
 }
 
-/** The world of a node that keeps things in a folder. */
 async function portsWithFolder(data: string, onEvent?: EventListener): Promise<Ports> {
   const { openDataFolder } = await import("./io/disk/mod.ts");
   const waits = (message: string) => onEvent?.({ event: "warning", code: "STORE_FAILED", message });
   return { ...systemPorts(), store: await openDataFolder(data, { waits }) };
 }
 
-/** Makes what has a node keep its state on an etcd; loaded only for one that does. */
+/** Loads the etcd backend lazily. Returns `undefined` for the embedded backend. */
 async function engineFor(
   state: string | StateChoice,
 ): Promise<(() => Promise<Engine>) | undefined> {
@@ -432,7 +421,6 @@ async function engineFor(
     engineOnEtcd(new HttpEtcdClient(found.access), systemPorts(), found.prefix, listener);
 }
 
-/** What traces the calls of a node; loaded only for one that does. */
 async function tracingOf(text: string): Promise<FurtherPart[]> {
   const { readTracePlan, tracingParts } = await import("./tracing/mod.ts");
   const plan = readTracePlan(text);
@@ -444,14 +432,12 @@ async function tracingOf(text: string): Promise<FurtherPart[]> {
   return tracingParts(plan, read, postJson);
 }
 
-/** What gives a node its databases; loaded only for one that has some. */
 async function resourcesOf(urls: unknown, allowsVolatile: boolean): Promise<FurtherPart> {
   const { resourcesPart } = await import("./transactions/resources/mod.ts");
   const { openSqlPool } = await import("./io/databases/mod.ts");
   return await resourcesPart(urls, allowsVolatile, await secretReader(), openSqlPool);
 }
 
-/** The part that stores queues in PostgreSQL; loaded only for a node that does. */
 async function queuesOf(url: string): Promise<FurtherPart> {
   const { postgresQueuesPart } = await import("./queues/postgres/mod.ts");
   const { openSqlPool } = await import("./io/databases/mod.ts");
@@ -467,7 +453,6 @@ async function secretReader(): Promise<(variable: string) => string | undefined>
   };
 }
 
-/** What makes a node speak HTTP; loaded only for one that does. */
 async function httpOf(text: string, names: readonly string[]): Promise<FurtherPart> {
   const { HttpPart, readHttpPlan } = await import("./http/mod.ts");
   const plan = readHttpPlan(text, names);
@@ -477,28 +462,27 @@ async function httpOf(text: string, names: readonly string[]): Promise<FurtherPa
   return (below, node) => new HttpPart(node, below, plan, { listen, connect });
 }
 
-/** Reads a token of one of those kinds. */
 function tokenOf(text: string, ...kinds: readonly Token["kind"][]): Token {
   const token = parseToken(text);
   if (token !== undefined && kinds.includes(token.kind)) return token;
-  // It is not quoted: it may be a secret all the same.
+  // Do not quote the input: it may still be a secret.
   throw new TypeError(`Invalid token: expected a ${kinds.join(" or ")} token of 126 characters`);
 }
 
 /**
- * Connects to a cluster without becoming a member of it.
+ * Connects to a cluster as a client, without becoming a member.
  *
- * @example Through whichever of two members is there
+ * @example Through whichever of two members is up
  * ```ts ignore
  * await using cluster = await connect({ clusterip: ["10.0.0.7:8001", "10.0.0.8:8001"] });
  * await cluster.kv.put("colour", "blue");
  * console.log(await cluster.call("greet", { name: "Ada" }), await cluster.members());
  * ```
  * @param options or just the addresses, as for `clusterip`.
- * @returns the client: close it with `await cluster.close()`, or by `await using`.
- * @throws {TypeError} when an option makes no sense.
- * @throws {ClusterError} `NO_CLUSTER`, with what came of each address; of a secured cluster
- * `SECURED` without a token, and `TOKEN_INVALID`, `TOKEN_EXPIRED` or `WRONG_AUTHORITY`.
+ * @returns the client; close it with `await cluster.close()` or `await using`.
+ * @throws {TypeError} if an option is invalid.
+ * @throws {ClusterError} `NO_CLUSTER`, with the failure of each address. For a secured cluster:
+ * `SECURED` without a token, `TOKEN_INVALID`, `TOKEN_EXPIRED` or `WRONG_AUTHORITY`.
  */
 export async function connect(options: string | ConnectOptions = {}): Promise<ClusterClient> {
   return await connectWith(options).catch(rethrowWithoutSecrets);
@@ -531,7 +515,6 @@ export async function serve(handlers: Handlers, options?: TransactionalOptions):
   await runWorker(new SystemClock(), new WorkerStreams(), handlers, options);
 }
 
-/** Reads the members to go through. */
 function addressesOf(clusterip: readonly string[]): Address[] {
   if (Array.isArray(clusterip)) return clusterip.map((text) => parseTypedAddress(text));
   throw new TypeError('Invalid clusterip: expected an array of strings, like ["127.0.0.1:8001"]');

@@ -2,9 +2,8 @@ import type { ClusterError } from "./errors.ts";
 import type { Signal } from "./signal.ts";
 
 /**
- * What may be done with a cluster: `see` who is there and how it is, `read` and `write` keys, hold
- * a `lock`, `call` and `offer` services, `enqueue` and `consume` jobs, `operate` members, and
- * `admin`: everything, security too.
+ * A permission: `see` members and status, `read` and `write` keys, hold a `lock`, `call` and
+ * `offer` services, `enqueue` and `consume` jobs, `operate` members. `admin` allows everything.
  */
 export type Action =
   | "see"
@@ -21,35 +20,33 @@ export type Action =
   | "operate"
   | "admin";
 
-/** What a request takes of its sender, in a secured cluster. */
+/** A permission that a request requires in a secured cluster. */
 export interface Need {
-  /** What it does. */
+  /** The action. */
   readonly action: Action;
-  /** With which key, lock or service. Default: with nothing that has a name. */
+  /** The key, lock or service that it acts on, if any. */
   readonly name?: string;
-  /** Whether it is about everything that begins with that name. Default: false. */
+  /** Whether `name` is a prefix. Default: false. */
   readonly isPrefix?: boolean;
-  /** What would do as well. Default: nothing. */
+  /** An alternative that also suffices. */
   readonly or?: Need;
 }
 
-/** What a program may do that uses a secured cluster. */
+/** The permissions of one client of a secured cluster. */
 export interface Rights {
-  /**
-   * Who it is, as members tell each other and as leases and sessions are owned: `client:TOKEN-ID`.
-   */
+  /** The client's identity, `client:TOKEN-ID`, which also owns its leases and sessions. */
   readonly principal: string;
-  /** Whether it may do that. */
+  /** Whether the client has that permission. */
   allows(need: Need): boolean;
-  /** Why it has lost all its rights: its token was revoked, or its time is over. */
+  /** Set once the token is revoked or has expired. */
   readonly over: ClusterError | undefined;
-  /** It may do more or less than before: whatever goes on for it is judged again. */
+  /** Fires when the permissions change, so that running operations are checked again. */
   readonly onChange: Signal;
-  /** Its program is gone: nobody judges its rights. */
+  /** Stops tracking these permissions, when the client is gone. */
   leave(): void;
 }
 
-/** Who a token stands for, and what its roles allow. */
+/** A token's principal, and what its roles allow. */
 export interface TokenGrant {
   /** `client:TOKEN-ID`. */
   readonly principal: string;
@@ -57,13 +54,13 @@ export interface TokenGrant {
   readonly rules: readonly string[];
 }
 
-/** What takes nothing but to be known. */
+/** For requests that only require authentication. */
 export const NO_NEEDS: readonly Need[] = [];
-/** What changing who may do what takes. */
+/** For requests that change access control. */
 export const ADMIN_NEEDS: readonly Need[] = [{ action: "admin" }];
-/** What asking who is there, and how it is, takes. */
+/** For requests that read members and status. */
 export const SEE_NEEDS: readonly Need[] = [{ action: "see" }];
-/** What operating the members takes. */
+/** For requests that operate members. */
 export const OPERATE_NEEDS: readonly Need[] = [{ action: "operate" }];
 
 /** The refusal for a connection without a token, which may be from a command or a library. */

@@ -15,17 +15,13 @@ export interface NameResolver {
   lookup?(address: Address, done: (result: LookupResult) => void): void;
 }
 
-/** Where a node listens, and looks for a cluster, unless it is told otherwise. */
+/** The default port for listening and joining. */
 export const DEFAULT_PORT = 8001;
 
 const HOST_SHAPE = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]{0,252}[A-Za-z0-9_.])?$/;
 const IPV6_SHAPE = /^[0-9A-Fa-f:.]{2,45}(?:%[A-Za-z0-9_.-]{1,32})?$/;
 
-/**
- * Reads `HOST:PORT`, with IPv6 in brackets (`[::1]:8001`).
- *
- * @throws {TypeError} saying what is wrong with the text.
- */
+/** Parses `HOST:PORT`, with IPv6 in brackets (`[::1]:8001`). Throws a `TypeError` if invalid. */
 export function parseAddress(text: string): Address {
   const shape = /^(?:\[([^\]]*)\]|([^:[\]]*)):([^:]*)$/.exec(text);
   if (shape === null) {
@@ -44,13 +40,11 @@ export function parseAddress(text: string): Address {
 }
 
 /**
- * Reads an address as a person writes it: the port may be left out, and IPv6 stands bare then.
- *
- * @param defaultPort of an address without a port.
- * @throws {TypeError} saying what is wrong with the text.
+ * Parses user input, where the port is optional and IPv6 without a port needs no brackets. Throws a
+ * `TypeError` if invalid.
  */
 export function parseTypedAddress(text: string, defaultPort: number = DEFAULT_PORT): Address {
-  // A program may have it from a variable that is not set.
+  // The caller may have passed an unset variable.
   if (typeof text !== "string") throw new TypeError(`Invalid address ${text}: expected HOST:PORT`);
   const bracketed = /^\[([^\]]*)\]$/.exec(text)?.[1];
   const host = bracketed ?? text;
@@ -60,7 +54,7 @@ export function parseTypedAddress(text: string, defaultPort: number = DEFAULT_PO
   return isAddressAlone ? { host, port: defaultPort } : parseAddress(text);
 }
 
-/** What a person's text is as an address of the wire; `undefined` when it is not one. */
+/** Converts user input to the wire form of an address; `undefined` if it is invalid. */
 export function typedAddressText(text: string): string | undefined {
   try {
     return formatAddress(parseTypedAddress(text));
@@ -78,18 +72,13 @@ function isIpv6(host: string): boolean {
   return IPV6_SHAPE.test(host) && URL.canParse(`http://[${host.replace(/%.*$/, "")}]/`);
 }
 
-/** `::1:8001` is an address, and yet people who write it mean a port: brackets say which. */
+/** `::1:8001` is a valid IPv6 address, but usually means a port, so it needs brackets. */
 function endsLikePort(host: string): boolean {
   const [, before = "", last = ""] = /^(.*):(\d{4,5})$/.exec(host) ?? [];
   return last !== "" && isIpv6(before);
 }
 
-/**
- * Reads a TCP port to dial.
- *
- * @param context what the port is part of, for the error.
- * @throws {TypeError} when it is not a whole number from 1 to 65535.
- */
+/** Parses a port from 1 to 65535, or throws a `TypeError` that quotes `context`. */
 export function parsePort(text: string, context = text): number {
   const port = /^\d{1,5}$/.test(text) ? Number(text) : NaN;
   if (!(port >= 1 && port <= 65_535)) {
@@ -98,13 +87,13 @@ export function parsePort(text: string, context = text): number {
   return port;
 }
 
-/** Writes an address as `parseAddress` reads it. */
+/** The inverse of `parseAddress`. */
 export function formatAddress(address: Address): string {
   const host = address.host.includes(":") ? `[${address.host}]` : address.host;
   return `${host}:${address.port}`;
 }
 
-/** Whether a value of the wire is an address as `formatAddress` writes it. */
+/** Whether a received value is a valid `HOST:PORT`. */
 export function isAddress(value: unknown): value is string {
   if (typeof value !== "string" || value.length > 262) return false;
   try {
@@ -121,7 +110,7 @@ export function isLoopback(host: string): boolean {
     /^::ffff:127(?:\.\d{1,3}){3}$/i.test(host);
 }
 
-/** Whether the host means "every interface", which nobody can dial. */
+/** Whether the host means "every interface", which cannot be dialled. */
 export function isWildcard(host: string): boolean {
   return host === "0.0.0.0" || /^[0:]*::?[0:]*$/.test(host);
 }

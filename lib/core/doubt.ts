@@ -1,12 +1,12 @@
 import { ClusterError } from "./errors.ts";
 
 /**
- * Details of a failure after which what was asked may have been done, or may still be. They alone
- * say so: no message does, or it would be said twice where it is worded for a person.
+ * Error options for an operation that may have taken effect, or still may. Error messages must not
+ * say so themselves, because the text shown to users adds it.
  */
 export const OUTCOME_UNKNOWN = { details: { outcome: "unknown" } } as const;
 
-/** Whether what failed so may have been done all the same. */
+/** Whether the failed operation may have taken effect anyway. */
 export function isInDoubt(thrown: unknown): boolean {
   return thrown instanceof ClusterError &&
     thrown.details?.["outcome"] === OUTCOME_UNKNOWN.details.outcome;

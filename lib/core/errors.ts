@@ -2,9 +2,8 @@ import { isNonEmptyString } from "./json.ts";
 import { ERROR_CHARACTERS, ERROR_CODE_CHARACTERS } from "./limits.ts";
 
 /**
- * Every condition of a cluster that a program may meet, with whether trying again can help.
- *
- * The codes are stable: programs match on them, never on the text of a message.
+ * Every error code, and whether a retry can help. The codes are stable: match on them, never on the
+ * message.
  */
 export const CODES = {
   /** No such service on the node or nodes asked. */
@@ -15,9 +14,9 @@ export const CODES = {
   UNKNOWN_MEMBER: false,
   /** A `type` that this version does not know. */
   UNKNOWN_TYPE: false,
-  /** A message that is not what the protocol says. */
+  /** A message violates the protocol. */
   BAD_MESSAGE: false,
-  /** An argument of a request that makes no sense. */
+  /** A request has an invalid argument. */
   BAD_REQUEST: false,
   /** A frame, body or value over its limit. */
   TOO_LARGE: false,
@@ -35,17 +34,17 @@ export const CODES = {
   ADDRESS_TAKEN: false,
   /** A node reached itself. */
   SELF: false,
-  /** The node is not a member of a cluster (yet, or any more). */
+  /** The node has not joined a cluster yet, or has left. */
   NOT_A_MEMBER: true,
   /** The node was removed from the cluster by an operator. */
   REMOVED: false,
   /** None of the addresses led to a cluster. */
   NO_CLUSTER: true,
-  /** The other side could not be reached, or its link broke. */
+  /** The other side could not be reached, or the connection broke. */
   UNREACHABLE: true,
   /** The deadline passed first. */
   TIMEOUT: true,
-  /** The caller gave the call up. */
+  /** The caller cancelled the call. */
   CANCELLED: false,
   /** A queue is at its high-water mark. */
   OVERLOADED: true,
@@ -53,77 +52,69 @@ export const CODES = {
   SHUTTING_DOWN: true,
   /** The handler of a service threw. */
   HANDLER_FAILED: false,
-  /** No program that serves it runs at present: one is being started, or waits to be. */
+  /** No worker for the service is running: one is starting, or waiting to restart. */
   UNAVAILABLE: true,
-  /** The program that served the call ended before it answered: it may have been done. */
+  /** The worker exited before it replied; the call may have taken effect. */
   WORKER_LOST: true,
-  /** The new workers of a program are no good: the old ones go on. */
+  /** A program's new workers failed; the old ones keep running. */
   RELOAD_FAILED: false,
-  /** Every member that offers the service failed too often lately to be asked now. */
+  /** The circuit breaker is open for every member that offers the service. */
   CIRCUIT_OPEN: true,
   /** A permission or resource of this machine is missing. */
   NOT_PERMITTED: false,
-  /** The cluster is secured, and the client spoke plain. */
+  /** The cluster is secured, and the client connected without TLS. */
   SECURED: false,
-  /** The other side speaks plain, and this one is to be secured. */
+  /** This side requires TLS, and the other side does not use it. */
   NOT_SECURED: false,
-  /** The other side has not shown who it is: only strangers' requests are answered. */
+  /** The request requires authentication. */
   UNAUTHENTICATED: false,
-  /** The caller is known, and may not do that; the details name what. */
+  /** The caller lacks a permission, which the details name. */
   FORBIDDEN: false,
-  /** The token is unknown, wrong or revoked: which of them is not said. */
+  /** The token is unknown, wrong or revoked; the error does not reveal which. */
   TOKEN_INVALID: false,
-  /** The token's time is over. */
+  /** The token has expired. */
   TOKEN_EXPIRED: false,
-  /** The token has let in as many as it may. */
+  /** The token has no uses left. */
   TOKEN_USED_UP: false,
-  /** The other side's certificate is not of the authority that is trusted. */
+  /** The other side's certificate is not from a trusted CA. */
   WRONG_AUTHORITY: false,
-  /** The certificate's time is over. */
+  /** The certificate has expired. */
   CERTIFICATE_EXPIRED: false,
-  /** The certificate's time has not begun: a clock is wrong. */
+  /** The certificate is not valid yet: a clock is wrong. */
   CERTIFICATE_NOT_YET_VALID: true,
-  /** The other side is not whom its certificate, or our address book, says. */
+  /** The other side's identity does not match its certificate, or the expected member. */
   IDENTITY_MISMATCH: false,
   /** The id was issued to another key. */
   IDENTITY_TAKEN: false,
-  /** This voter has not been given the authority's key yet: another can sign. */
+  /** This voter does not have the CA key yet; another can sign. */
   AUTHORITY_LOCKED: true,
   /** This node is not the master; the details name it. */
   NOT_MASTER: true,
-  /** This very node runs in another process too, from a copy of its data folder. */
+  /** The same node is also running in another process, from a copy of its data directory. */
   RUNS_ELSEWHERE: false,
-  /** What this node holds for agreed on, and what its cluster does, cannot both be right. */
+  /** This node's committed state conflicts with the cluster's. */
   DIVERGED: false,
-  /**
-   * The cluster has agreed on what this node's version does not know: it must be of a later one.
-   */
+  /** The cluster has committed something that this version does not support: upgrade the node. */
   NEWER_CLUSTER: false,
-  /**
-   * That node's copy of the state may not be read yet without a majority: it cannot tell what was
-   * agreed on.
-   */
+  /** The node cannot serve local reads yet, because it does not know what is committed. */
   NOT_READY: true,
-  /** The data folder cannot be read or written. */
+  /** The data directory cannot be read or written. */
   STORE_FAILED: false,
   /** No majority of the voters answers. */
   NO_QUORUM: true,
-  /** History up to the revision asked for is gone; the details name the lowest that is left. */
+  /** The requested revision was compacted; the details name the lowest that remains. */
   COMPACTED: false,
-  /** The revision asked for has not been reached here (yet). */
+  /** This node has not reached the requested revision. */
   FUTURE_REVISION: true,
-  /** Another holds the lock; the details name its lease. */
+  /** The lock is held; the details name the holder's lease. */
   LOCKED: true,
-  /** The id that was drawn for a lease or session is another's: it is drawn anew. */
+  /** The random id for a lease or session is in use; another is generated. */
   ID_TAKEN: true,
-  /** The lease expired, was revoked, or never was. */
+  /** The lease expired, was revoked, or never existed. */
   LEASE_NOT_FOUND: false,
-  /** The session expired, was closed, or never was: its commands are not applied. */
+  /** The session expired, was closed, or never existed; its commands are not applied. */
   SESSION_EXPIRED: false,
-  /**
-   * The session's sequence number is so old that its result is forgotten: it is not applied
-   * (again).
-   */
+  /** The result for this sequence number is no longer kept; the command is not applied again. */
   STALE_SEQUENCE: false,
   /** One transaction would write the same key twice. */
   DUPLICATE_KEY: false,
@@ -153,14 +144,11 @@ export const CODES = {
   TX_ABORTED: false,
   /** The transaction may or may not have committed. */
   TX_UNKNOWN: false,
-  /** As many leases, sessions, waiters or watches as there may be. */
+  /** The limit on leases, sessions, waiters or watches is reached. */
   TOO_MANY: true,
 } as const;
 
-/**
- * What somebody hears who may not come into a secured cluster, or do there what was asked: no other
- * address of that cluster will answer otherwise.
- */
+/** Authentication and authorization failures, which every member would answer alike. */
 export const ACCESS_CODES: ReadonlySet<string> = new Set([
   "SECURED",
   "NOT_SECURED",
@@ -176,7 +164,7 @@ export const ACCESS_CODES: ReadonlySet<string> = new Set([
   "IDENTITY_TAKEN",
 ]);
 
-/** A stable name of a condition of the cluster. */
+/** A stable error code. */
 export type ErrorCode = keyof typeof CODES;
 
 /** An error as it crosses the wire and as `--json` prints it. */
@@ -187,22 +175,22 @@ export interface ErrorData {
   message: string;
   /** Whether the same request may succeed later or elsewhere. */
   retryable: boolean;
-  /** Facts that a program can use. */
+  /** Machine-readable details. */
   details?: Record<string, unknown>;
 }
 
-/** A condition of the cluster: it crosses the wire as data and arrives as the same class. */
+/** An error with a stable code. It is sent as data and arrives as the same class. */
 export class ClusterError extends Error {
-  /** Tells it apart where classes do not reach. */
+  /** Identifies the error where `instanceof` does not work. */
   override readonly name = "ClusterError";
-  /** The stable name of the condition. */
+  /** The stable error code. */
   readonly code: string;
   /** Whether the same request may succeed later or elsewhere. */
   readonly retryable: boolean;
-  /** Facts that a program can use, when there are any. */
+  /** Machine-readable details, if any. */
   readonly details: Record<string, unknown> | undefined;
 
-  /** Makes one; it is `retryable` as its code is, unless that is given. */
+  /** `retryable` defaults to the code's entry in {@linkcode CODES}. */
   constructor(
     code: ErrorCode,
     message: string,
@@ -214,16 +202,14 @@ export class ClusterError extends Error {
     this.details = options.details;
   }
 
-  /** The error as data: what crosses the wire. */
+  /** The wire form. */
   toJSON(): ErrorData {
     const data: ErrorData = { code: this.code, message: this.message, retryable: this.retryable };
     if (this.details !== undefined) data.details = this.details;
     return data;
   }
 
-  /**
-   * The error that some data of the wire stands for; what is missing or malformed gets a default.
-   */
+  /** Rebuilds an error from its wire form, with defaults for missing or malformed fields. */
   static from(data: unknown): ClusterError {
     const given = (typeof data === "object" && data !== null ? data : {}) as Partial<ErrorData>;
     const code = isNonEmptyString(given.code, ERROR_CODE_CHARACTERS) ? given.code : "BAD_MESSAGE";
@@ -249,12 +235,12 @@ export function isClusterError(thrown: unknown): thrown is ClusterError {
   }
 }
 
-/** What any thrown thing says of itself, for a log line or an error's text. */
+/** The message of any thrown value. */
 export function messageOf(thrown: unknown): string {
   try {
     return String(thrown instanceof Error ? thrown.message : thrown);
   } catch {
-    // An object without a prototype, or whose text throws: a handler may throw anything.
+    // A handler may throw anything, such as an object whose `toString` throws or is missing.
     return "an error without a message";
   }
 }
@@ -274,7 +260,7 @@ export function stackOf(thrown: unknown): string {
 /** SQLite's own code for a disk that is full. */
 const SQLITE_FULL = 13;
 
-/** What the system's codes mean for a user who named a file or a folder. */
+/** User-facing messages for file system error codes. */
 const DISK_MESSAGES: ReadonlyMap<unknown, string> = new Map([
   ["ENOSPC", "the disk is full: free some space on it, and try again"],
   ["EDQUOT", "disk quota exceeded: free some space first"],
@@ -286,12 +272,7 @@ const DISK_MESSAGES: ReadonlyMap<unknown, string> = new Map([
   ["EEXIST", "the path already exists"],
 ]);
 
-/**
- * Why a file could not be used, for a person: in the system's words, except where a person would
- * not know what to do about them.
- *
- * @param thrown by the system, or by SQLite.
- */
+/** A user-facing message for a file system or SQLite error. */
 export function diskMessageOf(thrown: unknown): string {
   const { code, errcode } = (thrown ?? {}) as { code?: unknown; errcode?: unknown };
   return DISK_MESSAGES.get(errcode === SQLITE_FULL ? "ENOSPC" : code) ?? messageOf(thrown);
@@ -299,15 +280,11 @@ export function diskMessageOf(thrown: unknown): string {
 
 /** A broken invariant: a bug of ours, never something that remote input can cause. */
 export class InvariantError extends Error {
-  /** Tells it from other errors. */
+  /** The error's name. */
   override readonly name = "InvariantError";
 }
 
-/**
- * Checks what must hold whatever the outside does.
- *
- * @throws {InvariantError} when `condition` does not hold.
- */
+/** Throws an {@linkcode InvariantError} unless `condition` holds. */
 export function invariant(condition: unknown, message: string): asserts condition {
   if (!condition) throw new InvariantError(message);
 }

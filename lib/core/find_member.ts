@@ -4,30 +4,30 @@ import type { NodeId } from "./ids.ts";
 import { isLive } from "./member_state.ts";
 import { composedName } from "./metadata.ts";
 
-/** A member among which one is looked for. */
+/** The fields by which a member is looked up. */
 export interface Findable {
-  /** Who it is. */
+  /** Its id. */
   readonly id: NodeId;
-  /** What people call it. */
+  /** Its name. */
   readonly name: string;
-  /** Where it is, as `host:port`. */
+  /** Its address, as `host:port`. */
   readonly address: string;
-  /** Its state: those that are here are found before those that are gone. */
+  /** Its state. Live members take precedence. */
   readonly state: string;
   /** Whether an operator removed it. */
   readonly removed?: boolean;
 }
 
-/** Characters of an id that are enough to mean it. */
+/** The shortest id prefix that is accepted. */
 const ID_BEGINNING = 4;
-/** Members that an error lists: more are no help. */
+/** The most members that an error lists. */
 const LISTED = 8;
 
 /**
- * The member that a text means: its id, its name, its address, or the beginning of its id. Where
- * several have one name or address, it means the one that lives, or else the newest.
+ * Finds a member by id, name, address or id prefix. If several share a name or address, it prefers
+ * the live one, then the newest.
  *
- * @throws {ClusterError} `UNKNOWN_MEMBER`, or `BAD_REQUEST` when it begins several ids.
+ * @throws {ClusterError} `UNKNOWN_MEMBER`, or `BAD_REQUEST` for an ambiguous id prefix.
  */
 export function findMember<T extends Findable>(members: readonly T[], text: string): T {
   const { meant, isBeginning } = meantBy(members, text);
@@ -38,12 +38,10 @@ export function findMember<T extends Findable>(members: readonly T[], text: stri
 }
 
 /**
- * The member that a text means, where a mistake could not be undone: a text that means several is
- * refused. A member that was removed, or superseded at its name and address, is found by its id
- * alone.
+ * As {@linkcode findMember}, for irreversible operations: any ambiguity is refused. Removed and
+ * superseded members do not count towards it.
  *
- * @throws {ClusterError} `UNKNOWN_MEMBER`, or `BAD_REQUEST` with the ids of those that it could
- * mean.
+ * @throws {ClusterError} `UNKNOWN_MEMBER`, or `BAD_REQUEST` with the ids of the matches.
  */
 export function findOnlyMember<T extends Findable>(members: readonly T[], text: string): T {
   const { meant } = meantBy(members, text);
@@ -56,13 +54,11 @@ export function findOnlyMember<T extends Findable>(members: readonly T[], text: 
 }
 
 /**
- * The dead and the left in whose place another is: it has their name at their address, and lives,
- * or went later. They are earlier lives of it, also when an operator removed the last one: then
- * none of them shows.
+ * The dead or departed members that a live or newer member with the same name and address has
+ * replaced. They stay superseded even if an operator removed the replacement.
  *
- * @param isAnywhere whether one that has their name at another address counts, too: for a list that
- * is right, as containers come back with their name and another address; a person who removes one
- * may mean either.
+ * @param isAnywhere match by name alone. That suits listings, since containers return at another
+ * address, but not removal, where the operator may mean either.
  */
 export function supersededOf(
   members: readonly Findable[],
@@ -80,7 +76,7 @@ export function supersededOf(
   );
 }
 
-/** Those whom a text means in the first way in which it means anybody, the likeliest first. */
+/** The matches of the first rule that matches anything, best first. */
 function meantBy<T extends Findable>(
   members: readonly T[],
   text: string,
@@ -101,15 +97,12 @@ function meantBy<T extends Findable>(
   return { meant, isBeginning: true };
 }
 
-/** The living before the gone, then the newest first. */
+/** Live members first, then the newest. */
 function byLife(a: Findable, b: Findable): number {
   return Number(isLive(b.state)) - Number(isLive(a.state)) || (a.id < b.id ? 1 : -1);
 }
 
-/**
- * Those that are still listed before the removed, of them the living before the gone, then the
- * newest first.
- */
+/** Removed members last; otherwise as `byLife`. */
 function order(a: Findable, b: Findable): number {
   return Number(a.removed === true) - Number(b.removed === true) || byLife(a, b);
 }

@@ -4,12 +4,7 @@ export class Heap<T> {
   readonly #items: T[] = [];
   readonly #isBefore: (a: T, b: T) => boolean;
 
-  /**
-   * Empty, in the order of that comparison.
-   *
-   * @param isBefore a strict order; items of which neither is before the other come out in any
-   * order.
-   */
+  /** `isBefore` must be a strict order. Ties come out in any order. */
   constructor(isBefore: (a: T, b: T) => boolean) {
     this.#isBefore = isBefore;
   }
@@ -38,7 +33,7 @@ export class Heap<T> {
     items[child] = item;
   }
 
-  /** Takes the first item out. */
+  /** Removes and returns the first item. */
   pop(): T | undefined {
     const items = this.#items;
     const top = items[0];
@@ -58,12 +53,12 @@ export class Heap<T> {
     return top;
   }
 
-  /** All items, in no order. What is changed in them must leave their order as it is. */
+  /** All items, unordered. Callers must not change their sort keys. */
   values(): IterableIterator<T> {
     return this.#items.values();
   }
 
-  /** Takes all items out. */
+  /** Removes all items. */
   clear(): void {
     this.#items.length = 0;
   }

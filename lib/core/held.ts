@@ -2,26 +2,25 @@ import { isJsonObject, type Json } from "./json.ts";
 import type { LogChange, StoredLog } from "./ports.ts";
 
 /**
- * What a data folder is known to hold, in few words: enough to notice, when it is opened again,
- * that some of it is gone. It is noted behind each change, so that it never says more than what was
- * durable.
+ * A summary of a data directory's contents, used to detect lost data when it is reopened. It is
+ * recorded after each change, so it never claims more than was durable.
  */
 export interface Held {
-  /** The node that the folder is of, once it is one's. */
+  /** The node that owns the directory, if any. */
   readonly node: string | null;
-  /** And its cluster. */
+  /** That node's cluster. */
   readonly cluster: string | null;
-  /** The latest term, and the vote in it. */
+  /** The latest term. */
   readonly term: number;
-  /** Whom that node voted for in its term; `null`: nobody. */
+  /** The vote in that term, if any. */
   readonly votedFor: string | null;
-  /** The last entry of the log, or the latest snapshot's. */
+  /** The index of the last log entry, or of the latest snapshot. */
   readonly last: number;
-  /** The last entry that is known to be agreed on; `null` when nobody has noted that. */
+  /** The last known commit index; `null` if none was recorded. */
   readonly commit: number | null;
 }
 
-/** What a new folder holds. */
+/** The summary of an empty directory. */
 export const NOTHING_HELD: Held = {
   node: null,
   cluster: null,
@@ -31,7 +30,7 @@ export const NOTHING_HELD: Held = {
   commit: 0,
 };
 
-/** What is held when a change of the log is durable. */
+/** The summary once a log change is durable. */
 export function heldAfter(held: Held, change: LogChange): Held {
   const { vote, snapshot, truncateFrom, entries = [] } = change;
   const kept = truncateFrom === undefined ? held.last : Math.min(held.last, truncateFrom - 1);
@@ -39,12 +38,12 @@ export function heldAfter(held: Held, change: LogChange): Held {
   return { ...held, ...(vote ?? {}), last };
 }
 
-/** What is held while a change takes something away: no more than before it, nor than after. */
+/** The summary during a truncation to `last`: it claims no more than before or after. */
 export function heldDuring(held: Held, last: number): Held {
   return { ...held, last: Math.min(held.last, last) };
 }
 
-/** What a store holds, read from it. */
+/** Summarizes a store's actual contents. */
 export function heldIn(identity: Json | undefined, log: StoredLog | undefined): Held {
   const { id, cluster }: Record<string, unknown> = isJsonObject(identity) ? identity : {};
   const entries = log?.entries as { index: number }[] | undefined;
@@ -58,11 +57,7 @@ export function heldIn(identity: Json | undefined, log: StoredLog | undefined): 
   };
 }
 
-/**
- * Holds what a folder was known to hold against what is found in it.
- *
- * @returns what is gone, if anything.
- */
+/** Compares the recorded summary with the actual contents, and describes any loss. */
 export function findLoss(known: Held, found: Held): string | undefined {
   if (known.node !== null && found.node === null) {
     return "its node identity is missing";

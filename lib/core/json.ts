@@ -16,7 +16,7 @@ export function isNonEmptyString(value: unknown, maxLength: number): value is st
   return typeof value === "string" && value.length > 0 && value.length <= maxLength;
 }
 
-/** Whether a value is a whole number in [low, high]. */
+/** Whether a value is a safe integer in [low, high]. */
 export function isInteger(
   value: unknown,
   low = 0,
@@ -25,15 +25,10 @@ export function isInteger(
   return typeof value === "number" && Number.isSafeInteger(value) && value >= low && value <= high;
 }
 
-/** What keeps a value from travelling. */
+/** Why a value's structure is refused. */
 export type NestingFault = "too-deep" | "prototype-key";
 
-/**
- * Whether a value is nested too deep to walk it, or has a key that becomes a prototype when it is
- * assigned.
- *
- * @param levels how deep objects and arrays may nest, the value itself counted.
- */
+/** Checks for a `__proto__` key, or nesting deeper than `levels` (counting the value itself). */
 export function nestingFault(value: unknown, levels: number): NestingFault | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   if (levels === 0) return "too-deep";
@@ -46,7 +41,7 @@ export function nestingFault(value: unknown, levels: number): NestingFault | und
   }
   const object = value as JsonObject;
   for (const key in object) {
-    // An own `__proto__` is harmless until some code assigns it on: it is never let in.
+    // An own `__proto__` key pollutes a prototype as soon as some code copies it by assignment.
     if (key === "__proto__") return "prototype-key";
     const fault = nestingFault(object[key], levels - 1);
     if (fault !== undefined) return fault;
@@ -55,8 +50,8 @@ export function nestingFault(value: unknown, levels: number): NestingFault | und
 }
 
 /**
- * Every string of a JSON text, in which numbers do not count, and every number that 64 bits may not
- * keep: they always keep 15 digits (`DBL_DIG` of C).
+ * Matches strings (to skip them), and numbers that a double may not keep exactly. A double always
+ * keeps 15 digits (`DBL_DIG` in C).
  */
 const STRINGS_AND_LONG_NUMBERS =
   /"[^"\\]*(?:\\.[^"\\]*)*"|(?<![\d.])-?(?:\d[\d.]{15,}(?:[eE][+-]?\d+)?|\d[\d.]*[eE][+-]?\d+)/gs;
@@ -95,10 +90,7 @@ export function mayHaveInexactNumber(json: string): boolean {
   return false;
 }
 
-/**
- * Where the string that begins at `from` ends: the next quote before which backslashes come in
- * pairs.
- */
+/** The index of the unescaped quote that closes the string starting at `from`. */
 export function endOfString(text: string, from: number): number {
   for (let at = text.indexOf('"', from + 1); at >= 0; at = text.indexOf('"', at + 1)) {
     let slashes = 0;
@@ -157,28 +149,25 @@ function significantDigits(number: string): string {
   return /^[-0.]*([\d.]*[1-9])?/.exec(number)?.[1]?.replace(".", "") ?? "";
 }
 
-/** Every string of a JSON text, and what shows of which object it is a key. */
+/** Matches strings, and the punctuation that shows which object a key belongs to. */
 const STRINGS_AND_MARKS = /"(?:[^"\\]|\\.)*"|[{}[\]:]/gs;
 
 /**
- * Finds a key that an object has twice: what reads JSON here, as in most programs, keeps the last
- * value alone.
- *
- * @param json what `JSON.parse` takes.
- * @returns the first of them as a sentence; `undefined` without any.
+ * Returns an error message for the first duplicate key in valid JSON, if there is one. `JSON.parse`
+ * would silently keep only the last value.
  */
 export function repeatedKeyIn(json: string): string | undefined {
   const objects: (Set<string> | undefined)[] = [];
   let last = "";
   for (const [token] of json.matchAll(STRINGS_AND_MARKS)) {
     if (token === "{" || token === "[") {
-      // It is refused for that: a mebibyte of brackets would take a quarter of a second.
+      // Too deep, so it is refused elsewhere. A MiB of brackets would take 250 ms here.
       if (objects.push(undefined) > MESSAGE_DEPTH) return undefined;
     } else if (token === "}" || token === "]") objects.pop();
     else if (token !== ":") last = token;
     else {
       const keys = objects[objects.length - 1] ??= new Set();
-      // One key is written in several ways: "a" and "\u0061".
+      // Normalize escapes: "a" and "\u0061" are the same key.
       const key = last.includes("\\") ? JSON.stringify(JSON.parse(last)) : last;
       if (keys.has(key)) {
         const shown = key.length > SHOWN ? `${key.slice(0, SHOWN)}…` : key;
@@ -190,10 +179,7 @@ export function repeatedKeyIn(json: string): string | undefined {
   return undefined;
 }
 
-/**
- * What of a JSON text would be lost or become something else without a word: see
- * {@linkcode inexactNumberIn} and {@linkcode repeatedKeyIn}.
- */
+/** Describes what parsing would silently lose: an inexact number or a duplicate key. */
 export function lossIn(json: string): string | undefined {
   return inexactNumberIn(json) ?? repeatedKeyIn(json);
 }

@@ -89,7 +89,7 @@ function primitiveFault(value: unknown): Fault | undefined {
   if (typeof value === "number") {
     return Number.isFinite(value) ? undefined : { what: String(value), path: "" };
   }
-  // `JSON.stringify` refuses a bigint by itself.
+  // `JSON.stringify` already throws for a bigint.
   const isRefused = typeof value === "function" || typeof value === "symbol";
   return isRefused ? { what: `a ${typeof value}`, path: "" } : undefined;
 }

@@ -3,94 +3,90 @@ import type { ClusterId, NodeId } from "./ids.ts";
 import type { Json } from "./json.ts";
 import type { Millis } from "./machine.ts";
 
-/**
- * What a certificate makes of a member: a `voter` belongs to the trusted core, which may lead, vote
- * and sign certificates; a `node` never does.
- */
+/** A member's kind, from its certificate. Only a `voter` may lead, vote and sign certificates. */
 export type MemberKind = "voter" | "node";
 
-/** Who is at the other end of a secured link, as its certificate proves. */
+/** The peer of a secured connection, as proven by its certificate. */
 export interface LinkIdentity {
-  /** What it may be in the cluster. */
+  /** Its kind. */
   readonly kind: MemberKind;
-  /** Who it is. */
+  /** Its node id. */
   readonly id: NodeId;
-  /** Of which cluster. */
+  /** Its cluster. */
   readonly cluster: ClusterId;
-  /** The certificate's number, in lower-case hexadecimal digits. */
+  /** The certificate's serial number, in lower-case hex. */
   readonly serial: string;
-  /** Milliseconds since 1970 from which on the certificate is worth nothing. */
+  /** The certificate's expiry, in Unix milliseconds. */
   readonly notAfter: Millis;
-  /** The trusted authority that the chain ends at: the SHA-256 of its public key, in hex. */
+  /** The SHA-256 of the root CA's public key, in hex. */
   readonly authority: string;
 }
 
 /**
- * What the other end of a secured link is taken for: a `stranger` showed no certificate; one that
- * `may-renew` has a certificate that ran out a while ago, and may ask for the next.
+ * A peer's authentication status. A `stranger` presented no certificate; `may-renew` presented a
+ * recently expired one, and may request a new one.
  */
 export type Standing =
   | { readonly standing: "stranger" }
   | { readonly standing: "may-renew" | "member"; readonly identity: LinkIdentity };
 
-/** What one certificate says; whether that is true is for the judge. */
+/** The unverified contents of one certificate. */
 export interface CertificateFacts {
-  /** The names that it is for, as OpenSSL writes them: `URI:muster://…, DNS:…`. */
+  /** The subject alternative names, in OpenSSL's format: `URI:muster://…, DNS:…`. */
   readonly names: string;
-  /** Whether it may sign others. */
+  /** Whether it is a CA certificate. */
   readonly isAuthority: boolean;
-  /** Its number, in lower-case hexadecimal digits. */
+  /** The serial number, in lower-case hex. */
   readonly serial: string;
-  /** Milliseconds since 1970 before which it is worth nothing. */
+  /** The start of validity, in Unix milliseconds. */
   readonly notBefore: Millis;
-  /** Milliseconds since 1970 from which on it is worth nothing. */
+  /** The expiry, in Unix milliseconds. */
   readonly notAfter: Millis;
-  /** The SHA-256 of its public key (SPKI, DER), in hex: what a pin names. */
+  /** The SHA-256 of its public key (SPKI, DER), in hex, as used in pins. */
   readonly key: string;
-  /** Whether the next certificate of the chain issued and signed it; of the last: it itself. */
+  /** Whether the next certificate issued and signed it; for the last, whether it is self-signed. */
   readonly isSignedByNext: boolean;
 }
 
-/** What the other end of a link showed, and what TLS itself thinks of it. */
+/** The certificates that a peer presented, and the runtime's verdict. */
 export interface ShownCertificates {
-  /** Its own certificate first, then each step up to an authority; empty when it showed none. */
+  /** The chain, leaf first; empty if it presented none. */
   readonly chain: readonly CertificateFacts[];
-  /** How long they are together. */
+  /** The chain's total size. */
   readonly bytes: number;
-  /** Whether the runtime found a chain to what this side trusts, with every date right. */
+  /** Whether the runtime verified the chain, including its dates, against a trusted CA. */
   readonly isAuthorized: boolean;
 }
 
-/** What a side of a link shows and believes. */
+/** The TLS credentials of one side. */
 export interface LinkCredentials {
-  /** Authorities that it trusts, in PEM; none while it knows but a pin. */
+  /** The trusted CAs, in PEM; empty while only a pin is known. */
   readonly trust: readonly string[];
-  /** Its certificate and what leads to an authority, in PEM; absent for a stranger. */
+  /** Its certificate chain, in PEM, if it has one. */
   readonly chain?: string;
-  /** The private key of its certificate, in PEM; absent for a stranger. */
+  /** The certificate's private key, in PEM. */
   readonly key?: string;
 }
 
-/** How links are secured: whom a network shows itself as, and whom it believes. */
+/** The credentials and peer verification of a secured network. */
 export interface LinkSecurity {
-  /** What this side shows and believes now; another object once that has changed. */
+  /** The current credentials. A change replaces the object. */
   readonly credentials: LinkCredentials;
   /**
-   * Judges who is at the other end before a word of it is heard, or anything is said to it.
+   * Verifies a peer before any message is sent or received.
    *
-   * @param dialled of a link that this side made: the member that it is to lead to, where one is
-   * expected.
-   * @returns the error with which the link is refused, or what the other end is taken for.
+   * @param dialled set for an outgoing connection, with the expected member if there is one.
+   * @returns the peer's status, or the error with which to refuse it.
    */
   judge(
     shown: ShownCertificates,
     dialled: { readonly expected?: NodeId | undefined } | undefined,
   ): Standing | ClusterError;
-  /** Whether connections of that host are those of members, who are let in before strangers. */
+  /** Whether a member is at that host. Such connections are served before unknown ones. */
   isMemberHost(host: string): boolean;
 }
 
-/** A key pair, both halves as they are kept and sent. */
+/** A key pair, as stored and sent. */
 export interface KeyPair {
   /** PKCS #8, in PEM. */
   readonly privateKey: string;
@@ -98,32 +94,32 @@ export interface KeyPair {
   readonly publicKey: string;
 }
 
-/** An authority: its certificate, and the key with which it signs. */
+/** A certificate authority (CA). */
 export interface Authority {
-  /** Its certificate, in PEM, signed by itself. */
+  /** Its self-signed certificate, in PEM. */
   readonly certificate: string;
   /** Its private key, in PEM. */
   readonly privateKey: string;
 }
 
-/** From when to when a certificate counts, in milliseconds since 1970. */
+/** A certificate's validity period, in Unix milliseconds. */
 export interface CertificateTimes {
-  /** The first moment in which it does. */
+  /** The start, inclusive. */
   readonly notBefore: Millis;
-  /** The first moment at which it is no longer valid. */
+  /** The end, exclusive. */
   readonly notAfter: Millis;
 }
 
-/** Who the certificate of a node says that it is: nodes of secured clusters have one. */
+/** A secured node's own identity, from its certificate. */
 export interface Certified {
   /** The node. */
   readonly id: NodeId;
-  /** Its cluster, which a founder has chosen before it founds it. */
+  /** Its cluster. The first node chooses the id before it creates the cluster. */
   readonly cluster: ClusterId;
   /** Whether it may ever vote. */
   readonly kind: MemberKind;
-  /** What the node has to find again with its identity, as JSON: certificate and keys. */
+  /** The certificate and keys, to be stored with the node's identity. */
   keep(): Json;
-  /** Called when there is more to keep; set by the part that keeps it. */
+  /** Called when `keep()` changes; set by the part that stores it. */
   changed: () => void;
 }

@@ -1,20 +1,17 @@
 import type { Millis } from "./machine.ts";
 import type { Clock, Timer } from "./ports.ts";
 
-/** Milliseconds after which a node that has begun to run loads the rest of itself. */
+/** Milliseconds after startup at which a node preloads its lazy modules. */
 export const LOAD_REST_MS: Millis = 1_000;
 
 /**
- * Loads, a moment after a part has begun, what it takes only when it is asked for something.
+ * Preloads a lazy module shortly after startup. Cancel the timer if the part stops first.
  *
- * A program that runs from its sources must not read them later. They may be another version's by
- * then, which does not fit what is loaded. And for files that have changed Deno wants the
- * permission to read them: on a terminal it asks for that, and nothing of the node goes on until
- * somebody answers.
- *
- * @returns cancelled by a part that stops before.
+ * A program run from source must not import files much later, when they may belong to another
+ * version. Deno also needs read permission for changed files, and on a terminal its prompt blocks
+ * the whole node.
  */
 export function loadSoon(clock: Clock, load: () => Promise<unknown>): Timer {
-  // Why it does not work is told when it is asked for.
+  // A failure is reported when the module is first used.
   return clock.setTimer(LOAD_REST_MS, () => void load().catch(() => {}));
 }

@@ -1,19 +1,19 @@
 import type { Millis } from "./machine.ts";
 import type { Clock, Timer } from "./ports.ts";
 
-/** Milliseconds between two looks at how late a timer is. */
+/** Milliseconds between samples. */
 const LOOK_MS: Millis = 1_000;
-/** Looks that the largest lag is taken of: ten seconds. */
+/** Samples in the window: ten seconds. */
 const LOOKS = 10;
 
-/** How late this process comes to what is due: the largest lag of the last ten seconds. */
+/** Measures the maximum event loop lag of the last ten seconds. */
 export class LoopLag {
   readonly #clock: Clock;
   readonly #lags: Millis[] = [];
   #dueAt: Millis = 0;
   #timer: Timer | undefined;
 
-  /** Measures from now on. */
+  /** Starts measuring. */
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#wait();
@@ -21,13 +21,13 @@ export class LoopLag {
 
   /** The largest lag; `undefined` in the first second. */
   read(): Millis | undefined {
-    // The question may come before the timer that is late.
+    // This call may run before an overdue timer.
     const overdue = this.#clock.now() - this.#dueAt;
     const lags = overdue > 0 ? [...this.#lags, overdue] : this.#lags;
     return lags.length === 0 ? undefined : Math.max(...lags);
   }
 
-  /** Sets no more timers. */
+  /** Stops measuring. */
   stop(): void {
     this.#timer?.cancel();
   }

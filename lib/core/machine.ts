@@ -2,16 +2,14 @@
 export type Millis = number;
 
 /**
- * A protocol as a pure state machine: it is told the time and one input, and answers with effects.
+ * A protocol as a pure state machine: it takes the time and one input, and returns effects.
  *
- * The shell performs the effects in order, and `persist` is finished before any `send` behind it. A
- * machine never throws on remote data, never reads a clock, never draws randomness of its own.
+ * The caller performs the effects in order, and finishes a `persist` before any later `send`. A
+ * machine never throws on remote data, and has no clock or randomness of its own.
  */
 export interface Machine<Input, Effect> {
   /** Takes one input at the monotonic time `now`, which never goes back. */
   handle(now: Millis, input: Input): Effect[];
-  /**
-   * When the machine wants to be given `{ type: "tick" }` next; `undefined`: only after an input.
-   */
+  /** When the next `{ type: "tick" }` input is due; `undefined` if none is. */
   nextDeadline(): Millis | undefined;
 }

@@ -2,10 +2,8 @@ import type { Machine, Millis } from "./machine.ts";
 import type { Clock, Timer } from "./ports.ts";
 
 /**
- * Runs one pure machine: one inbox, effects in order, one timer.
- *
- * What performing an effect brings about (a link that breaks while it is written to) waits in the
- * inbox until the effects of the input before it are done.
+ * Runs a pure machine with one inbox and one timer. An input caused by an effect, such as a
+ * connection breaking during a write, waits until the current input's effects are done.
  */
 export class MachineRunner<Input, Effect> {
   readonly #clock: Clock;
@@ -32,7 +30,7 @@ export class MachineRunner<Input, Effect> {
     this.#perform = perform;
   }
 
-  /** Hands an input to the machine and performs what comes of it. */
+  /** Feeds an input to the machine and performs its effects. */
   input(input: Input): void {
     if (this.#isStopped) return;
     this.#inbox.push(input);
@@ -42,7 +40,7 @@ export class MachineRunner<Input, Effect> {
       for (let next = this.#inbox.shift(); next !== undefined; next = this.#inbox.shift()) {
         for (const effect of this.#machine.handle(this.#clock.now(), next)) {
           this.#perform(effect);
-          // An effect that failed for good ends the machine: nothing behind it may happen.
+          // A fatal effect stops the machine, and later effects must not run.
           if (this.#isStopped) return;
         }
       }
@@ -61,7 +59,7 @@ export class MachineRunner<Input, Effect> {
 
   #arm(): void {
     const deadline = this.#machine.nextDeadline() ?? Infinity;
-    // A timer that is too early costs one harmless tick; setting it anew for each input costs more.
+    // An early timer costs one harmless tick; resetting it for each input would cost more.
     if (this.#isStopped || deadline >= this.#armedFor) return;
     this.#timer?.cancel();
     this.#armedFor = deadline;

@@ -6,13 +6,13 @@ export function isLive(state: string): boolean {
   return state === "alive" || state === "suspect";
 }
 
-/**
- * How an attempt to reach a member failed. `refused`, `other-node`, `other-cluster` (a node of
- * another cluster listens there) and `not-muster` (another kind of server does) are hard evidence.
- */
+/** How an attempt to reach a member failed. */
 export type UnreachableKind = HardEvidence | "timeout" | "unreachable";
 
-/** What proves that a member is not at its address. */
+/**
+ * Failures that prove a member is not at its address: the connection was refused, or another node,
+ * another cluster or another kind of server answered.
+ */
 export type HardEvidence = "refused" | "other-node" | "other-cluster" | "not-muster";
 
 /** Whether it proves that the member is not there. */

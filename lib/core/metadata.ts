@@ -2,7 +2,7 @@ import { METADATA_BYTES, NAME_CHARACTERS } from "./limits.ts";
 import { utf8Bytes } from "./text.ts";
 import { isNonEmptyString } from "./json.ts";
 
-/** What the tags begin with that only the program itself may set. */
+/** The prefix of tags that only Muster may set. */
 export const RESERVED_TAG_PREFIX = "muster.";
 
 /** Tags that a user may give a node. Version 0.1.0 counts the reserved ones too. */
@@ -17,7 +17,7 @@ export function metadataBytes(
   return utf8Bytes(JSON.stringify(tags) + JSON.stringify(services));
 }
 
-/** Whether others take a node with these tags and services. */
+/** Whether other members accept a record with these tags and services. */
 export function isMetadataInBounds(
   tags: Readonly<Record<string, string>>,
   services: readonly string[],
@@ -25,11 +25,7 @@ export function isMetadataInBounds(
   return metadataBytes(tags, services) <= METADATA_BYTES;
 }
 
-/**
- * Checks the tags that a node is to have.
- *
- * @throws {TypeError} when it cannot have them.
- */
+/** Throws a `TypeError` if a node's tags are invalid. */
 export function checkTags(tags: Readonly<Record<string, string>>): void {
   const reserved = Object.keys(tags).find((key) => key.startsWith(RESERVED_TAG_PREFIX));
   if (reserved !== undefined) {
@@ -45,24 +41,17 @@ export function checkTags(tags: Readonly<Record<string, string>>): void {
   }
 }
 
-/**
- * A name as it is kept and compared: in Unicode's composed form (NFC), so that names which look
- * alike, é as one character and e with an accent, are one name.
- */
+/** Normalizes a name to Unicode NFC, so that composed and decomposed accents compare equal. */
 export function composedName(text: string): string {
   return text.normalize("NFC");
 }
 
-/** Whether a name would be taken for what it is not: "master" means the node that leads. */
+/** Whether a name is "master", which always refers to the current master. */
 export function isReservedName(name: string): boolean {
   return composedName(name).toLowerCase() === "master";
 }
 
-/**
- * Checks the name that a node is to have.
- *
- * @throws {TypeError} when it cannot have it.
- */
+/** Throws a `TypeError` if a node's name is invalid. */
 export function checkNodeName(name: string): void {
   if (!isNonEmptyString(name, NAME_CHARACTERS) || /[\p{Cc}\s]/u.test(name)) {
     throw new TypeError(

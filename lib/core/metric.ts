@@ -1,34 +1,31 @@
 import { isInteger } from "./json.ts";
 import type { Millis } from "./machine.ts";
 
-/**
- * One number that a part tells of itself when it is asked. What it means stands in the table of
- * `lib/metrics/prometheus`.
- */
+/** One metric sample from a part. The table in `lib/metrics/prometheus` describes each name. */
 export type Metric = readonly [
-  /** As the table has it, like `muster_term`. */
+  /** The name in that table, like `muster_term`. */
   name: string,
-  /** Its value now. */
+  /** The current value. */
   value: number | LatencyHistogram,
-  /** What tells it apart from others of its name. */
+  /** The labels. */
   labels?: Readonly<Record<string, string>>,
 ];
 
-/** Buckets of one doubling: a quantile is wrong by an eighth at most. */
+/** Buckets per doubling: a quantile is off by at most an eighth. */
 const PER_DOUBLING = 4;
-/** Buckets in all: the last begins at an hour, which no call takes. */
+/** The last bucket begins at an hour, the longest call timeout. */
 const BUCKETS = 124;
 
-/** How often each bucket was met, by its number, those that were not left out: as it travels. */
+/** A histogram's wire form: the counts of its non-empty buckets. */
 export type LatencyCounts = readonly (readonly [bucket: number, count: number])[];
 
 /**
- * Counts durations in logarithmic buckets, four to a doubling from 4 µs on (as HdrHistogram does):
- * those of several nodes are added, and quantiles are read from the sum.
+ * A histogram of durations with logarithmic buckets, four per doubling from 4 µs (as in
+ * HdrHistogram). Histograms of several nodes can be merged.
  */
 export class LatencyHistogram {
   readonly #counts = new Float64Array(BUCKETS);
-  /** Milliseconds of all durations together. */
+  /** The sum of all durations. */
   sumMs: Millis = 0;
 
   /** Counts one duration. */
@@ -38,7 +35,7 @@ export class LatencyHistogram {
     this.sumMs += duration;
   }
 
-  /** Adds what another counted, but for its sum; what is malformed is left out. */
+  /** Adds another histogram's counts, but not its sum. Skips malformed pairs. */
   merge(counts: unknown): void {
     if (!Array.isArray(counts)) return;
     for (const pair of counts) {
@@ -49,12 +46,7 @@ export class LatencyHistogram {
     }
   }
 
-  /**
-   * The duration that such a share of all did not exceed, as the middle of its bucket; `undefined`
-   * when there was none.
-   *
-   * @param share in (0, 1]: 0.5 is the median.
-   */
+  /** The bucket midpoint of the quantile `share`, in (0, 1]; `undefined` if empty. */
   quantile(share: number): Millis | undefined {
     const total = this.#counts.reduce((sum, count) => sum + count, 0);
     let left = Math.ceil(total * share);
@@ -64,7 +56,7 @@ export class LatencyHistogram {
     return undefined;
   }
 
-  /** How many took no longer than that, each taken for the middle of its bucket. */
+  /** The cumulative count of the buckets whose midpoint is at most `duration`. */
   upTo(duration: Millis): number {
     let total = 0;
     for (let bucket = 0; bucket < BUCKETS; bucket++) {
@@ -74,7 +66,7 @@ export class LatencyHistogram {
     return total;
   }
 
-  /** The counts, as they travel. */
+  /** The wire form. */
   toJSON(): LatencyCounts {
     return [...this.#counts.entries()].filter(([, count]) => count > 0);
   }
@@ -93,5 +85,5 @@ function middleOf(bucket: number): Millis {
   return (PER_DOUBLING + bucket % PER_DOUBLING + 0.5) * width / 1_000;
 }
 
-/** The duration that each bucket stands for: every scrape reads most of them many times. */
+/** Bucket midpoints, precomputed because every scrape reads them many times. */
 const MIDDLES = Float64Array.from({ length: BUCKETS }, (_, bucket) => middleOf(bucket));

@@ -1,37 +1,33 @@
 /**
- * What everything else stands on: ids, addresses, errors, limits, seeded randomness, and the ports
- * (clock, network, disk, ids) through which the protocols reach the world.
+ * The base layer: ids, addresses, errors, limits, seeded randomness, and the ports (clock, network,
+ * disk, ids) through which protocols do IO. It is pure, and imports no other directory.
  *
- * Pure: nothing here touches IO, time or randomness, and nothing here imports another folder.
- *
- * | owns                                                 | file                              |
- * |------------------------------------------------------|-----------------------------------|
- * | the world as a node is given it                      | `ports.ts`, `processes.ts`, `link_security.ts` |
- * | what a pure protocol is, and what runs it            | `machine.ts`, `machine_runner.ts` |
- * | waiting on a clock, trying again, leaving others their turns | `retry.ts`                |
- * | hearing of what is given up                          | `on_abort.ts`                     |
- * | loading the rest of a node before it is asked for    | `load_soon.ts`                    |
- * | how a part tells those above it                      | `signal.ts`                       |
- * | a body that is encoded once for many receivers       | `encoded_json.ts`                 |
- * | listings that may exceed a frame                     | `listing.ts`                      |
- * | JSON pointers                                        | `json_pointer.ts`                 |
- * | hiding passwords and tokens in messages              | `secrets.ts`                      |
- * | waiting for one thing after another, until an end    | `ending.ts`                       |
- * | randomness that a seed repeats                       | `random.ts`                       |
- * | the conditions of a cluster, and broken invariants   | `errors.ts`                       |
- * | failures after which nobody knows what was done      | `doubt.ts`                        |
- * | who a node is, and where                             | `ids.ts`, `address.ts`            |
- * | a node's name and tags; the member that a text means | `metadata.ts`, `find_member.ts`, `member_state.ts` |
- * | what a request needs, and who has it                 | `access.ts`                       |
- * | protocol extensions, and who supports them           | `capabilities.ts`                 |
- * | checks of JSON                                       | `json.ts`, `json_fault.ts`        |
- * | texts, times and durations for people, and from them | `text.ts`, `time_text.ts`         |
- * | collections, and counts over time                    | `heap.ts`, `id_set.ts`, `renewed_map.ts`, `rate_limit.ts`, `rolling_counts.ts` |
- * | what a part measures                                 | `metric.ts`, `loop_lag.ts`        |
- * | what a data folder is known to hold                  | `held.ts`                         |
- * | blobs and their store; which data needs which format | `blobs.ts`, `data_format.ts`      |
- * | the port to SQL databases                            | `sql.ts`, `database_url.ts`                          |
- * | bounds that several folders share; the version       | `limits.ts`, `version.ts`         |
+ * | owns                                        | file                              |
+ * |---------------------------------------------|-----------------------------------|
+ * | the IO interfaces                           | `ports.ts`, `processes.ts`, `link_security.ts` |
+ * | pure state machines, and their runner       | `machine.ts`, `machine_runner.ts` |
+ * | sleep, retry, yielding to the event loop    | `retry.ts`                        |
+ * | abort and end signals                       | `on_abort.ts`, `ending.ts`        |
+ * | preloading lazy modules                     | `load_soon.ts`                    |
+ * | synchronous event emitter                   | `signal.ts`                       |
+ * | a body encoded once for many receivers      | `encoded_json.ts`                 |
+ * | listings that may exceed a frame            | `listing.ts`                      |
+ * | hiding passwords and tokens in messages     | `secrets.ts`                      |
+ * | seeded randomness                           | `random.ts`                       |
+ * | error codes, invariants, unknown outcomes   | `errors.ts`, `doubt.ts`           |
+ * | ids and addresses                           | `ids.ts`, `address.ts`            |
+ * | member names, tags, lookup and states       | `metadata.ts`, `find_member.ts`, `member_state.ts` |
+ * | permissions                                 | `access.ts`                       |
+ * | protocol extensions                         | `capabilities.ts`                 |
+ * | JSON validation and pointers                | `json.ts`, `json_fault.ts`, `json_pointer.ts` |
+ * | strings; parsing and formatting times       | `text.ts`, `time_text.ts`         |
+ * | collections                                 | `heap.ts`, `id_set.ts`, `renewed_map.ts` |
+ * | rate limits and rolling counts              | `rate_limit.ts`, `rolling_counts.ts` |
+ * | metrics                                     | `metric.ts`, `loop_lag.ts`        |
+ * | detecting lost data in a data directory     | `held.ts`                         |
+ * | blobs; data format versions                 | `blobs.ts`, `data_format.ts`      |
+ * | the SQL interface                           | `sql.ts`, `database_url.ts`       |
+ * | shared limits; the version                  | `limits.ts`, `version.ts`         |
  *
  * @module
  */

@@ -1,6 +1,4 @@
-/**
- * The callbacks that wait for a signal, and the one listener that the signal has for all of them.
- */
+/** A signal's callbacks, and the single listener that runs them. */
 interface Waiting {
   readonly callbacks: Set<{ readonly callback: () => void }>;
   readonly listener: () => void;
@@ -9,15 +7,11 @@ interface Waiting {
 const waitingFor = new WeakMap<AbortSignal, Waiting>();
 
 /**
- * Calls back when a signal is aborted. For one that is aborted already it never does.
+ * Calls back when a signal aborts; never if it is absent or already aborted. Returns a function
+ * that unsubscribes.
  *
- * A program may give one signal to thousands of requests, and what ends a node ends all that it
- * waits for. The runtime goes through all listeners of a signal for each that comes or goes: with
- * five thousand it did nothing else for seconds. Here one listener serves them all, and is there
- * while somebody waits.
- *
- * @param signal without one nobody calls back.
- * @returns what stops that.
+ * Thousands of requests may share a signal, and the runtime scans all listeners on every add and
+ * remove, which took seconds with 5,000. So one listener serves all callbacks.
  */
 export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
   if (signal === undefined) return () => {};
@@ -36,7 +30,7 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
 function listenTo(signal: AbortSignal): Waiting {
   const callbacks: Waiting["callbacks"] = new Set();
   const listener = () => {
-    // Callbacks that are added from here on are too late, as with the signal itself.
+    // Callbacks added from now on never run, as with the signal itself.
     forget(signal, listener);
     for (const { callback } of callbacks) callback();
   };

@@ -2,11 +2,11 @@ import { ClusterError } from "./errors.ts";
 
 /** How a program is started. */
 export interface ProgramStart {
-  /** The program, and what it is given. */
+  /** The program and its arguments. */
   readonly command: readonly string[];
-  /** Where it runs; absent: where we do. */
+  /** The working directory. Default: the node's. */
   readonly cwd?: string;
-  /** What it finds in its environment beside ours. */
+  /** Variables added to the node's environment. */
   readonly env?: Readonly<Record<string, string>>;
   /** Whether its standard output is a log, like its standard error. Default: it carries replies. */
   readonly isDaemon?: boolean;
@@ -16,21 +16,21 @@ export interface ProgramStart {
 
 /** How a program ended: an exit code, or the signal that ended it. */
 export interface ProgramEnd {
-  /** What it said as it ended; `null` when a signal ended it. */
+  /** The exit code; `null` if a signal ended it. */
   readonly code: number | null;
-  /** As `SIGKILL`; `null` when it ended by itself. */
+  /** The signal, like `SIGKILL`; `null` if it exited normally. */
   readonly signal: string | null;
 }
 
-/** What a running program's owner is told. Exactly one `ended` is the last of it. */
+/** Callbacks for a running program. `ended` is called exactly once, last. */
 export interface ProcessHandler {
   /** It wrote a whole line to its standard output; `isMalformed`: with invalid UTF-8. */
   line(text: string, isMalformed?: boolean): void;
-  /** It wrote a line past the bound; that line is lost, up to its end. */
+  /** It wrote a line over the length limit, which is dropped. */
   tooLong(characters: number): void;
   /** It wrote a line to its standard error; a long line comes in pieces. */
   errorLine(text: string): void;
-  /** It has taken all that it was sent, after a `write` that said `false`. */
+  /** Its input has drained, after a `write` that returned `false`. */
   writable(): void;
   /**
    * The process has exited, but others of its group still run. The owner is to end them with
@@ -41,44 +41,39 @@ export interface ProcessHandler {
   ended(how: ProgramEnd): void;
 }
 
-/** A program that runs, with its standard input and output in our hands. */
+/** A running program with piped standard input and output. */
 export interface RunningProcess {
   /** Its process id, which is that of its group where the system has groups. */
   readonly pid: number;
-  /**
-   * Sends it a line.
-   *
-   * @returns `false` when it has not taken yet what it was sent before: the line waits, and
-   * `writable` follows.
-   */
+  /** Writes a line. Returns `false` for back-pressure: the line is queued; `writable` follows. */
   write(line: string): boolean;
-  /** Ends its input, behind what waits. */
+  /** Closes its input after the queued lines. */
   end(): void;
-  /** Signals it, and what it started, as far as our permissions reach. */
+  /** Signals it and its descendants, as far as permissions allow. */
   kill(signal: "TERM" | "KILL"): void;
 }
 
-/** What a process group takes of the machine. */
+/** A process group's resource usage. */
 export interface ProcessUsage {
-  /** Bytes of memory that are resident, of all of its processes together. */
+  /** The total resident memory. */
   readonly residentBytes: number;
-  /** Milliseconds of processor time since each of them started, together. */
+  /** The total CPU time since each process started. */
   readonly cpuMs: number;
 }
 
-/** What groups take, by the process id of their leader. */
+/** Usage by the process id of each group's leader. */
 export type UsageOfGroups = ReadonlyMap<number, ProcessUsage>;
 
-/** Programs of this machine. */
+/** Starts and monitors local programs. */
 export interface Processes {
   /**
-   * Makes sure that a program may and can be started; never asks a person for it.
+   * Checks that a program can be started, without prompting for permission.
    *
-   * @param cwd where it will run: there a program is looked for that is named by a relative path.
-   * @param env its own variables, of which `PATH` says where to look for it.
-   * @returns what a person should know: what signals will not reach.
-   * @throws {ClusterError} `NOT_PERMITTED`, naming the permission that is missing.
-   * @throws {CannotRun} when there is no such program, or it is not one.
+   * @param cwd the base for a relative program path.
+   * @param env the program's variables, whose `PATH` is searched.
+   * @returns a warning if signals will not reach all of its processes.
+   * @throws {ClusterError} `NOT_PERMITTED`, naming the missing permission.
+   * @throws {CannotRun} if the program is missing or not executable.
    */
   check(program: string, cwd?: string, env?: ProgramStart["env"]): string | undefined;
   /**
@@ -97,21 +92,20 @@ export interface Processes {
    */
   spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess;
   /**
-   * Tells what groups take, by the process id of their leader; one that is gone is left out.
-   *
-   * @param told once; a `NOT_PERMITTED` when it cannot be told here, saying what that takes.
+   * Calls back once with the usage of the groups that still exist, or with `NOT_PERMITTED` if it
+   * cannot be measured.
    */
   usage(leaders: readonly number[], told: (usage: UsageOfGroups | ClusterError) => void): void;
 }
 
-/** A program that somebody runs with our standard input and output. */
+/** A child program that inherits our standard input and output. */
 export interface ChildProgram {
   /**
-   * Calls back once, when it and all that it started (as far as we reach that) have ended, with its
-   * exit code; 128 and the number of the signal that ended it.
+   * Calls back once it and its reachable descendants have ended, with its exit code or 128 plus the
+   * signal number.
    */
   onEnd(callback: (exitCode: number) => void): void;
-  /** Sends it, and what it started, a signal, unless they have ended. */
+  /** Signals it and its descendants, unless they have ended. */
   signal(signal: string): void;
 }
 
@@ -120,11 +114,7 @@ export class CannotRun extends ClusterError {
   /** 127: there is no such program; 126: it is there, and cannot be executed. */
   readonly exitCode: 126 | 127;
 
-  /**
-   * Says which program could not be run, and why.
-   *
-   * @param cause what the system said.
-   */
+  /** `cause` is the system's error. */
   constructor(program: string, why: string, exitCode: 126 | 127, cause: unknown) {
     super("NOT_PERMITTED", `Cannot run ${program}: ${why}`, { cause });
     this.exitCode = exitCode;

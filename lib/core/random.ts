@@ -16,7 +16,7 @@ export class SeededRandom implements Random {
   #c: number;
   #counter = 1;
 
-  /** Draws the same numbers for the same seed. */
+  /** The same seed gives the same sequence. */
   constructor(seed: number) {
     this.#c = seed >>> 0;
     // The first outputs still show the seed's structure.
@@ -33,15 +33,15 @@ export class SeededRandom implements Random {
   }
 }
 
-/** A whole number in [0, bound). */
+/** An integer in [0, bound). */
 export function randomBelow(random: Random, bound: number): number {
   return Math.floor(random.next() * bound);
 }
 
-/** A whole number from 1 to 2^53 - 1: as random as a JSON number can exactly be. */
+/** A random integer from 1 to 2^53 - 1, the range that JSON numbers keep exactly. */
 export function randomId(random: Random): number {
   while (true) {
-    // One draw of a source may have 32 random bits and no more.
+    // One draw may have only 32 random bits.
     const id = randomBelow(random, 2 ** 21) * 2 ** 32 + randomBelow(random, 2 ** 32);
     if (id > 0) return id;
   }
@@ -63,7 +63,7 @@ export function shuffle<T>(random: Random, items: T[]): T[] {
   return items;
 }
 
-/** Up to `count` different items, chosen evenly; the given array is left alone. */
+/** Up to `count` distinct items, chosen uniformly, without changing the array. */
 export function sample<T>(random: Random, items: readonly T[], count: number): T[] {
   const pool = items.slice();
   const taken = Math.min(count, pool.length);

@@ -1,23 +1,19 @@
 import type { Millis } from "./machine.ts";
 
-/** So many in a time at most: of what could be said or done at every occasion. */
+/** A fixed-window rate limiter. */
 export class RateLimit {
   readonly #most: number;
   readonly #windowMs: Millis;
   #since: Millis = -Infinity;
   #count = 0;
 
-  /**
-   * Lets nothing more through than that, from now on.
-   *
-   * @param most how many there may be in `windowMs`, which begins with the first of them.
-   */
+  /** Allows `most` events per `windowMs`. A window begins with its first event. */
   constructor(most: number, windowMs: Millis) {
     this.#most = most;
     this.#windowMs = windowMs;
   }
 
-  /** Whether one more may be now; it is counted then. */
+  /** Counts an event if it is allowed, and returns whether it is. */
   take(now: Millis): boolean {
     if (now - this.#since >= this.#windowMs) {
       this.#since = now;

@@ -1,19 +1,19 @@
-/** Entries that come before the map is made anew: copying the few that are left costs nothing. */
+/** The minimum of insertions between rebuilds. */
 const FEWEST_ENTRIES = 4_096;
-/** For each entry that is left so many have to come: copying stays a small part of the work. */
+/** Insertions per copied entry, which keeps the amortized cost of rebuilds small. */
 const ENTRIES_PER_COPY = 4;
 
 /**
- * A map whose entries come and go by the thousand, as calls that are under way do.
+ * A map for high-churn entries, such as calls in flight.
  *
- * When the table of a `Map` is full, V8 makes a new one, and the old one points to it. Should an
- * old table outlive two collections of the young generation, it keeps all that come after it alive,
- * and all that was ever in them, until the next full collection: each of the short ones then takes
- * tens of milliseconds instead of a part of one. A new map now and then breaks that chain.
+ * When V8 replaces a `Map`'s table, the old table points to the new one. An old table that survives
+ * two minor collections keeps all its successors and their entries alive until the next full one,
+ * and minor collections then take tens of milliseconds instead of under one. Rebuilding the map
+ * periodically breaks that chain.
  */
 export class RenewedMap<K, V> {
   #map = new Map<K, V>();
-  /** Entries that may still come before it is made anew. */
+  /** Insertions until the next rebuild. */
   #left = FEWEST_ENTRIES;
 
   /** How many entries there are. */
@@ -37,18 +37,18 @@ export class RenewedMap<K, V> {
     this.#map.set(key, value);
   }
 
-  /** Takes an entry out; whether it was there. */
+  /** Removes an entry, and returns whether it existed. */
   delete(key: K): boolean {
     return this.#map.delete(key);
   }
 
-  /** Takes all entries out. */
+  /** Removes all entries. */
   clear(): void {
     this.#map = new Map();
     this.#left = FEWEST_ENTRIES;
   }
 
-  /** The keys, the oldest first. Entries may be taken out meanwhile, and none added. */
+  /** The keys, oldest first. Entries may be deleted during iteration, but not added. */
   keys(): MapIterator<K> {
     return this.#map.keys();
   }

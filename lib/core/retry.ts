@@ -4,46 +4,36 @@ import type { Clock } from "./ports.ts";
 import { type Random, randomBetween } from "./random.ts";
 
 /**
- * Checks what a program gives for a signal. Its callers listen to it later, and until then it would
- * fail unheard.
- *
- * @throws {TypeError} when it is not one: often it is the controller.
+ * Throws a `TypeError` now, rather than silently later, if a user's signal is not an `AbortSignal`.
+ * It is often the controller.
  */
 export function checkSignal(signal: AbortSignal | undefined): void {
   if (signal === undefined || signal instanceof AbortSignal) return;
   throw new TypeError("Invalid signal: expected an AbortSignal");
 }
 
-/** How something that failed is tried again. */
+/** Options for {@linkcode retry}. */
 export interface RetryOptions {
   /** Milliseconds between the first try and the second. */
   readonly pauseMs: Millis;
-  /** What the pause, doubled after each further try, grows to. Default: `pauseMs`. */
+  /** The cap on the pause, which doubles after each attempt. Default: `pauseMs`. */
   readonly longestPauseMs?: Millis;
-  /**
-   * Takes up to half of each pause away, so that those whom one failure met do not all try again at
-   * one moment. Default: nothing is taken away.
-   */
+  /** Jitter: shortens each pause by up to half. Default: none. */
   readonly random?: Random;
   /**
-   * The moment of the clock at which all is over. What fails less than a whole pause before is not
-   * tried again: hardly begun, it could only say that it had no time. Default: there is none.
+   * The deadline, on the clock. A failure within one pause of it is not retried, since that attempt
+   * could only time out. Default: none.
    */
   readonly giveUpAt?: Millis;
-  /**
-   * Each of them ends a pause at once. The try that follows is the last: what is thrown is what
-   * giving up comes to there.
-   */
+  /** An abort ends the pause. One last attempt follows, which throws its own cancellation error. */
   readonly signals?: readonly (AbortSignal | undefined)[];
-  /** Whether another try may do better. What it throws is thrown in the place of the error. */
+  /** Whether the error is worth a retry. If this throws, its error replaces the original. */
   mayPass(error: unknown): boolean;
 }
 
 /**
- * Tries something until it succeeds, or another try is of no use: then it throws what the last one
- * threw.
- *
- * @param attempt one try, told how many have failed before.
+ * Retries with exponential backoff, and throws the last error when it gives up. `attempt` receives
+ * the number of failures so far.
  */
 export async function retry<T>(
   clock: Pick<Clock, "now" | "setTimer">,
@@ -66,11 +56,8 @@ export async function retry<T>(
 }
 
 /**
- * Waits on a clock; an aborted signal ends the wait at once, without an error: the caller looks at
- * it.
- *
- * @param ms 0 waits for one turn of the event loop.
- * @param signals each may end it; one that is not there never does.
+ * Waits `ms`, or one event loop turn for 0. An aborted signal ends the wait without an error, so
+ * the caller must check it.
  */
 export async function sleep(
   clock: Pick<Clock, "setTimer">,
@@ -83,45 +70,36 @@ export async function sleep(
   const stops = signals.map((signal) => onAbort(signal, resolve));
   await promise;
   timer.cancel();
-  // A signal may live as long as the node, and every wait would leave its listener behind.
+  // A signal may live as long as the node, so listeners would leak.
   for (const stop of stops) stop();
 }
 
-/** Answers after which it is looked whether the event loop has gone on: a look sets a timer. */
+/** Requests between checks for a blocked event loop, since a check sets a timer. */
 const ANSWERS_A_LOOK = 64;
-/** Milliseconds for which a program may keep everybody else waiting. */
+/** Milliseconds that a program may block the event loop. */
 const LONGEST_TURN_MS: Millis = 8;
 
 /**
- * Gives a node its turns of the event loop, whatever its program does.
+ * Yields to the event loop when a program makes requests in a tight loop.
  *
- * What a node answers by itself is there within the turn in which it was asked. So a program that
- * asks in a loop, as `while (await node.kv.get("ready") === undefined);` does, would never let
- * anything else happen: no message would come in, not even the one that it waits for.
+ * Requests that the node answers locally resolve in microtasks. Without this, `while (await
+ * node.kv.get("ready") === undefined);` would starve all IO, including the message that it waits
+ * for.
  */
 export class SharedTurns {
   readonly #clock: Pick<Clock, "now" | "setTimer">;
   #answers = 0;
-  /** Since when the event loop has not gone on, as far as is known; `undefined`: it has. */
+  /** Since when the event loop is known to be blocked, if it is. */
   #since: Millis | undefined;
-  /**
-   * The later turn that some wait for: those that come after them wait, too, so as not to overtake.
-   */
+  /** The pending yield. Later requests wait for it too, to keep their order. */
   #later: Promise<void> | undefined;
 
-  /**
-   * Nobody has asked for anything yet.
-   *
-   * @param clock by which it is looked how long a turn takes.
-   */
+  /** The clock measures how long the event loop is blocked. */
   constructor(clock: Pick<Clock, "now" | "setTimer">) {
     this.#clock = clock;
   }
 
-  /**
-   * Does what a program asks for: in a later turn when that has gone on for too long. What is asked
-   * for first is begun first.
-   */
+  /** Runs `work`, after a yield if one is due. Requests start in order. */
   take<T>(work: () => Promise<T>): Promise<T> {
     const turn = this.#next();
     return turn === undefined ? work() : turn.then(work);
@@ -138,7 +116,7 @@ export class SharedTurns {
     }
     if (now - this.#since < LONGEST_TURN_MS) return undefined;
     const later = this.#later = sleep(this.#clock, 0);
-    // Before any of those who wait goes on.
+    // Registered first, so it runs before any waiter resumes.
     void later.then(() => this.#later = undefined);
     return later;
   }

@@ -7,10 +7,7 @@ const BUCKETS = 10;
 /** Milliseconds that the counts reach back. */
 export const ROLLING_WINDOW_MS: Millis = BUCKETS * BUCKET_MS;
 
-/**
- * Counts what happened in the last ten seconds, of a few kinds, in ten buckets: however much
- * happens, it costs as much memory.
- */
+/** Counts a few kinds of event over the last ten seconds, in ten buckets and constant memory. */
 export class RollingCounts {
   readonly #kinds: number;
   /** The counts of each bucket, one bucket after another. */
@@ -18,17 +15,15 @@ export class RollingCounts {
   /** The number of the newest bucket; the window ends with it. */
   #newest = 0;
 
-  /** Nothing has happened yet. */
+  /** Counts the kinds 0 to `kinds` - 1. */
   constructor(kinds: number) {
     this.#kinds = kinds;
     this.#counts = new Uint32Array(kinds * BUCKETS);
   }
 
   /**
-   * Counts one.
-   *
-   * @param at when it happened. What is older than the window counts as of now: a call that took
-   * longer is counted by when it was sent, and must not be lost.
+   * Counts one event. One older than the window goes into the newest bucket: a slow call is counted
+   * by its send time, and must not be lost.
    */
   add(kind: number, at: Millis): void {
     let bucket = Math.floor(at / BUCKET_MS);
@@ -54,7 +49,7 @@ export class RollingCounts {
     this.#counts.fill(0);
   }
 
-  /** Empties the buckets that a later time needs. */
+  /** Moves the window forward, clearing the buckets that it reuses. */
   #advance(bucket: number): void {
     const passed = Math.min(BUCKETS, bucket - this.#newest);
     for (let step = 0; step < passed; step++) {

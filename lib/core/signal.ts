@@ -1,10 +1,9 @@
-/** Called with what happened, at once. */
+/** A callback of a {@linkcode Signal}. */
 export type Subscriber<Told extends readonly unknown[]> = (...told: Told) => void;
 
 /**
- * How a part speaks upwards: those above it subscribe, and it imports none of them.
- *
- * They are told in the order in which they subscribed, each in the same turn.
+ * A synchronous event emitter, which calls subscribers in subscription order. It lets a part notify
+ * higher parts without importing them.
  */
 export class Signal<Told extends readonly unknown[] = []> {
   /** Thousands of requests may subscribe, so adding and removing one must take constant time. */
@@ -22,20 +21,14 @@ export class Signal<Told extends readonly unknown[] = []> {
     };
   }
 
-  /** Tells all. */
+  /** Calls all subscribers. */
   emit(...told: Told): void {
     this.#subscribers ??= Array.from(this.#subscriptions, ({ subscriber }) => subscriber);
     for (const subscriber of this.#subscribers) subscriber(...told);
   }
 }
 
-/**
- * Checks what a program gives to be called back. Whatever calls it does so later, and would fail
- * where nobody hears of it.
- *
- * @param name what the program knows it by.
- * @throws {TypeError} when it is not a function.
- */
+/** Throws a `TypeError` now, rather than silently later, if a user's callback is not a function. */
 export function checkCallback(name: string, callback: unknown): void {
   if (typeof callback === "function") return;
   const what = callback === null ? "null" : typeof callback;

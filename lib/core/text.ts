@@ -2,25 +2,23 @@ const PLAIN = /^[\x20-\x7e]*$/;
 const ASCII = /^\p{ASCII}*$/u;
 
 /**
- * Text of the network as it may be shown on a terminal: what could move the cursor, set a title or
- * reorder the line stands there escaped.
+ * Escapes untrusted text for a terminal, so that it cannot move the cursor, set the title or
+ * reorder the line.
  */
 export function sanitize(text: string): string {
   if (PLAIN.test(text)) return text;
   // Controls, and the invisible characters that reorder or hide the text around them.
   return text.replace(/[\p{Cc}\p{Cf}\u2028\u2029]|\p{Cs}/gu, (character) => {
-    // An emoji of a family is several joined by this.
+    // The zero-width joiner is part of compound emoji.
     if (character === "\u200d") return character;
     const code = (character.codePointAt(0) as number).toString(16);
     return code.length <= 2 ? `\\x${code.padStart(2, "0")}` : `\\u{${code}}`;
   });
 }
 
-/**
- * The bytes of a text in UTF-8; half a surrogate pair becomes the replacement character, of three.
- */
+/** A string's length in UTF-8. A lone surrogate counts as U+FFFD, three bytes. */
 export function utf8Bytes(text: string): number {
-  // The engine finds out four times as fast as the loop.
+  // The regular expression is four times as fast as the loop.
   if (ASCII.test(text)) return text.length;
   let bytes = 0;
   for (let i = 0; i < text.length; i++) {
@@ -43,17 +41,12 @@ function isLow(unit: number): boolean {
   return unit >= 0xdc00 && unit < 0xe000;
 }
 
-/**
- * A word of so many letters or more is meant when it stands in a longer one: `port`, of `myport`.
- */
+/** The shortest input that may match in the middle of a known word. */
 const PART_LETTERS = 4;
 
 /**
- * The known word that somebody meant who typed another: one that it begins or is a part of, or else
- * the one that looks most like it, with at most one slip in three letters.
- *
- * @returns `undefined` when it looks like none of them: to ask whether one was meant is no help
- * then.
+ * A "did you mean" suggestion: a known word that starts with or contains the input, or else the
+ * closest one with at most one edit per three letters. `undefined` if none is close.
  */
 export function nearestOf(typed: string, known: readonly string[]): string | undefined {
   const wanted = typed.toLowerCase();
@@ -71,10 +64,7 @@ export function nearestOf(typed: string, known: readonly string[]): string | und
   return ranked[0]?.word;
 }
 
-/**
- * Letters that are left out, added, wrong, or changed with their neighbour: the distance of Damerau
- * and Levenshtein, without two changes at one place.
- */
+/** The restricted Damerau-Levenshtein distance (optimal string alignment). */
 function slipsBetween(a: string, b: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, at) => at);

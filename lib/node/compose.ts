@@ -50,7 +50,7 @@ import { TRANSACTION_TABLE, Transactions } from "../transactions/mod.ts";
 import { PubSub } from "../pubsub/mod.ts";
 import { FeaturesPart } from "../middleware/mod.ts";
 
-/** The replicated tables that every node has beyond the first four. */
+/** The replicated tables that every node has, in addition to the four built into the state. */
 export const OWN_TABLES: readonly TableKind[] = [
   POLICY_TABLE,
   INTERRUPTED_ROTATION_GATE,
@@ -63,33 +63,33 @@ export const OWN_TABLES: readonly TableKind[] = [
 
 /** The parts that every node has. */
 export interface OwnParts {
-  /** Which part answers which message. */
+  /** Routes messages to parts. */
   readonly router: Router;
-  /** Whether it has files left for connections. */
+  /** Reports file descriptor exhaustion. */
   readonly outOfFiles: OutOfFiles;
-  /** Its open links. */
+  /** All open connections. */
   readonly connections: Connections;
-  /** Its links to members. */
+  /** Connections to members. */
   readonly peers: PeerPool;
-  /** Who comes in. */
+  /** Accepts incoming connections. */
   readonly acceptor: Acceptor;
-  /** Where it listens. */
+  /** The listening socket. */
   readonly listening: Listening;
-  /** Calls in both directions, to given members. */
+  /** Calls to and from specific members. */
   readonly rpc: Rpc;
-  /** Who is here. */
+  /** Membership and failure detection. */
   readonly membership: MembershipService;
-  /** Who leads, and what is agreed. */
+  /** Leader election and replication. */
   readonly consensus: Leadership;
-  /** The state that the cluster shares. */
+  /** The shared state. */
   readonly state: SharedState;
-  /** Calls of services, by whichever member serves them. */
+  /** Load-balanced service calls. */
   readonly services: ServiceCalls;
-  /** How services are called, cluster-wide. */
+  /** Cluster-wide call policies. */
   readonly policies: Policies;
-  /** Which variants serve them. */
+  /** Routing rules for service variants. */
   readonly routes: Policies<Route>;
-  /** Programs of this machine that serve. */
+  /** Supervised worker programs. */
   readonly workers: Workers;
   /** Events. */
   readonly pubsub: PubSub;
@@ -97,17 +97,17 @@ export interface OwnParts {
   readonly queues: Queues;
   /** Distributed transactions. */
   readonly transactions: Transactions;
-  /** The members as people see them. */
+  /** Builds member listings. */
   readonly members: MembersReport;
-  /** Who leads and votes, as people see it. */
+  /** Reports on the master and the voters. */
   readonly leader: LeaderReport;
-  /** What operators may ask. */
+  /** Answers operator requests. */
   readonly admin: AdminApi;
-  /** Other clusters that it meets. */
+  /** Tracks other clusters that the node encounters. */
   readonly others: OtherClusters;
-  /** Its way into a cluster. */
+  /** Joins or creates a cluster. */
   readonly bootstrap: Bootstrap;
-  /** Who may come in, and what is said of those who may not. */
+  /** Admits or rejects incoming members. */
   readonly reception: Reception;
   /** The tutorial's nodes. */
   readonly tutorial: Tutorial;
@@ -115,31 +115,28 @@ export interface OwnParts {
 
 /** The parts of one node. */
 export interface NodeParts extends OwnParts {
-  /** All of them, from the bottom up. */
+  /** All parts, in start order. */
   readonly all: readonly Part[];
-  /** Those that were added. */
+  /** The optional parts. */
   readonly more: readonly Part[];
 }
 
-/** A part that not every node has: as it is, or made of the parts below it and their node. */
+/** An optional part, or a factory that builds it from the standard parts. */
 export type FurtherPart = Part | ((below: OwnParts, node: HostNode) => Part);
 
-/** What is composed beside the parts that every node has. */
+/** What `compose` needs besides the node. */
 export interface Composition {
-  /** What answers what operators ask. */
+  /** The target of operator requests. */
   readonly target: RequestTarget;
-  /** Further parts, above all others. */
+  /** Optional parts, started last. */
   readonly more?: readonly FurtherPart[];
-  /** Replicated tables that those bring. */
+  /** The replicated tables of the optional parts. */
   readonly tables?: readonly TableKind[];
-  /** What keeps the state, and says who leads. Default: the members themselves. */
+  /** The backend for state and leadership. Default: embedded. */
   readonly engine?: Engine | undefined;
 }
 
-/**
- * Makes the parts of a node, and tells the router and the registry of services what they offer;
- * nothing runs yet.
- */
+/** Builds a node's parts and registers their messages and services, without starting them. */
 export function compose(
   node: Lifecycle,
   { target, more = [], tables = [], engine = embeddedEngine }: Composition,
@@ -154,7 +151,7 @@ export function compose(
     parts.peers,
     parts.listening,
     parts.membership,
-    // Before consensus: it records who led before this node takes part.
+    // Before consensus, so that it records the leader from before this node takes part.
     parts.leader,
     parts.consensus,
     parts.state,
@@ -185,7 +182,7 @@ export function compose(
   return { ...parts, all, more: added };
 }
 
-/** Each part takes exactly the parts below it. */
+/** Each part depends only on parts built before it. */
 function composeParts(
   node: Lifecycle,
   target: RequestTarget,
@@ -225,7 +222,7 @@ function composeParts(
   const reception = new Reception(node, founds, membership, bootstrap, others, warnings);
   const tutorial = new Tutorial(node, membership, members);
 
-  // Upwards parts speak by subscription, and by what is set here once.
+  // Lower parts reach higher ones only through these subscriptions and fields.
   acceptor.gatekeeper = reception;
   registry.chooser = services;
   workers.isOfferedElsewhere = (service) =>
@@ -242,7 +239,7 @@ function composeParts(
   acceptor.onRejected.subscribe((...rejected) => reception.rejected(...rejected));
   peers.onLinkMade.subscribe((member) => consensus.link(member, "link-made"));
   peers.onLinkBroken.subscribe((member, kind) => {
-    // The master's broken link is news for the election first: it is what costs time.
+    // Notify consensus first: if this was the master, the election is what takes time.
     consensus.link(member, "link-broken");
     membership.step({ type: "link-broken", node: member, kind });
   });

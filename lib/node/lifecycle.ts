@@ -22,64 +22,58 @@ import {
 import { type CompleteOptions, completeOptions, type NodeOptions } from "./options.ts";
 import type { Stopped } from "./node.ts";
 
-/** The parts that the life of a node depends on, and all others. */
+/** The parts that the lifecycle drives. */
 export interface LivingParts extends LeaveParts {
-  /** All of them, from the bottom up. */
+  /** All parts, in start order. */
   readonly all: readonly Part[];
-  /** Lets others in. */
+  /** Accepts incoming connections. */
   readonly acceptor: Pick<Acceptor, "stop">;
-  /** Tells when all members have seen it leave. */
+  /** Signals when all members have seen the node leave. */
   readonly membership: MembershipService;
-  /** Its vote. */
+  /** Leader election and replication. */
   readonly consensus: Leadership;
-  /** Its way into a cluster. */
+  /** Joins or creates a cluster. */
   readonly bootstrap: Bootstrap;
 }
 
 /**
- * The life of a node, from the first port to the last link: what its parts are given, and the order
- * in which they start, join, drain and stop.
+ * Holds the context that a node's parts share, and starts, joins, drains and stops them in order.
  *
- *     joining ─ Bootstrap found a place ──► member ──► leaving ─ the others have seen it ──► stopped
- *                                             ▲           │ the others cannot do without its vote
- *                                             └───────────┘
+ *     joining ─ Bootstrap succeeds ──► member ──► leaving ─ all members have seen it ──► stopped
+ *                                        ▲           │ its vote is needed for a quorum
+ *                                        └───────────┘
  */
 export class Lifecycle implements HostNode {
-  /** Who the node is. */
+  /** The node's id. */
   readonly id: NodeId;
-  /** The world. */
+  /** Clock, network and other IO. */
   readonly ports: Ports;
-  /** The disk. */
+  /** Persistent or in-memory storage. */
   readonly store: Store;
-  /** Where parts report what happens. */
+  /** Where parts emit events. */
   readonly events: Events = new Events();
-  /** How it was started, with every default in its place. */
+  /** The options, with defaults filled in. */
   readonly options: CompleteOptions;
-  /** How it was started: the options as they were given. */
+  /** The options as given. */
   readonly given: NodeOptions;
-  /** Who the node was in its life before this one, if it had one. */
+  /** The identity stored by the previous run, if any. */
   readonly kept: KeptIdentity | undefined;
-  /** Who and where it says it is, and where it listens. */
+  /** The node's own identity and addresses. */
   readonly local: LocalIdentity;
-  /** When it was started, on its clock. */
+  /** The start time, on the monotonic clock. */
   readonly startedAt: Millis;
-  /** Resolves when it is no longer a member and its links are closed. */
+  /** Resolves when the node has left and its connections are closed. */
   readonly stopped: Promise<Stopped>;
-  /** Its phase. */
+  /** The current phase. */
   phase: Phase = "joining";
   readonly #over = new AbortController();
   readonly #stop = Promise.withResolvers<Stopped>();
   #parts: LivingParts | undefined;
   #leave: Leave | undefined;
 
-  /**
-   * Runs nothing yet.
-   *
-   * @throws {TypeError} when an option makes no sense.
-   */
+  /** Starts nothing. Throws a `TypeError` if an option is invalid. */
   constructor(ports: Ports, given: NodeOptions, store: Store) {
-    // The default address is a guess for a first try; a node with a folder must not end up in
-    // whatever cluster it finds there.
+    // A node with a data directory must not join whatever cluster is at the default address.
     const plan = store.isDurable ? { ...given, join: given.join ?? [] } : given;
     this.kept = readIdentity(store);
     this.options = completeOptions(plan, this.kept && parseAddress(this.kept.address).host);
@@ -93,17 +87,17 @@ export class Lifecycle implements HostNode {
     this.stopped = this.#stop.promise;
   }
 
-  /** Who and where it says it is. */
+  /** The identity that the node advertises. */
   get self(): NodeIdentity {
     return this.local.self;
   }
 
-  /** Whether it has stopped letting others in: it has left, or is about to close its last links. */
+  /** Whether the node has stopped, or is about to close its last connections. */
   get isClosing(): boolean {
     return this.phase === "stopped" || this.#leave?.isClosing === true;
   }
 
-  /** Starts the parts from the bottom up, and finds the node's way into a cluster. */
+  /** Starts the parts in order, then joins or creates a cluster. */
   async run(parts: LivingParts): Promise<void> {
     this.#parts = parts;
     parts.bootstrap.onMember.subscribe((identity) => this.#joined(identity));
@@ -113,7 +107,7 @@ export class Lifecycle implements HostNode {
         checkJoining(this);
         return part.start?.();
       });
-      // Parts that need no time start in one turn.
+      // Parts that start synchronously all start in the same tick.
       if (starting === undefined) continue;
       await starting;
       checkJoining(this);
@@ -121,7 +115,7 @@ export class Lifecycle implements HostNode {
     await parts.bootstrap.enter();
   }
 
-  /** Leaves the cluster in order, within `boundMs`; if it has to stay, it is a member as before. */
+  /** Leaves gracefully within `boundMs`. If that fails, the node is a member again. */
   async leave(
     reason: string,
     boundMs: Millis | undefined,
@@ -140,18 +134,18 @@ export class Lifecycle implements HostNode {
     }
   }
 
-  /** It is no longer a member: stops the parts from the top down, and closes everything. */
+  /** Stops the parts in reverse order and closes everything. */
   async end(reason: string, error?: ClusterError): Promise<void> {
     if (this.phase === "stopped") return;
     this.phase = "stopped";
     this.#over.abort();
     for (const part of this.#parts?.all.toReversed() ?? []) {
       const stopping = part.stop?.(reason);
-      // Parts that need no time stop in this very turn: no other code may run between them.
+      // Parts that stop synchronously all stop in this tick: no other code may run between them.
       if (stopping !== undefined) await stopping;
     }
-    // The operating system frees the port one turn after the listener is closed, and the last
-    // accepted links arrive then.
+    // The OS frees the port one tick after the listener closes, and the last accepted connections
+    // arrive then.
     await sleep(this.ports.clock, 0);
     await this.#parts?.acceptor.stop(reason);
     this.store.close();
@@ -159,12 +153,11 @@ export class Lifecycle implements HostNode {
     this.#stop.resolve(error === undefined ? { reason } : { reason, error });
   }
 
-  /** It cannot remain a member. */
+  /** Stops the node with a fatal error. */
   fail(error: ClusterError): void {
     void this.end(error.message, error);
   }
 
-  /** It is a member from now on: the parts that need a cluster begin, with what the store has. */
   #joined(identity: ClusterIdentity): void {
     const { cluster, isFounder } = identity;
     this.phase = "member";
@@ -173,7 +166,7 @@ export class Lifecycle implements HostNode {
     this.events.emit({ event: "ready", ...this.self, cluster, founded });
   }
 
-  /** All members have seen that it leaves. */
+  /** Runs when all members have seen the node leave. */
   async #left(): Promise<void> {
     const leaving = this.#leave;
     if (leaving === undefined) return;

@@ -1,20 +1,20 @@
 /**
- * A node: its parts, composed, and what a program holds of it.
+ * Assembles a node from its parts, and defines the public `Node` interface.
  *
- *     Node ─ what a program calls
- *       ├─► compose ─ each part takes the parts below it ──► transport, rpc, membership, consensus, state, services,
- *       │                                                   admin, bootstrap, tutorial, and those that are added
- *       └─► Lifecycle ─ joining ─► member ─► leaving ─► stopped: parts start, join, drain and stop in their order
+ *     Node ─ the public API
+ *       ├─► compose ─ builds the parts ──► transport, rpc, membership, consensus, state, services,
+ *       │                                  admin, bootstrap, tutorial, and the optional parts
+ *       └─► Lifecycle ─ joining ─► member ─► leaving ─► stopped
  *
- * | owns                                                | file                            |
- * |-----------------------------------------------------|---------------------------------|
- * | what a program calls, and the node behind it        | `node.ts`, `running_node.ts`    |
- * | the list of parts, one screen                       | `compose.ts`                    |
- * | the order of their lives, and what they are given   | `lifecycle.ts`                  |
- * | how a node is started, and one of a secured cluster | `options.ts`, `secured_node.ts` |
- * | a backup in a new store                             | `restore.ts`                    |
+ * | owns                                     | file                            |
+ * |------------------------------------------|---------------------------------|
+ * | the public interface; its implementation | `node.ts`, `running_node.ts`    |
+ * | building and wiring the parts            | `compose.ts`                    |
+ * | start and stop order; shared context     | `lifecycle.ts`                  |
+ * | options; starting a secured node         | `options.ts`, `secured_node.ts` |
+ * | restoring a backup into a new store      | `restore.ts`                    |
  *
- * It imports no `io`: given other ports, the very same node runs in the simulator.
+ * It does not import `io`, so the same node runs in the simulator with other ports.
  *
  * @module
  */
@@ -37,7 +37,7 @@ export {
 } from "./compose.ts";
 export { Lifecycle, type LivingParts } from "./lifecycle.ts";
 
-// What its users name, and may not import from where it is at home.
+// Re-exported for users of this directory that may not import the defining one.
 export type {
   CacheOptions,
   CallContext,

@@ -18,13 +18,13 @@ import type { EventAccess } from "../pubsub/client/mod.ts";
 
 /** Why a node is no longer a member. */
 export interface Stopped {
-  /** Why, as a fragment of a sentence. */
+  /** The reason, as a sentence fragment. */
   reason: string;
   /** The error that ended it; absent when the node left on request. */
   error?: ClusterError;
 }
 
-/** How to leave. */
+/** Options for `Node.leave`. */
 export interface LeaveOptions {
   /**
    * Milliseconds that leaving may take. Handlers that still run then see their `signal` aborted,
@@ -33,8 +33,8 @@ export interface LeaveOptions {
    */
   drainTimeoutMs?: Millis | undefined;
   /**
-   * Whether to leave even when the others need its vote: then nothing can be written until the
-   * silent voters are back. Default false.
+   * Leaves even if its vote is needed for a quorum. Writes then fail until the unreachable voters
+   * return. Default false.
    */
   isForced?: boolean | undefined;
   /**
@@ -42,21 +42,21 @@ export interface LeaveOptions {
    * more, then keeps its vote while it is down. Any other node leaves as usual. Default false.
    */
   isRestart?: boolean | undefined;
-  /** Called when it is certain that the node leaves, before it begins to. */
+  /** Called once leaving is certain, before it begins. */
   leaves?: (() => void) | undefined;
 }
 
-/** A member of a cluster: what a program holds of it. */
+/** A member of a cluster. */
 export interface Node extends AsyncDisposable, EventAccess, QueueAccess, TransactionAccess {
-  /** Its id: a UUID of version 7, new at each start unless its store keeps it. */
+  /** Its id: a UUIDv7, new at each start unless it has a data directory. */
   readonly id: NodeId;
-  /** Resolves when it is no longer a member and its links are closed. */
+  /** Resolves when it has left and its connections are closed. */
   readonly stopped: Promise<Stopped>;
   /** Its name, unique in the cluster. */
   readonly name: string;
   /** Where others dial it, as `host:port`. */
   readonly address: string;
-  /** Where it listens itself, as `host:port`: behind a proxy that differs from `address`. */
+  /** The address that it is bound to, as `host:port`. Behind a proxy it differs from `address`. */
   readonly listening: string;
   /** The cluster that it belongs to; `undefined` while it joins. */
   readonly cluster: ClusterId | undefined;
@@ -67,11 +67,10 @@ export interface Node extends AsyncDisposable, EventAccess, QueueAccess, Transac
   /**
    * Offers a service to the cluster.
    *
-   * @param service its name; where several members offer it, the least loaded one is called.
-   * @param handler what serves the calls.
+   * @param service if several members offer the same name, the least loaded one is called.
    * @param options how many calls run at once, and how many may wait.
    * @returns a function that withdraws the service.
-   * @throws {TypeError} when the name is not usable, or taken on this node.
+   * @throws {TypeError} if the name is invalid, or taken on this node.
    */
   handle<Body = Json>(
     service: string,
@@ -79,8 +78,8 @@ export interface Node extends AsyncDisposable, EventAccess, QueueAccess, Transac
     options?: HandleOptions,
   ): () => void;
   /**
-   * Runs a program on this machine as a service: its workers are kept running, and share the calls.
-   * It needs `--allow-run=` of the program.
+   * Runs a program on this machine as a service. Its workers are supervised and share the calls.
+   * Needs `--allow-run` for the program.
    *
    * @example Any program that reads and writes lines of JSON
    * ```ts ignore
@@ -91,11 +90,10 @@ export interface Node extends AsyncDisposable, EventAccess, QueueAccess, Transac
    * });
    * console.log(await node.call("upper", "ada"), upper.status());
    * ```
-   * @param name the program's name, and that of its one service unless the options name others.
-   * @returns the program, once its first worker takes calls or has failed; a failed one is started
-   * again.
-   * @throws {TypeError} when an option makes no sense, or a name is taken on this node.
-   * @throws {ClusterError} `NOT_PERMITTED` when it cannot be started, with the reason.
+   * @param name the program's name; also its service's, unless the options list services.
+   * @returns the program, once its first worker is ready or has failed. Failed workers restart.
+   * @throws {TypeError} if an option is invalid, or a name is taken on this node.
+   * @throws {ClusterError} `NOT_PERMITTED` if the program cannot be started.
    */
   serve(name: string, options: ProgramOptions): Promise<ServedProgram>;
   /**
@@ -124,27 +122,26 @@ export interface Node extends AsyncDisposable, EventAccess, QueueAccess, Transac
     body?: unknown,
     options?: StreamOptions,
   ): Stream<Output, Result>;
-  /** The small consistent state that the members share. */
+  /** The cluster's small, strongly consistent key-value store. */
   readonly kv: KvClient;
   /**
-   * Acquires a lock, which has one holder in the cluster at a time; it is kept until it is released
-   * or lost.
+   * Acquires a cluster-wide exclusive lock, and holds it until it is released or lost.
    *
-   * @example Only one node does it
+   * @example Run on one node at a time
    * ```ts ignore
    * await using lock = await node.lock("nightly");
    * await work({ token: lock.token, signal: lock.signal });
    * ```
-   * @param name of at most 512 bytes.
-   * @throws {ClusterError} `LOCKED` when another holds it and `wait` is off, `CANCELLED` by the
-   * signal, `NO_QUORUM`.
+   * @param name at most 512 bytes.
+   * @throws {ClusterError} `LOCKED` if it is held and `wait` is off, `CANCELLED` by the signal,
+   * `NO_QUORUM`.
    */
   lock(name: string, options?: LockOptions): Promise<Lock>;
   /**
-   * Asks for a lease, and keeps it alive until it is revoked or lost: keys that are put with it are
-   * deleted when it ends.
+   * Creates a lease and keeps it alive until it is revoked or lost. Keys attached to it are deleted
+   * when it ends.
    *
-   * @param ttlMs how long it outlives this node. Default 10,000.
+   * @param ttlMs how long it lasts without a keep-alive. Default 10,000.
    * @throws {ClusterError} `NO_QUORUM`.
    */
   lease(ttlMs?: Millis): Promise<Lease>;
@@ -157,37 +154,33 @@ export interface Node extends AsyncDisposable, EventAccess, QueueAccess, Transac
    * does not take over.
    */
   transfer(member?: string): Promise<NodeId>;
-  /** Adds a listener for everything that happens; the returned function removes it. */
+  /** Adds a listener for all node events, and returns the function that removes it. */
   on(listener: EventListener): () => void;
-  /** Everything that happens from now on, until the node stops. */
+  /** Yields all node events from now until the node stops. */
   events(): AsyncGenerator<NodeEvent, void, void>;
   /**
-   * Leaves in order, once the others can do without its vote: it withdraws its services, finishes
-   * the calls that are under way (also those that it passes on for clients), gives up its leases
-   * and its vote, tells every member, and closes its links.
+   * Leaves gracefully, once its vote is not needed for a quorum. It withdraws its services,
+   * finishes calls in flight (including those relayed for clients), gives up its leases and vote,
+   * notifies every member and closes its connections.
    *
-   * @throws {TypeError} when the time makes no sense.
-   * @throws {ClusterError} `NO_QUORUM` when for several seconds the other voters that answer would
-   * be no majority: it stays a member, unless `isForced`. If that happens while it is already
-   * leaving, it offers its services again, but may have given up its leases.
+   * @throws {TypeError} if the timeout is invalid.
+   * @throws {ClusterError} `NO_QUORUM` if for several seconds the other reachable voters are not a
+   * majority: it stays a member, unless `isForced`. If it was already leaving, it offers its
+   * services again, but may have given up its leases.
    */
   leave(reason?: string, options?: LeaveOptions): Promise<void>;
   /** What `members` shows: this node's view of the cluster. */
   membersView(): MembersView;
-  /** What `status` shows: this node itself. */
+  /** What `status` shows: this node's own status. */
   statusView(): JsonObject;
-  /**
-   * What `why NODE` shows: the recorded events that led to a member's present state, or to
-   * `master`.
-   */
+  /** What `why NODE` shows: the events that led to a member's state, or to the current `master`. */
   historyOf(nodeText: string): Promise<JsonObject>;
   /**
-   * Forces a member out, or forgets one that is dead or has left; it can come back only as a new
-   * node. A voter loses its vote first.
+   * Forces a member out, or forgets one that is dead or has left; it can return only as a new node.
+   * A voter loses its vote first.
    *
-   * @throws {ClusterError} `UNKNOWN_MEMBER`, `BAD_REQUEST` when the text could mean several, or
-   * `NO_QUORUM` when no majority would be left without that vote: the member stays, unless
-   * `isForced`.
+   * @throws {ClusterError} `UNKNOWN_MEMBER`, `BAD_REQUEST` if `nodeText` is ambiguous, or
+   * `NO_QUORUM` if no majority would remain without its vote (unless `isForced`).
    */
   removeMember(nodeText: string, isForced?: boolean): Promise<JsonObject>;
   /** The round-trip time from one member to another, as the first measures it. */

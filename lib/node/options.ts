@@ -29,33 +29,30 @@ export interface NodeOptions {
   /** The address that others dial; inferred when not given. */
   advertise?: Address;
   /**
-   * Members to join through, dialled with overlap. If none lets the node in, it joins through
-   * members that dial it meanwhile because it was one of theirs before (unless it left them in
-   * order and `join` names other nodes). Empty: it joins nobody. Default 127.0.0.1:8001; with a
-   * durable store only the members that it remembers.
+   * Members to join through, dialled concurrently. If none admits the node, it rejoins former peers
+   * that dial it meanwhile (unless it left them gracefully and `join` lists other nodes). Empty: it
+   * dials no one. Default 127.0.0.1:8001; with a durable store, only the members that it remembers.
    */
   join?: readonly Address[];
-  /** Founds a new cluster when none of `join` answers. Default false. */
+  /** Creates a new cluster if no address in `join` answers. Default false. */
   makeMasterOnError?: boolean;
-  /**
-   * How many nodes found one cluster together; they all name each other in `join`.
-   */
+  /** The number of nodes that create a cluster together. Each must list the others in `join`. */
   expect?: number;
   /**
-   * Makes this node the only voter of the cluster whose log is in its store: the way out when a
-   * majority of the voters is lost for good. Whatever only they had is lost. Default false.
+   * Makes this node the only voter of its stored cluster, to recover from the permanent loss of a
+   * majority. Writes that only the lost voters had are lost. Default false.
    */
   forceNewCluster?: boolean;
-  /** A name for people, unique in the cluster. Default the address. */
+  /** A readable name, unique in the cluster. Default: the address. */
   name?: string;
-  /** Metadata that other members see; keys that begin with `muster.` are the program's own. */
+  /** Metadata that other members see. Keys that begin with `muster.` are reserved. */
   tags?: Record<string, string>;
   /**
-   * Whether it may get a vote. If not, it is an observer: a member that calls, serves, locks and
-   * watches, but never counts for a majority, and founds no cluster. Default true.
+   * Whether it may become a voter. If not, it is an observer: it calls, serves, locks and watches,
+   * but never counts towards a majority or creates a cluster. Default true.
    */
   voter?: boolean;
-  /** Timing. Default `lan`. */
+  /** The timing profile. Default `lan`. */
   profile?: ProfileName;
   /** Allows an open cluster beyond loopback. Default false. */
   insecure?: boolean;
@@ -64,11 +61,11 @@ export interface NodeOptions {
    * supervised programs then get their stop timeouts, up to about 30,000 in all.
    */
   drainTimeoutMs?: Millis;
-  /** The identity in its certificate, in a secured cluster. Default: the cluster is plain. */
+  /** The identity in its certificate. Only in a secured cluster. */
   certified?: Certified;
 }
 
-/** Options with every default in its place. */
+/** Options with the defaults filled in. */
 export type CompleteOptions =
   & Required<
     Omit<NodeOptions, "advertise" | "certified" | "expect" | "name">
@@ -81,11 +78,11 @@ export type CompleteOptions =
   };
 
 /**
- * Fills in the defaults and checks what was given.
+ * Fills in the defaults and validates the options.
  *
- * @param earlier the host at which others dialled the node in its life before this one.
- * @throws {TypeError} when an option makes no sense.
- * @throws {ClusterError} `NOT_PERMITTED` when the host is not loopback and `insecure` is not set.
+ * @param earlier the host that the node advertised in its previous run.
+ * @throws {TypeError} if an option is invalid.
+ * @throws {ClusterError} `NOT_PERMITTED` if the host is not loopback and `insecure` is not set.
  */
 export function completeOptions(options: NodeOptions, earlier?: string): CompleteOptions {
   const complete: CompleteOptions = {

@@ -8,11 +8,11 @@ import {
 import { OWN_TABLES } from "./compose.ts";
 
 /**
- * Puts a state into a new store, as that of the only voter of a new cluster: a node that starts
- * with it is the master, and goes on far above all that can have been seen.
+ * Restores a backup into a new store, as the only voter of a new cluster. Revisions continue far
+ * above any that clients can have seen.
  *
- * @throws {ClusterError} `BAD_REQUEST` when the store is of a node already or the revisions leave
- * no room to go on, `BAD_MESSAGE` when the state is not whole.
+ * @throws {ClusterError} `BAD_REQUEST` if the store already belongs to a node or the revisions
+ * would overflow, `BAD_MESSAGE` if the backup is incomplete.
  */
 export function restoreState(
   store: Store,

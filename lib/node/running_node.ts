@@ -47,23 +47,23 @@ import type {
   TopicHandler,
 } from "../pubsub/client/mod.ts";
 
-/** What a node has beside the parts of every node. */
+/** A node's optional parts. */
 export interface FurtherParts extends Omit<Composition, "target" | "engine"> {
-  /** Makes what keeps the state. Default: the members do. */
+  /** Starts the state backend. Default: embedded. */
   readonly startEngine?:
     | ((listener?: EventListener, signal?: AbortSignal) => Promise<Engine>)
     | undefined;
 }
 
 /**
- * Starts a node: it listens, then joins through one of the given members or founds a cluster.
+ * Starts a node: it listens, then joins or creates a cluster.
  *
- * @param listener told of every event from the beginning.
- * @param signal gives up joining, soon. The node may still become a member in the next moment: then
- * the caller has to make it leave.
- * @throws {TypeError} when an option makes no sense.
- * @throws {ClusterError} `NO_CLUSTER` when nobody answered, `ADDRESS_TAKEN` when the port is in
- * use, what the cluster refused with, or `SHUTTING_DOWN` when it was given up.
+ * @param listener receives every event, from startup on.
+ * @param signal cancels joining after a short grace period. If the node joins meanwhile, the caller
+ * must make it leave.
+ * @throws {TypeError} if an option is invalid.
+ * @throws {ClusterError} `NO_CLUSTER` if no member answered, `ADDRESS_TAKEN` if the port is in use,
+ * the cluster's refusal, or `SHUTTING_DOWN` if cancelled.
  */
 export async function startNode(
   ports: Ports,
@@ -88,7 +88,7 @@ export async function startNode(
   try {
     if (signal?.aborted) throw givenUp(signal);
     const starting = life.run(parts);
-    // What it waits for may take seconds: a caller that gives up does not wait for that.
+    // Starting may block for seconds, which a caller that cancels should not wait for.
     const end = node.stopped.then(() => {
       if (signal?.aborted) throw givenUp(signal);
       return starting;
@@ -96,7 +96,7 @@ export async function startNode(
     await Promise.race([starting, end]);
   } catch (error) {
     await life.end("could not start");
-    // Something else may have begun to end it.
+    // A stop may already be in progress.
     await node.stopped;
     throw error;
   } finally {
@@ -111,15 +111,15 @@ function givenUp({ reason }: AbortSignal): ClusterError {
   return new ClusterError("SHUTTING_DOWN", message, { retryable: false });
 }
 
-/** The node that runs in this process, behind its {@linkcode Node}. */
+/** The implementation of {@linkcode Node}. */
 export class RunningNode implements Node {
   /** `Node.start` of the public API, from when `Node` was a class. */
   static readonly start: typeof startNode = startNode;
   readonly id: NodeId;
   readonly stopped: Promise<Stopped>;
-  /** Its phase. */
+  /** The lifecycle. */
   readonly life: Lifecycle;
-  /** What it is made of. */
+  /** The parts. */
   readonly parts: NodeParts;
   readonly #turns: SharedTurns;
 
@@ -284,7 +284,7 @@ export class RunningNode implements Node {
     if (options.leaves !== undefined) checkCallback("leaves", options.leaves);
     const { isRestart = false } = options;
     const { departures, restart } = this.parts.consensus;
-    // Who is refused loses nothing.
+    // Check first, so that a refused leave changes nothing.
     if (this.life.phase === "member" && !isForced && !(isRestart && restart?.keepsVote)) {
       await departures.mayLeave(() => false);
     }

@@ -7,12 +7,12 @@ import type { Node } from "./node.ts";
 import { completeOptions, type NodeOptions } from "./options.ts";
 import { type FurtherParts, startNode } from "./running_node.ts";
 
-/** The first tokens of a cluster that a node founds. */
+/** The initial tokens of a new secured cluster. */
 export type FirstTokens = Pick<FoundedSecurity, "admin" | "voter">;
 
-/** How a node of a secured cluster is started, beside what any node is. */
+/** The additional start options of a secured node. */
 export interface SecuredStart extends Omit<SecurityWish, "join"> {
-  /** The world of a secured node. */
+  /** TLS and cryptography. */
   readonly secured: SecuredPorts;
   /** Receives the first tokens of a new cluster. The node awaits it, then forgets them. */
   readonly founded?: (tokens: FirstTokens) => unknown;
@@ -21,11 +21,9 @@ export interface SecuredStart extends Omit<SecurityWish, "join"> {
 }
 
 /**
- * Starts a node of a secured cluster: as {@linkcode startNode}, once it has its certificate.
+ * Obtains a certificate, then runs {@linkcode startNode}. The security code loads only here.
  *
- * What security needs is loaded only here: plain nodes never have it.
- *
- * @throws {ClusterError} beside those of a plain node, why it is not let in.
+ * @throws {ClusterError} as `startNode`, or why admission was refused.
  */
 export async function startSecuredNode(
   start: SecuredStart,
@@ -39,7 +37,8 @@ export async function startSecuredNode(
   const { secured, founded, founding, ...wish } = start;
   const isNew = ports.store === undefined || !isSecured(ports.store);
   const prepare = async () => {
-    // A token is used up before the node listens, and it is going to be secured.
+    // Admission uses up the token, so first check that the node can listen. It will be secured, so
+    // any host is allowed.
     if (start.token !== undefined) {
       const plan = completeOptions({ ...options, insecure: true });
       await onceFree(ports.clock, () => checkListens(ports.network, plan));
@@ -60,11 +59,9 @@ export async function startSecuredNode(
 }
 
 /**
- * Whether a node belongs to a secured cluster: because it was told to, or because its data folder
- * does.
+ * Whether the node is secured, by its options (`wantsSecurity`) or by its data directory.
  *
- * @param wantsSecurity whether it was told to found or to join one.
- * @throws {TypeError} when the folder contradicts that; the folder is closed then.
+ * @throws {TypeError} if the directory contradicts the options, after closing the store.
  */
 export function isSecuredNode(
   store: Store | undefined,
