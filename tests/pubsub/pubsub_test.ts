@@ -88,6 +88,27 @@ Deno.test("events between nodes and clients", async (test) => {
     assertEquals(warnings, []);
   });
 
+  await test.step("a handler that closes its client waits for the other handlers", async () => {
+    const client = await connect({ clusterip: [a.address] });
+    const [started, closing] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const closed = Promise.withResolvers<unknown[]>();
+    const seen: unknown[] = [];
+    await client.subscribe("work", async (body) => {
+      started.resolve();
+      await closing.promise;
+      seen.push(await client.call("echo", body));
+    });
+    await client.subscribe("stop", async () => {
+      await started.promise;
+      closing.resolve();
+      await client.close();
+      closed.resolve([...seen]);
+    });
+    client.publish("work", 1);
+    client.publish("stop");
+    assertEquals([await closed.promise, warnings], [[1], []]);
+  });
+
   await test.step("a node may join, publish and leave at once", async () => {
     const subscription = await atB.subscribe("hello");
     const visitor = await cluster.join(a, { voter: false });

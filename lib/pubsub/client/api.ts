@@ -33,7 +33,7 @@ export interface Subscription<Body = Json>
   /** Resolves when it is over: to `undefined` if it was closed, or to the error that ended it. */
   readonly ended: Promise<ClusterError | undefined>;
   /**
-   * Ends it, and waits up to 10 s for a running handler, unless a handler is the caller. Unread
+   * Ends it, and waits up to 10 s for a running handler, unless it is the caller. Unread
    * events that have reached this process are dropped, and added to `lost`.
    */
   close(): Promise<void>;

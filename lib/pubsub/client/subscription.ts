@@ -25,6 +25,8 @@ export interface FeedOwner {
   readonly warn: Warn;
 }
 
+let readers = 0;
+
 /** Reads a feed for a handler or an iterator. */
 export class FeedReader<Body> implements Subscription<Body> {
   lost = 0;
@@ -35,6 +37,8 @@ export class FeedReader<Body> implements Subscription<Body> {
   readonly pattern: string;
   readonly #feed: Feed;
   readonly #owner: FeedOwner;
+  /** Identifies this subscription's handler in a stack trace. */
+  readonly #frameName = `subscription(${++readers})`;
   #items: readonly (TopicEvent<Body> | Loss)[] = [];
   /** The first of `#items` that is unread. */
   #at = 0;
@@ -66,7 +70,8 @@ export class FeedReader<Body> implements Subscription<Body> {
     const finished = new AbortController();
     void this.finished.then(() => finished.abort());
     await sleep(this.#owner.clock, DRAIN_MS, finished.signal);
-    if (!finished.signal.aborted) this.#warn("TIMEOUT", `still runs ${DRAIN_MS} ms after closing`);
+    if (finished.signal.aborted) return;
+    this.#warn("TIMEOUT", `still runs ${DRAIN_MS} ms after closing; does it wait for close()?`);
   }
 
   /** Closes it. */
@@ -92,11 +97,11 @@ export class FeedReader<Body> implements Subscription<Body> {
   /** Calls the handler for each event. One that throws is reported, and gets the next event. */
   run(handler: TopicHandler<Body>): void {
     this.#hasReader = true;
-    this.#handling = this.callTopicHandler(handler);
+    const frame = async (): Promise<void> => await this.#handle(handler);
+    this.#handling = Object.defineProperty(frame, "name", { value: this.#frameName })();
   }
 
-  /** Not private, so that its name in a stack trace survives a minifier. */
-  async callTopicHandler(handler: TopicHandler<Body>): Promise<void> {
+  async #handle(handler: TopicHandler<Body>): Promise<void> {
     while (this.#isOpen) {
       await (this.#fetching = this.#fetch());
       for (let event; (event = this.#nextEvent()) !== undefined;) {
@@ -113,14 +118,15 @@ export class FeedReader<Body> implements Subscription<Body> {
 
   /**
    * A handler that awaits `close` must not wait for itself. V8's async stack trace shows who awaits
-   * the caller; `AsyncLocalStorage` would slow down every promise on Node.js 20.
+   * the caller; `AsyncLocalStorage` would make every `await` in the process four times slower on
+   * Node.js 20. Where the trace is cut, `close` waits until its timeout, which is safe.
    */
   #isCalledByHandler(): boolean {
     const { stackTraceLimit } = Error;
     Reflect.set(Error, "stackTraceLimit", Infinity);
     const { stack } = new Error();
     Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
-    return String(stack).includes(this.callTopicHandler.name);
+    return String(stack).includes(this.#frameName);
   }
 
   #nextEvent(): TopicEvent<Body> | undefined {
