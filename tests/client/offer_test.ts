@@ -1,4 +1,5 @@
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { format } from "node:util";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { type CallContext, connect } from "../../lib/mod.ts";
 import { run } from "../cli/harness.ts";
 import { eventually } from "../support/eventually.ts";
@@ -26,6 +27,30 @@ Deno.test("a client's offer", async (test) => {
     abort.abort();
     assertEquals([(await failure).code, context.trace], ["CANCELLED", "t"]);
     await eventually("the handler is told", () => context.signal.aborted);
+  });
+
+  await test.step("prints what a handler throws, with the job's id, if it can", async () => {
+    const { proxy, revoke } = Proxy.revocable({}, {});
+    revoke();
+    const unprintable = { [Symbol.for("nodejs.util.inspect.custom")]: () => JSON.parse("{") };
+    await using _offer = await client.offer({
+      parse: () => JSON.parse("{"),
+      odd: (index: number) => Promise.reject([proxy, unprintable][index]),
+    });
+    const [lines, { error }] = [[] as string[], console];
+    console.error = (...values) => lines.push(format(...values));
+    try {
+      const queue = node.queue("parsed");
+      await queue.create({ to: "parse", attempts: 1 });
+      const { id } = await queue.put(null);
+      await failureOf(queue.result(id));
+      assertMatch(lines.join(), new RegExp(`"parse".*${id}.*SyntaxError[^]*offer_test.ts`));
+      for (const index of [0, 1]) {
+        assertEquals((await failureOf(node.call("odd", index))).code, "HANDLER_FAILED");
+      }
+    } finally {
+      console.error = error;
+    }
   });
 
   await test.step("answers the calls in flight when its client closes", async () => {

@@ -50,8 +50,6 @@ export interface HostChannel {
   refusalOf(capability: Capability): ClusterError | undefined;
   /** Makes a call on behalf of the call with the id `parent`. */
   call(request: OutgoingRequest, parent: number): Promise<Json>;
-  /** Reports an exception of a handler that is not a `ClusterError`. */
-  report?(thrown: unknown): void;
 }
 
 /** A `call` message, which the node has validated. */
@@ -158,11 +156,7 @@ export class HandlerHost {
       }
       this.#channel.send(reply.toMessage(id));
     } catch (thrown) {
-      try {
-        if (!(isClusterError(thrown) || context.isAbandoned)) this.#channel.report?.(thrown);
-      } catch {
-        // Printing a value runs its code, which may throw.
-      }
+      if (!(isClusterError(thrown) || context.isAbandoned)) logFailure(context, thrown);
       this.#channel.send({
         ...errorMessage(sendableFailure(service, thrown), { id }),
         // A queue that feeds this service does not retry such a job.
@@ -237,5 +231,15 @@ function sendableFailure(service: string, thrown: unknown): ClusterError {
     return error;
   } catch (cause) {
     return failureOf(`Encoding the ${error.code} error of "${service}"`, cause);
+  }
+}
+
+/** Prints what a handler threw. The trace of a job's call is the job's id. */
+function logFailure({ service, trace }: CallContext, thrown: unknown): void {
+  const call = `A call of "${service}"${trace === undefined ? "" : ` (trace ${trace})`}`;
+  try {
+    console.error("muster: %s failed:", call, thrown);
+  } catch {
+    // Printing a value runs its code, which may throw.
   }
 }

@@ -46,7 +46,6 @@ export async function runWorker(
     call: (request, parent) => calls.call(request, parent),
     lane: () => channel,
     refusalOf: (capability) => calls.refusalOf(capability),
-    report: (thrown) => console.error(thrown),
   });
   await channel.read((message) => {
     if (host.receive(message)) return;
