@@ -9,7 +9,9 @@ Deno.test("what JSON cannot carry is an error for members and clients, and never
   let value: Json = null;
   node.handle("member", () => value);
   await client.offer({ offered: () => value });
-  for (value of [NaN, { deep: [-Infinity] }, 2n ** 64n] as Json[]) {
+  const values = { NaN, "-Infinity": { deep: [-Infinity] }, BigInt: 2n ** 64n };
+  for (const [name, unsendable] of Object.entries(values)) {
+    value = unsendable as Json;
     for (const sender of [node, client]) {
       const sends = [
         () => sender.call("echo", value),
@@ -19,9 +21,7 @@ Deno.test("what JSON cannot carry is an error for members and clients, and never
         () => sender.kv.compareAndSet("key", { absent: true }, value),
         () => sender.kv.transaction({ then: [{ type: "put", key: "key", value }] }),
       ];
-      for (const send of sends) {
-        await assertRejects(send, ClusterError, typeof value === "bigint" ? "BigInt" : "NaN");
-      }
+      for (const send of sends) await assertRejects(send, ClusterError, name);
     }
   }
   assertEquals(await node.kv.get("key"), undefined);

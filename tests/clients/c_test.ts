@@ -38,6 +38,12 @@ testWith(["cc", "cJSON"], "a C worker conforms under ASan and UBSan", async (fol
     assertEquals(await host.call("ask", { service: "nul" }), { code: "BAD_MESSAGE" });
   });
 
+  await test.step("only a reply that cannot be sent is marked as invalid", async () => {
+    assertEquals((await failureOf(host.call("no-json"))).details?.["invalidReply"], "no-json");
+    const error = await failureOf(host.call("bad-details", { code: "ODD", message: "odd" }));
+    assertEquals([error.code, error.details?.["invalidReply"]], ["HANDLER_FAILED", undefined]);
+  });
+
   await test.step("only valid UTF-8 is sent", async () => {
     const program = await host.node.serve("from-bytes", { command: worker, env });
     const lead = fc.constantFrom(0x41, 0x80, 0xc1, 0xc2, 0xe0, 0xed, 0xf0, 0xf4, 0xf5);
