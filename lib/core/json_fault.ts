@@ -8,7 +8,7 @@ const KEY_CHARACTERS = 60;
 const TOO_DEEP = { what: "", path: "" };
 const PROTOTYPE_KEY = { what: "", path: "" };
 /** Built-in types whose content JSON drops, even if they have been given other fields. */
-const OPAQUE = /^(?:(?:Weak)?(?:Map|Set)|Error|RegExp|Promise|(?:Shared)?ArrayBuffer|Blob|File)$/;
+const OPAQUE = /^(?:(?:Weak)?(?:Map|Set)|RegExp|Promise|(?:Shared)?ArrayBuffer|Blob|File)$/;
 
 interface Fault {
   readonly what: string;
@@ -101,12 +101,22 @@ function opaqueType(value: object): string | undefined {
   if (tag === "String" || tag === "Number" || tag === "Boolean") return undefined;
   if (!(Symbol.asyncIterator in value)) {
     if (Object.keys(value).length > 0) return undefined;
-    // An empty plain object of another realm, or an instance without methods, hides nothing.
-    const prototype = Object.getPrototypeOf(value);
-    if (prototype === null || Object.getPrototypeOf(prototype) === null) return undefined;
-    if (tag === "Object" && Reflect.ownKeys(prototype).length <= 1) return undefined;
+    if (tag === "Object" && !hasHiddenState(value)) return undefined;
   }
   return tag === "Object" ? value.constructor?.name || "object" : tag;
+}
+
+/** Whether an instance has non-enumerable fields, or a class with getters or `#private` members. */
+function hasHiddenState(value: object): boolean {
+  if (Reflect.ownKeys(value).length > 0) return true;
+  let prototype = Object.getPrototypeOf(value);
+  // The last prototype is `Object.prototype`, perhaps of another realm.
+  while (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
+    const members = Object.values(Object.getOwnPropertyDescriptors(prototype));
+    if (members.some(({ get }) => get) || /\.#/.test(String(prototype.constructor))) return true;
+    prototype = Object.getPrototypeOf(prototype);
+  }
+  return false;
 }
 
 function tagOf(value: object): string {

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { Buffer } from "node:buffer";
 import { runInNewContext } from "node:vm";
 import { connect, type Json } from "../../lib/mod.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
@@ -14,6 +15,17 @@ class Money {
   get cents() {
     return this.#cents;
   }
+}
+
+class Secret {
+  #value = 1;
+  reveal() {
+    return this.#value;
+  }
+}
+
+class Filter {
+  validate() {}
 }
 
 Deno.test("what JSON would empty or change is refused by its sender, with its path", async (t) => {
@@ -61,11 +73,13 @@ Deno.test("what JSON would empty or change is refused by its sender, with its pa
       "Map Iterator": new Map().keys(),
       Promise: Promise.resolve(),
       RegExp: /a/,
-      Error: Object.assign(new Error("lost"), { code: 1 }),
+      Error: new Error("lost"),
       Blob: new Blob([]),
       Headers: new Headers(),
       ReadableStream: new ReadableStream(),
       Money: new Money(),
+      Euros: new class Euros extends Money {}(),
+      Secret: new Secret(),
       "invalid Date": new Date(NaN),
       "-Infinity": -Infinity,
       symbol: Symbol(),
@@ -78,6 +92,7 @@ Deno.test("what JSON would empty or change is refused by its sender, with its pa
     const kept = [
       [new Date(0), new URL("http://a/"), new Point(), { toJSON: () => 1, hidden: new Map() }],
       [undefined, {}, Object.create(null), runInNewContext("({})"), new class {}(), Object("a")],
+      [Buffer.from("a"), Object.assign(new Error(), { code: 1 }), new Filter()],
     ];
     assertEquals(await node.call("echo", kept), JSON.parse(JSON.stringify(kept)));
   });
