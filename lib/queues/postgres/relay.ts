@@ -33,7 +33,7 @@ export class Relay {
   readonly services: SystemServices = {
     [RELAY_SERVICE]: {
       from: "member",
-      needs: (body) => isJsonObject(body) && UNPRIVILEGED.has(body["op"]) ? [] : OPERATE_NEEDS,
+      needs: (body) => isUnprivileged(body) ? [] : OPERATE_NEEDS,
       serve: (body, { deadline }) => this.#serve(parseOperation(body, deadline)),
     },
   };
@@ -111,6 +111,12 @@ export class Relay {
       return { error: (error as ClusterError).toJSON() as unknown as Json };
     }
   }
+}
+
+function isUnprivileged(body: Json): boolean {
+  const { op, fields } = isJsonObject(body) ? body : {} as Record<string, Json>;
+  // With a target, a retry is a move.
+  return UNPRIVILEGED.has(op) && isJsonObject(fields) && !(op === "retry" && "to" in fields);
 }
 
 function parseOperation(body: Json, giveUpAt: Millis): Operation {

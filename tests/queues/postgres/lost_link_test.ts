@@ -63,9 +63,13 @@ Deno.test(
     });
 
     await t.step("a member that does not vote cannot have operator commands relayed", async () => {
-      const body = { op: "delete", fields: { queue: "late", force: true }, lines: [] };
-      const error = await failureOf(member.call("muster.queue-relay", body, { node: master.id }));
-      assertEquals(error.code, "FORBIDDEN");
+      for (const op of ["delete", "retry"]) {
+        // A retry with a target would move dead jobs.
+        const fields = { queue: "late", ...op === "retry" && { state: "dead", to: "held" } };
+        const body = { op, fields, lines: [] };
+        const error = await failureOf(member.call("muster.queue-relay", body, { node: master.id }));
+        assertEquals(error.code, "FORBIDDEN");
+      }
     });
 
     await t.step("requests that arrive when the link heals change nothing", async () => {
