@@ -70,7 +70,8 @@ end $schema$;`;
 
 /**
  * Changes to the tables of 0.2.0, which nodes can work without. Each is a transaction of its own
- * that soon gives up, because all queue operations wait while it waits for its table.
+ * that soon gives up, because all queue operations wait while it waits for its table. None waits
+ * for `meta`, which comes first so that the attempts cost nothing while `pg_dump` locks all tables.
  */
 const ALTERATIONS = ["meta", "changed_keys", "counters", "arrivals"].map((table) =>
   `do $$ begin
@@ -110,7 +111,8 @@ export async function prepareSchema(connection: SqlConnection): Promise<string> 
     await connection.query(UPGRADE).catch((error) => {
       if (error.code !== "42501") throw error;
       const fix = "have an administrator apply the output of: muster queue schema";
-      throw new ClusterError("NOT_PERMITTED", `${messageOf(error)}; ${fix}`);
+      const problem = `this user cannot create or upgrade the queue schema (${messageOf(error)})`;
+      throw new ClusterError("NOT_PERMITTED", `${problem}; ${fix}`);
     });
   }
   const { id, version } = await read();
@@ -121,11 +123,11 @@ export async function prepareSchema(connection: SqlConnection): Promise<string> 
   );
 }
 
-/** Brings the tables up to date, if this user may. Returns `false` if one of them was in use. */
+/** Brings the tables up to date, if this user may. Stops with `false` at one that is in use. */
 export async function alterTables(connection: SqlConnection): Promise<boolean> {
-  let isDone = true;
   for (const statement of ALTERATIONS) {
-    await connection.query(statement).catch(({ code }) => isDone &&= code === "42501");
+    const isInUse = await connection.query(statement).then(() => false, (e) => e.code !== "42501");
+    if (isInUse) return false;
   }
-  return isDone;
+  return true;
 }

@@ -1,7 +1,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import postgres from "postgres";
 import { connect, type Json } from "../../../lib/mod.ts";
-import { schemaScript } from "../../../lib/queues/postgres/schema.ts";
+import { alterTables, schemaScript } from "../../../lib/queues/postgres/schema.ts";
 import { DatabaseServer, needing } from "../../support/database_server.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 import { ProcessCluster, runProgram } from "../../support/process_cluster.ts";
@@ -74,6 +74,22 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
     await checkCounters(server);
   });
 
+  await t.step("a backup's locks do not make queue operations wait", async () => {
+    await using sql = postgres(fresh, { max: 2 });
+    const tables = ["meta", "changed_keys", "counters", "arrivals"].map((name) => `muster.${name}`);
+    for (const table of tables) await sql.unsafe(`alter table ${table} replica identity default`);
+    const tried: string[] = [];
+    const query = (text: string) => {
+      tried.push(...tables.filter((table) => text.includes(table)));
+      return sql.unsafe(text);
+    };
+    await sql.begin(async (backup) => {
+      await backup.unsafe(`lock ${tables} in access share mode`);
+      assertEquals(await alterTables({ query } as never), false);
+    });
+    assertEquals(tried, ["muster.meta"]);
+  });
+
   await t.step("by an administrator, without new grants", async () => {
     await using cluster = new LocalCluster();
     const queues = await createDatabase("managed", "postgres");
@@ -88,6 +104,7 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
       create publication everything for all tables`,
     );
     const { message } = await failureOf(cluster.found({ queues }));
+    assertStringIncludes(message, "cannot create or upgrade the queue schema");
     assertStringIncludes(message, "muster queue schema");
     await asAdmin("managed", schemaScript() + schemaScript());
     const queue = (await cluster.found({ queues })).queue("mail");
