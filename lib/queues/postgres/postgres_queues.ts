@@ -116,14 +116,17 @@ export class PostgresQueues implements ExternalEngine {
     };
     const doubt = new Doubt();
     const mayPass = (error: unknown): boolean => error instanceof ClusterError && error.retryable;
+    let failure: Error | undefined;
     const once = (): Promise<unknown> =>
       this.#executeOnce(request, attempt).catch((error) => {
+        failure = error;
         doubt.isUnknown ||= isInDoubt(error);
         throw error;
       });
     return new Promise((resolve, reject) => {
       const timer = clock.setTimer(timeoutMs, () => {
-        reject(database.error("TIMEOUT", "no answer in time", OUTCOME_UNKNOWN.details));
+        const cause = failure === undefined ? "" : `; last error: ${failure.message}`;
+        reject(database.error("TIMEOUT", `no answer in time${cause}`, OUTCOME_UNKNOWN.details));
       });
       retry(clock, once, { ...RETRY, giveUpAt, signals, mayPass }).then((reply) => {
         if (CHANGES.has(request.op) && "queue" in request) this.#wakeups.changed(request.queue);

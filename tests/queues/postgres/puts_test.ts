@@ -1,7 +1,7 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import postgres from "postgres";
 import { DatabaseServer, needing } from "../../support/database_server.ts";
-import { LocalCluster } from "../../support/local_cluster.ts";
+import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 import { checkCounters, until } from "./checks.ts";
 
 const PATIENT = { timeoutMs: 30_000 };
@@ -73,5 +73,15 @@ Deno.test(needing(["postgres"], "a put that has to wait holds up only its key"),
     await Promise.all(puts);
     assertEquals(await bodiesOf("broken", "k"), [1, 2]);
     await checkCounters(server);
+  });
+
+  await t.step("and its timeout says why an earlier attempt failed", async () => {
+    await sql.unsafe(`alter sequence attempts restart;
+      create or replace function stall() returns trigger language plpgsql as $$ begin
+        if nextval('public.attempts') = 1 then raise disk_full using message = 'no room'; end if;
+        perform pg_sleep(4);
+        return null; end $$`);
+    const { message } = await failureOf(node.queue("broken").put(3, { timeoutMs: 3_000 }));
+    assertStringIncludes(message, "no room");
   });
 });
