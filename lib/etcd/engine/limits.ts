@@ -48,7 +48,7 @@ export const WATCH_LINGER_MS = 5_000;
 export const WATCH_BUFFER_BYTES = 4_194_304;
 /** Initial milliseconds before reopening a broken stream: another endpoint is usually up. */
 export const STREAM_RETRY_MS = 50;
-/** The maximum of that backoff: short compared with etcd's start-up. */
+/** Milliseconds that this backoff grows to: short compared with etcd's start-up. */
 export const STREAM_LONGEST_RETRY_MS = 1_000;
 /** Idle milliseconds until a stream is probed: rare enough to cost nothing. */
 export const STREAM_PROBE_MS = 5_000;

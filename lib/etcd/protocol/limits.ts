@@ -24,7 +24,7 @@ export const ETCD_CALL_MS = 2_000;
 export const ETCD_SILENCE_MS = 1_000;
 /** Milliseconds between pings when idle: etcd disconnects clients that ping within 5 s. */
 export const ETCD_IDLE_MS = 10_000;
-/** Nesting depth of transactions in a response: the engine needs two. */
+/** Levels of nested transactions in a response: the engine needs two. */
 export const ETCD_ANSWER_DEPTH = 32;
 /** Characters kept of an etcd error message: enough for a human reader. */
 export const ETCD_REASON_CHARACTERS = 1_024;
