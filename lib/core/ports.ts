@@ -8,46 +8,42 @@ import type { Millis } from "./machine.ts";
 import type { Processes, ProcessUsage } from "./processes.ts";
 import type { Random } from "./random.ts";
 
-/** A timer that was set; `cancel` is harmless after it fired. */
+/** A pending timer. */
 export interface Timer {
-  /** What was set does not happen any more; harmless when it has. */
+  /** Cancels it; harmless after it has fired. */
   cancel(): void;
 }
 
-/** The time, as a node sees it. */
+/** A node's source of time. */
 export interface Clock {
-  /** Monotonic milliseconds: what every protocol reckons with. */
+  /** Monotonic milliseconds, which all protocols use. */
   now(): Millis;
   /**
-   * `now` as it was when it was first asked in this turn of the event loop: for what happens a
-   * hundred times in one, where each look at the machine's clock would cost a tenth of it. Default:
-   * `now`.
+   * `now`, cached for this turn of the event loop, for hot paths where reading the clock would cost
+   * a tenth of the time. Default: `now`.
    */
   turn?(): Millis;
-  /**
-   * Milliseconds since 1970: for people and for records that outlive a process, never for a
-   * protocol.
-   */
+  /** Unix milliseconds: for display and for persistent records, never for protocol timing. */
   wallTime(): number;
   /** Calls back once, not before `delay` has passed. */
   setTimer(delay: Millis, callback: () => void): Timer;
 }
 
-/** The time of this turn, where a clock has one: see `Clock.turn`. */
+/** `Clock.turn`, falling back to `Clock.now`. */
 export function turnOf(clock: Clock): Millis {
   return clock.turn === undefined ? clock.now() : clock.turn();
 }
 
-/** Why a link ended or could not be made: what membership reckons with, and what an error says. */
+/** Why a link ended or could not be opened. */
 export interface LinkFailure {
   /**
-   * - `refused`: the host answered that nothing listens there;
-   * - `reset`: the other process, or its machine, broke the link;
-   * - `closed`: the other side closed it in order;
+   * - `refused`: nothing listens at that port;
+   * - `reset`: the peer's process or machine broke the connection;
+   * - `closed`: the peer closed it gracefully;
    * - `timeout`: no answer in time;
-   * - `unreachable`: no route, no such name;
-   * - `unpermitted`: this program may not connect there;
-   * - `rejected`: the other side said `refuse` or `error`, or it broke the protocol;
+   * - `unreachable`: no route, or no such host name;
+   * - `unpermitted`: this process may not connect there;
+   * - `rejected`: the peer sent `refuse` or `error`, or violated the protocol;
    * - `local`: this side closed it.
    */
   kind:
@@ -59,115 +55,107 @@ export interface LinkFailure {
     | "unpermitted"
     | "rejected"
     | "local";
-  /** What happened, for a person. */
+  /** A readable description. */
   message: string;
-  /** Whether it is certain that nobody is there, for there is no such name. */
+  /** Whether the host name does not exist. */
   isNameUnknown?: boolean;
-  /** Whether the other side took the connection, and then said nothing until time was up. */
+  /** Whether the peer accepted the connection, then sent nothing until the timeout. */
   isMute?: boolean;
-  /** The other protocol that the other side speaks, as people call it. */
+  /** The name of the other protocol that the peer speaks. */
   foreign?: string;
-  /** Why this side will not speak with the other, where that has a code. */
+  /** The error with which this side refused the peer. */
   error?: ClusterError;
 }
 
-/** One message of the wire: a JSON object with a `type`. */
+/** A wire message: a JSON object with a `type`. */
 export interface Message {
-  /** What kind of message it is. */
+  /** The message type. */
   type: string;
-  /** Whatever that kind carries. */
+  /** The fields of that type. */
   [field: string]: unknown;
 }
 
-/** What a link tells its owner. Exactly one `closed` ends it, and nothing comes after it. */
+/** A link's callbacks. `closed` is called exactly once, last. */
 export interface LinkHandler {
-  /**
-   * A whole message arrived.
-   *
-   * @param characters how long its text was, where the link knows: what it weighs in a queue.
-   */
+  /** A message arrived. `characters` is its encoded length, if known, for queue accounting. */
   message(message: Message, characters?: number): void;
   /** Part of a frame arrived, and nothing has been sent for a second while frames were arriving. */
   slowFrame?(): void;
-  /** The link is over. */
+  /** The link has ended. */
   closed(failure: LinkFailure): void;
 }
 
 /**
- * A connection that carries whole messages in order.
- *
- * It never drops a message silently: what was sent either arrives or the link breaks.
+ * A connection that carries whole messages in order. It never drops one silently: a message arrives
+ * or the link breaks.
  */
 export interface Link {
-  /** How the other side speaks: frames, or JSON lines typed by a person or an old program. */
+  /** The peer's framing: frames, or JSON lines from a person or an old program. */
   readonly mode: "frames" | "lines";
   /** The address at the other end of the connection. */
   readonly remote: Address;
   /** The address at this end of the connection. */
   readonly local: Address;
-  /**
-   * What a secured link's other end is taken for, or the error with which it is to be refused;
-   * absent where links are plain.
-   */
+  /** The peer's authentication status, or the error to refuse it with. Absent without TLS. */
   readonly standing?: Standing | ClusterError | undefined;
-  /** Whether messages of one turn may be sent as one array: both sides said `batch`. */
+  /** Whether one turn's messages may be sent as an array: both sides offered `batch`. */
   batch: boolean;
   /**
-   * The other end has shown who it is, in another way than by a certificate: from now on it may say
-   * as much as a member. Absent where everybody may.
+   * Lifts the limits for unauthenticated peers, once a peer without a certificate has
+   * authenticated. Absent if there are no such limits.
    */
   trust?(): void;
-  /** Gives the link its owner; the messages that came before wait for it. */
+  /** Sets the handler. Messages that arrive earlier wait for it. */
   attach(handler: LinkHandler): void;
   /**
-   * Queues a message. What one turn of the event loop queues goes out in one write.
+   * Queues a message. The messages of one event loop turn share a write.
    *
-   * @param json the message as JSON, if the sender has that already.
-   * @returns `false` when the queue is at its high-water mark (the message is queued all the same,
-   * up to a hard limit at which the link breaks): wait for `drained` before sending more.
+   * @param json the encoded message, if the sender already has it.
+   * @returns `false` at the high-water mark: wait for `drained` before sending more. The message is
+   * still queued, up to a hard limit at which the link breaks.
    */
   send(message: Message, json?: string): boolean;
-  /** Writes what is queued now, for work comes that holds this turn up: a sync of the disk. */
+  /** Writes the queue now, before blocking work such as a disk sync. */
   flush(): void;
-  /** What it has carried; absent where nobody counts it. */
+  /** Its byte counts, if tracked. */
   readonly traffic?: Traffic;
   /** Whether the queue is below its high-water mark. */
   readonly isWritable: boolean;
   /**
-   * Calls back once, when the queue has room again or the link is over.
+   * Calls back once, when the queue has room again or the link has ended.
    *
    * @param busyBytes if `traffic` shows this many queued, it also waits for the next write.
    */
   drained(callback: () => void, busyBytes?: number): void;
   /** Stops reading until `resume`: back-pressure towards the sender. */
   pause(): void;
-  /** Goes on reading. */
+  /** Resumes reading. */
   resume(): void;
   /** Skips the check for inexact numbers: the other end is a node, which only writes doubles. */
   trustNumbers?(): void;
-  /** Sends what is queued, then closes in order; `closed` follows with kind `local`. */
+  /** Sends what is queued, then closes gracefully; `closed` follows with kind `local`. */
   close(reason?: string): void;
   /** Closes at once and drops what is queued; absent where `close` never waits for the peer. */
   abort?(failure: LinkFailure): void;
 }
 
-/** An address that is being listened at. */
+/** A listening socket. */
 export interface Listener {
-  /** Where, with the port that was given for port 0. */
+  /** The bound address, with the actual port if 0 was requested. */
   readonly address: Address;
-  /** Accepts no more; links that exist stay. */
+  /** Stops accepting. Existing links stay open. */
   close(): void;
 }
 
-/** What came of dialling. Exactly one of the two is called. */
+/** The outcome of a dial. Exactly one method is called. */
 export interface DialHandler {
-  /** The connection is there. */
+  /** The dial succeeded. */
   connected(link: Link): void;
-  /** It will not be there. */
+  /** The dial failed. */
   failed(failure: LinkFailure): void;
 }
 
-/** What links have carried, and what waits on them. */
+/** Byte counts of links. */
 export interface Traffic {
   /** Bytes that were read. */
   readonly receivedBytes: number;
@@ -180,64 +168,55 @@ export interface Traffic {
 /** The network: links that carry messages. */
 export interface Network extends NameResolver {
   /**
-   * What a program shows of its token to the members that it uses, once its links have proved whose
-   * they are; absent where links are plain, and for members.
+   * The credential that a client sends to members once it has verified their certificates. Absent
+   * for members, and without TLS.
    */
   readonly token?: string;
-  /** Where this node's page is: a browser that speaks HTTP to its port is sent there. */
+  /** The URL of this node's console, for browsers that send HTTP to its cluster port. */
   statusPage?: string;
   /**
-   * Listens, and gives each accepted connection as a link. One that was reset before it was
-   * accepted holds up nobody.
+   * Listens, and passes each accepted connection to `accept`. A connection that was reset before it
+   * was accepted does not delay others.
    *
-   * @param outOfFiles told each time that the process has no file left for a connection that waits.
-   * @throws {ClusterError} `NOT_PERMITTED` or `ADDRESS_TAKEN`, saying what to do.
+   * @param outOfFiles called whenever an accept fails for lack of file descriptors.
+   * @throws {ClusterError} `NOT_PERMITTED` or `ADDRESS_TAKEN`.
    */
   listen(address: Address, accept: (link: Link) => void, outOfFiles?: () => void): Listener;
   /**
-   * Connects; `cancel` of the returned timer gives up without a call back.
+   * Connects. Cancelling the returned timer aborts without a callback.
    *
-   * @param expected the member that has to be there: over secured links no other is spoken to.
+   * @param expected on a secured network, the only member that is accepted as the peer.
    */
   dial(address: Address, timeout: Millis, handler: DialHandler, expected?: NodeId): Timer;
-  /** What all links together have carried, those that are over too; absent where nobody counts. */
+  /** The totals of all links, including closed ones, if tracked. */
   traffic?(): Traffic;
-  /** Handshakes of secured links, by what came of them; absent where links are plain. */
+  /** TLS handshake counts by outcome; absent without TLS. */
   readonly handshakes?: Readonly<Record<"done" | "failed" | "turned-away", number>> | undefined;
 }
 
-/**
- * What consensus has on disk, as the `persist` effects left it; entries and metadata are opaque
- * here.
- */
+/** Raft's persistent state. Entries and snapshot metadata are opaque here. */
 export interface StoredLog {
   /** The newest term that was seen. */
   term: number;
-  /** Who got this node's vote in that term; `null`: nobody. */
+  /** This node's vote in that term, if any. */
   votedFor: string | null;
-  /** What the latest snapshot stands for. */
+  /** The latest snapshot's metadata. */
   snapshot?: Json;
-  /**
-   * The last entry that is known to be agreed on; it may be behind, and is absent where nobody
-   * noted it.
-   */
+  /** The last recorded commit index, if any. It may lag. */
   commit?: number;
-  /** Consecutive entries, in order, behind the snapshot. */
+  /** The consecutive entries after the snapshot. */
   entries: Json[];
 }
 
-/**
- * One change of the log; all of it is durable when `persist` returns, or it throws. When the
- * process or its machine dies before, all of it is there afterwards or nothing.
- */
+/** An atomic change to the log, durable when `persist` returns. */
 export interface LogChange {
   /** The vote, when it changed. */
   vote?: { term: number; votedFor: string | null };
-  /** What a founding starts from: a snapshot of index 0, without a state. */
+  /** A new cluster's initial snapshot: index 0, without a state. */
   snapshot?: Json;
   /** Removes every entry from this index on, before `entries` are added. */
   truncateFrom?: number;
-  /** Entries that follow the log, when there are any. */
+  /** Entries to append. */
   entries?: readonly { index: number }[];
 }
 
@@ -249,19 +228,18 @@ export interface StoredSnapshot {
   chunks: Iterable<Json>;
 }
 
-/** How a data folder is waited for that another process uses. */
+/** Options for waiting for a data directory that another process uses. */
 export interface FolderWait {
-  /** Told once, as soon as it is waited for: what for, and how long. */
+  /** Called once when the wait begins, with a message for the user. */
   readonly waits?: (message: string) => void;
-  /** Ends the waiting. */
+  /** Cancels the wait. */
   readonly signal?: AbortSignal;
 }
 
 /**
- * The disk. Synchronous: what a method changed is durable when it returns; what was under way at a
- * crash is afterwards wholly there or not at all.
+ * A node's synchronous storage. Each change is atomic, and durable when its method returns.
  *
- * Any of these may throw; the node must then stop, for it already counts on what it asked for.
+ * If any method throws, the node must stop, because it already relies on the change.
  */
 export interface Store {
   /** Whether what is stored outlives the process. */
@@ -271,36 +249,35 @@ export interface Store {
   /** Whether its files were removed since it was opened; absent where that cannot be. */
   readonly isRemoved?: boolean;
   /**
-   * Entries that are applied from one snapshot to the next, however large the state is. Default: at
-   * least `SNAPSHOT_ENTRIES`, and as many bytes of them as the state has.
+   * A fixed number of entries between snapshots. Default: at least `SNAPSHOT_ENTRIES`, and as many
+   * bytes of them as the state has.
    */
   readonly snapshotEntries?: number;
   /** The blobs that snapshots refer to. */
   readonly blobs: BlobStore;
-  /** Who the node was, when it was a member before. */
+  /** The stored node identity, if any. */
   identity(): Json | undefined;
-  /** Keeps who the node is, in the place of what was kept. */
+  /** Replaces the stored node identity. */
   saveIdentity(identity: Json): void;
-  /** What consensus had; `undefined` on a new store. */
+  /** Raft's persistent state; `undefined` for a new store. */
   load(): StoredLog | undefined;
-  /** Keeps a change whole, or not at all: it lasts when this returns. */
+  /** Applies a change atomically and durably. */
   persist(change: LogChange): void;
   /**
-   * Remembers that the entries up to `index` are agreed on. Unlike anything else it is not durable
-   * at once: the death of the process loses nothing of it, that of the machine the latest.
+   * Records the commit index. Unlike other changes it is not durable at once, so a crash may lose
+   * the latest values.
    */
   noteCommit(index: number): void;
   /**
-   * Keeps chunks of a state beside the log: part `first` and those behind it; part 0 begins the
-   * state anew.
+   * Saves snapshot chunks, numbered from `first`; 0 starts the snapshot again.
    *
-   * It counts once `compact` or `install` names its index. What neither ever names is removed, when
-   * the next state begins at the latest, or when the store is opened again.
+   * The snapshot takes effect when `compact` or `install` names its index. Otherwise it is deleted
+   * by the time the next one starts or the store is reopened.
    */
   saveChunks(index: number, first: number, chunks: readonly Json[]): void;
-  /** The saved state of that index is the latest snapshot, and entries up to `through` may go. */
+  /** Makes the saved snapshot the latest, and allows deleting entries up to `through`. */
   compact(through: number, snapshot: Json & { index: number }): void;
-  /** The saved state of that index replaces the state and the whole log. */
+  /** Makes the saved snapshot the latest, and discards the whole log. */
   install(snapshot: Json & { index: number }): void;
   /** The latest snapshot that has a state. */
   latestSnapshot(): StoredSnapshot | undefined;
@@ -310,32 +287,24 @@ export interface Store {
    * @returns whether some are left.
    */
   cleanUp?(): boolean;
-  /** Gives the disk back; nothing is kept from then on. */
+  /** Closes the store. */
   close(): void;
 }
 
-/** All that a node needs of the world. */
+/** All the IO that a node needs. */
 export interface Ports {
   /** Time. */
   clock: Clock;
-  /** Chance. */
+  /** Randomness. */
   random: Random;
   /** New ids. */
   ids: IdSource;
-  /** Other machines. */
+  /** The network. */
   network: Network;
   /** The disk; without it everything is held in memory. */
   store?: Store;
-  /**
-   * Loads what runs programs of this machine; without it a node serves none.
-   *
-   * @param loaded called once with it.
-   */
+  /** Loads process support and calls back once. Without it the node cannot run programs. */
   loadProcesses?(loaded: (processes: Processes) => void): void;
-  /**
-   * Tells what this process takes of its machine; absent where that cannot be told.
-   *
-   * @param told called once with it, or with nothing when it cannot be told after all.
-   */
+  /** Calls back once with this process's resource usage, or with nothing if it is unavailable. */
   askOwnUsage?(told: (usage?: ProcessUsage) => void): void;
 }

@@ -9,12 +9,10 @@ const UNITS_MS: Readonly<Record<string, number>> = {
 const SHAPE = /^(?:\d+(?:\.\d+)?(?:ms|s|m|h))+$/;
 
 /**
- * Reads a duration as Go's programs (Serf, Consul, NATS) write it: `500ms`, `5s`, `1m30s`, `2h`.
+ * Parses a duration in Go's format: `500ms`, `5s`, `1m30s`, `2h`. A number without a unit is
+ * ambiguous, and refused.
  *
- * A number without a unit is refused as it is there: half of the world's programs mean seconds by
- * it, and half milliseconds.
- *
- * @throws {TypeError} when it is not a duration, or is 0.
+ * @throws {TypeError} if it is invalid or zero.
  */
 export function parseDuration(text: string): Millis {
   if (!SHAPE.test(text)) {
@@ -38,10 +36,7 @@ export function parsePeriod(text: string): Millis {
   return parseDuration(text.replace(/^(\d+(?:\.\d+)?)d(?=\d|$)/, (_, days) => `${days * 24}h`));
 }
 
-/**
- * A duration for a person, in two units while the smaller means something: `12s`, `3m20s`, `59m`,
- * `5h10m`, `9d`.
- */
+/** Formats a duration, with a second unit while it matters: `12s`, `3m20s`, `59m`, `9d`. */
 export function formatAge(durationMs: Millis): string {
   if (!(durationMs > 0)) return "0s";
   const seconds = Math.floor(durationMs / 1_000);
@@ -57,12 +52,9 @@ export function formatAge(durationMs: Millis): string {
 const DAY_MS = 86_400_000;
 
 /**
- * Writes a time as ISO 8601 in UTC, to the second, for the messages of pure code.
- *
- * The date is found by the arithmetic of the Gregorian calendar with years that begin in March, so
- * that the leap day is a year's last (Hinnant, "chrono-Compatible Low-Level Date Algorithms").
- *
- * @param wallTime milliseconds since 1970, of a year from 1970 to 9999.
+ * Formats Unix milliseconds (years 1970 to 9999) as ISO 8601 in UTC, to the second, without `Date`.
+ * Years are counted from March, so that the leap day comes last (Hinnant, "chrono-Compatible
+ * Low-Level Date Algorithms").
  */
 export function isoTime(wallTime: Millis): string {
   const days = Math.floor(wallTime / DAY_MS) + 719_468;

@@ -1,28 +1,16 @@
 import { type Millis, onAbort } from "../core/mod.ts";
 import { READ_SLICE_MS } from "./limits.ts";
 
-/**
- * Milliseconds to wait when the process has no file left for a connection: one may close by then.
- */
+/** Milliseconds to pause when out of file descriptors, so that a connection may close. */
 const OUT_OF_FILES_PAUSE_MS = 100;
 
-/**
- * Milliseconds after which an accept has waited for its connection: others had their turn
- * meanwhile.
- */
+/** Milliseconds after which an accept counts as having waited, so that other work has run. */
 const WAITED_MS = 0.5;
-/**
- * For each slice of accepting so many as long are for others: what was accepted takes its time as
- * well.
- */
+/** The pause after a slice of accepting, as a multiple of it: new connections need time too. */
 const GAP = 3;
-/**
- * Milliseconds of that at most: a machine that stood still is no reason to wait three times as
- * long.
- */
+/** The cap on that pause, in case the slice was long only because the machine stalled. */
 const GAP_MAX_MS = 20;
 
-/** What the system says when the process, or the machine, can hold no further connection. */
 const OUT_OF_FILES: ReadonlySet<unknown> = new Set(["EMFILE", "ENFILE", "ENOBUFS", "ENOMEM"]);
 
 /** What the loop needs of a listener. */
@@ -30,19 +18,18 @@ export interface Accepting<Conn> {
   accept(): Promise<Conn>;
 }
 
-/** What the loop tells, and how long it pauses. */
+/** The callbacks and options of `acceptAll`. */
 export interface AcceptLoop<Conn> {
-  /** A connection is there. */
   accepted(conn: Conn): void;
-  /** The process has no file left for a connection: the next attempt comes after a pause. */
+  /** Out of file descriptors; the next attempt follows after a pause. */
   outOfFiles(): void;
-  /** Milliseconds to pause for an error; by default only being out of files is worth any. */
+  /** The pause after an error. Default: none, unless out of file descriptors. */
   pauseMs?(error: unknown): Millis;
-  /** Ends a pause, once the listener is closed. */
+  /** Ends a pause when the listener closes. */
   readonly closed?: AbortSignal;
 }
 
-/** Whether an error says that the process, or its machine, has no file left for a connection. */
+/** Whether the process or machine lacks the descriptors or memory for another connection. */
 export function isOutOfFiles(error: unknown): boolean {
   return error instanceof Error && OUT_OF_FILES.has((error as { code?: unknown }).code);
 }
@@ -50,14 +37,12 @@ export function isOutOfFiles(error: unknown): boolean {
 /**
  * Accepts connections until the listener is closed.
  *
- * A connection that was reset while it stood in the queue makes `accept` fail, and says nothing of
- * the next: a peer that resets ten connections a second must not hold up the others. So only being
- * out of files pauses.
+ * `accept` fails for a connection that was reset in the backlog. A peer that resets many must not
+ * delay others, so only running out of file descriptors causes a pause.
  *
- * An accept that finds a connection ends in the same turn of the event loop: thousands that come at
- * once would have all of it, and one turn between two slices is not enough for others. In a turn
- * the runtime looks at a hundred sockets or so, and those of the thousands stand before the one
- * that an answer comes over.
+ * With a full backlog `accept` never yields, so the loop works in time slices. One event loop turn
+ * between slices is not enough: the runtime polls about 100 sockets per turn, and thousands of new
+ * ones would come before those that carry replies.
  */
 export async function acceptAll<Conn>(
   listener: Accepting<Conn>,
@@ -91,10 +76,7 @@ function pauseFor(error: unknown): Millis {
   return isOutOfFiles(error) ? OUT_OF_FILES_PAUSE_MS : 0;
 }
 
-/**
- * A pause of 0 ms is one turn of the event loop: so a queue full of dead connections leaves others
- * their turns.
- */
+/** A pause of 0 yields one event loop turn, so that a backlog of dead connections cannot block. */
 function pause(pauseMs: Millis, closed: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve) => {
     if (pauseMs <= 0 || closed?.aborted === true) return void setImmediate(resolve);

@@ -9,10 +9,7 @@ import {
 } from "../core/mod.ts";
 import { generate } from "../std/uuid/v7.ts";
 
-/**
- * Timers of a program that starts which do without `setTimeout`: a founder sets nine before it is
- * ready.
- */
+/** Startup timers that avoid `setTimeout`. A node that creates a cluster sets nine. */
 export const EARLY_TIMERS = 16;
 
 /** The machine's own clocks. */
@@ -25,10 +22,8 @@ export class SystemClock implements Clock {
   };
 
   /**
-   * Shows the time of this process.
-   *
-   * @param earlyTimers how many timers do without `setTimeout`. With the first of those Deno loads
-   * its timers of Node, which takes 6 to 10 ms: a program that starts has better things to do.
+   * The first `earlyTimers` timers avoid `setTimeout`, whose first use makes Deno load Node's
+   * timers and delays startup by 6 to 10 ms.
    */
   constructor(earlyTimers = 0) {
     this.#earlyTimers = earlyTimers;
@@ -42,7 +37,7 @@ export class SystemClock implements Clock {
     if (this.#isTurnOver) {
       this.#turn = performance.now();
       this.#isTurnOver = false;
-      // Behind all that is to go on in this turn already: a hundred answers, and the next calls.
+      // Runs after the microtasks that are already queued, such as a batch of replies.
       queueMicrotask(this.#endTurn);
     }
     return this.#turn;
@@ -53,7 +48,7 @@ export class SystemClock implements Clock {
   }
 
   setTimer(delay: Millis, callback: () => void): Timer {
-    // A timeout of 1.9 ms fires after one: never early is the promise.
+    // Round up: a timeout of 1.9 ms would fire after 1, and timers must never be early.
     const wholeMs = Math.max(0, Math.ceil(delay));
     if (wholeMs > LONGEST_TIMER_MS) return this.#setLongTimer(wholeMs, callback);
     if (this.#earlyTimers > 0) {
@@ -76,10 +71,10 @@ export class SystemClock implements Clock {
 /** Milliseconds beyond which `setTimeout` overflows and fires at once. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
-/** Draws that are taken of the machine at once: one at a time costs a hundred times as much. */
+/** Random values fetched at once: one at a time costs a hundred times as much. */
 const DRAWS = 1_024;
 
-/** Draws ids of version 7 from the machine's clock and entropy. */
+/** Generates UUIDv7 ids from the system's clock and entropy. */
 export class SystemIds implements IdSource {
   next(): NodeId {
     return generate();
@@ -87,8 +82,8 @@ export class SystemIds implements IdSource {
 }
 
 /**
- * Draws from the machine's entropy: 32 random bits each, which no other process has drawn. A
- * generator with a seed of its own would repeat, wholly, what another of the same seed drew.
+ * Takes 32 bits of system entropy per draw. Seeded generators in two processes could share a seed,
+ * and so their whole sequence.
  */
 export class SystemRandom implements Random {
   readonly #draws = new Uint32Array(DRAWS);

@@ -3,43 +3,39 @@ import { missingNetFlag } from "./net_access.ts";
 import { IS_DENO } from "./runtime.ts";
 
 /**
- * Milliseconds of turns one after the other past which all sockets are looked at: a message over
- * another link waits no longer. Node.js polls its sockets in every turn.
+ * Milliseconds of consecutive yields after which a socket poll is forced, which bounds the delay
+ * for other links. Node.js polls in every turn.
  */
 const LOOK_MS = IS_DENO ? 8 : Infinity;
 
 /**
- * Lets others have their turn of the event loop.
+ * Yields to the event loop, and makes sure that sockets get polled.
  *
- * `setImmediate` alone does not: while anybody waits for one, the runtime looks at its sockets in
- * one turn of 61, so that turns of 2 ms keep every message of others waiting for 120. It always
- * looks when it has nothing to do, as while all wait for a socket, or for a timer. The timer takes
- * far longer, some 2 ms: a flooding link would lose a tenth of its time.
+ * `setImmediate` alone is not enough: while one is pending, Deno polls sockets in only one turn of
+ * 61, so 2 ms turns delay other messages by 120 ms. It always polls when idle, as when waiting for
+ * a socket or timer. A timer takes about 2 ms, which would cost a flooding link a tenth of its
+ * time.
  */
 export class LoopTurns {
   readonly #pipe: SelfPipe | undefined;
   readonly #waiting = new Set<() => void>();
-  /** Ends the wait for the runtime's look, while there is one. */
+  /** Cancels the pending forced poll. */
   #cancelLook: (() => void) | undefined;
   #lookedAt: Millis = performance.now();
-  /** Whether it has looked since somebody took a turn. */
+  /** Whether sockets were polled since the last yield. */
   #hasLooked = false;
 
-  /** @param pipe that has the runtime look. Default: a timer has to do. */
+  /** `pipe` forces a poll quickly. Without it, a timer does. */
   constructor(pipe?: SelfPipe) {
     this.#pipe = pipe;
   }
 
-  /** The runtime has just looked at its sockets: one was read that had nothing before. */
+  /** Records a poll: a socket that was empty has just been read. */
   looked(): void {
     this.#hasLooked = true;
   }
 
-  /**
-   * Calls back in a later turn.
-   *
-   * @returns what ends the wait without that.
-   */
+  /** Calls back in a later turn. Returns a function that cancels. */
   next(goOn: () => void): () => void {
     const now = performance.now();
     if (this.#hasLooked) this.#lookedAt = now;
@@ -48,7 +44,7 @@ export class LoopTurns {
       const turn = setImmediate(goOn);
       return () => clearImmediate(turn);
     }
-    // Those that come now wait as well: one that went on would keep the runtime from looking.
+    // New callers wait too, since one that ran would keep the runtime from polling.
     this.#cancelLook ??= this.#look();
     const waiting = () => goOn();
     this.#waiting.add(waiting);
@@ -59,7 +55,7 @@ export class LoopTurns {
     };
   }
 
-  /** Has the runtime look, and then all go on; the returned function ends that. */
+  /** Forces a poll, then resumes all waiters. Returns a function that cancels. */
   #look(): () => void {
     if (this.#pipe?.isOpen) {
       let isCancelled = false;
@@ -83,28 +79,25 @@ export class LoopTurns {
 const HOST = "127.0.0.1";
 
 /**
- * A connection of this process with itself. Waiting for a byte of it makes the runtime look at all
- * its sockets, for nothing else tells it that the byte has come ("the self-pipe trick" of D. J.
- * Bernstein). That takes 0.07 ms.
+ * A loopback connection of this process to itself (D. J. Bernstein's self-pipe trick). Waiting for
+ * a byte on it forces the runtime to poll all sockets, in 0.07 ms.
  */
 export class SelfPipe {
   #ends: readonly Deno.TcpConn[] = [];
   /** `impossible`: not permitted, or the machine has no loopback. */
   #state: "closed" | "opening" | "open" | "impossible" = "closed";
 
-  /** Whether it can be asked for a byte. */
   get isOpen(): boolean {
     return this.#state === "open";
   }
 
-  /** Opens it, if it is closed and can be opened. */
   async open(): Promise<void> {
     if (this.#state !== "closed") return;
     const ends: Deno.TcpConn[] = this.#ends = [];
     this.#state = "opening";
     try {
       await connect(ends);
-      // It may have been closed meanwhile, and even be opened anew.
+      // It may have been closed meanwhile, and even reopened.
       if (this.#ends === ends) this.#state = "open";
       else close(ends);
     } catch {
@@ -113,7 +106,7 @@ export class SelfPipe {
     }
   }
 
-  /** Sends a byte through it, and waits until it has come, or the pipe is closed. */
+  /** Sends a byte, and waits until it arrives or the pipe closes. */
   async pass(): Promise<void> {
     const [one, other] = this.#ends;
     if (one === undefined || other === undefined) return;
@@ -129,19 +122,18 @@ export class SelfPipe {
   }
 }
 
-/** Makes the two ends of a connection; those that there are at a failure are in the list, too. */
+/** Connects a socket pair. Ends are added to `ends` as they open, for cleanup after a failure. */
 async function connect(ends: Deno.TcpConn[]): Promise<void> {
   if (missingNetFlag({ host: HOST, port: 0 }) !== undefined) throw new Error("not permitted");
   using listener = Deno.listen({ hostname: HOST, port: 0 });
-  // A program that may listen at any free port may not therefore dial it: that would ask on a
-  // terminal.
+  // Permission to listen on any port does not imply permission to dial it, and Deno would prompt.
   const { port } = listener.addr;
   if (missingNetFlag({ host: HOST, port }) !== undefined) throw new Error("not permitted");
   const accepted = listener.accept().then((end) => ends.push(end));
   const one = await Deno.connect({ hostname: HOST, port });
   ends.push(one);
   await accepted;
-  // Any program of this machine could have been faster.
+  // Another local process could have connected first.
   const isOwn = ends.some(({ remoteAddr }) => remoteAddr.port === one.localAddr.port);
   if (!isOwn) throw new Error("somebody else connected");
   for (const end of ends) end.setNoDelay(true);

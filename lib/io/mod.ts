@@ -1,11 +1,9 @@
 /**
- * The world: TCP, the disk, the machine's clocks and entropy, as the ports that `core` names.
+ * The real implementations of the ports in `core`: TCP, disk, clock and entropy.
  *
- * Nothing else in the program touches them, and only the composition root (`lib/mod.ts` and the
- * command line) imports this folder: a node that is given other ports runs in a simulator.
- *
- * What only some nodes need is loaded when they do: `disk/` (data folders and files), `tls/`
- * (secured links), `http/`, `nodejs/`, `etcd/`, and `processes/` (other programs).
+ * Only the composition root (`lib/mod.ts` and the command line) imports this directory, so a node
+ * can run in the simulator with other ports. The subdirectories load lazily: `databases/`, `disk/`,
+ * `etcd/`, `http/`, `nodejs/`, `processes/` and `tls/`.
  *
  * @module
  */
@@ -37,10 +35,7 @@ export function systemPorts(clock: Clock = new SystemClock()): Ports {
   };
 }
 
-/**
- * What this process takes of its machine. Node's `process` is part of the runtime, and takes 2 MB:
- * only a node that is asked has them.
- */
+/** This process's resource usage. `node:process` takes 2 MB, so it loads on first use. */
 async function ownUsage(): Promise<ProcessUsage> {
   const { default: process } = await import("node:process");
   const { user, system } = process.cpuUsage();

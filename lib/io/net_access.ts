@@ -2,9 +2,8 @@ import { type Address, ClusterError, formatAddress, messageOf } from "../core/mo
 import { IS_DENO } from "./runtime.ts";
 
 /**
- * The flag without which Deno would refuse to listen at an address, or to connect to it;
- * `undefined` when it may. It asks nobody: on a terminal the attempt itself would stop the whole
- * program with a question, and nothing would come through any more, no message and no signal.
+ * The permission flag needed to listen at or dial an address; `undefined` if it is granted.
+ * Checking first avoids Deno's prompt, which on a terminal would block the whole process.
  */
 export function missingNetFlag(address: Address): string | undefined {
   if (!IS_DENO) return undefined;
@@ -13,11 +12,7 @@ export function missingNetFlag(address: Address): string | undefined {
   return state === "granted" ? undefined : `--allow-net=${host}`;
 }
 
-/**
- * Makes sure that an address may be listened at.
- *
- * @throws {ClusterError} `NOT_PERMITTED`, naming the permission that is missing.
- */
+/** Throws `NOT_PERMITTED`, naming the missing permission, unless the address may be bound. */
 export function checkMayListen(address: Address): void {
   const flag = missingNetFlag(address);
   if (flag === undefined) return;
@@ -29,11 +24,7 @@ export function checkMayListen(address: Address): void {
   );
 }
 
-/**
- * The error for a listening address that cannot be had.
- *
- * @param flag by which another port is chosen.
- */
+/** Explains a failure to listen. `flag` is the option that selects another port. */
 export function listenError(error: unknown, address: Address, flag = "myport"): ClusterError {
   const { host, port } = address;
   if (error instanceof Deno.errors.AddrInUse) {

@@ -3,57 +3,42 @@ import { LoopTurns, type SelfPipe } from "./loop_turns.ts";
 import { COSTLY_BURST_MS, COSTLY_SHARE, QUIET_BYTES, WAITED_MS } from "./tcp_limits.ts";
 import { READ_SLICE_MS } from "./limits.ts";
 
-/**
- * Milliseconds of parsing in one turn of the event loop past which who has much to read waits for
- * another.
- */
+/** Milliseconds of parsing per event loop turn, after which busy links wait. */
 const TURN_PARSE_MS = 2;
-/**
- * Milliseconds of parsing in one turn past which `GAP` times as many pass before much is read
- * again.
- */
+/** Milliseconds of parsing in one turn that cause a pause `GAP` times as long for busy links. */
 const LONG_TURN_MS = 10;
-/**
- * A write takes several turns: it has them all behind one long one, and not a long one before each.
- */
+/** A write takes several turns. The pause lets them all run between two long turns. */
 const GAP = 3;
 
 /**
- * When the links of one network that have much to read may go on: one a turn of the event loop, in
- * the order in which they came. So however many flood, a link with little to read has its turn
- * between any two of them, and frames that take long to parse leave three quarters of the time to
- * the others.
+ * Schedules the reads of a network's busy links: one per event loop turn, in FIFO order. However
+ * many links flood, quiet ones run between any two of them, and slow parsing leaves three quarters
+ * of the time to other work.
  */
 export class ReadingTurns {
-  /** The turns of the event loop that they share with everybody. */
   readonly loop: LoopTurns;
-  /** When those frames go on that take more turns than one. */
+  /** Schedules the frames that take several turns to parse. */
   readonly costly: CostlyTurns;
   readonly #waiting = new Set<() => void>();
-  /** Milliseconds spent on parsing in this turn of the event loop. */
+  /** Time spent parsing in this turn. */
   #spentMs: Millis = 0;
-  /** Much is read again from then on. */
+  /** When busy links may read again. */
   #readyAt: Millis = 0;
   #isWatched = false;
-  /** Ends the wait for the next turn, while there is one. */
+  /** Cancels the pending yield or pause. */
   #cancel: (() => void) | undefined;
 
-  /** @param pipe as {@linkcode LoopTurns} takes it. */
   constructor(pipe?: SelfPipe) {
     this.loop = new LoopTurns(pipe);
     this.costly = new CostlyTurns(this.loop);
   }
 
-  /** Whether a link with much to read may go on at once. */
+  /** Whether a busy link may read now. */
   get isFree(): boolean {
     return this.#spentMs <= TURN_PARSE_MS && this.#waiting.size === 0 && this.#leftMs <= 0;
   }
 
-  /**
-   * Calls back in a turn of the event loop in which no other that waited goes on.
-   *
-   * @returns what ends the wait without that.
-   */
+  /** Calls back in a turn of the caller's own. Returns a function that cancels. */
   wait(goOn: () => void): () => void {
     this.#waiting.add(goOn);
     this.#cancel ??= this.loop.next(() => this.#go());
@@ -64,10 +49,10 @@ export class ReadingTurns {
     };
   }
 
-  /** So much was spent on parsing. */
+  /** Records time spent parsing. */
   spent(ms: Millis): void {
     this.#spentMs += ms;
-    // Watching every turn would cost a quick one a tenth of its time, and short ones may add up.
+    // Watching every turn's end would add 10% to quick turns, so let short ones accumulate.
     if (this.#isWatched || this.#spentMs < TURN_PARSE_MS / 2) return;
     this.#isWatched = true;
     setImmediate(() => {
@@ -104,26 +89,23 @@ export class ReadingTurns {
 }
 
 /**
- * When the frames of one network that take long to parse are parsed: one after another, as what is
- * parsed of each takes many times the memory of its text, and piece by piece, each in a turn of the
- * event loop of its own. However many links send such frames, they have a share of the time
- * together.
+ * Schedules a network's costly frames. They are parsed one at a time, since parsed JSON takes many
+ * times the memory of its text, and one piece per event loop turn. All links share one time budget.
  */
 export class CostlyTurns {
   readonly #loop: LoopTurns;
   readonly #budget = new TimeBudget(COSTLY_SHARE, COSTLY_BURST_MS);
-  /** Whose frame is unfinished, the one that is under way first; each with what it waits with. */
+  /** Parsers with unfinished frames, the active one first, each with its pending callback. */
   readonly #queue = new Map<object, (() => void) | undefined>();
   #readyAt: Millis = 0;
-  /** Ends the wait for the next piece. */
+  /** Cancels the wait for the next piece. */
   #cancel: (() => void) | undefined;
 
-  /** @param loop whose turns they take. */
   constructor(loop: LoopTurns) {
     this.#loop = loop;
   }
 
-  /** Its frame is parsed, or nobody wants it any more. */
+  /** Removes a parser whose frame is finished or dropped. */
   leave(who: object): void {
     if (!this.#queue.delete(who)) return;
     this.#cancel?.();
@@ -131,16 +113,13 @@ export class CostlyTurns {
     this.#goOn();
   }
 
-  /**
-   * Calls back when it is the turn of its next piece. From the first call on it keeps its place
-   * until it leaves.
-   */
+  /** Calls back when a parser may parse its next piece. It keeps its place until `leave`. */
   wait(who: object, goOn: () => void): void {
     this.#queue.set(who, goOn);
     this.#goOn();
   }
 
-  /** So much was spent on a piece until `now`. */
+  /** Records the time spent on a piece. */
   spent(ms: Millis, now: Millis): void {
     this.#budget.spent(ms, now);
     this.#readyAt = now + this.#budget.pauseMs();
@@ -163,81 +142,73 @@ export class CostlyTurns {
   }
 }
 
-/** For how long somebody has kept this process busy: past its share of the time it has to wait. */
+/** A leaky bucket of CPU time: a user that exceeds its share must pause. */
 export class TimeBudget {
   readonly #share: number;
   readonly #burstMs: Millis;
-  /** Milliseconds that its share of the time has not paid for. >= 0. */
+  /** Time used beyond the share; never negative. */
   #debtMs: Millis = 0;
   #since: Millis = 0;
 
-  /**
-   * @param share of the time, above 0 and up to 1.
-   * @param burstMs milliseconds that it may have beyond its share.
-   */
+  /** `share` is a fraction in (0, 1]; `burstMs` may be used beyond it without a pause. */
   constructor(share: number, burstMs: Millis) {
     this.#share = share;
     this.#burstMs = burstMs;
   }
 
-  /** So much was spent on it until `now`. */
+  /** Records `ms` of work that ended at `now`. */
   spent(ms: Millis, now: Millis): void {
     this.#debtMs = Math.max(0, this.#debtMs - (now - this.#since) * this.#share) + ms;
     this.#since = now;
   }
 
-  /** Milliseconds that it has to wait, as of when it last spent some. */
+  /** The pause that is due, as of the last `spent`. */
   pauseMs(): Millis {
     return Math.max(0, (this.#debtMs - this.#burstMs) / this.#share);
   }
 }
 
 /**
- * For how long one link has been reading without letting others have their turn.
+ * Tracks how long one link has been reading without yielding.
  *
- * The clock would cost each message of a quiet link some percent, so that nobody looks at it there.
- * A busy link does, and takes a turn of the event loop every 2 ms also when nobody else waits:
- * meanwhile more comes in, and fewer reads and writes carry it. That is a third more calls with 64
- * under way.
+ * Quiet links skip the clock, which would cost a few percent per message. A busy link yields every
+ * 2 ms even if no other waits, because more data then shares each read and write: a third more
+ * throughput with 64 calls in flight.
  */
 export class ReadingSlice {
   #since: Millis | undefined;
   #askedAt: Millis = 0;
-  /** Slices that were used up in a row, without a wait for bytes between them. */
+  /** Consecutive slices used up without waiting for bytes. */
   spent = 0;
 
-  /** Whether little came of the last read, and only after a wait. */
+  /** Whether the last read was small and had to wait. */
   isQuiet = false;
 
-  /**
-   * Bytes came.
-   *
-   * @param isWaiting whether they had to be waited for, as the next will have.
-   */
+  /** Records a read. `isWaiting`: it had to wait for bytes, and so will the next. */
   received(bytes: number, isWaiting: boolean): void {
     this.isQuiet = isWaiting && bytes < QUIET_BYTES;
-    // It begins when somebody asks for its end.
+    // The slice then starts at the next `isOver`.
     if (this.isQuiet) this.#since = undefined;
     else this.#goOn();
   }
 
-  /** Others had their turn. */
+  /** Starts a new slice after a yield. */
   begin(): void {
     this.#since = this.#askedAt = performance.now();
   }
 
-  /** Whether it is the turn of others. */
+  /** Whether the link must yield. */
   get isOver(): boolean {
     const now = this.#askedAt = performance.now();
     return now - (this.#since ??= now) > READ_SLICE_MS;
   }
 
-  /** Whether a read that ends now has waited, as far as the time since `isOver` tells. */
+  /** Whether a read that ends now has waited, judging by the time since `isOver`. */
   get isLongAgo(): boolean {
     return performance.now() - this.#askedAt > WAITED_MS;
   }
 
-  /** Goes on with the slice, unless the bytes were long in coming. */
+  /** Continues the slice, or starts a new one if the read had to wait. */
   #goOn(): void {
     if (this.#since !== undefined && !this.isLongAgo) return;
     this.begin();

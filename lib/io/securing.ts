@@ -19,59 +19,48 @@ export interface TcpConnection extends
     | "remoteAddr"
     | "localAddr"
   > {
-  /** As of `Link`. */
+  /** See `Link.trust`. */
   trust?(): void;
-  /**
-   * Whether the last read left nothing behind, so that the next waits for bytes. For a connection
-   * without it, the room that was left in the buffer tells that.
-   */
+  /** Whether the last read emptied all buffers. If absent, a short read implies that. */
   readonly isDrained?: boolean;
 }
 
-/** A connection whose other end was judged. */
+/** A connection whose peer has been checked. */
 export interface JudgedConnection {
   /** What a link reads and writes. */
   readonly connection: TcpConnection;
-  /** What the other end is taken for, or why it is refused. */
+  /** The peer's status, or the error to refuse it with. */
   readonly standing: Standing | ClusterError;
 }
 
-/** What came of securing a connection that was dialled. Exactly one of the two is called. */
+/** The outcome of an outgoing handshake. Exactly one method is called. */
 export interface SecuringHandler {
-  /** It is secured, and leads to whom it should. */
+  /** The handshake succeeded with the expected peer. */
   secured(judged: JudgedConnection): void;
-  /** It is closed. */
+  /** The handshake failed, and the connection is closed. */
   failed(failure: LinkFailure): void;
 }
 
-/** Secures the connections of a network; each is its own from the moment that it gets it. */
+/** Secures a network's connections, taking ownership of each. */
 export interface Securing {
-  /** How many handshakes there were, by what came of them. */
+  /** Handshake counts by outcome. */
   readonly handshakes: NonNullable<Network["handshakes"]>;
   /**
-   * Secures one that was accepted.
+   * Secures an incoming connection.
    *
-   * @param judged called once, unless the connection was closed before anybody knew who it is.
-   * @param closed ends an unfinished handshake: the listener was closed.
+   * @param judged called once, unless the connection closes before its peer is checked.
+   * @param closed aborts the handshake when the listener closes.
    */
   accept(
     conn: TcpConnection,
     judged: (connection: JudgedConnection) => void,
     closed?: AbortSignal,
   ): void;
-  /**
-   * Secures one that was dialled.
-   *
-   * @param expected whom it is to lead to, where that is known.
-   * @returns gives it up, without a call back.
-   */
+  /** Secures an outgoing connection. Returns a function that cancels without a callback. */
   dial(conn: TcpConnection, expected: NodeId | undefined, handler: SecuringHandler): () => void;
 }
 
-/**
- * Whether it is not known who is at the other end of a secured link. Where links are plain,
- * everybody is who they say.
- */
+/** Whether a peer is not an authenticated member. Always `false` without TLS. */
 export function isStranger(standing: Standing | ClusterError | undefined): boolean {
   if (standing === undefined) return false;
   return standing instanceof ClusterError || standing.standing !== "member";

@@ -3,69 +3,53 @@ import { CONNECTIONS, STRANGERS_AT_ONCE, WRITE_STALL_MS } from "./limits.ts";
 import { IS_DENO } from "./runtime.ts";
 
 /**
- * The share of the time that one link may make this process parse: a link that carries calls at
- * full rate needs a third, as what it carries is dealt with, too.
+ * The share of time that one link may use for parsing. Calls at full rate need a third, since
+ * handling them takes time too.
  */
 export const PARSE_SHARE = 0.5;
 /** Milliseconds of parsing that a link may have beyond its share: two frames of the worst shape. */
 export const PARSE_BURST_MS = 50;
-/**
- * The share of the time that the pieces of all costly frames may have together: the rest stays for
- * everybody.
- */
+/** The share of time for parsing all costly frames together. */
 export const COSTLY_SHARE = 0.25;
-/**
- * Milliseconds that they may have beyond it: a value of the largest size, whatever it holds, does
- * not wait.
- */
+/** Milliseconds allowed beyond that share, so that one value of maximum size never waits. */
 export const COSTLY_BURST_MS = 50;
-/** Bytes from which on what a link has to read is much: many links may have so much at once. */
+/** Pending bytes from which a link counts as busy: many links may have this much at once. */
 export const MUCH_BYTES = 16_384;
 
-/**
- * Characters of a frame from which on its parsing is timed; of shorter ones every eighth stands for
- * all.
- */
+/** The frame length from which every parse is timed. Of shorter frames every eighth is sampled. */
 export const TIMED_CHARACTERS = 2_048;
 
-/**
- * Frames after which a link looks at the time: reading the clock costs as much as a tenth of a
- * frame.
- */
+/** Frames between clock readings, which each cost a tenth of a frame. */
 export const FRAMES_A_LOOK = 8;
-/**
- * Milliseconds after which a read has waited for bytes, where nothing but the time tells: what is
- * there is read at once.
- */
+/** Milliseconds after which a read counts as having waited; buffered data is read at once. */
 export const WAITED_MS = 0.5;
-/** Bytes below which a read is of a quiet link: a few calls, one after the other. */
+/** Bytes below which a read counts as quiet: a few sequential calls. */
 export const QUIET_BYTES = 512;
-/** Slices in a row, without a wait for bytes between them, from which on a link floods. */
+/** Consecutive slices without waiting for bytes, after which a link counts as flooding. */
 export const FLOOD_SLICES = 2;
 
-/** What bounds the links of a `TcpNetwork`; a test sets smaller ones. */
+/** The limits of a `TcpNetwork`; tests set smaller ones. */
 export interface TcpLimits {
-  /** Bytes queued on a link past which its sender is told to wait. */
+  /** Bytes queued on a link before back-pressure applies. */
   readonly highWaterBytes: number;
   /** Bytes queued on a link at which it is broken. */
   readonly queueBytes: number;
   /** How long one write may take while the other side does not read. */
   readonly writeStallMs: Millis;
-  /** How long a closing link waits for the other side to have read our last words. */
+  /** How long a closing link waits for the peer to read the remaining data. */
   readonly lingerMs: Millis;
   /** Connections at once. */
   readonly connections: number;
-  /** Of those, how many strangers may have, where links are secured. */
+  /** How many of those may be unauthenticated, with TLS. */
   readonly strangers: number;
   /**
-   * Whether a read behind one that left room in its buffer waits until the runtime has looked at
-   * its sockets, so that others have had their turn: tokio takes such a socket for empty, but on
-   * Windows.
+   * Whether the read after a short read waits for the runtime's next poll, and so yields. That is
+   * how tokio behaves, except on Windows.
    */
   readonly waitsWhenDrained: boolean;
 }
 
-/** What bounds them unless somebody says otherwise. */
+/** The default limits. */
 export const TCP_LIMITS: TcpLimits = {
   highWaterBytes: LINK_HIGH_WATER_BYTES,
   queueBytes: LINK_QUEUE_BYTES,

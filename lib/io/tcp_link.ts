@@ -31,7 +31,7 @@ export class TcpLink implements Link {
   readonly remote: Address;
   readonly local: Address;
   readonly standing?: Standing | ClusterError | undefined;
-  /** Whether nobody knows yet who is at the other end of a secured link. */
+  /** Whether the peer of a secured link is still unauthenticated. */
   isStranger: boolean;
   readonly #conn: TcpConnection;
   readonly #limits: typeof TCP_LIMITS;
@@ -46,7 +46,7 @@ export class TcpLink implements Link {
   #isPaused = false;
   #isFlushQueued = false;
   #isWriting = false;
-  /** Whether the other side said that it sends no more. */
+  /** Whether the peer has ended its output. */
   #hasReadAll = false;
   /** Bytes taken from the encoder and not yet written. */
   #inFlightBytes = 0;
@@ -55,13 +55,13 @@ export class TcpLink implements Link {
   #failure: LinkFailure | undefined;
   #lingerTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #slice = new ReadingSlice();
-  /** Whether the last read left nothing behind: the next one waits for the runtime to look. */
+  /** Whether the last read emptied the socket, so that the next waits for a poll. */
   #isDrained = true;
-  /** Whether it has waited for the turn that it is in. */
+  /** Whether it has waited for, and been given, the current turn. */
   #hasTurn = false;
-  /** Ends the pause that it makes in reading. */
+  /** Ends the current pause in reading. */
   #endPause: (() => void) | undefined;
-  /** Writes that have ended, and the one under way that `stalledMs` saw, with when it did first. */
+  /** Counts finished writes. `#seen` is the write that `stalledMs` last saw, and since when. */
   #writes = 0;
   #seen = { write: -1, at: 0 as Millis };
   /** The first read that ended within a frame since this many bytes had been sent. */
@@ -72,11 +72,10 @@ export class TcpLink implements Link {
   };
 
   /**
-   * Takes a connection over, and reads from it once a handler is attached.
+   * Takes over a connection. Reading starts once a handler is attached.
    *
-   * @param ended told once, when the connection is closed for good.
+   * @param ended called once, when the connection is fully closed.
    * @param turns shared by the links of one network.
-   * @param standing what the other end is taken for, where links are secured.
    */
   constructor(
     conn: TcpConnection,
@@ -100,11 +99,11 @@ export class TcpLink implements Link {
       conn.setNoDelay(true);
       conn.setKeepAlive(true);
     } catch {
-      // It was reset while it waited to be accepted: the first read says so.
+      // It was reset in the accept backlog, which the first read will report.
     }
   }
 
-  /** Where people see this node in a browser. */
+  /** The URL of this node's console, for browsers. */
   set statusPage(url: string | undefined) {
     this.#decoder.statusPage = url;
   }
@@ -131,7 +130,6 @@ export class TcpLink implements Link {
     return this.#queuedBytes < this.#limits.highWaterBytes;
   }
 
-  /** What it has carried, and has still to send. */
   get traffic(): Traffic {
     const { totalBytes: receivedBytes } = this.#decoder;
     const { totalBytes } = this.#encoder;
@@ -171,7 +169,7 @@ export class TcpLink implements Link {
 
   drained(callback: () => void, busyBytes = Infinity): void {
     const hasRoom = this.isWritable && this.#queuedBytes < busyBytes;
-    // One that closes may still be full: a caller that is called back at once would ask for ever.
+    // A closing link may still be full, and calling back at once would make the caller spin.
     if (this.#state === "closed" || hasRoom) queueMicrotask(callback);
     else this.#drained.push(callback);
   }
@@ -198,19 +196,18 @@ export class TcpLink implements Link {
   }
 
   /**
-   * For how long the write that is under way has made no way, as far as these questions tell:
-   * somebody asks now and then, since a clock that is read for each write costs too much.
+   * How long the current write has made no progress. It is polled periodically, because reading the
+   * clock for each write costs too much.
    */
   stalledMs(now: Millis): Millis {
-    // Each write to a slow reader makes some progress; only one that makes none is stalled. It
-    // counts from when it was seen, for this process may have been stopped until just before it
-    // began.
+    // A slow reader still makes progress, so it is not stalled. Count from the first sighting,
+    // since this process may itself have been suspended until just before the write.
     const write = this.#isWriting ? this.#writes : -1;
     if (write < 0 || write !== this.#seen.write) this.#seen = { write, at: now };
     return now - this.#seen.at;
   }
 
-  /** Gives back what an idle link does not need; to be called now and then. */
+  /** Frees an idle link's buffers. Called periodically. */
   rest(): void {
     if (!this.#isWriting) this.#encoder.release();
   }
@@ -232,7 +229,7 @@ export class TcpLink implements Link {
     if (!this.#isWriting) this.#halfClose();
   }
 
-  /** Closing with unread input would reset the connection, and our last words would be lost. */
+  /** Closing with unread input would reset the connection and lose our last messages. */
   #halfClose(): void {
     if (this.#hasReadAll) this.#finish();
     else this.#conn.closeWrite().catch(() => this.#finish());
@@ -242,7 +239,7 @@ export class TcpLink implements Link {
     if (this.#state === "closed") return;
     this.#state = "closed";
     clearTimeout(this.#lingerTimer);
-    // Its pause may have ended a moment ago, for a piece that is not parsed any more.
+    // Its pause may have just ended, for a piece that will now never be parsed.
     this.#parser.drop();
     this.resume();
     this.#endPause?.();
@@ -261,13 +258,13 @@ export class TcpLink implements Link {
       while (this.#state !== "closed") {
         const mayPause = this.#isPaused && !this.#parser.isUnfinished;
         if (mayPause) await new Promise<void>((resolve) => this.#resume = resolve);
-        // A peer that was sent away may go on speaking: that is nobody's turn either.
+        // A rejected peer may keep sending, so discarding its input must yield too.
         if (this.#state === "open" ? !this.#deliver() : this.#slice.isOver) {
           await this.#yieldTurn();
           continue;
         }
         if (this.#decoder.pendingBytes > 0) this.#noticeSlowFrame();
-        // The other side has its answers before this one asks for more.
+        // Send replies before reading more.
         this.flush();
         const space = this.#decoder.space();
         const bytes = await this.#conn.read(space);
@@ -281,7 +278,7 @@ export class TcpLink implements Link {
     } catch (error) {
       this.#failure ??= { kind: "reset", message: `The connection broke: ${messageOf(error)}` };
     }
-    // What was queued in answer to the last message, or as our last words, still goes out.
+    // Still send the queued replies and final messages.
     if (this.#hasReadAll && this.#state === "open") {
       this.#state = "closing";
       this.#lingerTimer = setTimeout(() => this.#finish(), this.#limits.lingerMs);
@@ -306,11 +303,7 @@ export class TcpLink implements Link {
     this.#encoder.mode = this.mode;
   }
 
-  /**
-   * Gives the owner the messages that are there, as long as it wants them.
-   *
-   * @returns `false` when there may be more, and it is the turn of others.
-   */
+  /** Delivers buffered messages until paused. Returns `false` if the link must yield first. */
   #deliver(): boolean {
     const hasTurn = this.#hasTurn;
     this.#hasTurn = false;
@@ -350,14 +343,14 @@ export class TcpLink implements Link {
     }
   }
 
-  /** Whether it has so much to read that it has to wait for a turn. */
+  /** Whether it is busy and must wait for its turn. */
   get #mustWait(): boolean {
     return this.#decoder.pendingBytes >= MUCH_BYTES && !this.#turns.isFree;
   }
 
   /**
-   * Lets timers, and what came over other links, have their turn, past its budget more than one;
-   * when it floods, or has much to read, it waits for others that do. Once closed it takes none.
+   * Yields to timers and other links. It pauses if over its parse budget, and queues behind other
+   * busy links if it is busy too. A closed link does not yield.
    */
   async #yieldTurn(): Promise<void> {
     if (this.#parser.pauseMs() > 0) await this.#pause((goOn) => this.#parser.waitForShare(goOn));
@@ -370,7 +363,7 @@ export class TcpLink implements Link {
     this.#slice.begin();
   }
 
-  /** Reads nothing until it is told to go on, or closes. */
+  /** Stops reading until called back, or closed. */
   async #pause(begin: (goOn: () => void) => () => void): Promise<void> {
     await new Promise<void>((resolve) => {
       const cancel = begin(resolve);
@@ -385,7 +378,7 @@ export class TcpLink implements Link {
   #queueFlush(): void {
     if (this.#isFlushQueued || this.#isWriting) return;
     this.#isFlushQueued = true;
-    // What the rest of this turn queues shares the write.
+    // The messages of one turn share a write.
     queueMicrotask(this.#endTurn);
   }
 

@@ -27,21 +27,18 @@ import { TcpLink } from "./tcp_link.ts";
 import { IS_DENO } from "./runtime.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "./sockets.ts";
 
-/**
- * Milliseconds between two looks at writes that wait, and at buffers that rest: one timer for all
- * links.
- */
+/** Milliseconds between checks for stalled writes and idle buffers. All links share the timer. */
 const SWEEP_MS = 1_000;
-/** Milliseconds after which an attempt to connect that nobody waits for any more is aborted. */
+/** Milliseconds after which an abandoned connection attempt is aborted. */
 const LATE_CONNECT_MS = 2_000;
 
-/** What a network may have beside its bounds. */
+/** The optional dependencies of a `TcpNetwork`. */
 export interface TcpOptions {
-  /** What secures every connection; without it they are plain. */
+  /** Secures every connection. Default: no TLS. */
   readonly securing?: Securing | undefined;
-  /** What a program shows of its token to members, over secured links alone. */
+  /** The credential that a client sends to members, over TLS only. */
   readonly token?: string | undefined;
-  /** What ends attempts to connect. Default: a clock of its own. */
+  /** The clock for dial timeouts. Default: a new system clock. */
   readonly clock?: Pick<Clock, "setTimer">;
   /** Default: those of this runtime. */
   readonly sockets?: Sockets;
@@ -53,7 +50,7 @@ export class TcpNetwork implements Network {
   statusPage?: string;
   readonly #limits: TcpLimits;
   readonly #links = new Set<TcpLink>();
-  /** Links of which it was not known at first who is at the other end, the oldest first. */
+  /** Links that began unauthenticated, oldest first. */
   readonly #strangers = new Set<TcpLink>();
   /** Opened when a link floods, and closed with the last link. */
   readonly #pipe = new SelfPipe();
@@ -61,15 +58,11 @@ export class TcpNetwork implements Network {
   readonly #securing: Securing | undefined;
   readonly #clock: Pick<Clock, "setTimer">;
   readonly #sockets: Sockets;
-  /** What links carried that are over. */
+  /** The totals of closed links. */
   #past = { receivedBytes: 0, sentBytes: 0 };
   #sweepTimer: ReturnType<typeof setInterval> | undefined;
 
-  /**
-   * The machine's own network, with the usual bounds where none are given.
-   *
-   * @param limits those that differ from {@linkcode TCP_LIMITS}.
-   */
+  /** `limits` overrides {@linkcode TCP_LIMITS}. */
   constructor(limits: Partial<TcpLimits> = {}, options: TcpOptions = {}) {
     const { securing, token, clock = new SystemClock() } = options;
     if (token !== undefined) this.token = token;
@@ -79,7 +72,7 @@ export class TcpNetwork implements Network {
     this.#sockets = options.sockets ?? SYSTEM_SOCKETS;
   }
 
-  /** Handshakes, by what came of them; absent where links are plain. */
+  /** TLS handshake counts by outcome; absent without TLS. */
   get handshakes(): Network["handshakes"] {
     return this.#securing?.handshakes;
   }
@@ -139,8 +132,8 @@ export class TcpNetwork implements Network {
     const abort = new AbortController();
     let isOver = false;
     let giveUpSecuring: (() => void) | undefined;
-    // Deno loses a connection that comes in the very moment of an abort, and keeps it open: the
-    // caller is told at once, and the attempt gets time to end by itself and be closed.
+    // Deno leaks a connection that completes just as it is aborted. So fail the caller at once, but
+    // give the attempt time to finish and be closed.
     const giveUp = () => {
       isOver = true;
       timer.cancel();
@@ -201,13 +194,13 @@ export class TcpNetwork implements Network {
     link.close();
   }
 
-  /** Closes the oldest link of a stranger when there are too many. */
+  /** Closes the oldest unauthenticated link if there are too many. */
   #makeRoomFor(stranger: TcpLink): void {
     this.#strangers.add(stranger);
     for (const oldest of this.#strangers) {
       if (this.#strangers.size <= this.#limits.strangers) return;
       this.#strangers.delete(oldest);
-      // Some have shown a token since.
+      // It may have authenticated with a token since.
       if (oldest.isStranger) {
         oldest.abort({ kind: "local", message: "making room for new connections" });
       }
@@ -250,7 +243,7 @@ export class TcpNetwork implements Network {
   }
 }
 
-/** Fails as any other attempt does, not before it was begun. */
+/** Fails asynchronously, like any other dial. */
 function refuseToDial(flag: string, handler: DialHandler): Timer {
   let isCancelled = false;
   queueMicrotask(() => {

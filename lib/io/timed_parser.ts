@@ -5,41 +5,31 @@ import { FRAMES_A_LOOK, PARSE_BURST_MS, PARSE_SHARE, TIMED_CHARACTERS } from "./
 
 type Parsed = ReturnType<typeof parseMessages>;
 
-/**
- * Parses the frames of one link, and reckons what that costs against its budget and the turn that
- * it is in.
- */
+/** Parses one link's frames, and charges the time to its budget and to the current turn. */
 export class TimedParser {
   readonly #turns: ReadingTurns;
   readonly #budget = new TimeBudget(PARSE_SHARE, PARSE_BURST_MS);
-  /** Short frames that were parsed. */
+  /** Counts short frames, for sampling. */
   #frames = 0;
-  /** A costly frame of which there are pieces to parse. */
+  /** The costly frame being parsed. */
   #pieces: PiecewiseMessages | undefined;
-  /** What a costly frame held, until somebody takes it. */
+  /** A finished costly frame, until `next` takes it. */
   #parsed: Parsed | undefined;
   /** Characters of the last frame. */
   characters = 0;
   /** Whether messages with numbers that a double cannot hold are refused. */
   checksNumbers = true;
 
-  /** @param turns shared by the links of one network. */
   constructor(turns: ReadingTurns) {
     this.#turns = turns;
   }
 
-  /**
-   * Whether it has a frame that takes more turns of the event loop than one: see `waitForPiece`.
-   */
+  /** Whether a costly frame is partly parsed; see `waitForPiece`. */
   get isUnfinished(): boolean {
     return this.#pieces !== undefined;
   }
 
-  /**
-   * What the next whole frame holds; nothing while there is none, or while it is unfinished.
-   *
-   * @throws {WireError} when the input is not the protocol.
-   */
+  /** The messages of the next whole frame, if one is ready. Throws a `WireError` if invalid. */
   next(decoder: FrameDecoder, mayBatch: boolean): Parsed | undefined {
     const parsed = this.#parsed;
     if (parsed !== undefined) {
@@ -63,21 +53,15 @@ export class TimedParser {
     }
   }
 
-  /**
-   * Calls back when the unfinished frame may go on.
-   *
-   * @returns what ends the wait, and the parsing, without that.
-   */
+  /** Calls back when the next piece may be parsed. The returned function drops the frame. */
   waitForPiece(goOn: () => void): () => void {
     this.#turns.costly.wait(this, goOn);
     return () => this.drop();
   }
 
   /**
-   * Parses one more piece of the unfinished frame; `next` gives what it holds after the last.
-   *
-   * @returns `false`: it is the turn of others.
-   * @throws {WireError} when it holds no messages.
+   * Parses one more piece; after the last, `next` returns the result. Always returns `false`, since
+   * the link must yield. Throws a `WireError` if the frame is invalid.
    */
   goOn(): false {
     const begunAt = performance.now();
@@ -88,23 +72,19 @@ export class TimedParser {
     return false;
   }
 
-  /** Parses no more of an unfinished frame. */
+  /** Drops an unfinished frame. */
   drop(): void {
     this.#pieces = undefined;
     this.#turns.costly.leave(this);
   }
 
-  /** Milliseconds for which the link is not to be read. */
+  /** How long the link must pause to stay within its budget. */
   pauseMs(): Millis {
-    // Pieces wait for their turns, which are less than its share.
+    // Costly frames have their own, smaller budget.
     return this.isUnfinished ? 0 : this.#budget.pauseMs();
   }
 
-  /**
-   * Calls back when the link may be read again.
-   *
-   * @returns what ends the wait without that.
-   */
+  /** Calls back after `pauseMs`. Returns a function that cancels. */
   waitForShare(goOn: () => void): () => void {
     const timer = setTimeout(goOn, this.pauseMs());
     return () => clearTimeout(timer);

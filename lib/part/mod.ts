@@ -1,6 +1,6 @@
 /**
- * What a part of a node is: one capability, which takes the parts below it in its constructor and
- * declares what it offers. Types only: nothing here runs.
+ * The `Part` interface. A part is one capability of a node: it takes lower parts in its constructor
+ * and declares what it offers. This directory has only types.
  *
  *     compose.ts ─ new X(context, partsBelow) ──► Part
  *       ├─ messages ──► transport: Router, by type

@@ -16,87 +16,81 @@ import type { EventListener, EventSink } from "../wire/mod.ts";
 export interface ClusterIdentity {
   /** The cluster's id. */
   readonly cluster: ClusterId;
-  /** Whether this node founds it, unless its store shows that it has already. */
+  /** Whether this node creates the cluster, unless its store shows that it already has. */
   readonly isFounder: boolean;
 }
 
-/**
- * One capability of a node. Its constructor takes the parts below it; what it offers, it declares.
- */
+/** One capability of a node. */
 export interface Part {
   /** Its section of `status`, its prefix in metrics and logs. */
   readonly name: string;
-  /** Wire messages that it answers, each with who may send it. */
+  /** The wire messages that it handles, and who may send each. */
   readonly messages?: Messages;
   /** System services that it offers, each with who may call it. */
   readonly services?: SystemServices;
-  /** The node listens. */
+  /** Called at startup, before the node joins. */
   start?(): void | Promise<void>;
-  /** The node is a member. */
+  /** Called when the node becomes a member. */
   joined?(cluster: ClusterIdentity): void;
   /**
-   * An operator removes a member, whose vote is gone: what would let it come back goes too.
-   *
-   * @returns what the operator is told beside that.
+   * Called when an operator removes a member, after its vote is gone, to revoke whatever would let
+   * it return. The result is added to the operator's reply.
    */
   removing?(node: NodeId): Promise<JsonObject>;
-  /** Before a leave: hand over, release, finish. */
+  /** Called before a leave, to hand over, release and finish work. */
   drain?(signal: AbortSignal): void | Promise<void>;
-  /** The node is no longer a member; parts stop in the reverse order. */
+  /** Called at shutdown, in reverse start order. */
   stop?(reason: string): void | Promise<void>;
-  /** A connection is over. */
+  /** Called when a connection ends. */
   disconnected?(connection: Connection, failure: LinkFailure): void;
-  /** What `status` shows of it, in the section of its name; `null` while there is nothing. */
+  /** Its section of `status`; `null` if there is nothing to show. */
   status?(): JsonObject | null;
-  /** What it counts, read when somebody asks: none of it costs anything until then. */
+  /** Its metrics, computed on demand. */
   metrics?(): Iterable<Metric>;
 }
 
-/**
- * Joining, then a member, then leaving (a node that has to stay becomes a member again), then
- * stopped.
- */
+/** A node's lifecycle phase. A leave that fails returns to `member`. */
 export type Phase = "joining" | "member" | "leaving" | "stopped";
 
-/** What every part is given: the node that it is of, and the node's world. */
+/** The context that every part receives. */
 export interface NodeContext {
-  /** Who the node is. */
+  /** The node's id. */
   readonly id: NodeId;
-  /** The world. */
+  /** Clock, network and other IO. */
   readonly ports: Ports;
-  /** The disk. */
+  /** Persistent or in-memory storage. */
   readonly store: Store;
-  /** Where parts report what happens. */
+  /** Where parts emit events. */
   readonly events: EventSink;
-  /** Who and where the node says that it is; its address may change. */
+  /** The identity that the node advertises. Its address may change. */
   readonly self: NodeIdentity;
   /** The node's phase. */
   readonly phase: Phase;
-  /** Whether it has stopped letting others in: it has left, or is about to close its last links. */
+  /** Whether the node has stopped, or is about to close its last connections. */
   readonly isClosing: boolean;
-  /** The node cannot remain a member: it ends, with that error. */
+  /** Stops the node with a fatal error. */
   fail(error: ClusterError): void;
 }
 
 /** The node, as optional parts see it. */
 export interface HostNode extends NodeContext {
-  /** Where parts report what happens, and others listen. */
+  /** Where parts emit and listen for events. */
   readonly events: EventSink & {
     /** Adds a listener; the returned function removes it. */
     listen(listener: EventListener): () => void;
   };
-  /** How it was started. */
+  /** The node's options. */
   readonly options: {
-    /** Its timing. */
+    /** The timing profile. */
     readonly profile: string;
-    /** Whether it may be open to everybody who reaches it. */
+    /** Whether it may listen beyond loopback without security. */
     readonly insecure: boolean;
-    /** The identity in its certificate, if it has one: then clients have to show a token. */
+    /** The identity in its certificate, if it is secured. Clients then need a token. */
     readonly certified: object | undefined;
   };
-  /** Where it listens itself: others may have to dial another address. */
+  /** Local settings. */
   readonly local: {
-    /** As `host:port`. */
+    /** The bound `host:port`, which may differ from the advertised address. */
     readonly ownAddress: { readonly bound: string };
     /** The database of its queues, which its handshakes compare. */
     queues?: QueueStore;

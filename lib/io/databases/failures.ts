@@ -48,7 +48,7 @@ const REFUSALS: readonly (readonly [RegExp, string])[] = [
   [/^22023|^55P02|^TypeError|^Error \w+ .* is not supported$/, "its URL has an invalid option"],
   [/^NotCapable/, "Deno needs --allow-net for its host"],
 ];
-/** Codes whose messages tell of a certificate or an option, and quote no other part of the URL. */
+/** Codes whose messages describe a certificate or an option, and quote no more of the URL. */
 const TELLING = /CERT|SSL_ERROR|ERR_O?SSL|UNABLE_TO_VERIFY|^CHANNEL_|^AUTH_(METHOD|TYPE)|Error$/;
 
 /** An error that only an operator can cure. */

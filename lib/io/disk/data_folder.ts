@@ -16,19 +16,17 @@ import {
 } from "./folder_files.ts";
 import { mayUse, syncFolder } from "./file_access.ts";
 
-/** Milliseconds that a folder in use is waited for: a node that ends lets go of its own soon. */
+/** Milliseconds to wait for a directory in use: a stopping node releases it soon. */
 const IN_USE_MS: Millis = 5_000;
-/** Milliseconds between two looks whether it still is. */
+/** Milliseconds between attempts. */
 const LOOK_MS: Millis = 50;
 
 /**
- * Opens a data folder, and makes it when it is not there. One that another process uses is waited
- * for, for 5 s.
+ * Opens or creates a data directory, waiting up to 5 s if another process uses it. SQLite is loaded
+ * only here.
  *
- * Nothing of a database is loaded before this is called: a node without a folder starts without it.
- *
- * @throws {ClusterError} `NOT_PERMITTED` naming the permission that is missing, or `STORE_FAILED`
- * when the folder cannot be read, is damaged, or another process uses it.
+ * @throws {ClusterError} `NOT_PERMITTED` naming the missing permission, or `STORE_FAILED` if the
+ * directory is unreadable, corrupt or in use.
  */
 export async function openDataFolder(folder: string, wait: FolderWait = {}): Promise<Store> {
   checkFolderPermission(folder);
@@ -65,16 +63,12 @@ export async function openDataFolder(folder: string, wait: FolderWait = {}): Pro
     });
   } catch (error) {
     if (error instanceof ClusterError) throw error;
-    // Of another user, for instance.
+    // For example, it belongs to another user.
     throw folderFailure(folder, diskMessageOf(error), error);
   }
 }
 
-/**
- * Checks, without asking anybody, that a folder may be read and written.
- *
- * @throws {ClusterError} `NOT_PERMITTED`.
- */
+/** Throws `NOT_PERMITTED` unless the directory may be read and written. It never prompts. */
 export function checkFolderPermission(folder: string): void {
   const missing = (["read", "write"] as const)
     .filter((name) => Deno.permissions.querySync({ name, path: folder }).state !== "granted")
@@ -87,18 +81,15 @@ export function checkFolderPermission(folder: string): void {
   );
 }
 
-/** What a file system puts into its topmost folder. */
+/** Found in the root of a file system, so it does not count as content. */
 const SYSTEM_FOLDER = "lost+found";
 
 /**
- * Makes a data folder with something in it: all of it, or nothing.
+ * Atomically creates a data directory with initial contents. `fill` writes to a subdirectory, whose
+ * files are moved up once they are durable. Leftovers of an interrupted attempt are removed.
  *
- * It is filled in a folder within, whose files are moved out when they are whole and on disk; what
- * an earlier attempt left there, that was ended half way, is removed.
- *
- * @param fill puts into the store what is to be in it.
- * @throws {ClusterError} `BAD_REQUEST` when there is something in the folder already,
- * `NOT_PERMITTED` naming the permission that is missing, `STORE_FAILED`, or what `fill` throws.
+ * @throws {ClusterError} `BAD_REQUEST` if the directory is not empty, `NOT_PERMITTED` naming the
+ * missing permission, `STORE_FAILED`, or what `fill` throws.
  */
 export async function makeDataFolder<T>(
   folder: string,
@@ -121,16 +112,16 @@ export async function makeDataFolder<T>(
     return result;
   } catch (error) {
     const left = made ?? unfinished;
-    // The error that is under way says more than one of this would.
+    // The original error is more useful than a cleanup failure.
     await Deno.remove(left, { recursive: true }).catch(() => {});
-    // What the system said counts, and not the name of a folder that nobody knows.
+    // Report the cause, not the name of the temporary directory.
     const isOfStore = error instanceof ClusterError && error.code === "STORE_FAILED";
     const said = isOfStore ? error.cause ?? error : error;
     throw said instanceof ClusterError ? said : folderError(folder, said);
   }
 }
 
-/** Makes a folder and those above it; gives the topmost that it made. */
+/** Creates a directory and its parents, and returns the topmost one that it created. */
 function makeFolder(folder: string): string | undefined {
   const parts = folder.replace(/[/\\]+$/, "").split(/(?<=[^/\\])[/\\]+/);
   const paths = parts.map((_, at) => parts.slice(0, at + 1).join("/"));
@@ -173,7 +164,7 @@ function checkUnused(folder: string): void {
   for (const name of names) Deno.removeSync(`${folder}/${name}`, { recursive: true });
 }
 
-/** The database first: with it alone a folder is whole, and without it nothing else counts. */
+/** Moves the database first: it alone makes the directory complete. */
 function moveOut(from: string, to: string): void {
   const names = (namesIn(from) ?? []).toSorted((a, b) =>
     Number(b === DATABASE_FILE) - Number(a === DATABASE_FILE)

@@ -1,18 +1,14 @@
 import { diskMessageOf, messageOf } from "../../core/mod.ts";
 import { DATABASE_FILE } from "./folder_files.ts";
 
-/**
- * What SQLite says, without a code, where the system had a reason that a person could do something
- * about.
- */
+/** SQLite messages that hide an actionable system error. */
 const REASONLESS = /disk I\/O error|unable to open database file|readonly database/;
-/** Bytes that SQLite needs beside a database to read it: the index of its write-ahead log. */
+/** The size of the WAL index, which SQLite needs even to read a database. */
 const INDEX_BYTES = 32_768;
 
 /**
- * Why the database of a folder cannot be used, for a person. Where SQLite does not say it, the
- * system is asked: by a file that is written into the folder and removed again, and by opening the
- * database as SQLite does.
+ * Explains why a database cannot be used. If SQLite's message is vague, it finds the system error
+ * by writing a temporary file and opening the database files.
  */
 export function diskReason(folder: string, thrown: unknown): string {
   const reason = REASONLESS.test(messageOf(thrown)) ? systemReason(folder) : undefined;
@@ -29,7 +25,7 @@ function systemReason(folder: string): string | undefined {
     try {
       Deno.removeSync(probe);
     } catch {
-      // It could not be made.
+      // It was never created.
     }
   }
   for (const name of [DATABASE_FILE, `${DATABASE_FILE}-wal`]) {

@@ -1,16 +1,16 @@
 import { ClusterError, diskMessageOf } from "../../core/mod.ts";
 
 /**
- * Reads a file of text.
+ * Reads a text file.
  *
- * @throws {ClusterError} `NOT_PERMITTED` naming the permission that is missing, or why it failed;
- * `BAD_REQUEST` when it is not text.
+ * @throws {ClusterError} `NOT_PERMITTED` with the missing permission or the failure; `BAD_REQUEST`
+ * if it is not UTF-8.
  */
 export async function readFile(path: string): Promise<string> {
   checkFilePermission("read", path);
   const bytes = await useFile(path, () => Deno.readFile(path));
   try {
-    // A byte order mark is a character of the text, too.
+    // Keep a byte order mark.
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch (error) {
     throw new ClusterError("BAD_REQUEST", `${path} is not valid UTF-8`, { cause: error });
@@ -34,16 +34,12 @@ export async function streamFile(
   });
 }
 
-/** Whether a file may be read or written; nobody is asked. */
+/** Whether a file may be read or written. It never prompts. */
 export function mayUse(name: "read" | "write", path: string): boolean {
   return Deno.permissions.querySync({ name, path }).state === "granted";
 }
 
-/**
- * Checks, without asking anybody, that a file may be read or written.
- *
- * @throws {ClusterError} `NOT_PERMITTED`, or `BAD_REQUEST` when no file is named.
- */
+/** Throws `NOT_PERMITTED` without the permission, or `BAD_REQUEST` for an empty path. */
 export function checkFilePermission(name: "read" | "write", path: string): void {
   if (path === "") {
     throw new ClusterError("BAD_REQUEST", "The file path is empty");
@@ -55,9 +51,7 @@ export function checkFilePermission(name: "read" | "write", path: string): void 
   );
 }
 
-/**
- * Does something with a file; what the system says to it is told as an error that names the file.
- */
+/** Runs a file operation, and wraps a failure in an error that names the file. */
 export async function useFile<T>(path: string, use: () => Promise<T>): Promise<T> {
   try {
     return await use();
@@ -71,9 +65,9 @@ export async function useFile<T>(path: string, use: () => Promise<T>): Promise<T
   }
 }
 
-/** What was made, renamed or removed in a folder outlives a loss of power when this returns. */
+/** Makes a directory's creations, renames and deletions durable. */
 export function syncFolder(folder: string): void {
-  // Windows does not open folders as files, and needs nothing of the kind.
+  // Windows cannot open directories as files, and does not need this.
   if (Deno.build.os === "windows") return;
   const file = Deno.openSync(folder);
   try {

@@ -2,12 +2,12 @@ import { ClusterError } from "../../core/mod.ts";
 
 /** The database of a folder; SQLite keeps its write-ahead log beside it. */
 export const DATABASE_FILE = "muster.db";
-/** The file beside the database that says what the folder is known to hold. */
+/** See `FolderRecord`. */
 export const RECORD_FILE = "muster.record";
-/** How the folder is called, within a data folder, in which that is made. */
+/** The prefix of the subdirectory in which a restore builds the database. */
 export const UNFINISHED = ".unfinished-";
 
-/** A data folder that cannot be used, with why. */
+/** The error for an unusable data directory. */
 export function folderFailure(folder: string, what: string, cause?: unknown): ClusterError {
   return new ClusterError("STORE_FAILED", `Cannot use the data directory ${folder}: ${what}`, {
     ...(cause === undefined ? {} : { cause }),
@@ -15,17 +15,17 @@ export function folderFailure(folder: string, what: string, cause?: unknown): Cl
   });
 }
 
-/** Says that another process uses a data folder: it may let go of it soon. */
+/** Another process uses the data directory, and may release it soon. */
 export class FolderInUse extends ClusterError {}
 
-/** A data folder that another process uses. */
+/** The error for a data directory in use. */
 export function inUse(folder: string, cause?: unknown): FolderInUse {
   const why = "another process is using it; two nodes cannot share a directory";
   const { message } = folderFailure(folder, why);
   return new FolderInUse("STORE_FAILED", message, { cause, details: { folder } });
 }
 
-/** A data folder that lacks something which it held once, with what to do. */
+/** The error for a data directory that has lost data, with recovery advice. */
 export function folderDamage(folder: string, what: string, cause?: unknown): ClusterError {
   return folderFailure(
     folder,

@@ -3,31 +3,25 @@ import { type Held, isJsonObject, NOTHING_HELD } from "../../core/mod.ts";
 import { RECORD_FILE } from "./folder_files.ts";
 import { syncFolder } from "./file_access.ts";
 
-/** Bytes of one of its two halves: what a disk writes wholly or not at all. */
+/** One disk sector, which is written atomically. */
 const SLOT_BYTES = 512;
 const SLOTS = 2;
-/**
- * Milliseconds that a note waits at most for others to share its write: with one for each entry a
- * writer waited 6 % longer.
- */
+/** Milliseconds that updates wait to share a write. A write per entry added 6% latency. */
 export const NOTE_MS = 10;
 
-/** One half, as it is written. */
 interface Slot extends Held {
-  /** The half with the greater number counts. */
+  /** The slot with the higher serial is current. */
   serial: number;
-  /** Whether the database was there, and whole, before this was written. */
+  /** Whether the database had been fully created when this was written. */
   isMade: boolean;
 }
 
 /**
- * The file beside the database that says what the folder is known to hold.
+ * A file beside the database that summarizes its contents, to detect lost data.
  *
- * It is there before anything else is, and says then that the database is still to be made.
- * Afterwards its two halves are overwritten in turn, behind the changes, and not synced: the death
- * of the process loses at most what the last `NOTE_MS` added, that of the machine a while. It only
- * serves for noticing a loss, so it costs no second sync, and nobody waits for it. A half is a line
- * of text, a checksum and JSON, that a person can read.
+ * It is created before the database. Its two slots are then overwritten alternately, after each
+ * change and without a sync, since it only serves detection. A process crash loses at most the last
+ * `NOTE_MS` of updates, and a power failure more. A slot is one line: a checksum and JSON.
  */
 export class FolderRecord {
   readonly #folder: string;
@@ -36,9 +30,9 @@ export class FolderRecord {
   readonly #encoder = new TextEncoder();
   #file: Deno.FsFile | undefined;
   #slot: Slot;
-  /** Ends the wait to write what was noted, while there is one. */
+  /** Cancels the pending delayed write. */
   #cancelWrite: (() => void) | undefined;
-  /** Why what was noted could not be written: the next call is told. */
+  /** The error of a delayed write, thrown by the next call. */
   #failure: unknown;
 
   private constructor(folder: string, slot: Slot) {
@@ -47,11 +41,7 @@ export class FolderRecord {
     this.#slot = slot;
   }
 
-  /**
-   * Reads the record of a folder.
-   *
-   * @returns `undefined` when there is none, `"damaged"` when neither half is as written.
-   */
+  /** Returns `undefined` if there is no record, and `"damaged"` if neither slot is valid. */
   static read(folder: string): FolderRecord | "damaged" | undefined {
     let text: string;
     try {
@@ -65,18 +55,12 @@ export class FolderRecord {
     return latest === undefined ? "damaged" : new FolderRecord(folder, latest);
   }
 
-  /**
-   * Makes the record of a folder, on disk when this returns: of a database that is there, or is to
-   * be made.
-   *
-   * @returns `undefined` when another process has just made one: it is never replaced by a second.
-   */
+  /** Durably creates the record. Returns `undefined` if another process has just created one. */
   static create(folder: string, held: Held, isMade: boolean): FolderRecord | undefined {
     const record = new FolderRecord(folder, { ...held, serial: 0, isMade });
     const temporary = `${record.#path}.new`;
     using file = Deno.openSync(temporary, { write: true, create: true });
-    // When several processes begin at once, one at a time gets here; closing the file lets the next
-    // one in.
+    // Serializes processes that start at once. Closing the file releases the lock.
     file.lockSync(true);
     if (FolderRecord.read(folder) !== undefined) {
       removeIfThere(temporary);
@@ -90,27 +74,22 @@ export class FolderRecord {
     return record;
   }
 
-  /** What the folder is known to hold. */
   get held(): Held {
     return this.#slot;
   }
 
-  /** Whether the database has been made: from then on it must be there. */
+  /** Whether the database has been created, and so must exist. */
   get isMade(): boolean {
     return this.#slot.isMade;
   }
 
-  /** Whether nobody else has noted anything since this was read. */
+  /** Whether no other process has updated the record since it was read. */
   get isLatest(): boolean {
     const latest = FolderRecord.read(this.#folder);
     return latest instanceof FolderRecord && latest.#slot.serial === this.#slot.serial;
   }
 
-  /**
-   * Notes what is held now, of a database that is there.
-   *
-   * @throws what `noteSoon` failed with.
-   */
+  /** Writes the summary now. Throws if an earlier `noteSoon` failed. */
   note(held: Held): void {
     if (this.#failure !== undefined) throw this.#failure;
     this.#cancelWrite?.();
@@ -121,11 +100,7 @@ export class FolderRecord {
     this.#write(this.#file);
   }
 
-  /**
-   * Notes it within `NOTE_MS`, for nobody has to wait for it: all notes until then share a write.
-   *
-   * @throws what an earlier one failed with.
-   */
+  /** Writes the summary within `NOTE_MS`. Throws if an earlier such write failed. */
   noteSoon(held: Held): void {
     if (this.#failure !== undefined) throw this.#failure;
     this.#slot = { ...held, isMade: true, serial: this.#slot.serial };
@@ -140,7 +115,7 @@ export class FolderRecord {
     this.#cancelWrite = () => clearTimeout(timer);
   }
 
-  /** What was noted is on disk when this returns. */
+  /** Makes all updates durable. */
   sync(): void {
     if (this.#cancelWrite !== undefined) this.note(this.#slot);
     this.#file?.syncDataSync();
@@ -150,7 +125,7 @@ export class FolderRecord {
     try {
       if (this.#cancelWrite !== undefined) this.note(this.#slot);
     } catch {
-      // It says less than there is, which nobody takes for a loss.
+      // A record that lags is never mistaken for data loss.
     }
     this.#file?.close();
     this.#file = undefined;

@@ -14,36 +14,27 @@ import { checkFormat } from "./format.ts";
 import { checksumOf } from "./rows.ts";
 import { findWalDamage, WalFile } from "./wal_file.ts";
 
-/** Bytes of the smallest database that SQLite makes: its header alone has 100. */
+/** The size of the smallest SQLite database. */
 const DATABASE_BYTES = 512;
-/** Bytes of a write-ahead log that holds anything: its header alone has 32. */
+/** The size of the smallest non-empty WAL: its header has 32 bytes. */
 const LOG_BYTES = 33;
-/** What the `meta` table says from when a store is opened until it is closed. */
+/** The `meta` row that is true from when a store is opened until it is closed. */
 export const IN_USE = "in-use";
 
-/**
- * SQLite would stop the whole process for 5 s when another one has the folder, and nothing could be
- * said meanwhile: `openDataFolder` waits.
- */
+/** SQLite's own wait for a lock would block the process for 5 s; `openDataFolder` retries. */
 export const NEVER_WAIT = "PRAGMA busy_timeout = 0";
 
-/** What was found in a folder. */
+/** The result of `inspectFolder`. */
 export interface Inspected {
-  /** Its record, if it has one. */
   readonly record: FolderRecord | undefined;
   /** What its database holds; `undefined` when there is none yet. */
   readonly found: Held | undefined;
 }
 
 /**
- * Looks at a folder before it is opened for writing, and refuses it when something is gone that it
- * once held.
- *
- * Opening a database tidies: SQLite drops what it cannot read of a write-ahead log, and removes the
- * log when it closes. So everything is read here first, without writing anything: a folder that is
- * refused stays as it was found.
- *
- * @throws {ClusterError} `STORE_FAILED`.
+ * Checks a data directory before it is opened for writing, and throws `STORE_FAILED` if it has lost
+ * data. It only reads, so a refused directory stays unchanged: on a normal open SQLite drops the
+ * unreadable part of the WAL, and on close deletes the WAL.
  */
 export function inspectFolder(folder: string): Inspected {
   const path = `${folder}/${DATABASE_FILE}`;
@@ -79,7 +70,7 @@ export function inspectFolder(folder: string): Inspected {
   return { record, found };
 }
 
-/** In a folder into which something was being restored nothing is founded. */
+/** Refuses to start a new node in a directory with an interrupted restore. */
 function checkFinished(folder: string): void {
   const left = Deno.readDirSync(folder).find(({ name }) => name.startsWith(UNFINISHED));
   if (left === undefined) return;
@@ -91,10 +82,8 @@ function checkFinished(folder: string): void {
 }
 
 /**
- * Without its record a folder is one of an earlier version, or has lost it; then the log that is
- * missing too shows in the database alone.
- *
- * @returns what is gone, if anything.
+ * Describes any loss in a directory whose record is missing or predates records. Only the database
+ * can then reveal a missing WAL.
  */
 function findLossWithoutRecord(
   isMade: boolean,
@@ -111,12 +100,11 @@ function findLossWithoutRecord(
     : undefined;
 }
 
-/** What the database says. */
 interface Inside {
   readonly found: Held;
-  /** Whether a store was ever made in it. */
+  /** Whether a store was ever initialized in it. */
   readonly isMade: boolean;
-  /** Whether it was opened and not closed: the end of what it holds is in its write-ahead log. */
+  /** Whether it was not closed cleanly, so that its latest data is in the WAL. */
   readonly isInUse: boolean;
 }
 
@@ -126,8 +114,7 @@ function readDatabase(folder: string, path: string): Inside {
   try {
     database = new DatabaseSync(path, { readOnly: true });
     database.exec(NEVER_WAIT);
-    // From here on nobody else writes: the process that runs on this folder has a lock on it that
-    // excludes all others.
+    // Takes a read lock. This fails if a running node holds its exclusive lock.
     database.exec("BEGIN");
     checkPages(folder, database);
     const inside = readTables(folder, database);
@@ -142,7 +129,7 @@ function readDatabase(folder: string, path: string): Inside {
   }
 }
 
-/** Every page is read: of a database that was cut some are not there. */
+/** Reads every page, which detects a truncated database. */
 function checkPages(folder: string, database: DatabaseSync): void {
   const row = database.prepare("PRAGMA quick_check(1)").get();
   const verdict = Object.values(row ?? {})[0];
@@ -151,7 +138,7 @@ function checkPages(folder: string, database: DatabaseSync): void {
   }
 }
 
-/** What the tables hold, as far as it says what the rest has to be. */
+/** Summarizes the tables, for comparison with the record. */
 function readTables(folder: string, database: DatabaseSync): Inside {
   const tables = database.prepare("SELECT count(*) AS count FROM sqlite_schema").get();
   if (tables?.["count"] === 0) {
@@ -181,7 +168,7 @@ function readTables(folder: string, database: DatabaseSync): Inside {
   return { found, isMade: read("format") !== undefined, isInUse: read(IN_USE) === true };
 }
 
-/** What SQLite says, as a failure of the folder: by its words, as it often gives no code. */
+/** Classifies an SQLite error by its message, since it often has no code. */
 export function asFailure(folder: string, error: unknown): Error {
   const message = messageOf(error);
   if (error instanceof Error && error.name === "ClusterError") return error;

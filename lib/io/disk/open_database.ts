@@ -4,9 +4,9 @@ import { asFailure, NEVER_WAIT } from "./inspect_folder.ts";
 import { WalFile } from "./wal_file.ts";
 
 /**
- * The first pragma comes before all that reads: with it, the index of the write-ahead log needs no
- * file of its own. The last leaves it to us to sync each commit, see `SqliteStore`; checkpoints
- * stay SQLite's to sync. On macOS only F_FULLFSYNC flushes the drive's cache.
+ * `locking_mode` must precede any read, so that the WAL index needs no file. With `synchronous =
+ * NORMAL` SQLite syncs only checkpoints; `SqliteStore` syncs each commit. On macOS only F_FULLFSYNC
+ * flushes the drive's cache.
  */
 const SET_UP = `
   PRAGMA locking_mode = EXCLUSIVE;
@@ -29,21 +29,14 @@ const SET_UP = `
   PRAGMA synchronous = NORMAL;
 `;
 
-/**
- * Opens the database of a folder for writing, to the exclusion of everybody else, and makes what it
- * lacks.
- *
- * @returns it, and its write-ahead log.
- * @throws {ClusterError} `STORE_FAILED`.
- */
+/** Opens the database exclusively and creates missing tables. Throws `STORE_FAILED`. */
 export function openDatabase(folder: string): [DatabaseSync, WalFile] {
   const path = `${folder}/${DATABASE_FILE}`;
   let database: DatabaseSync | undefined;
   try {
     database = new DatabaseSync(path);
     database.exec(NEVER_WAIT);
-    // Before there is anything in it: of a secured cluster it holds private keys. What SQLite puts
-    // beside it gets the same mode.
+    // Before any write, since it may hold private keys. SQLite's other files inherit the mode.
     if (Deno.build.os !== "windows") Deno.chmodSync(path, 0o600);
     database.exec(SET_UP);
     return [database, WalFile.open(path)];

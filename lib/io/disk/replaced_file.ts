@@ -1,10 +1,9 @@
 import { ClusterError } from "../../core/mod.ts";
 import { checkFilePermission, mayUse, syncFolder, useFile } from "./file_access.ts";
 
-/** Characters of a file's name that the name beside it repeats: names have 255 bytes at most. */
+/** Characters of a file's name used in its temporary name, which must fit 255 bytes. */
 const NAME_REPEATED = 60;
 
-/** The mode of a file that only this user may read. */
 const SECRET_MODE = 0o600;
 
 /**
@@ -13,28 +12,24 @@ const SECRET_MODE = 0o600;
  */
 const SYNC_CHARACTERS = 8_388_608;
 
-/**
- * A file that is being written. It takes the place of what was there when it is finished; when it
- * is disposed of before, what was there stays as it was, and nothing is left of it.
- */
+/** A file being replaced. Disposing of it before `finish` discards it and keeps the old file. */
 export interface ReplacedFile extends AsyncDisposable {
-  /** Writes all of the text, at the end. */
+  /** Appends text. */
   write(text: string): Promise<void>;
-  /** All is written: from now on it is what stands at the path, also after a loss of power. */
+  /** Durably replaces the old file. */
   finish(): Promise<void>;
 }
 
 /**
- * Begins to replace a file, or to make one: it is written beside, synced, and renamed. A link is
- * followed, and the new file has the mode and owner of the old one.
+ * Starts to replace or create a file, by writing a temporary file, syncing and renaming it.
+ * Symlinks are followed, and the old mode and owner are kept.
  *
- * Where nothing may be written beside it (only the file itself was permitted, or its folder belongs
- * to somebody else) it is written in place, but not before all of it is there. What is not a file,
- * like a pipe, is written to.
+ * If no temporary file may be created, the contents are buffered and written in place at the end.
+ * Pipes and devices are written directly.
  *
- * @param isSecret whether nobody but this user may read it, whoever could read the old one.
+ * @param isSecret makes it readable only by this user, whatever the old mode.
  * @param makesFolder whether a missing directory is created.
- * @throws {ClusterError} `NOT_PERMITTED` naming the permission that is missing, or why it failed.
+ * @throws {ClusterError} `NOT_PERMITTED` with the missing permission or the failure.
  */
 export async function replaceFile(
   path: string,
@@ -42,12 +37,12 @@ export async function replaceFile(
   makesFolder: boolean = isSecret,
 ): Promise<ReplacedFile> {
   checkFilePermission("write", path);
-  // A new user has no folder for configuration yet. What is wrong with it shows when it is used.
+  // A new user has no configuration directory. A failure here surfaces on the next use.
   if (makesFolder) {
     await Deno.mkdir(folderOf(path), { recursive: true, mode: 0o700 }).catch(() => {});
   }
   if (!mayUse("read", path)) return await InPlaceFile.open(path, isSecret);
-  // Where a link such as /dev/stdout leads to a pipe there is no path: the system alone can follow.
+  // A symlink such as /dev/stdout may lead to a pipe without a path, so let the OS follow it.
   const there = await useFile(path, () => statOf(path));
   if (there !== undefined && !there.isFile && !there.isDirectory) {
     return await StreamedFile.open(path);
@@ -71,14 +66,14 @@ export async function replaceFile(
   }
 }
 
-/** Replaces a file by a text, or makes it; see {@linkcode replaceFile}. */
+/** Replaces or creates a file with `text`; see {@linkcode replaceFile}. */
 export async function replaceFileBy(path: string, text: string): Promise<void> {
   await using file = await replaceFile(path);
   await file.write(text);
   await file.finish();
 }
 
-/** Written beside what it replaces. */
+/** Writes a temporary file, then renames it. */
 class BesideFile implements ReplacedFile {
   readonly #path: string;
   readonly #target: string;
@@ -94,7 +89,6 @@ class BesideFile implements ReplacedFile {
     this.#file = file;
   }
 
-  /** @param isSecret whether nobody but this user may read it. */
   static async open(
     path: string,
     target: string,
@@ -103,7 +97,7 @@ class BesideFile implements ReplacedFile {
     isSecret: boolean,
   ): Promise<BesideFile> {
     const mode = isSecret ? SECRET_MODE : old?.mode ?? null;
-    // Never more open than the old one, not even for a moment.
+    // Never more permissive than the old file, even briefly.
     const opening = mode === null ? {} : { mode: mode & 0o777 };
     const made = await useFile(
       path,
@@ -141,18 +135,18 @@ class BesideFile implements ReplacedFile {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#file.close();
-    // An error that is under way says more than this one would.
+    // The original error is more useful than a cleanup failure.
     await Deno.remove(this.#beside).catch(() => {});
   }
 }
 
-/** Written where it stands, once all of it is there. */
+/** Buffers the contents, then overwrites the file. */
 class InPlaceFile implements ReplacedFile {
   readonly #path: string;
   readonly #isSecret: boolean;
   /** As bytes, which the size of the JavaScript heap does not limit. */
   readonly #parts: Uint8Array[] = [];
-  /** What is there already; opened at the beginning, to say then if it cannot be written. */
+  /** The existing file, opened early to fail fast if it is not writable. */
   #file: Deno.FsFile | undefined;
 
   private constructor(path: string, file: Deno.FsFile | undefined, isSecret: boolean) {
@@ -197,7 +191,7 @@ class InPlaceFile implements ReplacedFile {
   }
 }
 
-/** What is not a file takes what it is given, and keeps nothing to be replaced. */
+/** Writes directly to a pipe or device. */
 class StreamedFile implements ReplacedFile {
   readonly #path: string;
   readonly #file: Deno.FsFile;
@@ -225,10 +219,7 @@ class StreamedFile implements ReplacedFile {
   }
 }
 
-/**
- * Empties a file; `false` for what is not a file. Looking at it would need the permission to read
- * it.
- */
+/** Truncates a file. Returns `false` if it is not a regular file; `stat` needs read permission. */
 async function emptied(file: Deno.FsFile): Promise<boolean> {
   try {
     await file.truncate(0);
@@ -239,10 +230,7 @@ async function emptied(file: Deno.FsFile): Promise<boolean> {
   }
 }
 
-/**
- * Where a path leads in the end: through links, and to what is still to be made. The system has
- * found before that none of them leads back to itself.
- */
+/** Resolves symlinks, even to a missing target. An earlier `stat` has ruled out cycles. */
 async function followed(path: string): Promise<string> {
   let at = path;
   while (true) {
@@ -276,7 +264,7 @@ async function takeOver(path: string, { mode, uid, gid }: Deno.FileInfo): Promis
   await Deno.chmod(path, mode & 0o777);
 }
 
-/** A name of its own in the same folder: a rename replaces at once only within a file system. */
+/** A unique name in the same directory: a rename is atomic only within a file system. */
 function besideOf(path: string): string {
   const name = path.slice(folderEnd(path)).slice(0, NAME_REPEATED);
   const own = crypto.getRandomValues(new Uint32Array(1))[0]?.toString(16);
@@ -289,7 +277,7 @@ function folderOf(path: string): string {
   return end === 1 ? path.slice(0, 1) : path.slice(0, end - 1);
 }
 
-/** Where the last name of a path begins. */
+/** The index at which the last path component begins. */
 function folderEnd(path: string): number {
   const isWindows = Deno.build.os === "windows";
   return Math.max(path.lastIndexOf("/"), isWindows ? path.lastIndexOf("\\") : -1) + 1;

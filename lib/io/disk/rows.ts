@@ -4,7 +4,7 @@ import type { Json } from "../../core/mod.ts";
 /** The latest snapshot, as the `meta` table has it. */
 export interface SnapshotRow {
   meta: Json & { index: number };
-  /** How many chunks its state has; 0: what a founding starts from. */
+  /** The number of chunks; 0 for a new cluster's initial snapshot. */
   chunks: number;
 }
 
@@ -16,7 +16,7 @@ export interface LogRow {
   checksum: number;
 }
 
-/** What tells a row as it was written from any other: its place and its content. */
+/** A CRC-32 of a row's key and content. */
 export function checksumOf(place: string, text: string): number {
   return crc32(text, crc32(place));
 }

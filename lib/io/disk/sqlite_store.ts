@@ -40,35 +40,26 @@ const NEXT_ENTRIES = `SELECT first, last, entries, checksum FROM log
   WHERE first > ? AND last > ? ORDER BY first LIMIT 1`;
 
 /**
- * A data folder: one SQLite database in WAL mode, synced at each commit. SQLite would do that with
- * `fsync`, which makes the file system write its journal too, for the file's times; `fdatasync` of
- * the write-ahead log, right after the commit, keeps the same promise without.
+ * A `Store` in one SQLite database in WAL mode. After each commit it calls `fdatasync` on the WAL,
+ * which is as safe as SQLite's own `fsync` but avoids journalling the file's times.
  *
- * | table    | holds                                                                           |
- * |----------|---------------------------------------------------------------------------------|
- * | `meta`   | `format`, `in-use`, `identity`, `vote` (with the term), `snapshot` (what it stands for) |
- * | `log`    | a row for each `persist`: consecutive entries as one JSON array                  |
- * | `chunks` | the states of snapshots, JSON, in order                                          |
- * | `blobs`  | job bodies and other strings that snapshots refer to by id                       |
+ * | table    | holds                                                            |
+ * |----------|------------------------------------------------------------------|
+ * | `meta`   | `format`, `in-use`, `identity`, `vote` (with the term), `snapshot` (metadata) |
+ * | `log`    | a row for each `persist`: consecutive entries as one JSON array  |
+ * | `chunks` | snapshot chunks as JSON, in order                                |
+ * | `blobs`  | job bodies and other strings that snapshots refer to by id       |
  *
- * A `persist` is one transaction, and one sync: what shares a turn of the machine shares it. Every
- * row has a CRC-32 of its key and content, which is checked whenever it is read.
+ * A `persist` is one transaction and one sync. Every row has a CRC-32 of its key and content, which
+ * is checked on each read. SQLite's exclusive lock keeps other processes out.
  *
- * What is mended, because nothing that counts can be lost by it:
- * - a transaction that was not finished: SQLite drops it; its `persist` had not returned, so nobody
- *   was told;
- * - log rows that the latest snapshot covers: they are not even read;
- * - a state, saved in part or wholly, that never became the latest snapshot: it is removed.
+ * Recovery discards unfinished transactions (never acknowledged), log rows that the latest snapshot
+ * covers, and snapshots that never became the latest.
  *
- * What is refused, with `STORE_FAILED`, and stays as it was found: a folder that lacks what its
- * record says it held (`FolderRecord`, `inspectFolder`), a write-ahead log damaged in the middle,
- * and any row that is missing or does not match its checksum. A vote or an entry that was once
- * durable may have been counted on, so a node that went on without it could vote twice or lose an
- * acknowledged write; the way out is a new, empty folder: the node then joins as a new member and
- * gets everything from the others, or, when it was the only one, begins from a backup.
- *
- * SQLite's exclusive lock keeps a second process out; the operating system drops it with the
- * process.
+ * A directory is refused with `STORE_FAILED`, unchanged, if it has less than its record claims
+ * (`inspectFolder`), its WAL is corrupt in the middle, or a row is missing or corrupt. A node that
+ * ran after losing durable data could vote twice or lose an acknowledged write. It must join as a
+ * new member with an empty directory, or be restored from a backup.
  */
 export class SqliteStore implements Store {
   readonly isDurable = true;
@@ -85,20 +76,16 @@ export class SqliteStore implements Store {
   #compacted = 0;
   /** Whether the last deletion of obsolete rows ran out of time. */
   #hasObsoleteRows = false;
-  /** Who reads the chunks of a snapshot right now, and of which. */
+  /** The snapshots being read, which must not be deleted. */
   readonly #readers = new Set<{ snapshot: number }>();
-  /** Whether something failed: what the disk holds then is unknown until it is opened again. */
+  /** Set after a failure: the disk's contents are unknown until the store is reopened. */
   #isBroken = false;
 
-  /**
-   * Opens a folder that exists.
-   *
-   * @throws {ClusterError} `STORE_FAILED`.
-   */
+  /** Opens an existing directory, or throws `STORE_FAILED`. */
   constructor(folder: string) {
     this.#folder = folder;
     const { record, found } = inspectFolder(folder);
-    // Written first: from here on an empty database is not a new one, but one that was lost.
+    // The record comes first, so that a lost database is never mistaken for a new one.
     const held = found ?? NOTHING_HELD;
     const own = record ??
       this.#attempt(() => FolderRecord.create(folder, held, found !== undefined));
@@ -114,8 +101,7 @@ export class SqliteStore implements Store {
     try {
       // Its owner may have changed it while this process waited for the lock.
       if (!this.#attempt(() => own.isLatest)) throw inUse(folder);
-      // What a torn write left behind the end would look like damage beside the next one that is
-      // torn.
+      // Remains of a torn write would look like corruption after the next torn write.
       this.#emptyLog();
       this.#transaction(() => {
         this.#isLatestFormat = this.#get("format") === LATEST_FORMAT;
@@ -123,9 +109,9 @@ export class SqliteStore implements Store {
         this.#put(IN_USE, true);
         this.#deleteObsolete(Infinity);
       });
-      // In the database itself: the log may be what gets lost.
+      // Checkpoint `in-use` into the database itself, so that a lost WAL is detected.
       this.#emptyLog();
-      // Nothing that is found was lost; there may be more than was noted.
+      // Nothing was lost, but the database may be ahead of the record.
       const { commit } = this.#record.held;
       this.#note({ ...held, commit: found === undefined ? 0 : commit }, true);
     } catch (error) {
@@ -186,7 +172,7 @@ export class SqliteStore implements Store {
       }
       this.#append(entries);
     });
-    // A candidate counts on a vote at once: from now on it is missed, should it go.
+    // A candidate relies on a vote at once, so its loss must be detectable at once.
     const note = vote === undefined ? "noteSoon" : "note";
     this.#attempt(() => this.#record[note](heldAfter(this.#record.held, change)));
   }
@@ -250,7 +236,7 @@ export class SqliteStore implements Store {
     this.#database.close();
   }
 
-  /** All of the write-ahead log goes into the database. */
+  /** Checkpoints the whole WAL into the database. */
   #emptyLog(): void {
     this.#attempt(() => this.#database.exec("PRAGMA wal_checkpoint(TRUNCATE)"));
   }
@@ -260,17 +246,17 @@ export class SqliteStore implements Store {
     try {
       this.#transaction(() => this.#put(IN_USE, false));
     } catch {
-      // Nothing is lost by it: the log stays where it is.
+      // Nothing is lost: the WAL remains.
     }
   }
 
-  /** A note survives the death of the process; a synced one survives that of the machine, too. */
+  /** An update survives a process crash; a synced one also survives a power failure. */
   #note(held: Held, isSynced = false): void {
     this.#attempt(() => this.#record.note(held));
     if (isSynced) this.#attempt(() => this.#record.sync());
   }
 
-  /** Before entries are taken away: the record must not say more than what is there afterwards. */
+  /** Called before entries are removed, so that the record never claims more than exists. */
   #lower(last: number): void {
     const { held } = this.#record;
     if (held.last <= last) return;
@@ -281,7 +267,7 @@ export class SqliteStore implements Store {
     const { index } = snapshot;
     const row = this.#sql.row("SELECT count(*) AS count FROM chunks WHERE snapshot = ?", index);
     const chunks = Number(row?.["count"]);
-    // Only what a founding starts from has no state.
+    // Only a new cluster's initial snapshot has no chunks.
     const missing = `it has no state of index ${index}`;
     if (chunks === 0 && index > 0) throw folderFailure(this.#folder, missing);
     this.#put("snapshot", { meta: snapshot, chunks });
@@ -332,7 +318,7 @@ export class SqliteStore implements Store {
     }
   }
 
-  /** The entries behind `base`. */
+  /** The entries after `base`. */
   #readLog(base: number): Json[] {
     const entries: Json[] = [];
     let next = base + 1;
@@ -407,7 +393,7 @@ export class SqliteStore implements Store {
       this.#sql.run("COMMIT");
       this.#attempt(() => this.#wal.sync());
     } catch (error) {
-      // After a failed sync nobody knows what is on the disk: no second try may look as if it were.
+      // After a failed sync the disk's contents are unknown, so no retry may appear to succeed.
       this.#isBroken = true;
       throw error;
     }

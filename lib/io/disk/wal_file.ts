@@ -1,7 +1,4 @@
-/**
- * The write-ahead log that SQLite keeps beside a database: it is the same file while the database
- * is open.
- */
+/** SQLite's write-ahead log (WAL), which stays the same file while the database is open. */
 export class WalFile {
   readonly #file: Deno.FsFile;
 
@@ -9,7 +6,7 @@ export class WalFile {
     this.#file = file;
   }
 
-  /** What stands in the log beside a database; nothing when there is none. */
+  /** The WAL's contents; empty if there is none. */
   static read(database: string): Uint8Array {
     try {
       return Deno.readFileSync(`${database}-wal`);
@@ -19,21 +16,18 @@ export class WalFile {
     }
   }
 
-  /** Opens the log beside a database that is open, for syncing. */
+  /** Opens the WAL of an open database, for syncing. */
   static open(database: string): WalFile {
     // Windows syncs only what is open for writing.
     return new WalFile(Deno.openSync(`${database}-wal`, { write: true }));
   }
 
-  /**
-   * What SQLite wrote is on disk when this returns: `fdatasync` of a file is good for all who wrote
-   * to it.
-   */
+  /** Makes SQLite's writes durable: `fdatasync` covers all descriptors of a file. */
   sync(): void {
     this.#file.syncDataSync();
   }
 
-  /** Whether no folder has the file any more: it is gone when it is closed. */
+  /** Whether the file has been unlinked. */
   get isRemoved(): boolean {
     return this.#file.statSync().nlink === 0;
   }
@@ -48,16 +42,13 @@ const FRAME_HEADER_BYTES = 24;
 const MAGIC = 0x377f0682;
 
 /**
- * Looks for damage in a write-ahead log of SQLite (https://sqlite.org/fileformat2.html#walformat)
- * that SQLite itself would take for the end of the log.
+ * Describes WAL corruption that SQLite would mistake for the end of the log
+ * (https://sqlite.org/fileformat2.html#walformat).
  *
- * SQLite reads up to the first frame that does not match its checksum, and drops the rest in
- * silence. That is right for a last transaction that was cut off. But with a sync at each commit a
- * transaction is on disk before the next begins: where whole frames of later transactions follow,
- * the one in between was durable once, and has been damaged since. (Damage in the last transaction
- * alone looks like one that was cut off.)
- *
- * @returns what is wrong, if anything.
+ * SQLite silently drops everything from the first bad frame on, which is right for a torn last
+ * transaction. But each commit is synced before the next begins, so if frames of a later
+ * transaction follow, the bad frame was once durable. Corruption in the last transaction cannot be
+ * told from a torn write.
  */
 export function findWalDamage(wal: Uint8Array): string | undefined {
   if (wal.length <= HEADER_BYTES) return undefined;
@@ -70,10 +61,10 @@ export function findWalDamage(wal: Uint8Array): string | undefined {
   if (!isHeaderWhole) return "the header of its write-ahead log is corrupt";
   const frameBytes = FRAME_HEADER_BYTES + view.getUint32(8);
   let isWhole = true;
-  /** Whether a commit stands behind the first frame that is not whole. */
+  /** Whether a commit frame was seen at or after the first bad frame. */
   let hasCommitted = false;
   for (let at = HEADER_BYTES; at + frameBytes <= wal.length; at += frameBytes) {
-    // Frames of an earlier round over the same file have other salts.
+    // Frames from before the last WAL reset have other salts.
     const isOurs = view.getUint32(at + 8) === view.getUint32(16) &&
       view.getUint32(at + 12) === view.getUint32(20);
     if (isWhole && isOurs) {
@@ -88,7 +79,7 @@ export function findWalDamage(wal: Uint8Array): string | undefined {
   return undefined;
 }
 
-/** The running checksum of a write-ahead log: each frame's rests on all before it. */
+/** The WAL's cumulative checksum. */
 class WalChecksum {
   readonly #view: DataView;
   readonly #isLittle: boolean;

@@ -3,25 +3,22 @@ import { ETCD_CALLS, ETCD_CODES, ETCD_WAITING_BYTES, EtcdError } from "../../etc
 import { givenUp } from "./single_call.ts";
 
 interface Waiting {
-  /** Whether it still waits. */
+  /** Whether it is still waiting. */
   isHere: boolean;
-  /** The wait is over: its turn has come, or `error` says why it never will. */
+  /** Ends the wait with a slot, or with an error. */
   end(error?: EtcdError): void;
 }
 
-/** How many requests are under way; further ones wait in order. */
+/** Limits the requests in flight. Further ones wait in order. */
 export class CallTurns {
   readonly #waiting: Waiting[] = [];
   #running = 0;
   #waitingBytes = 0;
 
   /**
-   * Takes a turn; resolves when it is there.
+   * Acquires a slot. Returns `undefined` if one is free, and otherwise a promise.
    *
-   * @param timeoutMs milliseconds after which it gives up waiting.
-   * @param signal ends the waiting, too.
-   * @returns nothing when it is there at once.
-   * @throws {EtcdError} when too much waits already, or no turn has come.
+   * @throws {EtcdError} if the queue is full, or the wait times out or is cancelled.
    */
   take(
     bytes: number,
@@ -60,7 +57,7 @@ export class CallTurns {
     return promise;
   }
 
-  /** A turn is over: the next one that still waits has it. */
+  /** Releases a slot to the next waiter. */
   give(): void {
     while (true) {
       const next = this.#waiting.shift();
@@ -72,7 +69,7 @@ export class CallTurns {
     }
   }
 
-  /** Nobody who waits gets a turn. */
+  /** Fails all waiters. */
   close(error: EtcdError): void {
     for (const waiting of this.#waiting.splice(0)) if (waiting.isHere) waiting.end(error);
   }

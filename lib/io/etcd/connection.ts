@@ -15,33 +15,33 @@ import {
 import { chainError } from "../server_certificate.ts";
 import type { HostAddresses } from "./host_addresses.ts";
 
-/** Bytes that the other side may send before it is told that we read: an answer of usual size. */
+/** The HTTP/2 flow control window: enough for a typical response. */
 const WINDOW_BYTES = 1_048_576;
 
 type Timeout = ReturnType<typeof setTimeout>;
 
-/** What a TLS connection shows and trusts; texts in PEM. */
+/** TLS settings for etcd, in PEM. */
 export interface EtcdTls {
-  /** The authority that signed etcd's certificates. Default: those that the system trusts. */
+  /** The CA of etcd's certificates. Default: the system's CAs. */
   readonly ca?: string | undefined;
-  /** Our certificate, where etcd asks for one. */
+  /** The client certificate, if etcd requires one. */
   readonly cert?: string | undefined;
   /** Its key. */
   readonly key?: string | undefined;
 }
 
 /**
- * One HTTP/2 connection to an endpoint. It finds out by itself when the other side has gone silent,
- * since TCP would take minutes: callers that wait for an answer call `expectAnswer`.
+ * One HTTP/2 connection to an endpoint. It detects a silent server with pings, since TCP would take
+ * minutes. Callers that await a response call `expectAnswer`.
  */
 export class Connection {
-  /** Whether it takes no more requests; those that it has may go on. */
+  /** Whether it takes no new requests. Those in flight may continue. */
   isOver = false;
-  /** Whether the other side has greeted. */
+  /** Whether the server's HTTP/2 settings have arrived. */
   isReady = false;
-  /** Which address of a name it dialled. */
+  /** The resolved address that it dialled. */
   peer: string | undefined;
-  /** Whether it has got no further than looking up the name. */
+  /** Whether it is still at the name lookup, or failed there. */
   isResolving = false;
   readonly #ready: Promise<void>;
   readonly #session: ClientHttp2Session;
@@ -49,13 +49,13 @@ export class Connection {
   readonly #refuse: (error: EtcdError) => void;
   readonly #timers = new Set<Timeout>();
   #heardAt = 0;
-  /** When something was said that nothing was heard since; before `#heardAt`: there is nothing. */
+  /** The oldest send since `#heardAt`. If earlier than `#heardAt`, nothing is outstanding. */
   #saidAt = 0;
   #isExpecting = false;
   #isAsking = false;
   #error: EtcdError | undefined;
 
-  /** @param onLost told once, when the connection could not be made, broke or went silent. */
+  /** `onLost` is called once, if the connection fails, breaks or goes silent. */
   constructor(
     address: string,
     tls: EtcdTls | undefined,
@@ -66,18 +66,18 @@ export class Connection {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#ready = promise;
     this.#refuse = reject;
-    // Those that wait hear of it; nobody has to.
+    // There may be no waiter to handle the rejection.
     promise.catch(() => {});
     let giveUp = this.#later(ETCD_CONNECT_MS, () => this.#giveUp(ETCD_CONNECT_MS));
     const allow = (ms: number) => {
       this.#cancel(giveUp);
       if (!this.isOver) giveUp = this.#later(ms, () => this.#giveUp(ms));
     };
-    // A slow resolver must not use up the time that etcd has to greet.
+    // A slow resolver must not use up the time for the handshake.
     const lookup: LookupFunction | undefined = addresses && ((host, options, done) => {
       this.isResolving = true;
       allow(ETCD_LOOKUP_MS);
-      // Requests do not wait that long: they go elsewhere, or come again when it is ready.
+      // Requests do not wait that long: they try another endpoint, or retry later.
       const slow = this.#later(ETCD_CONNECT_MS, () => {
         reject(new EtcdError(ETCD_CODES.UNAVAILABLE, "its name is still being resolved"));
       });
@@ -124,11 +124,7 @@ export class Connection {
     return this.#error;
   }
 
-  /**
-   * Resolves when the other side has greeted.
-   *
-   * @throws {EtcdError}
-   */
+  /** Resolves after the handshake, or rejects with an `EtcdError`. */
   async whenReady(signal?: AbortSignal): Promise<void> {
     if (signal === undefined) return await this.#ready;
     const { promise, reject } = Promise.withResolvers<never>();
@@ -142,11 +138,7 @@ export class Connection {
     }
   }
 
-  /**
-   * Begins a request, once it is ready.
-   *
-   * @throws {EtcdError} when it has just ended.
-   */
+  /** Starts a request on a ready connection. Throws an `EtcdError` if it has just closed. */
   request(path: string, headers: Readonly<Record<string, string>>): ClientHttp2Stream {
     try {
       return this.#session.request({
@@ -162,12 +154,12 @@ export class Connection {
     }
   }
 
-  /** Something came. */
+  /** Records that data arrived. */
   hear(): void {
     this.#heardAt = performance.now();
   }
 
-  /** Something was said that has an answer: unless anything is heard soon, it asks for a sign. */
+  /** Records that a response is due, and pings if nothing arrives soon. */
   expectAnswer(): void {
     if (this.#saidAt <= this.#heardAt) this.#saidAt = performance.now();
     if (this.#isExpecting) return;
@@ -184,7 +176,7 @@ export class Connection {
     });
   }
 
-  /** Asks the other side for a sign of life, and gives it up without one. */
+  /** Pings the server, and drops the connection if it does not reply. */
   ask(): void {
     if (this.#isAsking || !this.isReady || this.#error !== undefined) return;
     this.#isAsking = true;
@@ -197,7 +189,7 @@ export class Connection {
     });
   }
 
-  /** Asks now and then, for as long as somebody listens to it without saying anything. */
+  /** Pings periodically while idle, for as long as `isNeeded`. */
   watchOver(isNeeded: () => boolean): void {
     this.#later(ETCD_IDLE_MS, () => {
       if (!isNeeded()) return;
@@ -206,7 +198,7 @@ export class Connection {
     });
   }
 
-  /** It is over, and all that it carried. */
+  /** Destroys the connection, failing all its requests. */
   lose(error: EtcdError, isSilent = false): void {
     if (this.#error !== undefined) return;
     this.#error = error;
@@ -251,7 +243,7 @@ const NETWORK_CODE = /^(?:E(?!PROTO$)[A-Z]+$|EAI_|ERR_HTTP2_|ERR_SOCKET_)/;
 
 const BROKEN = "the connection broke";
 
-/** What the system says when there is no connection, in words. */
+/** Messages for connection error codes. */
 const FAILURES: Readonly<Record<string, string>> = {
   EAI_AGAIN: "its name cannot be resolved at the moment",
   ECONNABORTED: BROKEN,
@@ -267,11 +259,8 @@ const FAILURES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Why there is no connection, or no longer one.
- *
- * @param error what the system said; nothing when the other side closed it.
- * @param connection whether it is one of TLS: whatever is not of the network is then about
- * certificates; and whether the other side had greeted.
+ * Classifies a connection failure. `error` is absent if the server closed the connection. With TLS,
+ * any error that is not a network error counts as a certificate problem.
  */
 export function connectionError(
   error: Error & { code?: unknown } | undefined,
@@ -279,7 +268,7 @@ export function connectionError(
 ): EtcdError {
   const known = error === undefined ? BROKEN : FAILURES[String(error.code)];
   if (known === BROKEN && !isGreeted) {
-    // Either side hangs up on who speaks in the other way.
+    // A server hangs up like this if only one side uses TLS.
     const other = isSecured ? "plain, without TLS (etcd://)" : "TLS (etcds://)";
     const text = `it disconnected before the handshake: perhaps it speaks ${other}`;
     return new EtcdError(ETCD_CODES.UNAVAILABLE, text, { cause: error });

@@ -9,15 +9,11 @@ import {
 import { Connection, type EtcdTls } from "./connection.ts";
 import { HostAddresses } from "./host_addresses.ts";
 
-/**
- * What a connection is for. Each purpose has its own, so that a lease is kept alive though
- * megabytes of values are under way.
- */
+/** Each purpose has its own connection, so that large values cannot delay lease keep-alives. */
 export type Purpose = "calls" | keyof EtcdStreams;
 
 /** One address of etcd, with the connections to it. */
 export class Endpoint {
-  /** Its address. */
   readonly address: string;
   readonly #tls: EtcdTls | undefined;
   readonly #connections = new Map<Purpose, Connection>();
@@ -30,13 +26,12 @@ export class Endpoint {
   #lastError: string | undefined;
   #member: EtcdMemberView | undefined;
 
-  /** Nothing is dialled before it is needed. */
+  /** Connections are opened lazily. */
   constructor(address: string, tls: EtcdTls | undefined) {
     this.address = address;
     this.#tls = tls;
   }
 
-  /** What is known of it. */
   get view(): EtcdEndpointView {
     const isUnresolved = this.#isUnresolved || this.#connections.get("calls")?.isResolving;
     return {
@@ -58,7 +53,7 @@ export class Endpoint {
     const open = this.#connections.get(purpose);
     if (open !== undefined && !open.isOver) return open;
     const made: Connection = new Connection(this.address, this.#tls, (error, isSilent) => {
-      // One that took no more requests has been replaced, and says nothing of the endpoint.
+      // A connection that was already replaced says nothing about the endpoint.
       if (this.#connections.get(purpose) !== made) return;
       this.#connections.delete(purpose);
       this.#isUnresolved = made.isResolving;
@@ -69,28 +64,28 @@ export class Endpoint {
     return made;
   }
 
-  /** Drops a connection that was of no use, if the name has another address to try. */
+  /** Drops a failing connection, if the name has another address to try. */
   moveOn(connection: Connection, error: EtcdError): void {
     if (connection.isOver || !this.#addresses?.demote(connection.peer)) return;
     // Other requests in flight may have been applied, so they must not fail with this refusal.
     connection.lose(new EtcdError(ETCD_CODES.UNAVAILABLE, `${connection.peer}: ${error.message}`));
   }
 
-  /** It answered. */
+  /** Records a response. */
   answer(): void {
     this.#state = "answers";
     this.#isUnresolved = false;
   }
 
-  /** It said how it is. */
+  /** Records a status response. */
   tell({ header, leader, version, errors }: EtcdStatusResponse): void {
     this.answer();
-    // An alarm stands there with the number of the member that raised it.
+    // Each alarm string also contains the id of the member that raised it.
     const alarms = new Set(errors.map((text) => /alarm:(\w+)/.exec(text)?.[1] ?? text.trim()));
     this.#member = { isLeader: leader === header.memberId, version, alarms: [...alarms] };
   }
 
-  /** It did not answer, or not as etcd does. If it is silent, its other connections may be, too. */
+  /** Records a failure. After a timeout it pings the endpoint's other connections too. */
   fail(error: EtcdError, isSilent: boolean): void {
     this.#state = isSilent ? "silent" : "refused";
     this.#lastError = error.message;
@@ -98,7 +93,6 @@ export class Endpoint {
     if (isSilent) { for (const connection of this.#connections.values()) connection.ask(); }
   }
 
-  /** Ends all connections. */
   close(error: EtcdError): void {
     for (const connection of [...this.#connections.values()]) connection.lose(error);
   }

@@ -27,11 +27,7 @@ export class HostAddresses {
     });
   };
 
-  /**
-   * Dials an address last from now on.
-   *
-   * @returns whether there is another one.
-   */
+  /** Moves an address to the end of the dial order. Returns whether there is another. */
   demote(address: string | undefined): boolean {
     if (address === undefined) return false;
     this.#addresses = [...this.#addresses.filter((each) => each !== address), address];

@@ -21,13 +21,13 @@ import { MessageStream } from "./message_stream.ts";
 import { askOnce, givenUp, type SingleCall } from "./single_call.ts";
 import { systemCa } from "./system_ca.ts";
 
-/** Where etcd is, and who asks it. */
+/** How to reach etcd. */
 export interface EtcdClientOptions {
   /** Addresses, each `HOST:PORT`; at least one. */
   readonly endpoints: readonly string[];
-  /** What secured connections trust and show. Default: connections are plain. */
+  /** TLS settings. Default: no TLS. */
   readonly tls?: EtcdTls | undefined;
-  /** The user that asks. Default: none. */
+  /** The user to authenticate as. Default: none. */
   readonly user?: EtcdUser | undefined;
 }
 
@@ -39,21 +39,21 @@ const ELSEWHERE: ReadonlySet<number> = new Set([
   ETCD_CODES.UNAVAILABLE,
 ]);
 
-/** A stream ends when its endpoint has lost the others, instead of staying there. */
+/** Makes a stream fail when its endpoint loses the leader, instead of hanging. */
 const NEEDS_LEADER = { hasleader: "true" };
 const NOBODY: Readonly<Record<string, string>> = {};
 
-/** Speaks with a real etcd: gRPC over HTTP/2. */
+/** An etcd client, using gRPC over HTTP/2. */
 export class HttpEtcdClient implements EtcdClient {
   readonly #endpoints: readonly Endpoint[];
   readonly #credentials: Credentials | undefined;
   readonly #turns = new CallTurns();
   readonly #streams = new Set<{ close(): void }>();
-  /** The endpoint that is asked first: the one that answered last. */
+  /** The endpoint to try first: the last one that answered. */
   #first = 0;
   #isClosed = false;
 
-  /** Nothing is dialled before it is needed. */
+  /** Connections are opened lazily. */
   constructor({ endpoints, tls, user }: EtcdClientOptions) {
     const trust = tls && { ...tls, ca: tls.ca ?? systemCa() };
     this.#endpoints = endpoints.map((address) => new Endpoint(address, trust));
@@ -112,7 +112,7 @@ export class HttpEtcdClient implements EtcdClient {
         endpoint.tell(status as EtcdCalls["status"]["response"]);
       } catch (error) {
         const failure = at(endpoint, error);
-        // A user who may not ask how it is knows at least that it answers.
+        // A refusal still shows that the endpoint is up.
         if (!ELSEWHERE.has(failure.code)) endpoint.answer();
         else endpoint.fail(failure, failure.code === ETCD_CODES.DEADLINE_EXCEEDED);
       }
@@ -126,7 +126,7 @@ export class HttpEtcdClient implements EtcdClient {
     for (const endpoint of this.#endpoints) endpoint.close(closed());
   }
 
-  /** Asks one endpoint after the other, until one has answered or may have done it. */
+  /** Tries each endpoint until one answers or may have applied the request. */
   async #askInTurn(
     call: SingleCall,
     credentials: Credentials | null | undefined = this.#credentials,
@@ -157,7 +157,7 @@ export class HttpEtcdClient implements EtcdClient {
     throw allFailed(failures);
   }
 
-  /** A connection to that endpoint that is ready; else nothing, and one failure more. */
+  /** Returns a ready connection, or adds to `failures` and returns `undefined`. */
   async #reach(
     index: number,
     purpose: Purpose,
@@ -179,7 +179,7 @@ export class HttpEtcdClient implements EtcdClient {
     }
   }
 
-  /** The next endpoint is asked first, unless another has taken that place already. */
+  /** Prefers the next endpoint, unless another is already preferred. */
   #avoid(index: number): void {
     if (this.#first === index) this.#first = (index + 1) % this.#endpoints.length;
   }
@@ -191,7 +191,7 @@ export class HttpEtcdClient implements EtcdClient {
     return (await this.#askInTurn(call, null) as EtcdCalls["authenticate"]["response"]).token;
   }
 
-  /** Finds the stream a connection: to the first endpoint that has one. */
+  /** Starts the stream on the first reachable endpoint. */
   async #start<Name extends keyof EtcdStreams>(
     name: Name,
     stream: MessageStream<EtcdStreams[Name]["request"], EtcdStreams[Name]["response"]>,
@@ -201,7 +201,7 @@ export class HttpEtcdClient implements EtcdClient {
     for (const index of this.#order()) {
       const connection = await this.#reach(index, name, failures);
       if (connection === undefined) continue;
-      // A stream is judged by its token when it begins, and says no more than that it may not be.
+      // etcd checks a stream's token only at the start and gives no clear error, so use a new one.
       const token = await this.#credentials?.renewed();
       const endpoint = this.#endpoints[index] as Endpoint;
       return stream.start(connection, { ...NEEDS_LEADER, ...token }, {
@@ -215,7 +215,7 @@ export class HttpEtcdClient implements EtcdClient {
     throw allFailed(failures);
   }
 
-  /** Where to ask, one after the other: last where nobody answered when it was needed. */
+  /** The endpoints in the order to try, with failing ones last. */
   #order(): number[] {
     const { length } = this.#endpoints;
     const order = Array.from({ length }, (_, step) => (this.#first + step) % length);
@@ -238,20 +238,20 @@ async function ask(
   } catch (error) {
     const isRefused = error instanceof EtcdError && error.code === ETCD_CODES.UNAUTHENTICATED;
     if (!isRefused || connection.isOver) throw error;
-    // Tokens run out, and etcd forgets them when it is started anew. It has done nothing.
+    // Tokens expire, and etcd forgets them on restart. The request was not applied.
     credentials.forget(token);
     return await askOnce(connection, call, await credentials.headers());
   }
 }
 
-/** An error, with the endpoint that it is of. */
+/** Adds the endpoint's address to an error. */
 function at({ address }: Endpoint, error: unknown): EtcdError {
   if (!(error instanceof EtcdError)) throw error;
   const { code, message, sent, answerBytes, cause } = error;
   return new EtcdError(code, message, { sent, answerBytes, endpoint: address, cause });
 }
 
-/** The error when no endpoint has answered: a person reads what is wrong with each. */
+/** Combines the failures of all endpoints. */
 function allFailed(failures: readonly EtcdError[]): EtcdError {
   const isRefused = failures.some(({ code }) => code === ETCD_CODES.UNAUTHENTICATED);
   const code = isRefused ? ETCD_CODES.UNAUTHENTICATED : ETCD_CODES.UNAVAILABLE;
@@ -271,17 +271,16 @@ export interface EtcdUser {
   readonly password: string;
 }
 
-/** The token that a user shows with each request: fetched once for all that need it. */
+/** Caches an etcd auth token, which all requests share. */
 export class Credentials {
   readonly #fetch: () => Promise<string>;
   #token: Promise<Readonly<Record<string, string>>> | undefined;
 
-  /** @param fetch asks etcd for a token, without showing the one before. */
+  /** `fetch` requests a new token, without sending the old one. */
   constructor(fetch: () => Promise<string>) {
     this.#fetch = fetch;
   }
 
-  /** The headers by which a request shows who makes it. */
   headers(): Promise<Readonly<Record<string, string>>> {
     if (this.#token !== undefined) return this.#token;
     const token = this.#fetchHeaders();
@@ -290,13 +289,13 @@ export class Credentials {
     return token;
   }
 
-  /** The same with a new token. */
+  /** The headers, with a new token. */
   renewed(): Promise<Readonly<Record<string, string>>> {
     this.#token = undefined;
     return this.headers();
   }
 
-  /** That token is not valid (any more). */
+  /** Drops a rejected token, unless it was already replaced. */
   forget(token: Promise<Readonly<Record<string, string>>>): void {
     if (this.#token === token) this.#token = undefined;
   }
@@ -305,7 +304,7 @@ export class Credentials {
     try {
       return { token: await this.#fetch() };
     } catch (error) {
-      // It asks nobody who they are: then it takes no token either.
+      // Authentication is disabled in etcd, which then takes no token.
       const isOpen = error instanceof EtcdError && error.code === ETCD_CODES.FAILED_PRECONDITION;
       if (isOpen) return {};
       throw error;

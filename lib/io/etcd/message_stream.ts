@@ -15,15 +15,15 @@ import {
 import type { Connection } from "./connection.ts";
 import { broken, decodeAnswer } from "./single_call.ts";
 
-/** What a stream tells of its endpoint. */
+/** Reports a stream's health to its endpoint. */
 export interface StreamWatcher {
-  /** Something came. */
+  /** Data arrived. */
   heard(): void;
-  /** It ended by itself: the next one had better go elsewhere. */
+  /** The stream failed, so the next one should use another endpoint. */
   failed(error: EtcdError): void;
 }
 
-/** A stream both ways. What is said before there is a connection waits for it. */
+/** A bidirectional gRPC stream. Requests are buffered until it has a connection. */
 export class MessageStream<Request extends object, Response> implements EtcdStream<Request> {
   readonly #method: Method;
   readonly #handler: EtcdStreamHandler<Response>;
@@ -34,14 +34,13 @@ export class MessageStream<Request extends object, Response> implements EtcdStre
   #stream: ClientHttp2Stream | undefined;
   #isOver = false;
 
-  /** @param ended called once when it is over, whichever side ended it. */
+  /** `ended` is called once, whichever side ends the stream. */
   constructor(method: Method, handler: EtcdStreamHandler<Response>, ended: () => void) {
     this.#method = method;
     this.#handler = handler;
     this.#ended = ended;
   }
 
-  /** It goes on over that connection. */
   start(
     connection: Connection,
     headers: Readonly<Record<string, string>>,
@@ -110,7 +109,7 @@ export class MessageStream<Request extends object, Response> implements EtcdStre
     this.#ended();
   }
 
-  /** It is over, in order or with an error; its handler is told. */
+  /** Ends the stream and notifies its handler. */
   fail(error: EtcdError | undefined): void {
     if (this.#isOver) return;
     this.close();

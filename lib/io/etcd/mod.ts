@@ -1,25 +1,25 @@
 /**
- * The sockets behind `lib/etcd/protocol`: gRPC over the platform's HTTP/2, with nothing but
- * the permission to connect. Only a node whose state is on etcd loads this folder.
+ * The transport for `lib/etcd/protocol`: gRPC over the runtime's HTTP/2. It needs only network
+ * permission, and loads only with the etcd backend.
  *
- *     HttpEtcdClient ─┬─ CallTurns: 1,000 requests under way
- *                     ├─ Credentials: one token for all
- *                     └─ Endpoint, one an address ─ Connection, one a purpose ─┬─ askOnce
- *                                                                              └─ MessageStream
+ *     HttpEtcdClient ─┬─ at most 1,000 requests in flight
+ *                     ├─ Credentials: one shared token
+ *                     └─ Endpoint per address ─ Connection per purpose ─┬─ askOnce
+ *                                                                       └─ MessageStream
  *
- * An endpoint that does not greet within a second is passed over. One that greeted and went silent
- * is found out by unanswered requests, and by signs of life that its connections ask for.
+ * An endpoint that does not finish its handshake within a second is skipped. Request timeouts and
+ * pings detect one that goes silent later.
  *
- * | owns                                                    | file                         |
- * |---------------------------------------------------------|------------------------------|
- * | which endpoint is asked, and what is asked again        | `http_client.ts`             |
- * | an address with its connections                         | `endpoint.ts`                |
- * | a connection, and whether the other side lives          | `connection.ts`              |
- * | the addresses behind a name                             | `host_addresses.ts`          |
- * | the CAs trusted by default                              | `system_ca.ts`               |
- * | a request with one answer                               | `single_call.ts`             |
- * | a stream both ways                                      | `message_stream.ts`          |
- * | how much is under way                                   | `call_turns.ts`              |
+ * | owns                            | file                |
+ * |---------------------------------|---------------------|
+ * | endpoint selection and retries  | `http_client.ts`    |
+ * | an address and its connections  | `endpoint.ts`       |
+ * | a connection and its liveness   | `connection.ts`     |
+ * | the addresses behind a name     | `host_addresses.ts` |
+ * | the CAs trusted by default      | `system_ca.ts`      |
+ * | unary calls                     | `single_call.ts`    |
+ * | bidirectional streams           | `message_stream.ts` |
+ * | the limit on requests in flight | `call_turns.ts`     |
  *
  * @module
  */

@@ -13,25 +13,19 @@ import {
 } from "../../etcd/protocol/mod.ts";
 import type { Connection } from "./connection.ts";
 
-/** A request that is answered once. */
+/** A unary gRPC call. */
 export interface SingleCall {
-  /** What is asked. */
   readonly method: Method;
   /** The request, encoded. */
   readonly body: Uint8Array;
-  /** Whether it changes anything when it is done. */
+  /** Whether it may change etcd's state. */
   readonly mayChange: boolean;
-  /** Milliseconds that an endpoint has to answer. */
+  /** The timeout per endpoint. */
   readonly timeoutMs: number;
-  /** Gives it up. */
   readonly signal: AbortSignal | undefined;
 }
 
-/**
- * Makes a request over a connection that is ready.
- *
- * @throws {EtcdError}
- */
+/** Makes one call over a ready connection. Fails with an `EtcdError`. */
 export function askOnce(
   connection: Connection,
   call: SingleCall,
@@ -55,7 +49,7 @@ export function askOnce(
     if (failure === undefined && answer !== undefined) return resolve(answer);
     const { code, message, answerBytes, cause } = failure ?? notEtcd("it is empty");
     const isRefused = isEtcdRefusal(code) || isWrongMember(message);
-    // What was too large was done before it was answered.
+    // A response that is too large still means that the request was applied.
     const sent = call.mayChange && (answerBytes !== undefined || !isRefused);
     reject(new EtcdError(code, message, { sent, answerBytes, cause }));
   };
@@ -92,7 +86,7 @@ export function askOnce(
     try {
       reader.push(chunk);
     } catch (error) {
-      // The first bytes may come before the headers, which may say more of what is wrong.
+      // Data may arrive before the headers, which may explain the error better.
       failure = error as EtcdError;
       if (isGreeted) fail(failure);
     }
@@ -100,7 +94,7 @@ export function askOnce(
   stream.on("trailers", (trailers) => {
     hasStatus = true;
     failure ??= statusOf(trailers);
-    // The last bytes may come behind the trailers.
+    // The last data may arrive after the trailers.
     if (failure !== undefined || answer !== undefined) end();
   });
   stream.on("error", () => {});
@@ -115,7 +109,7 @@ export function askOnce(
   return promise;
 }
 
-/** Reads an answer; anything else is an error with a name. */
+/** Decodes a response, or throws an `EtcdError` if it is malformed. */
 export function decodeAnswer(method: Method, message: Uint8Array): object {
   try {
     return decodeMessage(method.response, message);
@@ -125,12 +119,12 @@ export function decodeAnswer(method: Method, message: Uint8Array): object {
   }
 }
 
-/** The error of a request whose caller does not want it any more. */
+/** The error for a cancelled request. */
 export function givenUp(): EtcdError {
   return new EtcdError(ETCD_CODES.CANCELLED, "the request was cancelled");
 }
 
-/** The error of a stream that ended by itself. */
+/** The error for a stream that ended unexpectedly. */
 export function broken(): EtcdError {
   return new EtcdError(ETCD_CODES.UNAVAILABLE, "the connection broke");
 }

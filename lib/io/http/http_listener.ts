@@ -1,24 +1,20 @@
 import type { Address } from "../../core/mod.ts";
 import { checkMayListen, listenError } from "../net_access.ts";
 
-/** Something that listens for HTTP. */
+/** A running HTTP server. */
 export interface SystemHttpListener {
-  /** Where, with the port that was given for port 0. */
+  /** The bound address, with the actual port if 0 was requested. */
   readonly address: Address;
-  /** Takes no more requests, and ends those that are under way. */
+  /** Stops the server, after a short grace period for requests in flight. */
   close(): Promise<void>;
 }
 
-/** Milliseconds that answers have to be sent to their end, when it closes. */
+/** Milliseconds that responses in flight get to finish on close. */
 const CLOSE_MS = 1_000;
-/** Milliseconds until it listens again, when the process had no file left: some are free then. */
+/** Milliseconds before listening again after running out of file descriptors. */
 const LISTEN_AGAIN_MS = 100;
 
-/**
- * Listens for HTTP.
- *
- * @throws {ClusterError} `ADDRESS_TAKEN` or `NOT_PERMITTED`, saying what to do.
- */
+/** Starts an HTTP server. Throws `ADDRESS_TAKEN` or `NOT_PERMITTED`. */
 export function listenForHttp(
   address: Address,
   handle: (request: Request) => Response | Promise<Response>,
@@ -44,10 +40,10 @@ export function listenForHttp(
   const bound = { host: address.host, port: serving.port };
   let isClosed = false;
   let timer: ReturnType<typeof setTimeout> | undefined;
-  /** Without a file for one connection more the runtime ends all of HTTP, and tells nobody else. */
+  /** When out of file descriptors, the runtime stops the whole server, so restart it. */
   const watch = () => {
     serving.finished.catch(() => {
-      // Those that are open hold the files.
+      // Close the open connections, which hold the descriptors.
       serving.end();
       if (!isClosed) timer = setTimeout(listenAgain, LISTEN_AGAIN_MS);
     });
@@ -66,8 +62,7 @@ export function listenForHttp(
     close: async () => {
       isClosed = true;
       clearTimeout(timer);
-      // `shutdown` would wait for a client that does not read its answer, and cannot be hurried
-      // then.
+      // `shutdown` would wait for a client that does not read, and cannot be interrupted.
       const { promise, resolve } = Promise.withResolvers<void>();
       const patience = setTimeout(resolve, CLOSE_MS);
       allSent = resolve;
@@ -79,7 +74,7 @@ export function listenForHttp(
   };
 }
 
-/** HTTP as the runtime speaks it, until its first failure. */
+/** One run of the runtime's HTTP server, until its first failure. */
 interface Serving {
   readonly port: number;
   /** Rejects when it has failed. */

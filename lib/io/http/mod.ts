@@ -1,6 +1,5 @@
 /**
- * HTTP on this machine: what listens for it, and what speaks it to others. It is loaded by nodes
- * alone that do one of the two.
+ * The HTTP server and client. Only nodes that use one of them load this.
  *
  * @module
  */

@@ -16,7 +16,7 @@ export async function postJson(
 ): Promise<{ status: number; retryAfter: string | null; body: string }> {
   const { protocol, hostname, port } = new URL(url);
   const host = `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`;
-  // Deno would ask a person on a terminal, and stop the whole program until there is an answer.
+  // On a terminal, Deno's permission prompt would stop the node.
   if (Deno.permissions.querySync({ name: "net", host }).state !== "granted") {
     const flag = `--allow-net=${host}`;
     throw new ClusterError("NOT_PERMITTED", `start with --allow-net, or with ${flag} too`, {
@@ -30,7 +30,7 @@ export async function postJson(
     redirect: "manual",
     signal,
   }).catch((error) => {
-    // "fetch failed" is what it says itself, and its cause begins with the URL, which is known.
+    // The message is only "fetch failed". Use the cause, without the URL that it repeats.
     if (!(error instanceof TypeError && error.cause instanceof Error)) throw error;
     const reason = error.cause.message.replace(`error sending request for url (${url}): `, "");
     throw new Error(reason, { cause: error });

@@ -5,18 +5,18 @@ import { endGroup } from "./group_exit.ts";
 import { groupSignals, mayRun } from "./process_group.ts";
 
 /**
- * What a terminal sends to all programs on it: passed on, it would come twice, which means "at
- * once" to many.
+ * Signals that a terminal already sends to the child. Many programs treat a second one as "exit at
+ * once", so they are not forwarded.
  */
 const KEYS: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
 /**
- * Starts a program. No way in which we end leaves it alive, as far as our permissions reach: it
- * ends with us when we exit or an error goes uncaught, and a guard ends it when we are killed.
+ * Starts a program that does not outlive this process, as far as permissions allow. It is killed on
+ * exit or an uncaught error, and a guard process ends it if we are killed.
  *
- * @param environment what it finds there beside our own.
- * @throws {ClusterError} `NOT_PERMITTED` when it may not be started.
- * @throws {CannotRun} when it cannot be.
+ * @param environment variables added to our own.
+ * @throws {ClusterError} `NOT_PERMITTED` without the permission.
+ * @throws {CannotRun} if it cannot be started.
  */
 export function startChildProgram(
   command: readonly string[],
@@ -25,7 +25,7 @@ export function startChildProgram(
   const [program = "", ...args] = command;
   if (!mayStart(program, { env: environment })) throw notPermitted(program);
   const isOnTerminal = Deno.stdin.isTerminal();
-  // A session of its own would take the terminal away from it.
+  // A new session would detach it from the terminal.
   const group = isOnTerminal ? undefined : groupSignals();
   const guard = startGuard();
   let child: Deno.ChildProcess;
@@ -71,7 +71,7 @@ export function startChildProgram(
   };
 }
 
-/** Calls back when this process is about to end otherwise than by a signal. */
+/** Calls back when this process is about to end, other than by a signal. */
 function mindOurEnd(callback: () => void): () => void {
   const events = ["unload", "error", "unhandledrejection"];
   for (const event of events) globalThis.addEventListener(event, callback);
@@ -81,8 +81,8 @@ function mindOurEnd(callback: () => void): () => void {
 }
 
 /**
- * Reads whom to watch, then "done" or the end of the input: the end alone means that we are gone.
- * It ends with its input, so nothing else has to end it; SIGCONT looks whether anybody is left.
+ * The guard reads its target, then "done". End of input without "done" means that we died. SIGCONT
+ * tests whether the target still exists.
  */
 const SCRIPT = `trap '' HUP INT QUIT TERM USR1 USR2 ALRM
 read -r target || exit 0
@@ -93,27 +93,20 @@ while [ "$i" -lt 50 ] && kill -s CONT -- "$target"; do sleep 0.1 || sleep 1; i=$
 kill -s KILL -- "$target"
 `;
 
-/**
- * A process that ends a program when we are killed in a way that nobody hears: SIGKILL, or a crash.
- */
+/** A process that ends a program if we die without cleanup, by SIGKILL or a crash. */
 interface ProgramGuard {
-  /** Names the program: its process id, or that of its group with a minus. */
+  /** Sets the target: a process id, or a negated group id. */
   watch(target: number): void;
-  /** Nothing is to be ended any more; resolves when the guard is gone. */
+  /** Stops the guard, and resolves when it has exited. */
   dismiss(): Promise<void>;
 }
 
-/**
- * Starts a guard where the permissions let us: `--allow-run` for any program, or with `sh` on its
- * list.
- *
- * @returns `undefined` where there is none.
- */
+/** Starts a guard. Returns `undefined` on Windows, or without permission to run `sh`. */
 export function startGuard(): ProgramGuard | undefined {
   if (Deno.build.os === "windows" || !mayRun("sh")) return undefined;
   let shell: Deno.ChildProcess;
   try {
-    // In a session of its own: what ends our whole group must not end the guard.
+    // A new session, so that a signal to our group does not end the guard.
     shell = new Deno.Command("sh", {
       args: ["-c", SCRIPT],
       env: withoutSecrets,
@@ -127,8 +120,7 @@ export function startGuard(): ProgramGuard | undefined {
   }
   const writer = shell.stdin.getWriter();
   const encoder = new TextEncoder();
-  // A guard that is gone does not count; the program is looked after as if there had never been
-  // one.
+  // If the guard has died, carry on without it.
   const tell = (line: string) => writer.write(encoder.encode(line)).catch(() => {});
   return {
     watch: (target) => void tell(`${target}\n`),

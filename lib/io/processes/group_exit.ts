@@ -37,9 +37,8 @@ export async function groupExit(
 }
 
 /**
- * Ends a group: SIGTERM, and SIGKILL after a timeout.
- *
- * @param wasAsked whether it was sent SIGTERM before: twice would mean "at once" to many.
+ * Ends a group with SIGTERM, then SIGKILL after a timeout. If `wasAsked`, SIGTERM was already sent
+ * and is not repeated, since many programs would then exit at once.
  */
 export async function endGroup(
   signals: GroupSignals,

@@ -2,42 +2,37 @@ const NEWLINE = 0x0a;
 /** U+FFFD in UTF-8. */
 const REPLACEMENT_BYTES = 0xef_bf_bd;
 
-/** What becomes of lines. */
+/** Receives the lines of a `LineSplitter`. */
 export interface LineSink {
   /** A line, without its end; `isMalformed`: invalid UTF-8 in it was replaced by U+FFFD. */
   line(text: string, isMalformed: boolean): void;
-  /**
-   * A line reached the bound before its end; what follows up to its end is dropped.
-   *
-   * @param beginning of the line, as much as the bound lets through.
-   */
+  /** A line exceeded the limit. `beginning` is the part that fit; the rest is dropped. */
   tooLong(beginning: string): void;
 }
 
-/** Cuts a stream of UTF-8 bytes into lines, of which none is kept past a bound. */
+/** Splits a stream of UTF-8 bytes into lines of bounded length. */
 export class LineSplitter {
   readonly #limit: number;
   readonly #sink: LineSink;
   readonly #decoder = new TextDecoder();
-  /** What has come of the line that has not ended. */
+  /** The unfinished line. */
   #pieces: string[] = [];
   #length = 0;
   #isDropping = false;
   /** How often U+FFFD itself was written in the current line. */
   #writtenReplacements = 0;
-  /** The last three bytes that came: a character may span two chunks. */
+  /** The last three bytes: a character may span two chunks. */
   #lastBytes = 0;
 
-  /** Whether the stream is over, so that a line which follows had no line break. */
+  /** Whether the stream has ended, so that a line emitted now had no line break. */
   hasEnded = false;
 
-  /** @param limit characters of one line. */
+  /** `limit` is in characters per line. */
   constructor(limit: number, sink: LineSink) {
     this.#limit = limit;
     this.#sink = sink;
   }
 
-  /** Takes what came. */
   push(bytes: Uint8Array): void {
     const text = this.#decoder.decode(bytes, { stream: true });
     if (!text.includes("\ufffd")) {
@@ -59,7 +54,7 @@ export class LineSplitter {
     return this.#lastBytes = (this.#lastBytes << 8 | byte) & 0xff_ffff;
   }
 
-  /** The stream is over: what came last is a line, ended or not. */
+  /** Flushes the unfinished line. */
   end(): void {
     this.#take(this.#decoder.decode());
     this.hasEnded = true;
@@ -83,7 +78,6 @@ export class LineSplitter {
     this.#sink.tooLong(beginning);
   }
 
-  /** A line has ended with that. */
   #finish(last: string): void {
     const written = this.#writtenReplacements;
     this.#writtenReplacements = 0;

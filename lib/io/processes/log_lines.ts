@@ -14,7 +14,6 @@ export class LogLines {
     this.#log = log;
   }
 
-  /** Takes what came. */
   push(bytes: Uint8Array): void {
     const text = this.#unfinished + this.#decoder.decode(bytes, { stream: true });
     const lines = text.split("\n").flatMap((line) => piecesOf(line, LOG_LINE_CHARACTERS));
@@ -24,7 +23,7 @@ export class LogLines {
     if (this.#unfinished !== "") this.#timer ??= setTimeout(() => this.#flush(), UNFINISHED_MS);
   }
 
-  /** The stream is over. */
+  /** Flushes the unfinished line. */
   end(): void {
     this.#unfinished += this.#decoder.decode();
     this.#flush();

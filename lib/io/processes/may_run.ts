@@ -3,21 +3,16 @@ import { environmentOf, pathFrom } from "./environment.ts";
 import { scriptFault } from "./script_header.ts";
 import { groupSignals, mayRun } from "./process_group.ts";
 
-/**
- * Bytes of an argument that no system takes: the program is looked up, opened, and never started.
- */
+/** An argument size that every OS rejects, after it has found and opened the program. */
 const IMPOSSIBLE_ARGUMENT_BYTES = 4_194_304;
 
 /**
- * Makes sure that a program may and can be started; it never asks for the permission.
+ * Checks that a program can be started, without prompting for permission.
  *
- * @param leadsGroup whether it will lead a process group of its own: one that is given our own
- * input and output does not on a terminal.
- * @param cwd where it will run; by default where we do.
- * @param env its own variables.
- * @returns what a person should know: that signals do not reach what the program starts.
- * @throws {ClusterError} `NOT_PERMITTED`, naming exactly the permission that is missing.
- * @throws {CannotRun} when there is no such program, or it is not a program.
+ * @param leadsGroup whether it will lead a process group. One that shares our terminal does not.
+ * @returns a warning if signals will not reach its children.
+ * @throws {ClusterError} `NOT_PERMITTED`, naming the missing permission.
+ * @throws {CannotRun} if the program is missing or not executable.
  */
 export function checkMayRun(
   program: string,
@@ -37,7 +32,7 @@ export function checkMayRun(
     : undefined;
 }
 
-/** Whether a program is permitted by its name, or by a path where it will be looked for. */
+/** Whether a program is permitted by its name, or by a path at which it may be found. */
 export function mayStart(
   program: string,
   { cwd = ".", env }: Omit<ProgramStart, "command">,
@@ -47,7 +42,7 @@ export function mayStart(
   return directories.some((directory) => mayRun(pathFrom(directory, program)));
 }
 
-/** That a program may not be started, and what would permit it. */
+/** The error for a missing `--allow-run` permission. */
 export function notPermitted(program: string): ClusterError {
   return new ClusterError(
     "NOT_PERMITTED",
@@ -56,7 +51,7 @@ export function notPermitted(program: string): ClusterError {
   );
 }
 
-/** That a program cannot be started, from what the system said. */
+/** Explains why a program could not be spawned. */
 export function cannotRun(program: string, error: unknown, cwd?: string): CannotRun {
   const isMissing = error instanceof Deno.errors.NotFound;
   // The system also says "not found" of a script whose interpreter is missing.
@@ -79,13 +74,13 @@ export function cannotRun(program: string, error: unknown, cwd?: string): Cannot
 }
 
 /**
- * Makes the system look a program up, without starting it: the argument is longer than any system
- * takes. No permission but the one to run it is needed for that.
+ * Makes the OS look up a program without starting it, by passing an oversized argument. This needs
+ * only the permission to run it.
  */
 function tryToRun(program: string, options: ReturnType<typeof environmentOf>): void {
   try {
     const args = ["x".repeat(IMPOSSIBLE_ARGUMENT_BYTES)];
-    // What it would be given is not opened: what is wrong there would be taken for the program's.
+    // Inherit the streams: a failure to open new ones would be blamed on the program.
     const stdio = { stdin: "inherit", stdout: "inherit", stderr: "inherit" } as const;
     new Deno.Command(program, { args, ...stdio, ...options }).spawn().kill("SIGKILL");
   } catch (error) {

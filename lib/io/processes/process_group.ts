@@ -1,25 +1,14 @@
 import { withoutSecrets } from "./environment.ts";
 
-/**
- * How the members of a process group are signalled: what a program started beside the program
- * itself.
- */
+/** Sends signals to process groups. */
 export interface GroupSignals {
-  /**
-   * Sends a signal to all of the group; it is on its way when this returns.
-   *
-   * @param leader the process id of the program that leads the group.
-   * @returns whether anybody of the group was there to get it.
-   */
+  /** Signals the group that `leader` leads. Resolves to whether any process received it. */
   send(leader: number, signal: Deno.Signal): Promise<boolean>;
 }
 
 /**
- * The way to signal process groups that our permissions leave: Deno lets `Deno.kill` do so with
- * `--allow-run` for any program alone, and with a list of programs the program `kill` has to be on
- * it.
- *
- * @returns `undefined` when only the program itself can be signalled.
+ * Signals groups with `Deno.kill`, which needs an unrestricted `--allow-run`, or else with the
+ * `kill` program. Returns `undefined` if neither is permitted.
  */
 export function groupSignals(): GroupSignals | undefined {
   if (Deno.build.os === "windows") return undefined;
@@ -27,9 +16,7 @@ export function groupSignals(): GroupSignals | undefined {
   return mayRun("kill") ? { send: spawnKill } : undefined;
 }
 
-/**
- * Whether a program may be started, or any when none is named; it never asks for the permission.
- */
+/** Whether a program may be run or, without `command`, every program. It never prompts. */
 export function mayRun(command?: string): boolean {
   const descriptor = command === undefined
     ? { name: "run" } as const
@@ -42,7 +29,7 @@ function killGroup(leader: number, signal: Deno.Signal): boolean {
     Deno.kill(-leader, signal);
     return true;
   } catch {
-    // Nobody of it is left, or what is left belongs to another user by now.
+    // The group is gone, or now belongs to another user.
     return false;
   }
 }
@@ -59,7 +46,7 @@ async function spawnKill(leader: number, signal: Deno.Signal): Promise<boolean> 
     });
     return (await command.spawn().status).success;
   } catch {
-    // The program was permitted by a path, and is gone since.
+    // `kill` was permitted, but has since been removed.
     return false;
   }
 }

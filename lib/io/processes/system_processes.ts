@@ -29,7 +29,7 @@ const LOG_BYTES_PER_MS = 4_096;
 export class SystemProcesses implements Processes {
   #record: GroupRecord | undefined;
 
-  /** Makes sure that a program may and can be started. */
+  /** See `Processes.check`. */
   check(program: string, cwd?: string, env?: ProgramStart["env"]): string | undefined {
     return checkMayRun(program, true, cwd, env);
   }
@@ -54,7 +54,7 @@ export class SystemProcesses implements Processes {
         stdin: "piped",
         stdout: "piped",
         stderr: "piped",
-        // The keys of a terminal are for us: a node drains its workers.
+        // Keep Ctrl-C from reaching the workers directly: the node drains them.
         detached: Deno.build.os !== "windows",
       }).spawn();
     } catch (error) {
@@ -64,13 +64,12 @@ export class SystemProcesses implements Processes {
     return new SystemProcess(child, handler, start.isDaemon === true, this.#record);
   }
 
-  /** What groups take. */
+  /** Measures the memory and CPU usage of groups. */
   usage(leaders: readonly number[], told: (usage: UsageOfGroups | ClusterError) => void): void {
     processUsage(leaders).catch((error) => ClusterError.from(error)).then(told);
   }
 }
 
-/** A program that runs. */
 class SystemProcess implements RunningProcess {
   readonly #child: Deno.ChildProcess;
   readonly #group: GroupSignals | undefined = groupSignals();
@@ -109,7 +108,7 @@ class SystemProcess implements RunningProcess {
   }
 
   kill(signal: "TERM" | "KILL"): void {
-    // Its process id may be another's by now.
+    // Its process id may have been reused.
     if (this.#isGone) return;
     // A second SIGTERM means "at once" to many programs.
     if (signal === "TERM" && this.#wasTerminated) return;
@@ -123,13 +122,13 @@ class SystemProcess implements RunningProcess {
     }
   }
 
-  /** Its end is that of its group: a process that left the group may hold the pipes for ever. */
+  /** Waits for the group to end, not the pipes: a process that left the group may hold them. */
   async #follow(handler: ProcessHandler, pipes: readonly OutputPipe[]): Promise<void> {
     const read = Promise.all(pipes.map((pipe) => pipe.read()));
     const { code, signal } = await this.#child.status;
     const how = signal === null ? { code, signal } : { code: null, signal };
     if (this.#group !== undefined && await this.#group.send(this.pid, "SIGCONT")) {
-      // Its last replies count.
+      // Read its last replies first.
       await atMost(LEFTOVER_MS, read);
       if (handler.leaderEnded === undefined) this.kill("KILL");
       else handler.leaderEnded(how);
@@ -148,14 +147,13 @@ class SystemProcess implements RunningProcess {
   }
 }
 
-/** Waits for a promise, but no longer than so many milliseconds. */
 async function atMost(ms: number, promise: Promise<unknown>): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   await Promise.race([promise, new Promise((resolve) => timer = setTimeout(resolve, ms))]);
   clearTimeout(timer);
 }
 
-/** What a program writes, cut into lines. */
+/** Reads a program's output as lines. */
 class OutputPipe {
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
   readonly #lines: LineSplitter | LogLines;
@@ -194,7 +192,6 @@ class OutputPipe {
     }
   }
 
-  /** Reads to the end. */
   async read(): Promise<void> {
     try {
       for (let part = await this.#reader.read(); !part.done; part = await this.#reader.read()) {
@@ -202,12 +199,12 @@ class OutputPipe {
         else this.#lines.push(part.value);
       }
     } catch {
-      // A pipe that breaks is one that has ended.
+      // Treat a broken pipe as the end.
     }
     this.#lines.end();
   }
 
-  /** Reads no more; what waits in a line that has not ended comes first. */
+  /** Stops reading. The unfinished line is still flushed. */
   close(): void {
     void this.#reader.cancel().catch(() => {});
   }
@@ -243,18 +240,18 @@ export class InputPipe {
   #waiting = "";
   #isWriting = false;
   #isOver = false;
-  /** Whether the writer was told that something waits. */
+  /** Whether a `write` has returned `false`. */
   #owesWritable = false;
 
-  /** @param writable told when all has been taken, after a `write` that said `false`. */
+  /** `writable` is called when the pipe has drained, after a `write` that returned `false`. */
   constructor(stream: WritableStream<Uint8Array>, writable: () => void) {
     this.#writer = stream.getWriter();
     this.#writable = writable;
-    // A program that is gone, or has closed its input, is told of by its end.
+    // Ignore a broken pipe: the program's exit is reported separately.
     this.#writer.closed.catch(() => {});
   }
 
-  /** Sends a line; says whether everything before it has been taken. */
+  /** Queues a line. Returns `false` for back-pressure. */
   write(line: string): boolean {
     if (this.#isOver) return true;
     this.#waiting += line;
@@ -264,7 +261,7 @@ export class InputPipe {
     return !this.#owesWritable;
   }
 
-  /** Ends the input behind what waits. */
+  /** Closes the input after the queued lines. */
   end(): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -274,7 +271,7 @@ export class InputPipe {
   async #pump(): Promise<void> {
     this.#isWriting = true;
     try {
-      // What one turn of the event loop sends goes out in one write.
+      // The lines of one turn share a write.
       await undefined;
       while (this.#waiting !== "") {
         const bytes = this.#encoder.encode(this.#waiting);
@@ -297,7 +294,7 @@ export class InputPipe {
     try {
       await this.#writer.close();
     } catch {
-      // It is closed already, by the program or by its end.
+      // The program has closed it, or exited.
     }
   }
 }

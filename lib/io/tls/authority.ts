@@ -10,9 +10,8 @@ import * as asn1 from "npm:asn1js@4.1.0";
 import type { Authority, CertificateTimes, KeyPair } from "../../core/mod.ts";
 import { readPublicKey } from "./public_key.ts";
 
-/** The curve P-256, which the TLS of every language takes, as OpenSSL calls it. */
+/** OpenSSL's name for P-256, which every language's TLS supports. */
 const CURVE = "prime256v1";
-/** With which every certificate and request is signed. */
 const HASH = "sha256";
 /** Object identifiers of RFC 5280 and RFC 5758 that we write. */
 const OID = {
@@ -27,17 +26,16 @@ const OID = {
   clientAuth: "1.3.6.1.5.5.7.3.2",
   ecdsaWithSha256: "1.2.840.10045.4.3.2",
 } as const;
-/** The class of tags that say which of several optional values it is (X.690, 8.1.2.2). */
+/** The context-specific tag class (X.690, 8.1.2.2). */
 const CONTEXT = 3;
 /** The tag of a URI among the names of a certificate (RFC 5280, 4.2.1.6). */
 const URI_NAME = 6;
 /** Years from this one on are written with four digits (RFC 5280, 4.1.2.5). */
 const FOUR_DIGITS_FROM = 2050;
 
-/** Any value of ASN.1. */
 type Value = asn1.AsnType;
 
-/** Draws a key pair on the curve P-256. */
+/** Generates a P-256 key pair. */
 export function newKeyPair(): KeyPair {
   return generateKeyPairSync("ec", {
     namedCurve: CURVE,
@@ -46,11 +44,7 @@ export function newKeyPair(): KeyPair {
   });
 }
 
-/**
- * Makes an authority, signed by itself.
- *
- * @param name what it is called in the certificates that it signs.
- */
+/** Creates a self-signed CA with the common name `name`. */
 export function newAuthority(name: string, times: CertificateTimes): Authority {
   const { privateKey, publicKey } = newKeyPair();
   const subject = nameOf(name);
@@ -60,19 +54,14 @@ export function newAuthority(name: string, times: CertificateTimes): Authority {
   return { certificate, privateKey };
 }
 
-/** Makes the certificate by which who trusts an older authority believes a newer one. */
+/** Signs a new CA with the old one, so that peers that trust the old also accept the new. */
 export function crossSign(older: Authority, newer: Authority, times: CertificateTimes): string {
   const { subject, publicKey } = partsOf(newer.certificate);
   const extensions = authorityExtensions();
   return sign(signerOf(older), { subject, publicKey, times, extensions });
 }
 
-/**
- * Signs a member's certificate, which is good for both ends of a link.
- *
- * @param uri the one name that it is for.
- * @param publicKey of the member, in PEM.
- */
+/** Signs a member's certificate, for client and server use, with `uri` as its only name. */
 export function signMember(
   authority: Authority,
   uri: string,
@@ -86,19 +75,14 @@ export function signMember(
   });
 }
 
-/** Asks for a certificate: shows a public key, and proves that its private half is there. */
+/** Creates a certificate signing request (CSR), which proves possession of the private key. */
 export function newRequest({ publicKey, privateKey }: KeyPair): string {
-  // Version 0, a name that nobody reads, the key, and no attributes (RFC 2986, 4.1).
+  // Version 0, an unused name, the key, and no attributes (RFC 2986, 4.1).
   const info = sequence(integer(0), nameOf("muster"), keyInfo(publicKey), context(0));
   return pem("CERTIFICATE REQUEST", signed(info, privateKey));
 }
 
-/**
- * Reads a request for a certificate.
- *
- * @returns the public key, in PEM; `undefined` when it is no such request, its key is of another
- * kind than ours, or its maker has not shown the private half.
- */
+/** Returns a CSR's public key in PEM; `undefined` if it is malformed, not P-256 or badly signed. */
 export function publicKeyOfRequest(request: string): string | undefined {
   try {
     const [info, algorithm, signature] = partsIn(parse(request));
@@ -106,7 +90,7 @@ export function publicKeyOfRequest(request: string): string | undefined {
     const isOurs = algorithm?.isEqual(signatureAlgorithm()) === true;
     if (!isOurs || key === undefined || !(signature instanceof asn1.BitString)) return undefined;
     const publicKey = pem("PUBLIC KEY", key);
-    // It throws for another curve, and for keys that are on none.
+    // Throws unless it is a P-256 key.
     keyInfo(publicKey);
     const isShown = verify(HASH, bytesOf(info), publicKey, signature.valueBlock.valueHexView);
     return isShown ? publicKey : undefined;
@@ -116,16 +100,14 @@ export function publicKeyOfRequest(request: string): string | undefined {
 }
 
 interface Signer {
-  /** What it is called. */
   readonly subject: Value;
   readonly publicKey: string;
-  /** Whether its certificate says by what its key is found: older ones do not. */
+  /** Whether its certificate has a subject key identifier; older ones do not. */
   readonly isIdentified: boolean;
   readonly privateKey: string;
 }
 
 interface ToSign {
-  /** The name of the node that it is for. */
   readonly subject: Value;
   readonly publicKey: string;
   readonly times: CertificateTimes;
@@ -134,10 +116,10 @@ interface ToSign {
 
 function sign(signer: Signer, { subject, publicKey, times, extensions }: ToSign): string {
   const serial = randomBytes(16);
-  // A number that begins with 0x40 is positive, and as long as every other.
+  // A leading 0x40 makes the serial positive and of fixed length.
   serial[0] = 0x40;
   const certificate = sequence(
-    // The third version, the one that has extensions (RFC 5280, 4.1.2.1).
+    // Version 3, which has extensions (RFC 5280, 4.1.2.1).
     context(0, integer(2)),
     new asn1.Integer({ valueHex: serial }),
     signatureAlgorithm(),
@@ -150,14 +132,14 @@ function sign(signer: Signer, { subject, publicKey, times, extensions }: ToSign)
   return pem("CERTIFICATE", signed(certificate, signer.privateKey));
 }
 
-/** Something with the signature that certificates and requests have alike. */
+/** Wraps the contents of a certificate or CSR with its signature. */
 function signed(content: Value, privateKey: string): Value {
   const signature = signWith(HASH, bytesOf(content), privateKey);
   return sequence(content, signatureAlgorithm(), new asn1.BitString({ valueHex: signature }));
 }
 
 function authorityExtensions(): Value[] {
-  // One step may stand between it and a member: an authority that it certifies when it is replaced.
+  // Path length 1 allows one intermediate: the next CA, cross-signed during a rotation.
   const constraints = sequence(new asn1.Boolean({ value: true }), integer(1));
   return [
     extension(OID.basicConstraints, constraints, true),
@@ -178,7 +160,7 @@ function memberExtensions(uri: string): Value[] {
   ];
 }
 
-/** Without them strict clients refuse a certificate: those of Python from 3.13 on. */
+/** Strict clients, such as Python 3.13 and later, refuse certificates without these. */
 function keyIdentifiers(publicKey: string, signer: Signer): Value[] {
   const own = new asn1.OctetString({ valueHex: keyIdentifier(publicKey) });
   const ofSigner = sequence(primitive(0, keyIdentifier(signer.publicKey)));
@@ -188,21 +170,19 @@ function keyIdentifiers(publicKey: string, signer: Signer): Value[] {
   ];
 }
 
-/** Identifies the certificate with that key: 160 bits of its hash (RFC 7093, 2). */
+/** The first 160 bits of the key's SHA-256 (RFC 7093, 2). */
 function keyIdentifier(publicKey: string): Uint8Array {
   const [_algorithm, key] = partsIn(keyInfo(publicKey));
   if (!(key instanceof asn1.BitString)) throw new RangeError("That is not a public key");
   return createHash("sha256").update(key.valueBlock.valueHexView).digest().subarray(0, 20);
 }
 
-/** @param isCritical whether who does not know it must refuse the certificate. */
 function extension(id: string, value: Value, isCritical = false): Value {
   const content = new asn1.OctetString({ valueHex: value.toBER() });
   const critical = isCritical ? [new asn1.Boolean({ value: true })] : [];
   return sequence(objectId(id), ...critical, content);
 }
 
-/** A name that has a common name alone. */
 function nameOf(commonName: string): Value {
   const value = new asn1.Utf8String({ value: commonName });
   return sequence(new asn1.Set({ value: [sequence(objectId(OID.commonName), value)] }));
@@ -219,11 +199,7 @@ function time(at: number): Value {
     : new asn1.GeneralizedTime({ valueDate });
 }
 
-/**
- * A public key as it stands in certificates (SPKI).
- *
- * @throws {TypeError} when it is not one of ours.
- */
+/** A public key as SPKI. Throws a `TypeError` unless it is P-256. */
 function keyInfo(publicKey: string): Value {
   return read(readPublicKey(publicKey).export({ type: "spki", format: "der" }));
 }
@@ -232,7 +208,7 @@ function signerOf({ certificate, privateKey }: Authority): Signer {
   return { ...partsOf(certificate), privateKey };
 }
 
-/** Whose a certificate is, as it says it: issuers are compared byte by byte. */
+/** Keeps the subject as encoded, because issuer names are compared byte by byte. */
 function partsOf(certificate: string): Omit<Signer, "privateKey"> {
   const [content] = partsIn(parse(certificate));
   const [_version, _serial, _signature, _issuer, _times, subject, key, more] = partsIn(content);
@@ -246,12 +222,12 @@ function sequence(...value: Value[]): Value {
   return new asn1.Sequence({ value });
 }
 
-/** One of several optional values, told from the others by its number. */
+/** A constructed context-specific value. */
 function context(tagNumber: number, ...value: Value[]): Value {
   return new asn1.Constructed({ idBlock: { tagClass: CONTEXT, tagNumber }, value });
 }
 
-/** Bytes that are such a value. */
+/** A primitive context-specific value. */
 function primitive(tagNumber: number, valueHex: Uint8Array): Value {
   return new asn1.Primitive({ idBlock: { tagClass: CONTEXT, tagNumber }, valueHex });
 }
@@ -272,7 +248,6 @@ function partsIn(value: Value | undefined): readonly Value[] {
   return value instanceof asn1.Constructed ? value.valueBlock.value : [];
 }
 
-/** @throws {RangeError} when that is not one value in DER, whole. */
 function read(der: Uint8Array): Value {
   const { result, offset } = asn1.fromDER(der);
   if (offset < 0) throw new RangeError(`That is not DER: ${result.error}`);

@@ -3,18 +3,17 @@ import { Duplex } from "node:stream";
 
 /** Bytes of the first read: most connections are idle most of the time, and hold one buffer. */
 const SMALL_READ_BYTES = 1_024;
-/** Bytes of a read once smaller ones were filled. */
+/** Bytes per read after a read has filled the small buffer. */
 const LARGE_READ_BYTES = 65_536;
 
 /** What the duplex uses of a connection. */
 export type RawConnection = Pick<Deno.TcpConn, "read" | "write" | "closeWrite" | "close">;
 
 /**
- * A connection as the stream that `node:tls` wants, whose reading can be held.
+ * A connection as a duplex stream for `node:tls`, with back-pressure.
  *
- * A TLS socket takes all that its stream gives, whether anybody reads it or not, and pausing it
- * changes nothing. So the only place to stop a sender is below it: while the duplex is held it does
- * not read, the buffers of the kernel fill, and the other side has to wait.
+ * A TLS socket consumes all its input even when paused, so back-pressure must be applied below it.
+ * While held, the duplex does not read, the kernel's buffers fill, and the peer has to wait.
  */
 export class ConnDuplex extends Duplex {
   readonly #conn: RawConnection;
@@ -23,49 +22,41 @@ export class ConnDuplex extends Duplex {
   #isWanted = false;
   #isReading = false;
   #buffer = new Uint8Array(SMALL_READ_BYTES);
-  /** Whether the last read left nothing behind, so that the next one waits for bytes. */
+  /** Whether the last read emptied the socket, so that the next one will wait. */
   isDrained = true;
 
-  /**
-   * Takes a connection over.
-   *
-   * @param first what was read of it already.
-   */
+  /** `first` holds bytes that were already read from the connection. */
   constructor(conn: RawConnection, first?: Uint8Array) {
-    // Without half-open streams the last words of the side that ends first are lost.
+    // Without half-open streams, data is lost when one side ends first.
     super({ allowHalfOpen: true });
     this.#conn = conn;
     if (first !== undefined) this.push(Buffer.from(first));
   }
 
-  /** Reads nothing from now on, but for what is being read. */
+  /** Stops reading after the current read. */
   hold(): void {
     this.#isHeld = true;
   }
 
-  /** Reads on. */
+  /** Resumes reading. */
   release(): void {
     this.#isHeld = false;
     void this.#readOn();
   }
 
-  /** The stream has room. */
   override _read(): void {
     this.#isWanted = true;
     void this.#readOn();
   }
 
-  /** The stream has something to say. */
   override _write(chunk: Uint8Array, _encoding: string, done: (error?: Error) => void): void {
     this.#writeAll(chunk).then(() => done(), done);
   }
 
-  /** The stream says no more. */
   override _final(done: (error?: Error) => void): void {
     this.#conn.closeWrite().then(() => done(), done);
   }
 
-  /** The stream is over, both ways. */
   override _destroy(error: Error | null, done: (error?: Error | null) => void): void {
     try {
       this.#conn.close();
@@ -85,8 +76,7 @@ export class ConnDuplex extends Duplex {
         this.isDrained = bytes !== buffer.length;
         if (this.destroyed) break;
         this.push(bytes === null ? null : Buffer.from(buffer.buffer, 0, bytes));
-        // TLS copies what it is given, so that the next read may have the same buffer; but it takes
-        // nothing before it has begun.
+        // TLS copies its input, so the buffer can be reused, unless TLS has not started reading.
         const isTaken = this.readableLength === 0;
         this.#isWanted = isTaken && bytes !== null;
         const size = this.#bytesToRead(bytes ?? 0);
@@ -99,7 +89,7 @@ export class ConnDuplex extends Duplex {
     }
   }
 
-  /** The size of the next read, behind one of so many bytes. */
+  /** The size of the next read, given the size of the last. */
   #bytesToRead(bytes: number): number {
     const { length } = this.#buffer;
     if (bytes === length) return LARGE_READ_BYTES;

@@ -9,14 +9,10 @@ import { HANDSHAKE_MS, type LinkCredentials, type Millis } from "../../core/mod.
 import type { ConnDuplex } from "./conn_duplex.ts";
 
 /**
- * The accepting side of one handshake at a time.
- *
- * A server of `node:tls` does not say which of the streams that it was given a finished handshake
- * belongs to. One that has a single stream leaves no doubt, and making one takes a third of a
- * millisecond.
+ * Accepts one handshake at a time. A `node:tls` server does not say which stream a finished
+ * handshake belongs to, so each gets its own server, which takes 0.3 ms to create.
  */
 class HandshakeServer {
-  /** What it shows and trusts. */
   readonly credentials: LinkCredentials;
   readonly #server: Server;
   #done: ((socket: TLSSocket | undefined) => void) | undefined;
@@ -25,14 +21,14 @@ class HandshakeServer {
     this.credentials = credentials;
     this.#server = createServer({
       ...tlsOptions(credentials),
-      // A handshake that fails is kept in memory until its time is over: two minutes by default.
+      // A failed handshake stays in memory until this timeout, two minutes by default.
       handshakeTimeout: handshakeMs,
     });
     this.#server.on("secureConnection", (socket: TLSSocket) => this.#end(socket));
     this.#server.on("tlsClientError", (_error: Error, socket: TLSSocket) => {
       socket.on("error", () => {});
       this.#end(undefined);
-      // Until then it keeps what the handshake took, long after its connection is gone.
+      // Otherwise it keeps the handshake's memory long after the connection is gone.
       socket.destroy();
     });
   }
@@ -49,21 +45,18 @@ class HandshakeServer {
   }
 }
 
-/** Accepts handshakes; what a finished one used serves the next. */
+/** A pool of handshake servers. */
 export class HandshakeServers {
   readonly #handshakeMs: Millis;
   #idle: HandshakeServer[] = [];
 
-  /** @param handshakeMs after which one that is not finished has failed. */
   constructor(handshakeMs: Millis = HANDSHAKE_MS) {
     this.#handshakeMs = handshakeMs;
   }
 
   /**
-   * Begins a handshake.
-   *
-   * @param done told the socket; `undefined` when the other side does not speak TLS as we do. It is
-   * not told when the other side says nothing: its caller watches the time.
+   * Starts a handshake. `done` receives the socket, or `undefined` on failure. It is not called if
+   * the peer stays silent, so the caller needs its own timeout.
    */
   begin(
     credentials: LinkCredentials,

@@ -18,21 +18,17 @@ import {
  */
 export class Handshakes {
   readonly #ofHost = new Map<string, number>();
-  /**
-   * Ends each handshake of a stranger that waits for a word of the other side, the one that has
-   * waited for longest first.
-   */
+  /** Abort functions of the non-member handshakes that wait for their peer, longest wait first. */
   readonly #silent = new Set<() => void>();
   #count = 0;
 
-  /** How many are under way. */
   get count(): number {
     return this.#count;
   }
 
   /**
-   * Whether one more may begin; it is under way then, until `ended`. Where all places are taken a
-   * silent stranger makes room: a few addresses that say nothing would keep all others out.
+   * Admits a handshake, which counts until `ended`. When full, it evicts the longest-silent
+   * non-member, so that a few silent hosts cannot lock everyone out.
    */
   begin(host: string, isMember: boolean): boolean {
     const most = HANDSHAKES_AT_ONCE - (isMember ? 0 : HANDSHAKES_FOR_MEMBERS);
@@ -46,21 +42,17 @@ export class Handshakes {
     return true;
   }
 
-  /**
-   * A stranger is to speak now.
-   *
-   * @param end ends its handshake.
-   */
+  /** Marks a non-member handshake as waiting for its peer. `end` aborts it. */
   waitFor(end: () => void): void {
     this.#silent.add(end);
   }
 
-  /** It has spoken, or its handshake is over. */
+  /** Unmarks it: the peer has sent data, or the handshake has ended. */
   heard(end: () => void): void {
     this.#silent.delete(end);
   }
 
-  /** One of that host is over, however it ended. */
+  /** Releases a slot. */
   ended(host: string): void {
     this.#count--;
     const left = (this.#ofHost.get(host) ?? 1) - 1;
@@ -70,19 +62,18 @@ export class Handshakes {
 }
 
 /**
- * When TLS gets to read what strangers say in their handshakes: one piece in a turn of the event
- * loop, each host in its turn, and all together have their share of the time. With two hundred
- * certificates a handshake takes twenty times as long as without any, and many come at once.
+ * Throttles the handshakes of non-members: one read per event loop turn, round-robin by host,
+ * within a shared CPU budget. A handshake with 200 certificates takes 20 times as long as one
+ * without.
  *
- * So strangers that come too fast wait, and are not turned away: many programs of one machine, or
- * behind one address, are no attack.
+ * Excess handshakes wait instead of failing, since many clients may share one address.
  */
 export class StrangerTurns {
-  /** Who waits, by host; the one that has waited for longest is the first. */
+  /** Waiters by host, in round-robin order. */
   readonly #waiting = new Map<string, (() => void)[]>();
   readonly #budget = new TimeBudget(HANDSHAKE_PERCENT / 100, HANDSHAKE_BURST_MS);
   #isTaken = false;
-  /** Nobody goes on before, on the clock of `performance`. */
+  /** When the next may run, by `performance.now()`. */
   #readyAt: Millis = 0;
 
   /** Resolves when it is that host's turn. */
@@ -111,8 +102,8 @@ export class StrangerTurns {
       goOn?.();
       break;
     }
-    // What TLS makes of a piece is done before the next turn begins. On a busy machine it takes
-    // long, and yet little of the processor.
+    // TLS processes the data before the next turn. Measure CPU time, because wall time is much
+    // longer on a busy machine.
     const before = cpuUsage();
     setImmediate(() => {
       const { user, system } = cpuUsage(before);

@@ -1,22 +1,22 @@
-/** Milliseconds within which a connection says its first byte: one that is silent holds a place. */
+/** Milliseconds to wait for a connection's first byte: a silent one occupies a slot. */
 export const TLS_FIRST_BYTE_MS = 1_000;
-/** Handshakes that are under way at once, most of them waiting: each has some 50 kB. */
+/** Handshakes in progress, most of them waiting: each takes about 50 kB. */
 export const HANDSHAKES_AT_ONCE = 256;
-/** Of those, how many are for the addresses of members alone: strangers never lock them out. */
+/** Of those, the slots reserved for members' addresses, so that others cannot lock them out. */
 export const HANDSHAKES_FOR_MEMBERS = 64;
 /**
- * Handshakes of one strange address at once: a third of what all have, and as many programs as one
- * machine starts together.
+ * Handshakes at once per non-member address: a third of the unreserved slots, and as many programs
+ * as one machine starts together.
  */
 export const HANDSHAKES_PER_ADDRESS = 64;
-/** Percent of the time that all handshakes of strangers have together: the rest is for members. */
+/** Percent of the time for all non-member handshakes: the rest is for members. */
 export const HANDSHAKE_PERCENT = 25;
-/** Milliseconds that they may have beyond it: a few that come at once do not wait. */
+/** Milliseconds allowed beyond that share, so that a small burst does not wait. */
 export const HANDSHAKE_BURST_MS = 50;
 /**
- * Milliseconds that each piece of a handshake counts for at least: so some hundred handshakes are
- * done in a second. `node:tls` keeps those that fail for a while.
+ * Milliseconds charged at least per handshake read: this allows about 100 handshakes a second,
+ * since `node:tls` keeps failed ones for a while.
  */
 export const HANDSHAKE_PIECE_MS = 1;
-/** Certificates of one side at which none of them is read: one more than a judge lets pass. */
+/** The chain length at which no certificate is parsed: one more than verification allows. */
 export const CERTIFICATES_READ = 8;

@@ -1,22 +1,21 @@
 /**
- * Secured links: mutual TLS 1.3 below the same frames, queues and limits.
+ * Mutual TLS 1.3, below the same frames, queues and limits as plain links. Only secured nodes and
+ * clients load this.
  *
- *     TcpNetwork ─ each connection ─► TlsSecuring ─ handshake, certificates as facts ─► judge
- *                                          └─► StreamConnection ─► TcpLink, as for a plain one
+ *     TcpNetwork ─ each connection ─► TlsSecuring ─ handshake, parsed certificates ─► judge
+ *                                          └─► StreamConnection ─► TcpLink
  *
- * Nothing outside of this folder loads it but for a node or client that is secured.
- *
- * | owns                                                    | file                    |
- * |---------------------------------------------------------|-------------------------|
- * | a connection until it is judged                         | `tls_securing.ts`       |
- * | which connections may begin a handshake, and when it goes on | `handshakes.ts`         |
- * | a stream of `node:tls` whose reading can be held        | `conn_duplex.ts`        |
- * | the accepting side, one handshake at a time             | `handshake_server.ts`   |
- * | whether TLS of this runtime may be trusted at all       | `self_check.ts`         |
- * | certificates as facts for a judge                       | `shown_certificates.ts` |
- * | public keys, of the one kind that is read at all        | `public_key.ts`         |
- * | the machine's cryptography, and the authority that signs certificates | `system_cryptography.ts`, `authority.ts` |
- * | how much of each there may be                           | `limits.ts`             |
+ * | owns                                   | file                    |
+ * |----------------------------------------|-------------------------|
+ * | a connection until its peer is checked | `tls_securing.ts`       |
+ * | admitting and throttling handshakes    | `handshakes.ts`         |
+ * | back-pressure below `node:tls`         | `conn_duplex.ts`        |
+ * | the server side of a handshake         | `handshake_server.ts`   |
+ * | checking the runtime's TLS             | `self_check.ts`         |
+ * | parsing a peer's certificates          | `shown_certificates.ts` |
+ * | parsing P-256 public keys              | `public_key.ts`         |
+ * | cryptography; issuing certificates     | `system_cryptography.ts`, `authority.ts` |
+ * | limits                                 | `limits.ts`             |
  *
  * @module
  */
@@ -30,7 +29,7 @@ export { factsOf } from "./shown_certificates.ts";
 export * from "./system_cryptography.ts";
 export { TlsSecuring } from "./tls_securing.ts";
 
-/** What a node of a secured cluster uses of this machine, beside what every node does. */
+/** The additional ports of a secured node or client. */
 export function securedPorts(): {
   cryptography: SystemCryptography;
   network: (security: LinkSecurity, token?: string) => TcpNetwork;

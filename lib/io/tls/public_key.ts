@@ -1,24 +1,16 @@
 import { Buffer } from "node:buffer";
 import { createHash, createPublicKey, type KeyObject, type X509Certificate } from "node:crypto";
 
-/**
- * How a public key on the curve P-256 begins, as SPKI in DER (RFC 5480, 2): what follows is its
- * point.
- */
+/** The DER prefix of a P-256 SPKI (RFC 5480, 2), which the point follows. */
 const BEGINNING = Buffer.from("3059301306072a8648ce3d020106082a8648ce3d030107034200", "hex");
-/** Bytes of a point with both of its coordinates (SEC 1, 2.3.3). */
+/** Bytes of an uncompressed point (SEC 1, 2.3.3). */
 const POINT_BYTES = 65;
 /** The curve P-256, as OpenSSL calls it. */
 const CURVE = "prime256v1";
 
 /**
- * Reads a public key on the curve P-256, the only kind that there is in a cluster.
- *
- * Strangers show keys of any kind, and the runtime looks at each number in them when it reads one:
- * a DSA key of 14 kB stops the whole process for 20 s. So nothing else gets that far.
- *
- * @param spki in DER, or in PEM.
- * @throws {TypeError} when it is not one.
+ * Parses a P-256 public key, in DER or PEM, and throws a `TypeError` for any other kind. The
+ * runtime must never parse those: an untrusted 14 kB DSA key blocks the process for 20 s.
  */
 export function readPublicKey(spki: Uint8Array | string): KeyObject {
   const key = typeof spki === "string"
@@ -30,11 +22,7 @@ export function readPublicKey(spki: Uint8Array | string): KeyObject {
   return createPublicKey({ key, type: "spki", format: "der" });
 }
 
-/**
- * Reads the public key that a certificate is for.
- *
- * @throws {TypeError} when it is not one of ours.
- */
+/** A certificate's public key. Throws a `TypeError` unless it is P-256. */
 export function publicKeyOf(certificate: X509Certificate): KeyObject {
   // `certificate.publicKey` would read a key of any kind.
   const { asn1Curve, pubkey } = certificate.toLegacyObject() as {
@@ -45,7 +33,7 @@ export function publicKeyOf(certificate: X509Certificate): KeyObject {
   return readPublicKey(Buffer.concat([BEGINNING, point]));
 }
 
-/** What a pin says of a public key: its SHA-256 (SPKI, DER), in hex. */
+/** A key's pin: the SHA-256 of its SPKI in DER, in hex. */
 export function pinOf(key: KeyObject): string {
   return createHash("sha256").update(key.export({ type: "spki", format: "der" })).digest("hex");
 }

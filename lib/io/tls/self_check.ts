@@ -4,18 +4,14 @@ import { newAuthority, newKeyPair, signMember } from "./authority.ts";
 import { ConnDuplex, type RawConnection } from "./conn_duplex.ts";
 import { HandshakeServers, tlsOptions } from "./handshake_server.ts";
 
-/** The oldest runtime whose TLS tells members from strangers. */
+/** The oldest Deno whose TLS verifies client certificates. */
 const OLDEST_RUNTIME = [2, 9] as const;
 /** Milliseconds for a handshake of this process with itself, on a machine that is busy. */
 const SELF_CHECK_MS: Millis = 5_000;
 
 /**
- * Makes sure that TLS of this runtime refuses certificates of authorities that are not trusted:
- * earlier ones called every stranger authorised.
- *
- * The version tells, and a handshake of this process with itself proves it.
- *
- * @throws {ClusterError} `NOT_PERMITTED`.
+ * Throws `NOT_PERMITTED` unless the runtime's TLS refuses untrusted certificates; older versions
+ * reported every client as authorized. It checks the version, then runs an in-memory handshake.
  */
 export async function checkRuntime(version: string = Deno.version.deno): Promise<void> {
   const [major = 0, minor = 0] = version.split(".").map(Number);
@@ -36,9 +32,9 @@ export async function checkRuntime(version: string = Deno.version.deno): Promise
   throw new ClusterError("NOT_PERMITTED", `TLS of this runtime (Deno ${version}) ${reason}`);
 }
 
-/** A member of an authority that exists for this check alone. */
+/** Credentials from a temporary CA. */
 async function throwaway(): Promise<LinkCredentials> {
-  // What the machine's clock says is not what is checked.
+  // Wide dates, so that a wrong clock does not fail the check.
   const times = { notBefore: 0, notAfter: Date.UTC(2100, 0, 1) };
   const authority = await newAuthority("Muster self-check", times);
   const { publicKey, privateKey } = await newKeyPair();
@@ -47,9 +43,8 @@ async function throwaway(): Promise<LinkCredentials> {
 }
 
 /**
- * Lets a stranger dial a member; the two talk through memory.
- *
- * @returns whether the member takes the stranger for one of its own, and the stranger the member.
+ * Has a stranger dial a member in memory. `isFooled`: the member accepted the stranger. `isRight`:
+ * the stranger accepted the member.
  */
 function shakeHands(
   member: LinkCredentials,

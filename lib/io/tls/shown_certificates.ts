@@ -5,11 +5,7 @@ import type { CertificateFacts, ShownCertificates } from "../../core/mod.ts";
 import { CERTIFICATES_READ } from "./limits.ts";
 import { pinOf, publicKeyOf } from "./public_key.ts";
 
-/**
- * What the other end of a socket has shown, as facts for a judge.
- *
- * @throws {Error} when that cannot be read, or is so much that no judge would let it pass.
- */
+/** Parses the peer's certificates. Throws if they are malformed or too many. */
 export function shownCertificates(socket: TLSSocket): ShownCertificates {
   const raw = rawChain(socket);
   if (raw.length === CERTIFICATES_READ) throw new RangeError(`there are ${raw.length} or more`);
@@ -18,18 +14,14 @@ export function shownCertificates(socket: TLSSocket): ShownCertificates {
   return { chain: factsOf(raw), bytes, isAuthorized };
 }
 
-/**
- * The facts of a chain of certificates, each in DER or PEM.
- *
- * @throws {TypeError} when one is not a certificate, or has a key of another kind than ours.
- */
+/** Parses a chain in DER or PEM. Throws for a malformed certificate or a non-P-256 key. */
 export function factsOf(raw: readonly (Uint8Array | string)[]): CertificateFacts[] {
   const chain = raw.map((each) =>
     new X509Certificate(typeof each === "string" ? each : Buffer.from(each))
   );
   const keys = chain.map(publicKeyOf);
   return chain.map((certificate, at) => {
-    // The last is judged by itself.
+    // The last certificate is checked against itself.
     const next = Math.min(at + 1, chain.length - 1);
     const issuer = chain[next] as X509Certificate;
     const issuerKey = keys[next] as KeyObject;
@@ -45,7 +37,7 @@ export function factsOf(raw: readonly (Uint8Array | string)[]): CertificateFacts
   });
 }
 
-/** The chain as it was sent: each step names the next, and the last itself. */
+/** The chain as it was sent. Each certificate links to its issuer, and the last to itself. */
 function rawChain(socket: TLSSocket): Uint8Array[] {
   const raw: Uint8Array[] = [];
   let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);

@@ -14,38 +14,36 @@ import type { Authority, CertificateFacts, CertificateTimes, KeyPair } from "../
 import { pinOf, readPublicKey } from "./public_key.ts";
 import { factsOf } from "./shown_certificates.ts";
 
-/** Bytes of the number that each sealed text has of its own (NIST SP 800-38D, 8.2.2). */
+/** The AES-GCM nonce size (NIST SP 800-38D, 8.2.2). */
 const NONCE_BYTES = 12;
-/** Bytes by which a sealed text shows that nobody changed it. */
+/** The AES-GCM authentication tag size. */
 const TAG_BYTES = 16;
 
-/** Makes certificates, with a library that is loaded when somebody first needs it. */
+/** Loads the certificate code and its ASN.1 library on first use. */
 const authorityOf = () => import("./authority.ts");
 
-/** The machine's own cryptography. */
+/** The cryptography port, on `node:crypto`. */
 export class SystemCryptography {
   /**
-   * Loads what makes certificates, and makes sure that TLS of this runtime keeps strangers out.
-   * That holds the process up for a moment: a node does it before it listens.
-   *
-   * @throws {ClusterError} `NOT_PERMITTED` on a runtime that lets strangers in.
+   * Loads the certificate code and checks the runtime's TLS, or throws `NOT_PERMITTED`. This blocks
+   * briefly, so a node does it before it listens.
    */
   async load(): Promise<void> {
     const { checkRuntime } = await import("./self_check.ts");
     await checkRuntime();
   }
 
-  /** Draws a key pair on the curve P-256. */
+  /** Generates a P-256 key pair. */
   async newKeyPair(): Promise<KeyPair> {
     return await (await authorityOf()).newKeyPair();
   }
 
-  /** Makes an authority, signed by itself. */
+  /** Creates a self-signed CA. */
   async newAuthority(name: string, times: CertificateTimes): Promise<Authority> {
     return await (await authorityOf()).newAuthority(name, times);
   }
 
-  /** Lets who trusts an older authority believe a newer one. */
+  /** Signs a new CA with the old one. */
   async crossSign(older: Authority, newer: Authority, times: CertificateTimes): Promise<string> {
     return await (await authorityOf()).crossSign(older, newer, times);
   }
@@ -60,22 +58,22 @@ export class SystemCryptography {
     return await (await authorityOf()).signMember(authority, uri, publicKey, times);
   }
 
-  /** Asks for a certificate. */
+  /** Creates a certificate signing request (CSR). */
   async newRequest(pair: KeyPair): Promise<string> {
     return await (await authorityOf()).newRequest(pair);
   }
 
-  /** Reads who asks for one; `undefined` when that is no request of ours. */
+  /** A CSR's public key; `undefined` if the CSR is invalid. */
   async publicKeyOfRequest(request: string): Promise<string | undefined> {
     return await (await authorityOf()).publicKeyOfRequest(request);
   }
 
-  /** So many random bytes, in hex. */
+  /** Random bytes, in hex. */
   randomHex(bytes: number): string {
     return randomBytes(bytes).toString("hex");
   }
 
-  /** The SHA-256 of a text, in hex. */
+  /** The SHA-256 of a string, in hex. */
   digest(text: string): string {
     return createHash("sha256").update(text).digest("hex");
   }
@@ -85,19 +83,19 @@ export class SystemCryptography {
     return createHmac("sha256", Buffer.from(secretHash, "hex")).update(text).digest("hex");
   }
 
-  /** Whether two texts are equal, in a time that does not tell where they differ. */
+  /** Compares two strings in constant time. */
   isSame(a: string, b: string): boolean {
     const left = Buffer.from(a);
     const right = Buffer.from(b);
     return left.length === right.length && timingSafeEqual(left, right);
   }
 
-  /** Signs a text with a private key in PEM (ECDSA, SHA-256); the signature is in base64. */
+  /** Signs a string with a private key in PEM (ECDSA, SHA-256); the signature is in base64. */
   sign(privateKey: string, text: string): string {
     return sign("sha256", Buffer.from(text), privateKey).toString("base64");
   }
 
-  /** Whether a text was signed by who has the private half of a key in PEM. */
+  /** Verifies a signature with a public key in PEM. */
   isSignedBy(publicKey: string, text: string, signature: string): boolean {
     try {
       const key = readPublicKey(publicKey);
@@ -112,7 +110,7 @@ export class SystemCryptography {
     return String(createPublicKey(privateKey).export({ type: "spki", format: "pem" }));
   }
 
-  /** What certificates say; each is judged by the next. */
+  /** Parses a chain, checking each certificate's signature against the next. */
   factsOf(chain: readonly string[]): CertificateFacts[] {
     return factsOf(chain);
   }
@@ -122,7 +120,7 @@ export class SystemCryptography {
     return pinOf(readPublicKey(publicKey));
   }
 
-  /** Encrypts a text with a key of 32 bytes, in hex, for one context (AES-256-GCM). */
+  /** Encrypts with AES-256-GCM. `key` is 32 bytes in hex; `context` is authenticated data. */
   seal(key: string, text: string, context: string): string {
     const nonce = randomBytes(NONCE_BYTES);
     const cipher = createCipheriv("aes-256-gcm", Buffer.from(key, "hex"), nonce);
@@ -131,7 +129,7 @@ export class SystemCryptography {
     return Buffer.concat([nonce, cipher.getAuthTag(), sealed]).toString("base64");
   }
 
-  /** Decrypts it; `undefined` with another key or context, or when it was changed. */
+  /** Decrypts; `undefined` if the key or context is wrong, or the data was modified. */
   open(key: string, sealed: string, context: string): string | undefined {
     const bytes = Buffer.from(sealed, "base64");
     const nonce = bytes.subarray(0, NONCE_BYTES);

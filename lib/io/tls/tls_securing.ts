@@ -19,15 +19,15 @@ import { StreamConnection } from "../stream_connection.ts";
 
 /** The first byte of every TLS connection: a record of the handshake (RFC 8446, 5.1). */
 const TLS_FIRST_BYTE = 0x16;
-/** Bytes read to see what a connection speaks: a TLS hello has some 300. */
+/** Bytes read to detect the protocol: a ClientHello has about 300. */
 const FIRST_READ_BYTES = 4_096;
 
 /**
- * Secures connections by mutual TLS 1.3.
+ * Secures connections with mutual TLS 1.3.
  *
  *     accepted ─ first byte ─ 0x16 ──► handshake ──► judge ──► a link with a standing, or refused
- *                                └ else ──► a plain link that is told `SECURED`
- *     dialled ───────────────────────► handshake ──► judge ──► a link, or closed without a word
+ *                           └ else ──► a plain link that is refused with `SECURED`
+ *     dialled ───────────────────────► handshake ──► judge ──► a link, or closed silently
  */
 export class TlsSecuring implements Securing {
   readonly handshakes = { "done": 0, "failed": 0, "turned-away": 0 };
@@ -36,7 +36,7 @@ export class TlsSecuring implements Securing {
   readonly #underWay = new Handshakes();
   readonly #turns = new StrangerTurns();
 
-  /** Shows and believes what that says. */
+  /** `security` supplies the credentials and verifies peers. */
   constructor(security: LinkSecurity) {
     this.#security = security;
   }
@@ -49,7 +49,7 @@ export class TlsSecuring implements Securing {
   ): void {
     const host = conn.remoteAddr.hostname;
     const isMember = this.#security.isMemberHost(host);
-    // A node that is still to be let in has nothing to show itself with.
+    // A node that has not been admitted yet has no certificate to present.
     const mayBegin = closed?.aborted !== true && this.#security.credentials.key !== undefined &&
       this.#underWay.begin(host, isMember);
     if (!mayBegin) {
@@ -80,7 +80,7 @@ export class TlsSecuring implements Securing {
     const turn = async () => {
       if (!isMember && !isOver) await this.#turns.wait(host);
     };
-    // A stranger's handshake goes on when it is its turn; what is said behind it needs none.
+    // A non-member's reads are throttled during the handshake only.
     const raw: RawConnection = {
       read: async (into) => {
         const bytes = await (isOver ? conn.read(into) : word(conn.read(into)));
@@ -96,8 +96,7 @@ export class TlsSecuring implements Securing {
       if (begun[0] !== TLS_FIRST_BYTE) {
         return end({ connection: withFirstBytes(conn, begun), standing: plainSpeech() });
       }
-      // `node:tls` keeps each handshake that fails for as long as it might have taken: garbage
-      // begins none.
+      // `node:tls` keeps a failed handshake until its timeout, so do not start one for garbage.
       if (!beginsAsHello(begun)) return end();
       clearTimeout(timer);
       timer = setTimeout(end, HANDSHAKE_MS);
@@ -121,7 +120,7 @@ export class TlsSecuring implements Securing {
       ...tlsOptions(this.#security.credentials),
       // deno-lint-ignore no-explicit-any -- any duplex will do, which the types do not say.
       socket: duplex as any,
-      // A name has to be sent, and no host has it: certificates are for ids.
+      // A server name is required, but certificates name ids instead of hosts.
       servername: "muster.invalid",
       checkServerIdentity: () => undefined,
     });
@@ -171,7 +170,7 @@ export class TlsSecuring implements Securing {
   }
 }
 
-/** What the other side says first; `undefined` when it says nothing. */
+/** The peer's first bytes; `undefined` if it closes without sending any. */
 async function firstBytes(conn: TcpConnection): Promise<Uint8Array | undefined> {
   const buffer = new Uint8Array(FIRST_READ_BYTES);
   const bytes = await conn.read(buffer).catch(() => null);
@@ -182,7 +181,7 @@ async function firstBytes(conn: TcpConnection): Promise<Uint8Array | undefined> 
 function beginsAsHello(bytes: Uint8Array): boolean {
   const isRecord = (bytes[1] ?? 3) === 3;
   const isHello = (bytes[5] ?? 1) === 1;
-  // Since TLS 1.3 the version that stands there is that of 1.2 for good.
+  // TLS 1.3 keeps the version of 1.2 in this field.
   return isRecord && isHello && (bytes[9] ?? 3) === 3 && (bytes[10] ?? 3) === 3;
 }
 
@@ -190,11 +189,11 @@ function plainSpeech(): ClusterError {
   return new ClusterError("SECURED", TOKEN_REQUIRED);
 }
 
-/** What it means that a handshake that we began did not come to its end. */
+/** Classifies the failure of an outgoing handshake. */
 function handshakeFailure(error: Error | undefined): LinkFailure {
   const text = error === undefined ? "it closed the connection" : messageOf(error);
   const code = (error as { code?: string } | undefined)?.code ?? "";
-  // Muster answers a TLS hello on a plain port with this alert; other servers talk, or hang up.
+  // A plain Muster port answers with a handshake failure alert; other servers send text or close.
   const isPlain = /HANDSHAKE_?FAILURE|WRONG_VERSION|InvalidContentType|corrupt message/i
     .test(`${code} ${text}`);
   if (!isPlain) return { kind: "reset", message: `no secured connection: ${text}` };
@@ -213,7 +212,7 @@ function close(conn: TcpConnection): void {
   }
 }
 
-/** A connection of which something was read already: its reader gets that first. */
+/** Wraps a connection so that it first returns bytes that were already read. */
 export function withFirstBytes(conn: TcpConnection, first: Uint8Array): TcpConnection {
   let rest = first;
   return {
