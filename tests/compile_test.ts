@@ -8,7 +8,7 @@ import { assertServesConsole } from "./support/console_assets.ts";
 import { killProcess } from "./support/kill_process.ts";
 
 const TOP = new URL("../", import.meta.url);
-/** The exit code of scripts/compile.ts when the runtime to embed is not to be had. */
+/** The exit code of scripts/package/compile.ts when the runtime to embed is not to be had. */
 const NO_DENORT_EXIT_CODE = 3;
 /** How long to wait for what takes a moment: far more than any machine needs. */
 const PATIENCE_MS = 20_000;
@@ -23,7 +23,7 @@ interface Build {
 async function build(): Promise<Build> {
   const output = await Deno.makeTempDir({ prefix: "muster-compile-" });
   const { code, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "--allow-all", "scripts/compile.ts", "--output", output],
+    args: ["run", "--allow-all", "scripts/package/compile.ts", "--output", output],
     cwd: TOP,
     env: { NO_COLOR: "1" },
     stdin: "null",
@@ -195,7 +195,7 @@ Deno.test({
   ignore: isIgnored || BUILD.code !== 0 || WHY_NOT !== "",
   async fn() {
     const folder = await Deno.makeTempDir({ prefix: "muster-npm-" });
-    const script = new URL("scripts/release.ts", TOP).pathname;
+    const script = new URL("scripts/package/release.ts", TOP).pathname;
     const release = [Deno.execPath(), "run", "--allow-all", script, "--own", "--built"];
     const packages = (await outputOf([...release, "--output", BUILD.output])).split("\n").filter((
       line,
@@ -249,7 +249,7 @@ Deno.test("the bundled program secures a cluster, too", async () => {
 });
 
 Deno.test("release.ts names what is wrong with its arguments", async () => {
-  const script = new URL("scripts/release.ts", TOP).pathname;
+  const script = new URL("scripts/package/release.ts", TOP).pathname;
   const broken: [args: string[], says: RegExp][] = [
     [["--nope"], /--nope/],
     [["--attach", "v0.0.1"], /v0\.0\.1.*whose tag is v/],
@@ -271,7 +271,7 @@ Deno.test("compile.ts names what is wrong with its arguments", async (t) => {
   for (const [args, env, says] of broken) {
     await t.step(args.join(" "), async () => {
       const { code, stderr } = await new Deno.Command(Deno.execPath(), {
-        args: ["run", "--allow-env", "scripts/compile.ts", ...args],
+        args: ["run", "--allow-env", "scripts/package/compile.ts", ...args],
         cwd: TOP,
         env: { ...env, NO_COLOR: "1" },
         stdin: "null",

@@ -4,7 +4,7 @@
  * @module
  */
 import { TOP } from "../package/bundle.ts";
-import { readArguments } from "../read_arguments.ts";
+import { readArguments } from "../dev/read_arguments.ts";
 import { compare, FROM_SOURCE, NATS_CLIENT, READY, start, startNats } from "./side_by_side.ts";
 
 const HELP = `Measures the fan-out of events. Needs node, npm and nats-server.

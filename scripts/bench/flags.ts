@@ -1,4 +1,4 @@
-import { readArguments } from "../read_arguments.ts";
+import { readArguments } from "../dev/read_arguments.ts";
 
 /** What the benchmark can measure, in the order in which it does. */
 export const SECTIONS = [

@@ -6,7 +6,7 @@
  */
 import { TOP } from "../package/bundle.ts";
 import { packForNpm } from "../package/npm.ts";
-import { readArguments } from "../read_arguments.ts";
+import { readArguments } from "../dev/read_arguments.ts";
 import { MUSTER } from "./idle.ts";
 import { compare, FROM_SOURCE, NATS_CLIENT, READY, start, startNats } from "./side_by_side.ts";
 

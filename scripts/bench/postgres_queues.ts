@@ -5,7 +5,7 @@
  */
 import { DatabaseServer } from "../../tests/support/database_server.ts";
 import { TOP } from "../package/bundle.ts";
-import { readArguments } from "../read_arguments.ts";
+import { readArguments } from "../dev/read_arguments.ts";
 import { MUSTER } from "./idle.ts";
 import { READY, start } from "./side_by_side.ts";
 import { residentBytes } from "./resident_bytes.ts";

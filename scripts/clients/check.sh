@@ -12,7 +12,7 @@ toolchain=$(cd ../.. && pwd)/.toolchain
 PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
 workers=../prove/queue_workers
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" ../shop ../prove/stream_source.py)
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" ../examples/shop ../prove/stream_source.py)
 failed=0
 
 run() {
@@ -45,18 +45,18 @@ install_tools() {
 check_python() {
   run ruff check "${ruff_arguments[@]}"
   run ruff format --check "${ruff_arguments[@]}"
-  run mypy --strict --no-error-summary --cache-dir "$toolchain/mypy" python/muster ../shop/*.py
+  run mypy --strict --no-error-summary --cache-dir "$toolchain/mypy" python/muster ../examples/shop/*.py
 }
 
 check_go() {
   run go version >/dev/null
   command -v go >/dev/null || return
-  run test -z "$(gofmt -l . "$tests" "$workers" ../shop)"
+  run test -z "$(gofmt -l . "$tests" "$workers" ../examples/shop)"
   run sh -c "cd go && go vet ./..."
   run sh -c "cd $workers && go vet ./..."
   run sh -c "cd $tests/go && go vet ./..."
   run sh -c "cd $tests/go-sql && go vet ./..."
-  run sh -c "cd ../shop/stock && go vet ./..."
+  run sh -c "cd ../examples/shop/stock && go vet ./..."
 }
 
 check_c() {
@@ -74,7 +74,7 @@ for task; do
     format)
       run ruff check --fix-only "${ruff_arguments[@]}"
       run ruff format "${ruff_arguments[@]}"
-      run gofmt -w go "$tests" "$workers" ../shop
+      run gofmt -w go "$tests" "$workers" ../examples/shop
       run deno run -RW single_files.ts
       ;;
     *)

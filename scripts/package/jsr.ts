@@ -6,7 +6,7 @@
  * @module
  */
 import { VERSION } from "../../lib/core/mod.ts";
-import { readArguments } from "../read_arguments.ts";
+import { readArguments } from "../dev/read_arguments.ts";
 import { TOP } from "./bundle.ts";
 import { buildModules } from "./modules.ts";
 

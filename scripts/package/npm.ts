@@ -9,7 +9,7 @@ import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import MANIFEST from "../../package.json" with { type: "json" };
 import { VERSION } from "../../lib/core/mod.ts";
-import { readArguments } from "../read_arguments.ts";
+import { readArguments } from "../dev/read_arguments.ts";
 import { TOP } from "./bundle.ts";
 import { buildModules } from "./modules.ts";
 import { binaryName, type Target, TARGETS } from "./targets.ts";

@@ -6,7 +6,7 @@ import {
   randomBetween,
   sample,
 } from "../../lib/core/mod.ts";
-import { type Body, CODE } from "../../scripts/maelstrom/workloads.ts";
+import { type Body, CODE } from "../../scripts/dev/maelstrom/workloads.ts";
 import type { HistoryLine } from "../chaos/workload.ts";
 import type { FalseMaelstrom } from "./false_maelstrom.ts";
 import type { TransactionLine } from "./list_append.ts";

@@ -1,10 +1,10 @@
 import { TextLineStream } from "@std/streams/text-line-stream";
 import { type Millis, randomBetween, SeededRandom } from "../../lib/core/mod.ts";
-import { PACKET_TYPE } from "../../scripts/maelstrom/network.ts";
-import { type Body, CODE } from "../../scripts/maelstrom/workloads.ts";
+import { PACKET_TYPE } from "../../scripts/dev/maelstrom/network.ts";
+import { type Body, CODE } from "../../scripts/dev/maelstrom/workloads.ts";
 import { killProcess } from "../support/kill_process.ts";
 
-const MAIN = new URL("../../scripts/maelstrom/main.ts", import.meta.url).pathname;
+const MAIN = new URL("../../scripts/dev/maelstrom/main.ts", import.meta.url).pathname;
 /** Milliseconds for all nodes to begin: three programs start at once, and a machine may be busy. */
 const INIT_MS = 30_000;
 /** Milliseconds that a client waits for an answer, as Maelstrom's do. */

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { listsHistory, registerHistories } from "../../scripts/maelstrom/jepsen_history.ts";
+import { listsHistory, registerHistories } from "../../scripts/dev/maelstrom/jepsen_history.ts";
 
 /** The lines without their numbers and times, which others have. */
 function told(history: string | undefined): string[] {

@@ -1,4 +1,4 @@
-import { MaelstromNetwork } from "../../scripts/maelstrom/network.ts";
+import { MaelstromNetwork } from "../../scripts/dev/maelstrom/network.ts";
 import { type NetworkUnderTest, testNetworkCompliance } from "../io/network_compliance.ts";
 import { NodeWorld } from "../sim/node_world.ts";
 

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { ClusterError, type Json } from "../../lib/core/mod.ts";
 import type { KvClient } from "../../lib/mod.ts";
-import { errorBody, Refusal, Workloads } from "../../scripts/maelstrom/workloads.ts";
+import { errorBody, Refusal, Workloads } from "../../scripts/dev/maelstrom/workloads.ts";
 
 const UNKNOWN = { details: { outcome: "unknown" } };
 

@@ -1,9 +1,9 @@
 import { assertEquals } from "@std/assert";
 import { METRICS_SERVICE } from "../../lib/metrics/mod.ts";
 import { METRICS, prometheusText } from "../../lib/metrics/prometheus/mod.ts";
-import { madeFiles } from "../../scripts/dashboard.ts";
-import { ALERT_RULES } from "../../scripts/monitoring/alert_rules.ts";
-import { PANELS } from "../../scripts/monitoring/panels.ts";
+import { madeFiles } from "../../scripts/dev/dashboard.ts";
+import { ALERT_RULES } from "../../scripts/dev/monitoring/alert_rules.ts";
+import { PANELS } from "../../scripts/dev/monitoring/panels.ts";
 import { SimCluster } from "../sim/sim_cluster.ts";
 import { readExposition } from "./exposition.ts";
 
@@ -19,7 +19,7 @@ const EXPRESSIONS = [
 Deno.test("the dashboard, the alerts and the page of metrics are those of the table", () => {
   for (const [path, text] of Object.entries(madeFiles())) {
     const kept = Deno.readTextFileSync(new URL(path, TOP));
-    assertEquals(kept, text, `${path} is old: run scripts/dashboard.ts`);
+    assertEquals(kept, text, `${path} is old: run scripts/dev/dashboard.ts`);
   }
 });
 
@@ -159,7 +159,7 @@ Deno.test({
 });
 
 function alertsPath(): string {
-  return new URL("scripts/monitoring/alerts.yml", TOP).pathname;
+  return new URL("scripts/deploy/alerts.yml", TOP).pathname;
 }
 
 /** What Prometheus would have of a simulated cluster. */

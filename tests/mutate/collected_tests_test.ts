@@ -1,5 +1,9 @@
 import { assertEquals } from "@std/assert";
-import { type CollectedTest, collector, outcomeOf } from "../../scripts/mutate/collected_tests.ts";
+import {
+  type CollectedTest,
+  collector,
+  outcomeOf,
+} from "../../scripts/dev/mutate/collected_tests.ts";
 
 Deno.test("tests are collected however they are registered, and run with what is theirs", async () => {
   const tests: CollectedTest[] = [];

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { failedFiles } from "../../scripts/mutate/tree_copy.ts";
+import { failedFiles } from "../../scripts/dev/mutate/tree_copy.ts";
 
 const REPORT = `<?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="deno test" tests="4" failures="2" errors="1" time="0.063">

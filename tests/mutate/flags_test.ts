@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { type MutateFlags, readFlags } from "../../scripts/mutate/flags.ts";
+import { type MutateFlags, readFlags } from "../../scripts/dev/mutate/flags.ts";
 
 const DEFAULTS: MutateFlags = {
   seed: 1,

@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
-import { FolderJudge } from "../../scripts/mutate/folder_judge.ts";
-import { Journal, type SlipNote } from "../../scripts/mutate/journal.ts";
-import { mutantsOf } from "../../scripts/mutate/mutants.ts";
-import { TreeCopy } from "../../scripts/mutate/tree_copy.ts";
+import { FolderJudge } from "../../scripts/dev/mutate/folder_judge.ts";
+import { Journal, type SlipNote } from "../../scripts/dev/mutate/journal.ts";
+import { mutantsOf } from "../../scripts/dev/mutate/mutants.ts";
+import { TreeCopy } from "../../scripts/dev/mutate/tree_copy.ts";
 
 /** A tree whose tests see some slips, hang with others, and are spoilt by one. */
 const TREE = {

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { drawMutants, folderOf } from "../../scripts/mutate/folders.ts";
+import { drawMutants, folderOf } from "../../scripts/dev/mutate/folders.ts";
 
 const LARGE = { path: "lib/node/a.ts", text: "if (a < b) send();\n".repeat(100) };
 const SMALL = { path: "lib/wire/b.ts", text: "if (a < b) send();\n".repeat(5) };

@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { Journal, OtherDrawError } from "../../scripts/mutate/journal.ts";
+import { Journal, OtherDrawError } from "../../scripts/dev/mutate/journal.ts";
 import { inFolder } from "../support/in_folder.ts";
 
 const DRAWN = ["a.ts:1: < -> <=", "b.ts:2: true -> false"];

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { mutantsOf, withMutant } from "../../scripts/mutate/mutants.ts";
+import { mutantsOf, withMutant } from "../../scripts/dev/mutate/mutants.ts";
 
 /** Every slip of a text, as the text that it leads to. */
 function slipsOf(text: string): string[] {

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { calledProbes, withProbes } from "../../scripts/mutate/probes.ts";
+import { calledProbes, withProbes } from "../../scripts/dev/mutate/probes.ts";
 
 /** A text with a probe for each `¤`, which stands before the place of a slip. */
 function probed(marked: string): string {

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { isKept, report, scores, type Verdict } from "../../scripts/mutate/report.ts";
+import { isKept, report, scores, type Verdict } from "../../scripts/dev/mutate/report.ts";
 
 function verdict(path: string, seenBy: Verdict["seenBy"]): Verdict {
   const mutant = { path, line: 7, start: 0, end: 1, replacement: "<=" };

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
-import { mutantsOf, withMutant } from "../../scripts/mutate/mutants.ts";
-import { withSwitches } from "../../scripts/mutate/switches.ts";
+import { mutantsOf, withMutant } from "../../scripts/dev/mutate/mutants.ts";
+import { withSwitches } from "../../scripts/dev/mutate/switches.ts";
 
 /** Functions that tell of any slip in them by what they give for some numbers. */
 const TEXT = `

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { TestReach } from "../../scripts/mutate/test_reach.ts";
+import { TestReach } from "../../scripts/dev/mutate/test_reach.ts";
 
 const FILES: Readonly<Record<string, string>> = {
   "lib/wire/frame.ts": "export const frame = 1;",

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { timeLimitMs } from "../../scripts/mutate/time_limits.ts";
+import { timeLimitMs } from "../../scripts/dev/mutate/time_limits.ts";
 
 Deno.test("tests get three times as long as without a slip for each run at once, or a minute", () => {
   const table: [atOnce: number, greenMs: number, limitMs: number][] = [

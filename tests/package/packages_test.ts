@@ -6,7 +6,7 @@ import { formulaOf } from "../../scripts/package/formula.ts";
 import { binaryName, TARGETS } from "../../scripts/package/targets.ts";
 import { tryProgram } from "../../scripts/package/try_binary.ts";
 
-const FOLDER = new URL("../../scripts/package/", import.meta.url);
+const FOLDER = new URL("../../scripts/deploy/", import.meta.url);
 
 /** Reads flags of a node as it does; an unknown one is an error. */
 async function nodeFlags(args: readonly string[]): Promise<ParsedArguments> {
@@ -76,7 +76,7 @@ Deno.test("the Dockerfile copies binaries that are built, and runs flags and com
   assert(of("RUN")[0]?.includes('"/dist/muster-$(uname -m)-unknown-linux-gnu"'));
   const entrypoint = JSON.parse(of("ENTRYPOINT")[0] ?? "[]");
   assertEquals(entrypoint[0], "tini");
-  assert(of("COPY").includes(`scripts/package/entrypoint.sh ${entrypoint.at(-1)}`));
+  assert(of("COPY").includes(`scripts/deploy/entrypoint.sh ${entrypoint.at(-1)}`));
   assertEquals(await inContainer("--name", "a b"), `0.0.0.0|${of("VOLUME")}||--name|a b|`);
   assertEquals(await inContainer("serve", "x"), `0.0.0.0|/data|${of("EXPOSE")}|serve|x|`);
   const [, checked = ""] = /CMD muster (\w+)/.exec(of("HEALTHCHECK")[0] ?? "") ?? [];

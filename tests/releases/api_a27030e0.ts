@@ -1,4 +1,4 @@
-// The public API of release a27030e0, written by scripts/api_snapshot.ts.
+// The public API of release a27030e0, written by scripts/dev/api_snapshot.ts.
 import type * as api from "../../lib/mod.ts";
 
 export type Types = [

@@ -18,7 +18,7 @@ exit ${code}
 
 async function compile(output: string, deno: string): Promise<number> {
   const { code } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "--allow-all", "scripts/compile.ts", "--output", output],
+    args: ["run", "--allow-all", "scripts/package/compile.ts", "--output", output],
     cwd: TOP,
     env: { COMPILE_DENO: deno },
     stdin: "null",

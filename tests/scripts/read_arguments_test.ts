@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { readArguments } from "../../scripts/read_arguments.ts";
+import { readArguments } from "../../scripts/dev/read_arguments.ts";
 
 const KNOWN = { boolean: ["all"], string: ["output"], default: { output: "dist" } };
 

@@ -4,7 +4,7 @@ import { outputOf } from "../support/npm_package.ts";
 import { SQL_NEEDS } from "./programs.ts";
 
 const ROOT = new URL("../../", import.meta.url);
-const SHOP = [Deno.execPath(), "run", "-qA", "scripts/shop/main.ts", "--once"];
+const SHOP = [Deno.execPath(), "run", "-qA", "scripts/examples/shop/main.ts", "--once"];
 
 testWith(
   SQL_NEEDS,

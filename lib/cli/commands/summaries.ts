@@ -1,4 +1,4 @@
-/** What each command does, in a line; written by `scripts/commands.ts`. */
+/** What each command does, in a line; written by `scripts/dev/commands.ts`. */
 export const SUMMARIES: Readonly<Record<string, string>> = {
   members: "list the members and the master",
   status: "show a node's status and counters",

@@ -13,7 +13,7 @@ export interface MetricKind {
 /**
  * Every metric that a node may tell, in the order in which they are printed.
  *
- * `scripts/dashboard.ts` writes its page, and what else is made of it: run it after a change.
+ * `scripts/dev/dashboard.ts` writes its page, and what else is made of it: run it after a change.
  */
 export const METRICS: readonly MetricKind[] = [
   {

@@ -1,0 +1,146 @@
+import { metric } from "./metric.ts";
+
+/** When somebody is to be told, in the words of Prometheus. */
+export interface AlertRule {
+  readonly name: string;
+  readonly expr: string;
+  /** How long it has to be so. */
+  readonly lasts: string;
+  /** `critical`: nothing can be written, or soon nobody comes in; `warning`: look at it today. */
+  readonly severity: "critical" | "warning";
+  /** What is wrong, in a sentence. */
+  readonly summary: string;
+  /** What to do. */
+  readonly advice: string;
+}
+
+const WEEK_SECONDS = 604_800;
+
+/** Only the master reports queues. The window keeps a failover from resetting their alerts. */
+function ofQueue(series: string): string {
+  return `max by (job, queue) (max_over_time(${series}[1m]))`;
+}
+
+/** The rules, for clusters that Prometheus scrapes as one job each. */
+export const ALERT_RULES: readonly AlertRule[] = [
+  {
+    name: "MusterNoMaster",
+    expr: `max by (job) (${metric("muster_is_master")}) == 0`,
+    lasts: "10s",
+    severity: "critical",
+    summary: "Cluster {{ $labels.job }} has no master: writes are failing",
+    advice: "`muster status` lists the missing voters. Restart enough of them for a quorum",
+  },
+  {
+    name: "MusterNoQuorum",
+    expr: `${metric("muster_quorum")} == 0`,
+    lasts: "10s",
+    severity: "critical",
+    summary: "{{ $labels.instance }} cannot reach a master with a quorum",
+    advice: "Run `muster why master` on that node, and check its network and the other members",
+  },
+  {
+    name: "MusterMemberDown",
+    expr: `avg by (job, name) (${metric("muster_member_up")}) < 0.5`,
+    lasts: "30s",
+    severity: "warning",
+    summary: "Member {{ $labels.name }} is down",
+    advice: "See `muster why {{ $labels.name }}`. If it will not return, run `muster remove {{ " +
+      "$labels.name }}`",
+  },
+  {
+    name: "MusterCrashLoop",
+    expr: `${metric("muster_program_crash_looping")} == 1`,
+    lasts: "1m",
+    severity: "warning",
+    summary: "Program {{ $labels.program }} is crash-looping on {{ $labels.instance }}",
+    advice: "`muster logs {{ $labels.program }}` shows its last output",
+  },
+  {
+    name: "MusterCertificateEnds",
+    expr: `${metric("muster_certificate_expiry_timestamp_seconds")} - time() < ${WEEK_SECONDS}`,
+    lasts: "1h",
+    severity: "critical",
+    summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}",
+    advice: "Automatic renewal is failing. `muster status` on that node shows why",
+  },
+  {
+    name: "MusterTransactionInDoubt",
+    expr: `${metric("muster_transaction_oldest_age_seconds")}{state!="active"} > 60`,
+    lasts: "1m",
+    severity: "critical",
+    summary: "A transaction is stuck in state {{ $labels.state }}, and may hold row locks",
+    advice: "`muster tx list` names it, and `muster tx show ID` says what to do",
+  },
+  {
+    name: "MusterQueueFilling",
+    expr: `${ofQueue(metric("muster_queue_usage_ratio"))} > 0.8`,
+    lasts: "2m",
+    severity: "warning",
+    summary: "Queue {{ $labels.queue }} is {{ $value | humanizePercentage }} full",
+    advice: "At 100% puts are refused. Add workers, purge dead jobs, or raise the queue's limits",
+  },
+  {
+    name: "MusterQueueStalled",
+    expr: `${ofQueue(metric("muster_queue_oldest_age_seconds"))} > 600`,
+    lasts: "5m",
+    severity: "warning",
+    summary: "A job in queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }}",
+    advice: "`muster queue show {{ $labels.queue }}` tells whether it is paused or lacks consumers",
+  },
+  {
+    name: "MusterQueueBlocked",
+    expr: `${ofQueue(metric("muster_queue_blocked"))} > 0`,
+    lasts: "2m",
+    severity: "warning",
+    summary: "Queue {{ $labels.queue }} is blocked: its token has lost its rights",
+    advice: "`muster queue show {{ $labels.queue }}` says how to define it again",
+  },
+  {
+    name: "MusterScheduleBlocked",
+    expr: `max by (job, schedule) (max_over_time(${metric("muster_schedule_blocked")}[1m])) > 0`,
+    lasts: "2m",
+    severity: "warning",
+    summary: "Schedule {{ $labels.schedule }} is blocked: its token has lost its rights",
+    advice: "Repeat `muster schedule set {{ $labels.schedule }}` with a valid token",
+  },
+  {
+    name: "MusterDeadJobs",
+    expr: `${ofQueue(metric("muster_queue_jobs", '{state="dead"}'))} > 0`,
+    lasts: "5m",
+    severity: "warning",
+    summary: "Queue {{ $labels.queue }} has {{ $value }} dead jobs",
+    advice: "See `muster queue peek {{ $labels.queue }} --dead`, then retry or purge them",
+  },
+  {
+    name: "MusterLoopLag",
+    expr: `${metric("muster_loop_lag_seconds")} > 0.5`,
+    lasts: "1m",
+    severity: "warning",
+    summary: "Event loop lag on {{ $labels.instance }} is {{ $value | humanizeDuration }}",
+    advice: "The machine is overloaded, or an in-process handler is blocking the event loop",
+  },
+];
+
+/** The rules as a file of Prometheus. */
+export function alertsFile(rules: readonly AlertRule[] = ALERT_RULES): string {
+  // A text of JSON is one of YAML.
+  const text = (value: string) => JSON.stringify(value);
+  return [
+    "# Generated by scripts/dev/dashboard.ts from scripts/dev/monitoring/alert_rules.ts.",
+    "groups:",
+    "  - name: muster",
+    "    rules:",
+    ...rules.flatMap(({ name, expr, lasts, severity, summary, advice }) => [
+      `      - alert: ${name}`,
+      `        expr: ${text(expr)}`,
+      `        for: ${lasts}`,
+      "        labels:",
+      `          severity: ${severity}`,
+      "        annotations:",
+      `          summary: ${text(summary)}`,
+      `          description: ${text(advice)}`,
+    ]),
+    "",
+  ].join("\n");
+}

@@ -1,0 +1,106 @@
+/**
+ * Runs a demo cluster, and saves every view of the console to `dist/console`: light, dark and at
+ * phone width. `now-light.png` is the README's picture.
+ *
+ *     deno run -A scripts/dev/screenshots.ts PATH_TO_CHROMIUM [SECONDS_OF_TRAFFIC]
+ *
+ * @module
+ */
+import { chromium } from "playwright-core";
+import { join, type Node } from "../../lib/mod.ts";
+
+const VARIANTS = [["light", "light", 1_280], ["dark", "dark", 1_280], [
+  "phone",
+  "light",
+  390,
+]] as const;
+
+/** Starts services, queues and traffic, and returns the routes that show them. */
+async function populate(ada: Node, grace: Node): Promise<string[]> {
+  await grace.serve("thumbnail", { command: ["cat"], protocol: "plain", workers: 2 });
+  await grace.serve("invoice", { command: ["python3", "-c", "import os; os.environ['TAX_RATE']"] });
+  grace.handle("checkout", async () => {
+    await new Promise((resolve) => setTimeout(resolve, 5 + Math.random() * 20));
+    if (Math.random() < 0.03) throw new Error("The card was declined");
+  });
+  const commit = (): Promise<void> => Promise.reject(new Error("The ledger is offline"));
+  grace.handle("ledger", () => null, {
+    transactional: { prepare() {}, commit, abort() {}, recover: () => [] },
+  });
+  const mail = ada.queue<{ to: string; template: string }>("mail");
+  await mail.create({ attempts: 1 });
+  mail.work(({ body: { to } }) => {
+    if (to.endsWith(".invalid")) throw new Error(`SMTP 550: no mailbox for ${to}`);
+  });
+  const job = await mail.put({ to: "kim@shop.invalid", template: "receipt" });
+  await mail.put({ to: "lee@shop.invalid", template: "welcome" });
+  await ada.queue("reports").create();
+  await ada.queue("reports").pause();
+  await ada.queue("reports").putMany(
+    Array.from({ length: 140 }, (_, shop) => ({ body: { shop } })),
+  );
+  await ada.schedule("nightly").set({ queue: "reports", cron: "0 3 * * *" });
+  await ada.schedule("rollup").set({ queue: "reports", everyMs: 10_000 });
+  await ada.kv.put("config/checkout", { currency: "EUR", retries: 3 });
+  await grace.lock("payroll");
+  ada.lock("payroll").catch(console.error);
+  const transaction = await grace.transact((tx) => tx.call("ledger").then(() => tx.id));
+  setInterval(() => {
+    const calls = 8 + 3 * Math.sin(Date.now() / 30_000) + 4 * Math.random();
+    void Promise.allSettled([
+      ...Array.from({ length: calls }, () => ada.call("checkout")),
+      ada.call("thumbnail", 1),
+      ada.publish("orders.paid", { items: Math.floor(calls), currency: "EUR" }),
+      calls > 9 && mail.put({ to: "ada@example.com", template: "receipt" }),
+    ]);
+  }, 250);
+  return [
+    ...["now", "members", "members/grace", "services", "services/checkout", "services/invoice"],
+    ...["queues", "queues/mail/dead", `queues/mail/jobs/${job.id}`, "schedules", "transactions"],
+    ...[
+      `transactions/${transaction.value}`,
+      "topics/orders.*",
+      "state",
+      "locks",
+      "events",
+      "security",
+    ],
+  ];
+}
+
+const [executablePath, seconds = "30"] = Deno.args;
+if (executablePath === undefined) throw new TypeError("Pass the path of Chromium");
+let url = "";
+const ada = await join({
+  port: 0,
+  name: "ada",
+  clusterip: [],
+  makeMasterOnError: true,
+  tags: { cluster: "shop-demo" },
+  volatileTransactions: true,
+  http: 0,
+  onEvent(event) {
+    if (event.event === "page") url = event.url;
+  },
+});
+const grace = await join({ port: 0, name: "grace", clusterip: [ada.address] });
+await join({ port: 0, name: "edsger", clusterip: [ada.address] });
+const routes = await populate(ada, grace);
+await new Promise((resolve) => setTimeout(resolve, Number(seconds) * 1_000));
+
+const browser = await chromium.launch({ executablePath });
+const page = await browser.newPage();
+page.on("pageerror", console.error);
+for (const route of routes) {
+  await page.goto(`${url}#${route}`);
+  await page.waitForTimeout(1_000);
+  await page.locator(".frame .view:not(:has(.loading))").waitFor();
+  for (const [name, colorScheme, width] of VARIANTS) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height: 770 });
+    const path = `dist/console/${route.replace(/\W+/g, "-")}-${name}.png`;
+    await page.screenshot({ path, fullPage: true });
+  }
+}
+await browser.close();
+Deno.exit();

@@ -1,0 +1,183 @@
+/**
+ * Builds the program into binaries that need no Deno: `dist/muster-TARGET` and `dist/SHA256SUMS`.
+ *
+ * `deno compile` downloads `denort`, the runtime that it embeds. A machine that cannot reach it
+ * sets `DENORT_BIN` to a denort of this platform, and `COMPILE_DENO` to the Deno of the same
+ * version.
+ *
+ * @module
+ */
+import { ProgressLine, progressTerminal } from "../../lib/cli/terminal/mod.ts";
+import { replaceFileBy } from "../../lib/io/disk/mod.ts";
+import { bundleProgram, commitOfTree } from "./bundle.ts";
+import { binaryName, ownTarget, type Target, TARGETS } from "./targets.ts";
+import { readArguments } from "../dev/read_arguments.ts";
+
+const NAMES = TARGETS.map(({ name }) => name).join(", ");
+
+/** Where the bundled program lies while it is compiled. */
+const BUNDLE = "bundle";
+
+/** Milliseconds between two words on how far it is. */
+const PROGRESS_MS = 200;
+
+/** Exit code when denort is not to be had: the program may be sound all the same. */
+const NO_DENORT_EXIT_CODE = 3;
+
+const HELP = `Builds Muster into binaries that need no Deno.
+
+Usage: deno task compile [--all | --target TARGET] [--output DIR]
+
+  --all            all six targets (each downloads its runtime once)
+  --target TARGET  one of: ${NAMES}
+  --output DIR     where to (default: dist)
+  -h, --help       this text
+
+Environment:
+  DENORT_BIN       the runtime to embed instead of a download; it fits this platform only
+  COMPILE_DENO     the Deno that compiles: it must have the version of DENORT_BIN
+
+Exit codes: 0 done, 1 failed, 2 usage, ${NO_DENORT_EXIT_CODE} the runtime could not be downloaded`;
+
+interface Plan {
+  targets: readonly Target[];
+  output: string;
+}
+
+/**
+ * What the program may do, baked in: the network for a node, and what `--data`, `--svg`, `lock`,
+ * `run` and `MUSTER_…` need besides. A compiled program can be granted nothing later, and would
+ * refuse those for ever.
+ */
+const PERMISSIONS = [
+  "--allow-net",
+  "--allow-read",
+  "--allow-write",
+  "--allow-run",
+  "--allow-env",
+  "--allow-sys=statfs",
+];
+
+/** What the arguments ask for; a text is what is wrong with them. */
+function planOf(args: readonly string[], hasOwnRuntime: boolean): Plan | string {
+  const flags = readArguments(args, {
+    boolean: ["all"],
+    string: ["target", "output"],
+    default: { output: "dist" },
+  });
+  if (typeof flags === "string") return flags;
+  const named = flags["target"];
+  const target = named === undefined ? ownTarget() : TARGETS.find(({ name }) => name === named);
+  if (target === undefined) {
+    return `Unknown target "${named ?? Deno.build.target}": one of ${NAMES}`;
+  }
+  const targets = flags["all"] === true ? TARGETS : [target];
+  if (hasOwnRuntime && targets.some(({ name }) => name !== Deno.build.target)) {
+    return `DENORT_BIN is a runtime of ${Deno.build.target}: unset it to build other targets`;
+  }
+  return { targets, output: String(flags["output"]) };
+}
+
+/** What became of one build: the name of its file, or the exit code. */
+type Built = { name: string } | { code: number };
+
+/** Builds one target of the bundled program into a folder. */
+async function compile(
+  target: Target,
+  folder: string,
+  signal: AbortSignal,
+  progress: ProgressLine,
+): Promise<Built> {
+  const name = binaryName(target);
+  if (!Deno.stderr.isTerminal()) console.error(`Compiling ${name}`);
+  const { code, stderr } = await new Deno.Command(
+    Deno.env.get("COMPILE_DENO") ?? Deno.execPath(),
+    {
+      // A code cache would save another fifth of the start, but it lies in the folder for temporary
+      // files, under a name that anybody may take before, and what it holds is run.
+      args: ["compile", "--no-check", "--no-prompt", "--no-code-cache", ...PERMISSIONS]
+        .concat("--config", `${folder}/${BUNDLE}/deno.json`, "--no-lock")
+        .concat("--include", `${folder}/${BUNDLE}`)
+        .concat(target.name === Deno.build.target ? [] : ["--target", target.name])
+        .concat("--output", `${folder}/${name}`, `${folder}/${BUNDLE}/main.js`),
+      env: { NO_COLOR: "1" },
+      stdin: "null",
+      stdout: "null",
+      stderr: "piped",
+      signal,
+    },
+  ).output();
+  if (code === 0) return { name };
+  progress[Symbol.dispose]();
+  const report = new TextDecoder().decode(stderr).trim();
+  console.error(report);
+  if (!/\bDownload\b.*denort/.test(report)) return { code: 1 };
+  console.error(
+    `\nCannot download the runtime of ${target.name}: try again where its host can be reached, or set DENORT_BIN to a ` +
+      "denort of this platform and COMPILE_DENO to the Deno of the same version",
+  );
+  return { code: NO_DENORT_EXIT_CODE };
+}
+
+/** The line that `sha256sum --check` reads. */
+async function checksumLine(folder: string, name: string): Promise<string> {
+  const digest = await crypto.subtle.digest("SHA-256", await Deno.readFile(`${folder}/${name}`));
+  return `${new Uint8Array(digest).toHex()}  ${name}\n`;
+}
+
+/**
+ * Builds all targets in a folder of their own, and moves them to the others when all are there:
+ * what a compile that fails would have replaced stays as it was.
+ *
+ * @returns the exit code.
+ */
+async function build({ targets, output }: Plan, signal: AbortSignal): Promise<number> {
+  using progress = new ProgressLine(progressTerminal(), performance, "compile");
+  const names: string[] = [];
+  const next = () => targets[Math.min(names.length, targets.length - 1)] as Target;
+  const tell = () => progress.tell(names.length, targets.length, binaryName(next()));
+  const timer = setInterval(tell, PROGRESS_MS);
+  const folder = await Deno.makeTempDir({ dir: output, prefix: ".compile-" });
+  try {
+    await bundleProgram(`${folder}/${BUNDLE}`, await commitOfTree());
+    let checksums = "";
+    for (const target of targets) {
+      const built = await compile(target, folder, signal, progress);
+      if ("code" in built) return built.code;
+      names.push(built.name);
+      checksums += await checksumLine(folder, built.name);
+    }
+    clearInterval(timer);
+    progress[Symbol.dispose]();
+    for (const name of names) {
+      using file = await Deno.open(`${folder}/${name}`);
+      await file.sync();
+    }
+    for (const name of names) {
+      await Deno.rename(`${folder}/${name}`, `${output}/${name}`);
+      console.log(`${output}/${name}`);
+    }
+    await replaceFileBy(`${output}/SHA256SUMS`, checksums);
+    return 0;
+  } finally {
+    clearInterval(timer);
+    await Deno.remove(folder, { recursive: true });
+  }
+}
+
+async function main(args: readonly string[]): Promise<void> {
+  if (args.includes("--help") || args.includes("-h")) return console.log(HELP);
+  const plan = planOf(args, Deno.env.get("DENORT_BIN") !== undefined);
+  if (typeof plan === "string") {
+    console.error(plan);
+    Deno.exit(2);
+  }
+  await Deno.mkdir(plan.output, { recursive: true });
+  const output = await Deno.realPath(plan.output);
+  const stopping = new AbortController();
+  const signals: Deno.Signal[] = Deno.build.os === "windows" ? ["SIGINT"] : ["SIGINT", "SIGTERM"];
+  for (const signal of signals) Deno.addSignalListener(signal, () => stopping.abort());
+  Deno.exit(await build({ ...plan, output }, stopping.signal));
+}
+
+if (import.meta.main) await main(Deno.args);

@@ -1,0 +1,120 @@
+/**
+ * Makes a release by hand, as `.github/workflows/release.yml` does it: builds the binaries, tries
+ * the one of this platform, and makes the packages.
+ *
+ * @module
+ */
+import { VERSION } from "../../lib/core/mod.ts";
+import { formulaOf } from "./formula.ts";
+import { packForJsr } from "./jsr.ts";
+import { packForNpm } from "./npm.ts";
+import { TARGETS } from "./targets.ts";
+import { tryBinary } from "./try_binary.ts";
+import { readArguments } from "../dev/read_arguments.ts";
+
+const TAG = `v${VERSION}`;
+
+const HELP = `Makes a release of Muster ${VERSION}: binaries, checksums and packages in one folder.
+
+Usage: deno task release [FLAGS]
+
+  --own         this platform's binary alone, to see how it goes
+  --built       the binaries are there already: deno task compile --all has built them
+  --url URL     where the binaries will be downloaded from: writes the Homebrew formula, too
+  --attach TAG  attaches all of it to the release of ${TAG} at GitHub, by gh, which has to be logged in
+  --output DIR  where to (default: dist)
+  -h, --help    this text
+
+Nothing leaves this machine without --attach. What is left to do by hand is said at the end.`;
+
+interface Plan {
+  readonly isOwn: boolean;
+  readonly isBuilt: boolean;
+  readonly url: string | undefined;
+  readonly attach: string | undefined;
+  readonly output: string;
+}
+
+/** What the arguments ask for; a text is what is wrong with them. */
+function planOf(args: readonly string[]): Plan | string {
+  const flags = readArguments(args, {
+    boolean: ["own", "built"],
+    string: ["url", "attach", "output"],
+    default: { output: "dist" },
+  });
+  if (typeof flags === "string") return flags;
+  const text = (name: string) => flags[name] === undefined ? undefined : String(flags[name]);
+  const [url, attach] = [text("url"), text("attach")];
+  if (attach !== undefined && attach !== TAG) {
+    return `--attach ${attach}: the sources are of ${VERSION}, whose tag is ${TAG}`;
+  }
+  const isOwn = flags["own"] === true;
+  if (isOwn && (url ?? attach) !== undefined) {
+    return "--own makes no release: leave out --url and --attach";
+  }
+  return { isOwn, isBuilt: flags["built"] === true, url, attach, output: String(flags["output"]) };
+}
+
+/** Runs a program that says itself what is wrong; ends this one with its exit code if it fails. */
+async function run(program: string, ...args: string[]): Promise<void> {
+  const { code } = await new Deno.Command(program, { args, stdin: "null" }).spawn().status;
+  if (code !== 0) Deno.exit(code);
+}
+
+async function release({ isOwn, isBuilt, url, attach, output }: Plan): Promise<void> {
+  const say = (what: string) => console.log(`== ${what}`);
+  if (!isBuilt) {
+    say(isOwn ? "Build the binary of this platform" : `Build ${TARGETS.length} binaries`);
+    const script = new URL("compile.ts", import.meta.url).href;
+    const which = isOwn ? [] : ["--all"];
+    await run(Deno.execPath(), "run", "--allow-all", script, "--output", output, ...which);
+  }
+  say("Try the binary of this platform: two nodes, a value, an orderly end");
+  console.log(await tryBinary(output));
+  say("Make the packages for npm");
+  const packages = await packForNpm(output, `${output}/npm`);
+  for (const file of packages) console.log(file);
+  say("Make the package for JSR");
+  await packForJsr(`${output}/jsr`);
+  console.log(`${output}/jsr`);
+  const files = [...packages, `${output}/SHA256SUMS`];
+  if (url !== undefined) {
+    say("Write the Homebrew formula");
+    const formula = `${output}/muster.rb`;
+    await Deno.writeTextFile(
+      formula,
+      formulaOf(url, await Deno.readTextFile(`${output}/SHA256SUMS`)),
+    );
+    console.log(formula);
+    files.push(formula);
+  }
+  if (attach !== undefined) {
+    say(`Attach all of it to the release ${attach}`);
+    for (const { name } of Deno.readDirSync(output)) {
+      if (name.startsWith("muster-")) files.push(`${output}/${name}`);
+    }
+    await run("gh", "release", "create", attach, "--verify-tag", "--generate-notes", ...files);
+  }
+  if (isOwn) return;
+  say("Left to do by hand, by who may publish");
+  for (const file of packages) console.log(`npm publish --access public ${file}`);
+  console.log(`(cd ${output}/jsr && deno publish)`);
+}
+
+if (import.meta.main) {
+  if (Deno.args.includes("--help") || Deno.args.includes("-h")) {
+    console.log(HELP);
+    Deno.exit(0);
+  }
+  const plan = planOf(Deno.args);
+  if (typeof plan === "string") {
+    console.error(plan);
+    Deno.exit(2);
+  }
+  try {
+    await release(plan);
+  } catch (error) {
+    console.error(error instanceof Error ? error.message : error);
+    Deno.exit(1);
+  }
+}
