@@ -30,7 +30,7 @@ import (
 )
 
 // Version is the version of this library.
-const Version = "0.2.0"
+const Version = "0.3.0"
 
 // A node closes the connection on a message over either limit.
 const (

@@ -3961,7 +3961,7 @@ class AsyncClient:
         await in_thread(lambda: self._client.serve(bound, concurrency, transactional=transactional))
 
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 __all__ = [
     "KV",
     "MESSAGE_BYTES",
