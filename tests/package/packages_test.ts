@@ -1,10 +1,13 @@
 import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
+import { parseAll } from "deno-std/yaml/parse.js";
 import { flagsOf } from "../../lib/cli/access/cluster_access.ts";
 import { COMMANDS, nodeCommand } from "../../lib/cli/commands/mod.ts";
 import { type ParsedArguments, parseFlags, variableOf } from "../../lib/cli/arguments/flags.ts";
 import { formulaOf } from "../../scripts/package/formula.ts";
 import { binaryName, TARGETS } from "../../scripts/package/targets.ts";
 import { tryProgram } from "../../scripts/package/try_binary.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { outputOf } from "../support/npm_package.ts";
 
 const FOLDER = new URL("../../scripts/deploy/", import.meta.url);
 
@@ -109,6 +112,41 @@ Deno.test({
     assertEquals(code, 0, said);
   },
 });
+
+const noCompose = without("docker-compose");
+Deno.test({
+  name: `Docker Compose accepts compose.yaml, whose commands are flags of a node${noCompose}`,
+  ignore: noCompose !== "",
+  fn: async () => {
+    const command = ["docker-compose", "config", "--format", "json"];
+    const env = { BOOTSTRAP: "--makeMasterOnError", JOIN_TOKEN: "token" };
+    const { services } = JSON.parse(await outputOf(command, FOLDER, env));
+    assertEquals(Object.keys(services), ["ada", "alan", "grace"]);
+    for (const [name, { command }] of Object.entries<{ command: string[] }>(services)) {
+      assertEquals((await nodeFlags(command)).text("advertise"), `${name}:8001`);
+    }
+  },
+});
+
+Deno.test("kubernetes.yaml fits the Kubernetes API, and starts a node with known flags", () =>
+  inFolder(async (folder) => {
+    const [service, set] = parseAll(await Deno.readTextFile(new URL("kubernetes.yaml", FOLDER)));
+    // The compiler refuses unknown fields, missing ones and wrong types.
+    await Deno.writeTextFile(
+      `${folder}/check.ts`,
+      `import type { Service } from "kubernetes-types/core/v1.d.ts";
+      import type { StatefulSet } from "kubernetes-types/apps/v1.d.ts";
+      export const all: [Service, StatefulSet] = ${JSON.stringify([service, set], null, 2)};`,
+    );
+    await outputOf(
+      [Deno.execPath(), "check", "--config", "deno.json", `${folder}/check.ts`],
+      new URL("../../", FOLDER),
+    );
+    await Deno.writeTextFile(`${folder}/muster`, '#!/bin/sh\necho "$@"', { mode: 0o755 });
+    const env = { HOSTNAME: "muster-0", PATH: `${folder}:${Deno.env.get("PATH")}` };
+    const flags = await outputOf(set.spec.template.spec.containers[0].command, folder, env);
+    assertEquals((await nodeFlags(flags.split(" "))).text("advertise"), "muster-0.muster:8001");
+  }));
 
 const CHECKSUMS = TARGETS.map((target, at) => `${`${at}`.repeat(64)}  ${binaryName(target)}\n`)
   .join("");
