@@ -6,16 +6,15 @@ import type { PendingCall } from "./pending_calls.ts";
 import type { ServedCall } from "./served_call.ts";
 import type { HandleOptions, QueueingHandler, QueueingOptions } from "./handle_options.ts";
 
-/** A call that waits for its turn. */
 interface WaitingCall extends PendingCall {
   start(): void;
   refuse(error: ClusterError): void;
 }
 
 /**
- * Bounds what one service may have under way at once, so that a slow one takes no other's place
- * (the bulkheads of Nygard, "Release It!", 2007). What waits in vain is refused while there is
- * still time to say that nothing of it was started.
+ * Limits one service's concurrent calls, so that a slow service cannot starve others (Nygard,
+ * "Release It!", 2007). A queued call is rejected shortly before its deadline, so that its caller
+ * learns that it never started.
  */
 export class Bulkhead {
   /** Whether the service is withdrawn; earlier calls may still wait. */
@@ -26,12 +25,6 @@ export class Bulkhead {
   readonly #queue: CallQueue<WaitingCall>;
   readonly #sweep: DeadlineSweep<CallQueue<WaitingCall>>;
 
-  /**
-   * Serves with that handler.
-   *
-   * @param concurrency calls that may run at once.
-   * @param queue calls that may wait for one of those to end.
-   */
   constructor(
     clock: Clock,
     service: string,
@@ -49,12 +42,11 @@ export class Bulkhead {
     });
   }
 
-  /** Whether no call waits, nor ever will: then it has no timers. */
+  /** Whether it is withdrawn and its queue is empty, so that it needs no more timers. */
   get isOver(): boolean {
     return this.isWithdrawn && this.#queue.size === 0;
   }
 
-  /** What the registry is told of it. */
   get options(): QueueingOptions {
     const queue = this.#queue;
     return {
@@ -65,7 +57,7 @@ export class Bulkhead {
     };
   }
 
-  /** Serves a call, now or when its turn comes. */
+  /** Serves a call as soon as a slot is free. */
   readonly serve: QueueingHandler = (body, context, fate) =>
     this.#inTurn(context, () => this.#run(body, context, fate));
 
@@ -94,7 +86,6 @@ export class Bulkhead {
     });
   }
 
-  /** Sets no more timers. */
   stop(): void {
     this.#sweep.stop();
   }
@@ -129,9 +120,9 @@ export class Bulkhead {
 }
 
 /**
- * The bulkhead that a service wants; `undefined` when its concurrency is not bounded.
+ * Creates a service's bulkhead, or returns `undefined` if its concurrency is unlimited.
  *
- * @throws {RangeError} when a bound makes no sense.
+ * @throws {RangeError} for an invalid `concurrency` or `queue`.
  */
 export function bulkheadOf(
   clock: Clock,
@@ -149,40 +140,30 @@ export function bulkheadOf(
   return new Bulkhead(clock, service, handler, concurrency, queue ?? QUEUED_CALLS);
 }
 
-/** What becomes of a call that comes. */
 type Entry = "runs" | "waits" | "full";
 
-/**
- * Lets so many calls of one service run at once, and so many wait for their turn, in the order in
- * which they came. A call whose time is over stops waiting, and makes room.
- */
+/** Runs up to `concurrency` calls at once, and queues up to `capacity` more in FIFO order. */
 export class CallQueue<T extends PendingCall> {
-  /** Calls that may run at once. */
   readonly concurrency: number;
-  /** Calls that may wait. */
   readonly capacity: number;
-  /** The first that came is the first. */
   readonly #waiting = new Set<T>();
-  /** Invariant: 0 <= #running <= concurrency; nobody waits while it is less. */
+  /** Invariant: 0 <= #running <= concurrency, and calls wait only at the upper bound. */
   #running = 0;
 
-  /** Nothing runs yet. */
   constructor(concurrency: number, capacity: number) {
     this.concurrency = concurrency;
     this.capacity = capacity;
   }
 
-  /** Calls that run. */
   get running(): number {
     return this.#running;
   }
 
-  /** Calls that wait. */
+  /** The number of queued calls. */
   get size(): number {
     return this.#waiting.size;
   }
 
-  /** A call comes. */
   enter(call: T): Entry {
     if (this.#running < this.concurrency) {
       this.#running++;
@@ -193,7 +174,7 @@ export class CallQueue<T extends PendingCall> {
     return "waits";
   }
 
-  /** One that ran has ended; the one whose turn it is now, if any waits. */
+  /** Frees a slot, or passes it to the next queued call and returns that call. */
   leave(): T | undefined {
     const [next] = this.#waiting;
     if (next === undefined) this.#running--;
@@ -201,19 +182,19 @@ export class CallQueue<T extends PendingCall> {
     return next;
   }
 
-  /** One that waits is given up; whether it waited. */
+  /** Removes a call from the queue, and returns whether it was there. */
   remove(call: T): boolean {
     return this.#waiting.delete(call);
   }
 
-  /** Takes out those whose deadline has come. */
+  /** Removes and returns the expired calls. */
   expire(now: Millis): T[] {
     const expired = [...this.#waiting].filter(({ deadline }) => deadline <= now);
     for (const call of expired) this.#waiting.delete(call);
     return expired;
   }
 
-  /** The next deadline of those that wait; `Infinity` when none does. */
+  /** The earliest deadline in the queue, or `Infinity`. */
   get earliest(): Millis {
     let earliest = Infinity;
     for (const { deadline } of this.#waiting) earliest = Math.min(earliest, deadline);

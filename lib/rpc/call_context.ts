@@ -35,8 +35,8 @@ export type ServiceHandler = (
 ) => Json | void | Promise<Json | void>;
 
 /**
- * What a handler gave, as a promise whenever it has to be waited for. Query builders, and promises
- * of other makes, have nothing of a promise but its `then`.
+ * Converts a handler's result to a native promise if it is a generator or a thenable, such as a
+ * query builder.
  */
 export function resultOfHandler(
   result: ReturnType<ServiceHandler>,
@@ -66,48 +66,46 @@ export function lateForward(service: string): ClusterError {
 }
 
 /**
- * What became of a call, beside its answer.
- *
- * Only the node that serves a call knows whether any of its handler has run, and nobody guesses it:
- * what a handler itself says of it never gets here.
+ * Records whether a call's handler started. Only the serving node knows this: it is never inferred,
+ * nor taken from an error that the handler throws.
  */
 export interface CallFate {
-  /** Whether the call failed, and certainly before any of its handler ran. */
+  /** True only if the handler has certainly not started, so that a retry is safe. */
   isUnstarted: boolean;
-  /** Who counts it, from when this node itself serves it. */
+  /** The service's counters, set once this node serves the call itself. */
   counts?: ServiceCounts | undefined;
 }
 
-/** What a client says of a call beside its body, for the choice of the member that serves it. */
+/** The options of a client's call that affect routing and retries. */
 export interface ClientWish extends Pick<CallOptions, "node" | "key" | "idempotent"> {
-  /** Whether it says when it gives up: else the service's policy may shorten it. */
+  /** Whether the client set a timeout. If not, the service's policy may shorten the default. */
   readonly hasTimeout: boolean;
 }
 
-/** What a handler may know of the call that it serves. */
+/** A handler's view of the call that it serves. */
 export interface CallContext {
   /** The service that was called. */
   readonly service: string;
-  /** The member that called, perhaps this node itself; `undefined` for a client. */
+  /** The calling member, which may be this node; `undefined` for a client. */
   readonly from: NodeId | undefined;
-  /** When the caller gives up, on this node's monotonic clock. */
+  /** When the call times out, in milliseconds on this node's monotonic clock. */
   readonly deadline: Millis;
-  /** Aborted when the caller cancels, its deadline passes, its link breaks or this node leaves. */
+  /** Aborted when the caller cancels, times out or disconnects, or when this node leaves. */
   readonly signal: AbortSignal;
-  /** Whether nobody waits for the answer any more. */
+  /** Whether the caller has stopped waiting for the reply. */
   readonly isAbandoned: boolean;
-  /** The `trace` that the caller gave with its call, if any. */
+  /** The caller's `trace` option, if any. */
   readonly trace: string | undefined;
   /**
-   * The trace that the call belongs to, as the `traceparent` of the W3C's Trace Context: for spans
-   * of the handler's own, and for what it asks of others than the cluster. `undefined` without one.
+   * The call's W3C `traceparent`, if any. Use it for the handler's own spans and for requests to
+   * other systems.
    */
   readonly traceparent: string | undefined;
   /** The W3C `tracestate` that accompanies `traceparent`. */
   readonly tracestate?: string | undefined;
   /**
-   * In a secured cluster the program that called, as `client:TOKEN-ID`; `undefined` for members. A
-   * member that passes a call on vouches for that.
+   * In a secured cluster, the calling client as `client:TOKEN-ID`; `undefined` for members. A
+   * member that proxies the call vouches for it.
    */
   readonly principal: string | undefined;
   /** The private topic of the client that called, if it has asked for notifications. */
@@ -115,8 +113,8 @@ export interface CallContext {
   /** Publishes an event within this call's trace; with `wait`, as `publishAndWait` does. */
   publish(topic: string, body?: unknown, options?: { wait?: boolean }): Promise<void>;
   /**
-   * Calls another service on behalf of this call: the new call has at most the time that is left of
-   * this one, is cancelled with it, and inherits its `trace` and `traceparent`.
+   * Makes a nested call. It gets at most this call's remaining time, is cancelled with this call,
+   * and inherits its `trace` and `traceparent`.
    *
    * @returns the reply's body.
    * @throws {ClusterError} as `Node.call`.
@@ -168,51 +166,43 @@ export const PUBLISH_SERVICE = "muster.publish";
 /** The system service that streams the events of a subscription. */
 export const SUBSCRIBE_SERVICE = "muster.subscribe";
 
-/** Whether a service is the cluster's own: it is there for as long as the node is a member. */
+/** Whether a service is internal to the cluster, and so available while the node is a member. */
 export function isClusterService(service: string): boolean {
   return service.startsWith("muster.");
 }
 
-/** How a call is made. */
+/** Options for a call. */
 export interface CallOptions {
   /** `null` keeps the call out of its caller's transaction. Muster sets it to the token of that. */
   tx?: string | null | undefined;
-  /**
-   * The member that is to serve it, by name, address or id. Default: any that offers the service.
-   */
+  /** The target member, by name, address or id. Default: any member that offers the service. */
   node?: string | undefined;
-  /** Whole milliseconds until it fails. Default: what the service's policy says, or 5,000. */
+  /** The timeout in milliseconds, an integer. Default: the service's policy, or 5,000. */
   timeoutMs?: Millis | undefined;
   /** Cancels the call. */
   signal?: AbortSignal | undefined;
-  /**
-   * Calls with the same key go to the same member, for as long as it is there: 1 to 256 characters.
-   */
+  /** Calls with the same key go to the same member while it is available. 1 to 256 characters. */
   key?: string | undefined;
   /**
-   * Whether it is harmless to do it twice: then it is retried, elsewhere, even when it may already
-   * have been done. Default: what the service's policy says, or false.
+   * Whether the call is safe to repeat. If so, it is retried on another member even when it may
+   * already have run. Default: the service's policy, or false.
    */
   idempotent?: boolean | undefined;
-  /**
-   * A text of at most 256 characters for the handler's context, which its own calls inherit; only
-   * programs give it a meaning.
-   */
+  /** An opaque string of up to 256 characters for `context.trace`. Nested calls inherit it. */
   trace?: string | undefined;
   /**
-   * The trace that the call belongs to, as the `traceparent` of the W3C's Trace Context; one that
-   * is malformed is ignored. Default: a node that traces begins a trace with some of its calls;
-   * `""`: not with this one.
+   * The W3C `traceparent` of the call; a malformed one is ignored. By default a tracing node starts
+   * a trace for a sample of its calls; `""` excludes this call.
    */
   traceparent?: string | undefined;
   /** The W3C `tracestate` that accompanies `traceparent`. */
   tracestate?: string | undefined;
 }
 
-/** How a stream is opened. */
+/** Options for a stream. */
 export interface StreamOptions extends Omit<CallOptions, keyof StreamLimits>, StreamLimits {}
 
-/** What the library itself adds to the options of a call. */
+/** Call options that only the library sets. */
 export interface InternalCallOptions extends CallOptions {
   /** Makes the call a stream. */
   pipe?: Pipe | undefined;
@@ -230,9 +220,9 @@ export function longestTimeoutMs(isStream: boolean): Millis {
 }
 
 /**
- * Checks what a program says of a call.
+ * Validates a call's service name and options.
  *
- * @throws {TypeError} or `RangeError`, naming what is wrong.
+ * @throws {TypeError} or `RangeError`, naming the invalid option.
  */
 export function checkCall(
   service: string,
@@ -260,15 +250,14 @@ export function checkCall(
   }
 }
 
-/** Levels of a body: its message is one itself. */
+/** The maximum nesting of a body; the enclosing message takes one level. */
 const BODY_LEVELS = MESSAGE_DEPTH - 1;
 
 /**
- * Checks that a body, of a call or of a reply, may travel.
+ * Checks that the body of a call or reply can be sent. `what` and `service` name it in the error.
  *
- * @param what and `service` name it in the error.
- * @throws {ClusterError} `BAD_REQUEST` when it is nested too deep, has a key `__proto__`, or has a
- * value that JSON cannot carry.
+ * @throws {ClusterError} `BAD_REQUEST` if it is nested too deeply, has a `__proto__` key, or has a
+ * value that JSON cannot represent.
  */
 export function checkBody(what: string, service: string, body: unknown): void {
   if (isChunkSource(body)) {
@@ -284,8 +273,8 @@ export function checkBody(what: string, service: string, body: unknown): void {
 }
 
 /**
- * Why a call was not sent, for its caller. What is not a cluster's error was thrown as its body
- * became text: by a `BigInt`, or by a function of its own.
+ * The error for a call that could not be sent. Anything but a `ClusterError` comes from serializing
+ * the body, such as a `BigInt` or a `toJSON` that throws.
  */
 export function unsendable(service: string, thrown: unknown): ClusterError {
   if (thrown instanceof ClusterError) return thrown;

@@ -4,12 +4,11 @@ import type { OutgoingRequest } from "./outgoing_call.ts";
 import type { ServedCall } from "./served_call.ts";
 
 /**
- * A `traceparent` of the W3C's Trace Context: version, trace, parent and flags, 55 characters. Ids
- * of zeros alone and the version `ff` are invalid.
+ * A W3C `traceparent`: version, trace, parent, flags. All-zero ids and version `ff` are invalid.
  */
 const TRACEPARENT = /^(?!ff)[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}$/;
 
-/** Whether a text is a well-formed `traceparent`. */
+/** Whether a value is a well-formed `traceparent`. */
 export function isTraceparent(text: unknown): text is string {
   return typeof text === "string" && text.length === 55 && TRACEPARENT.test(text);
 }
@@ -34,33 +33,18 @@ export function inheritedTracestate(
   return isSameTrace ? parent.tracestate : undefined;
 }
 
-/**
- * Records what becomes of calls, as spans of a trace; set by the part that does. A node without one
- * passes a call's `traceparent` on as it is.
- */
+/** Records calls as trace spans. A node without a tracer propagates `traceparent` unchanged. */
 export interface CallTracer {
-  /**
-   * A program makes a call.
-   *
-   * @param given the trace that it belongs to, as the program says.
-   * @returns the `traceparent` that the call has, if it has one.
-   */
+  /** Returns the `traceparent`, if any, for a new call. `given` is the caller's option. */
   begin(service: string, given: string | undefined): string | undefined;
-  /**
-   * One try of a call goes to a member.
-   *
-   * @returns the request as it is to be sent.
-   */
+  /** Records one attempt of a call, and returns the request to send. */
   send(member: NodeId, request: OutgoingRequest): OutgoingRequest;
   /**
-   * Whether a call that has come is recorded. Most are not, and cost no more than this question; it
-   * is asked once where a client's call arrives, since the answer may be by chance.
+   * Whether to record an incoming call; for most calls this check is the only cost. Sampling is
+   * random, so it is checked only once where a client's call arrives.
    */
   takes(context: ServedCall): boolean;
-  /**
-   * Serves a recorded call here, or passes it on for a client, within a new span that its context
-   * names.
-   */
+  /** Serves a recorded call, or proxies it for a client, in a new span that is set on `context`. */
   serve(
     how: "serve" | "pass",
     context: ServedCall,
@@ -79,7 +63,7 @@ export interface CallTracer {
     given: string | undefined,
     run: (traceparent: string | undefined) => Promise<Result>,
   ): Promise<Result>;
-  /** Records an operation of the shared state: `put`, for one. */
+  /** Records an operation on the replicated state, such as `put`. */
   operate<Answer extends object>(
     operation: string,
     traceparent: string | undefined,

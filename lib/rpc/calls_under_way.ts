@@ -1,15 +1,15 @@
-/** The calls that a node which leaves waits for: those that are under way when it begins to. */
+/** The calls that a leaving node drains: those in flight when it starts to leave. */
 export class CallsUnderWay {
-  /** Undefined while the node does not leave. */
+  /** Undefined unless the node is leaving. */
   #calls: Set<object> | undefined;
   #ended = Promise.withResolvers<void>();
 
-  /** Whether the node leaves. */
+  /** Whether the node is leaving. */
   get isLeaving(): boolean {
     return this.#calls !== undefined;
   }
 
-  /** How many have not ended. */
+  /** The number of calls left to drain. */
   get size(): number {
     return this.#calls?.size ?? 0;
   }
@@ -19,24 +19,24 @@ export class CallsUnderWay {
     return this.#ended.promise;
   }
 
-  /** The node leaves: it waits for these. Calls that begin from now on are not among them. */
+  /** Starts draining these calls. Later calls are not waited for. */
   begin(calls: Iterable<object>): void {
     this.#calls = new Set(calls);
     this.#ended = Promise.withResolvers();
     this.#look();
   }
 
-  /** The node is told to stay: its calls are again like all others. */
+  /** Stops draining, because the leave was cancelled. */
   stay(): void {
     this.#calls = undefined;
   }
 
-  /** Whether that call is one of them. */
+  /** Whether a call is being drained. */
   has(call: object): boolean {
     return this.#calls?.has(call) === true;
   }
 
-  /** A call has ended: one of these, or another. */
+  /** Records the end of a call, whether or not it is being drained. */
   over(call: object): void {
     if (this.#calls?.delete(call) === true) this.#look();
   }

@@ -43,14 +43,14 @@ import { allowanceOf } from "./waiting_calls.ts";
 
 /** The calls that this side makes over one connection. */
 export class OutgoingCalls implements SlotState, Swept {
-  /** The link that the calls go over. */
+  /** The connection that carries the calls. */
   readonly connection: Connection;
-  /** Those that were sent, by their numbers. */
+  /** Calls that await a reply, by id. */
   readonly sent: PendingCalls<OutgoingCall> = new PendingCalls();
-  /** Those that wait for room on the connection, the oldest first. */
+  /** Calls held back by back-pressure, oldest first. */
   readonly waiting: Set<QueuedCall> = new Set();
 
-  /** No call is on the way yet. */
+  /** Starts empty. */
   constructor(connection: Connection) {
     this.connection = connection;
   }
@@ -64,34 +64,30 @@ export class OutgoingCalls implements SlotState, Swept {
   }
 }
 
-/** Makes calls over any number of connections: answers in any order, deadlines, cancellation. */
+/** Makes calls over any number of connections, with deadlines and cancellation. */
 export class ConnectionCalls implements MessageHandler {
   readonly from = "anyone";
   readonly needs: readonly Need[] = NO_NEEDS;
   readonly #clock: Clock;
   readonly #underWay: CallsUnderWay;
   readonly #sweep: DeadlineSweep<OutgoingCalls>;
-  /** How many were sent. */
+  /** The number of calls sent. */
   made = 0;
   /** Set on a node; a client leaves forwards to its member. */
   followForward: FollowForward | undefined;
 
-  /**
-   * Calls over links, with one sweep of their deadlines.
-   *
-   * @param underWay the calls that the node waits for when it leaves.
-   */
+  /** `underWay` is notified of each call that ends, for draining. */
   constructor(clock: Clock, underWay: CallsUnderWay = new CallsUnderWay()) {
     this.#clock = clock;
     this.#underWay = underWay;
     this.#sweep = new DeadlineSweep(clock, (calls, now) => this.#expire(calls, now));
   }
 
-  /** Calls over a connection, waiting for room on it when its queue is at its high-water mark. */
+  /** Sends a call, or queues it while the connection is above its high-water mark. */
   call(connection: Connection, request: OutgoingRequest): Promise<Json> {
     const calls = connection.slot(OutgoingCalls);
     const hasRoom = connection.link.isWritable && calls.waiting.size === 0;
-    // A link that is over may have been full, and stays so.
+    // A connection that closed while full never drains, so do not queue on it.
     if (hasRoom || connection.isOver) return this.#send(calls, request);
     if (calls.waiting.size >= CALLS_WAITING) {
       const reason = `${CALLS_WAITING} calls are queued on a connection`;
@@ -106,7 +102,7 @@ export class ConnectionCalls implements MessageHandler {
     return call.reply;
   }
 
-  /** All at once would be more than a link takes: they go as long as there is room. */
+  /** Sends queued calls only while there is room: all at once could overflow the connection. */
   #sendWaiting(calls: OutgoingCalls): void {
     const { link } = calls.connection;
     for (const call of calls.waiting) {
@@ -122,7 +118,7 @@ export class ConnectionCalls implements MessageHandler {
     const objection = this.#objectionTo(calls, request);
     if (objection !== undefined) return unsent(request, objection, this.#clock.now());
     return new Promise((resolve, reject) => {
-      // A call with little time must not lose what has passed of this turn.
+      // A short timeout needs the exact time, not the cached start of this event-loop turn.
       const isShort = timeoutMs < CALL_TIMEOUT_MS;
       const deadline = (isShort ? this.#clock.now() : turnOf(this.#clock)) + timeoutMs;
       const followed = isFollowed(request) ? request : undefined;
@@ -162,7 +158,7 @@ export class ConnectionCalls implements MessageHandler {
     });
   }
 
-  /** Why a call is not sent over that connection, if it is not. */
+  /** The reason why a call cannot be sent over this connection, if any. */
   #objectionTo(
     { connection, sent }: OutgoingCalls,
     { service, body, signal, parent, requires, pipe, tx }: OutgoingRequest,
@@ -198,7 +194,7 @@ export class ConnectionCalls implements MessageHandler {
     this.#ended(calls, call);
   }
 
-  /** Takes the answer to one of our calls; one that nobody waits for (any more) is dropped. */
+  /** Handles a `reply` or `error`. One for a call that is no longer pending is dropped. */
   receive(connection: Connection, message: Message): void {
     const calls = connection.slot(OutgoingCalls);
     const call = calls.sent.take(message["id"] as number);
@@ -237,7 +233,7 @@ export class ConnectionCalls implements MessageHandler {
     connection.settled?.();
   }
 
-  /** The connection is over: what waited for it fails. */
+  /** Fails the queued and pending calls of a closed connection. */
   closed(connection: Connection, failure: LinkFailure): void {
     const calls = connection.slot(OutgoingCalls);
     this.#sweep.forget(calls);
@@ -248,8 +244,8 @@ export class ConnectionCalls implements MessageHandler {
   }
 
   /**
-   * Gives up what was asked of the cluster itself, which any member can answer. Calls of programs
-   * go on: they may have been started, and nobody makes them again.
+   * Fails the pending system calls other than streams, since any member can answer them.
+   * Application calls continue: they may have started, and would not be retried.
    */
   yieldOwn(connection: Connection, reason: string): void {
     const { sent } = connection.slot(OutgoingCalls);
@@ -274,8 +270,8 @@ export class ConnectionCalls implements MessageHandler {
   }
 
   /**
-   * The calls that others wait for while this node leaves. What the node itself asks of others
-   * serves one of the calls that are under way, or nobody who stays.
+   * The pending application calls, which a leaving node drains. Its system calls either serve one
+   * of those or matter only to the node itself.
    */
   get ofPrograms(): OutgoingCall[] {
     return [...this.#sweep.watched].flatMap(({ sent }) =>
@@ -283,7 +279,7 @@ export class ConnectionCalls implements MessageHandler {
     );
   }
 
-  /** Sets no more timers. */
+  /** Stops the deadline timer. */
   stop(): void {
     this.#sweep.stop();
   }
@@ -300,7 +296,7 @@ export class ConnectionCalls implements MessageHandler {
   }
 }
 
-/** A call as it travels; what its fields default to is left out. */
+/** Builds the `call` message, omitting fields that have their default value. */
 function callMessage(id: number, request: OutgoingRequest, timeoutMs: Millis): Message {
   const { service, body, node, trace, traceparent, principal } = request;
   const message: Message = { type: "call", id, service, body };
@@ -318,14 +314,14 @@ function callMessage(id: number, request: OutgoingRequest, timeoutMs: Millis): M
   if (request.branchTimeoutMs !== undefined) message["branchTimeoutMs"] = request.branchTimeoutMs;
   if (principal !== undefined) message["principal"] = principal;
   if (request.inbox !== undefined) message["inbox"] = request.inbox;
-  // The follower of a call has already chosen its member by these.
+  // A call with a follower has already been routed by `key` and `idempotent`.
   if (isFollowed(request)) return message;
   if (request.key !== undefined) message["key"] = request.key;
   if (request.idempotent !== undefined) message["idempotent"] = request.idempotent;
   return message;
 }
 
-/** Closes the connection of an offering client that garbles ids: its call would wait in vain. */
+/** Disconnects an offering client that replies with an invalid id, so that its call fails now. */
 function refuseUnasked({ connection, sent }: OutgoingCalls, { type, id }: Message): void {
   const { role, isDialled } = connection.peer;
   if (type !== "reply" || role !== "client" || isDialled === true) return;

@@ -1,40 +1,36 @@
 import type { Clock, Millis, Timer } from "../core/mod.ts";
 import { SWEPT_CALLS_PER_MS } from "./limits.ts";
 
-/** The calls of one link in one direction. */
+/** The calls of one connection in one direction. */
 export interface Swept {
-  /** How many there are. */
+  /** The number of calls. */
   readonly size: number;
 }
 
-/** Looks for calls whose deadline has come, over all links with one timer. */
+/** Expires the calls of all connections with a single timer. */
 export class DeadlineSweep<T extends Swept> {
   readonly #clock: Clock;
   readonly #expire: (calls: T, now: Millis) => Millis;
   readonly #watched = new Set<T>();
-  /** The link that was added last, if it is there still: most calls go over the same. */
+  /** The last set added. Most calls use the same connection, so this saves a lookup. */
   #latest: T | undefined;
   #timer: Timer | undefined;
   #armedFor: Millis = Infinity;
-  /** No sweep comes before this: looking at many calls for the sake of one must stay rare. */
+  /** Rate-limits sweeps, which scan many calls and may expire only one. */
   #notBefore: Millis = -Infinity;
 
-  /**
-   * Sweeps nothing until somebody is added.
-   *
-   * @param expire ends the calls of a link that are due, and returns the next deadline there.
-   */
+  /** `expire` ends the expired calls of a set, and returns its next deadline. */
   constructor(clock: Clock, expire: (calls: T, now: Millis) => Millis) {
     this.#clock = clock;
     this.#expire = expire;
   }
 
-  /** Each link that has calls; one whose last call ended a moment ago may still be there. */
+  /** The sets that have calls, or had some until recently. */
   get watched(): Iterable<T> {
     return this.#watched;
   }
 
-  /** A call with that deadline is among these. */
+  /** Schedules a sweep for a call with this deadline. */
   watch(calls: T, deadline: Millis): void {
     if (calls !== this.#latest) this.#watched.add(this.#latest = calls);
     const due = Math.max(deadline, this.#notBefore);
@@ -44,13 +40,13 @@ export class DeadlineSweep<T extends Swept> {
     this.#timer = this.#clock.setTimer(due - this.#clock.now(), () => this.#sweep());
   }
 
-  /** That link is over. */
+  /** Stops watching a set. */
   forget(calls: T): void {
     this.#watched.delete(calls);
     this.#latest = undefined;
   }
 
-  /** Sets no more timers. */
+  /** Stops the timer for good. */
   stop(): void {
     this.#timer?.cancel();
     this.#armedFor = -Infinity;

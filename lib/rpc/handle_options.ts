@@ -25,19 +25,17 @@ export interface TransactionalOptions {
   readonly transactional?: boolean | ParticipantHooks | undefined;
 }
 
-/** How many calls of a service may be under way at once, over all callers. */
+/** Options for serving a service. The limits apply to all callers together. */
 export interface HandleOptions extends ServiceFeatures, TransactionalOptions {
-  /** Calls that run at once; further ones wait. Default: no bound. */
+  /** The most calls that run at once; further calls are queued. Default: no limit. */
   readonly concurrency?: number | undefined;
-  /** Calls that wait; further ones are refused with `OVERLOADED`. Default 256. */
+  /** The most queued calls; further calls fail with `OVERLOADED`. Default: 256. */
   readonly queue?: number | undefined;
 }
 
 /**
- * Serves the calls of one service for a part that lets them wait, or that refuses some.
- *
- * @param fate cleared of `isUnstarted` when the call is started: until then a failure says that it
- * may be made again elsewhere, whatever it does.
+ * A handler that may queue or reject calls. It clears `fate.isUnstarted` when it starts a call; a
+ * failure before that lets the caller retry elsewhere, even if the call is not idempotent.
  */
 export type QueueingHandler = (
   body: Json,
@@ -45,37 +43,34 @@ export type QueueingHandler = (
   fate: CallFate,
 ) => ReturnType<ServiceHandler>;
 
-/** What a service has under way at one node. */
+/** A service's load on one node. */
 export interface ServiceLoad {
-  /** Calls that run. */
+  /** Running calls. */
   readonly running: number;
-  /** Calls that wait to be started. */
+  /** Queued calls. */
   readonly waiting: number;
-  /** Programs that serve them; absent of a handler in the node's own process. */
+  /** The number of workers; absent for an in-process handler. */
   readonly workers?: number;
 }
 
-/** What a part says of a service that it serves by more than one function. */
+/** Describes a service that is backed by a queue or a worker pool. */
 export interface QueueingOptions {
-  /** Who serves its calls in transactions; absent if nobody can. */
+  /** Serves its calls in transactions; absent if the service is not transactional. */
   readonly participants?: ParticipantPool | undefined;
-  /**
-   * Whether a call would be started here at once: then callers of this node go nowhere else. By
-   * default it always would, as by any handler in this process.
-   */
+  /** Whether a call would start at once, in which case local calls stay local. Default: true. */
   readonly isFree?: (() => boolean) | undefined;
-  /** What it has under way: by this it is compared with other members while it is not free. */
+  /** Its load, which the balancer compares with other members' while it is not free. */
   readonly load?: (() => ServiceLoad) | undefined;
   /** How many calls it can run at once. Default: any number. */
   readonly slots?: (() => number) | undefined;
   /**
-   * Whether the handler is a {@linkcode QueueingHandler}, which says itself when a call starts. By
-   * default a call counts as started when its handler is called.
+   * Whether the handler is a {@linkcode QueueingHandler}. Otherwise a call counts as started when
+   * its handler is called.
    */
   readonly isQueueing?: boolean | undefined;
   /**
-   * Whether it writes out what it is given before it returns, and answers with what nobody else
-   * holds: then this node's own calls are not copied for it once more. Default false.
+   * Whether the handler serializes the body before it returns, and replies with an unshared value.
+   * Local calls then skip their own copy. Default: false.
    */
   readonly isCopying?: boolean | undefined;
 }

@@ -33,8 +33,8 @@ import { endHere, IncomingCall } from "./incoming_call.ts";
 import { Forward } from "./forward.ts";
 
 /**
- * A node's calls of itself, as if it were elsewhere: the body and the result pass through JSON,
- * errors become cluster errors, and deadline and cancellation hold.
+ * A node's calls to itself, with the semantics of remote calls: body and result are copied through
+ * JSON, errors become cluster errors, and deadlines and cancellation apply.
  */
 export class InProcessCalls implements Swept {
   /** Makes the next call when a handler forwards. */
@@ -43,7 +43,6 @@ export class InProcessCalls implements Swept {
   readonly #self: NodeId;
   readonly #registry: ServiceRegistry;
   readonly #underWay: CallsUnderWay;
-  /** Those whose handler runs. */
   readonly #running = new RenewedMap<ServedCall, LocalCall>();
   readonly #sweep: DeadlineSweep<InProcessCalls>;
 
@@ -59,22 +58,20 @@ export class InProcessCalls implements Swept {
     return this.#running.size;
   }
 
-  /** Those of services that people and programs offer: others serve the node itself. */
+  /** The running calls other than system calls. */
   get ofPrograms(): ServedCall[] {
     return [...this.#running.keys()].filter(({ service }) => !isClusterService(service));
   }
 
-  /** Gives up all that people and programs made. */
+  /** Abandons all calls other than system calls. */
   abandon(reason: ClusterError): void {
     for (const context of this.ofPrograms) this.#abandon(context, reason);
   }
 
-  /** Sets no more timers. */
   stop(): void {
     this.#sweep.stop();
   }
 
-  /** Calls a service of this node. */
   call(request: OutgoingRequest): Promise<Json> {
     const { service, signal, trace } = request;
     const call = new LocalCall(request, this.#clock);
@@ -106,9 +103,9 @@ export class InProcessCalls implements Swept {
     let reply: Json | Forward | undefined;
     let failure: { readonly thrown: unknown } | undefined;
     try {
-      // A handler runs behind the turn of its caller, as one of another node does.
+      // Run the handler asynchronously, as a remote one would be.
       await undefined;
-      // A caller that was told that nothing had begun may have it done elsewhere by now.
+      // The caller was told that the call never started, and may have retried it elsewhere.
       if (context.isAbandoned) return;
       const result = this.#registry.serve(body, context, call.fate);
       call.begin();
@@ -129,7 +126,6 @@ export class InProcessCalls implements Swept {
     call.release = onAbort(signal, cancel);
   }
 
-  /** Nobody waits for a call any more. */
   #abandon(context: ServedCall, reason: ClusterError): void {
     const call = this.#running.get(context);
     if (call === undefined) return;
@@ -138,7 +134,7 @@ export class InProcessCalls implements Swept {
     call.fail(reason, false);
   }
 
-  /** A call is over; says whether somebody had waited for it until now. */
+  /** Unregisters a call, and returns whether its caller was still waiting. */
   #finish(context: ServedCall): boolean {
     this.#running.get(context)?.release?.();
     this.#underWay.over(context);
@@ -158,20 +154,20 @@ export class InProcessCalls implements Swept {
   }
 }
 
-/** What becomes of a body on its way. */
+/** Validates, and possibly copies, a body or reply. */
 type Pass = (what: string, service: string, body: unknown) => Json;
 
-/** A body of which nobody here keeps a part. */
+/** Validates without copying, for a handler with `isCopying`. */
 function checked(what: string, service: string, body: unknown): Json {
   checkBody(what, service, body);
   return (body ?? null) as Json;
 }
 
-/** A body as it would arrive: what a link would refuse is refused here too. */
+/** Copies a body through JSON, with the checks that a connection would apply. */
 function travelled(what: string, service: string, body: unknown): Json {
   checkBody(what, service, body);
   const text = JSON.stringify(body) ?? "null";
-  // No text has more bytes than three times its units: most need no counting.
+  // UTF-8 takes at most three bytes per UTF-16 unit, so most strings need no counting.
   if (text.length * 3 > FRAME_BYTES && utf8Bytes(text) > FRAME_BYTES) {
     const reason = `${what} "${service}" is over the limit of ${FRAME_BYTES} bytes`;
     throw new ClusterError("TOO_LARGE", reason);
@@ -179,26 +175,21 @@ function travelled(what: string, service: string, body: unknown): Json {
   return JSON.parse(text) as Json;
 }
 
-/** A call that a node makes of itself: its caller and its follower hear of its end once. */
+/** One in-process call. It reports its outcome once, to its caller and its follower. */
 export class LocalCall {
-  /** What its caller gets. */
   readonly reply: Promise<Json>;
-  /** How long the caller waits. */
   readonly timeoutMs: Millis;
-  /** When it gives up. */
   readonly deadline: Millis;
-  /** Whether the handler has begun. */
   readonly fate: CallFate;
   /** Stops listening to the caller's signal. */
   release?: () => void;
   readonly #clock: Clock;
   readonly #request: OutgoingRequest;
-  /** What is counted of it. */
+  /** Updates the service's counters. */
   readonly #incoming: IncomingCall;
   readonly #sentAt: Millis;
   readonly #outcome = Promise.withResolvers<Json>();
 
-  /** It begins now. */
   constructor(request: OutgoingRequest, clock: Clock) {
     const { service, timeoutMs = CALL_TIMEOUT_MS } = request;
     const now = clock.now();
@@ -208,36 +199,33 @@ export class LocalCall {
     this.#clock = clock;
     this.#request = request;
     this.#incoming = new IncomingCall(0, service, 0, timeoutMs);
-    // A client's call that is passed on to this node itself is counted as the client's.
+    // A client's call that is routed to this node is counted once, as the client's.
     this.fate = request.fate ?? this.#incoming;
     this.#sentAt = now;
   }
 
-  /** What its handler is going to see of it. */
   set context(context: CallContext) {
     if (this.fate instanceof IncomingCall) this.fate.context ??= context;
   }
 
-  /** Its handler was called. */
+  /** Records that the handler was called. */
   begin(): void {
     if (this.fate instanceof IncomingCall) this.fate.begin();
   }
 
-  /** The handler gave that. */
   answer(reply: Json): void {
     this.#incoming.end(this.#clock);
     this.#request.follower?.answered(this.#sentAt);
     this.#outcome.resolve(reply);
   }
 
-  /** The handler has forwarded the call. */
   forward(forward: Forward, follow: FollowForward): void {
     endHere(this.fate, this.#clock);
     this.#request.follower?.answered(this.#sentAt);
     settleWith(this.#outcome, follow(this.#request, forward, this.deadline));
   }
 
-  /** There is no answer: its follower may give another. */
+  /** Fails the call, unless its follower retries it. */
   fail(thrown: unknown, isAnswered: boolean): void {
     const { service, follower } = this.#request;
     const error = failureOf(`Service "${service}"`, thrown);

@@ -2,27 +2,27 @@ import type { Clock, Millis } from "../core/mod.ts";
 import type { CallContext, CallFate } from "./call_context.ts";
 import type { ServiceCounts } from "./service_counts.ts";
 
-/** A call of the other side, from its coming to its answer: what its handler does not see of it. */
+/** The bookkeeping for an incoming call that its handler does not see. */
 export class IncomingCall implements CallFate {
-  /** Its number on the link. */
+  /** Its id on the connection. */
   readonly id: number;
-  /** What is called. */
+  /** The service called. */
   readonly service: string;
-  /** How long its text was. */
+  /** The length of its message. */
   readonly characters: number;
-  /** How long its caller waits. */
+  /** The caller's timeout. */
   readonly timeoutMs: Millis;
-  /** What its handler sees of it; `undefined` until that is known. */
+  /** The handler's context, once created. */
   context: (CallContext & { readonly pipe?: unknown }) | undefined = undefined;
-  /** True of every refusal until a handler is called, here or by the member that serves it. */
+  /** True until a handler is called, here or on the member that serves the call. */
   isUnstarted = true;
   counts: ServiceCounts | undefined = undefined;
-  /** Whether it goes on after the turn in which its handler was called. */
+  /** Whether it is included in `counts.underWay`. */
   #isUnderWay = false;
-  /** Whether it is counted how long it takes: decided before that is known. */
+  /** Whether its latency is sampled. Decided before the latency is known, to avoid bias. */
   #isTimed = false;
 
-  /** A call that has not been started. */
+  /** Creates an unstarted call. */
   constructor(id: number, service: string, characters: number, timeoutMs: Millis) {
     this.id = id;
     this.service = service;
@@ -30,12 +30,12 @@ export class IncomingCall implements CallFate {
     this.timeoutMs = timeoutMs;
   }
 
-  /** When it came. */
+  /** The arrival time. */
   get cameAt(): Millis {
     return (this.context?.deadline ?? 0) - this.timeoutMs;
   }
 
-  /** Its handler was called, and has not ended in the same turn. */
+  /** Counts the call as in flight, because its handler did not finish synchronously. */
   begin(): void {
     const { counts } = this;
     if (counts === undefined || this.#isUnderWay) return;
@@ -45,11 +45,7 @@ export class IncomingCall implements CallFate {
     counts.underWay++;
   }
 
-  /**
-   * Counts its end, if this node served it.
-   *
-   * @param code of what it failed with, if it did.
-   */
+  /** Counts the outcome, if this node served the call. `code` is set for a failure. */
   end(clock: Clock, code?: string, message?: string): void {
     const { counts, cameAt } = this;
     if (counts === undefined) return;
@@ -63,7 +59,7 @@ export class IncomingCall implements CallFate {
   }
 }
 
-/** A call has failed here or was forwarded, and goes on at another member: here it is over. */
+/** Counts the local end of a call that failed or was forwarded, and continues on another member. */
 export function endHere(fate: CallFate, clock: Clock, code?: string, message?: string): void {
   if (fate instanceof IncomingCall) fate.end(clock, code, message);
 }

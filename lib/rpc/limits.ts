@@ -1,45 +1,30 @@
-/** The bounds of calls, each with its unit and why that number. */
+/** Limits of calls, each with its unit and reason. */
 
-/**
- * Calls that one member's link may have under way: its handlers that run, also for callers who gave
- * up.
- */
+/** Calls in flight on a member's connection: running handlers count even if the caller gave up. */
 export const CALLS_PER_LINK = 65_536;
-/**
- * Calls that one client's link may have under way: four times as many would be all that a member's
- * link takes.
- */
+/** Calls in flight on a client's connection: a quarter of a member connection's limit. */
 export const CALLS_PER_CLIENT = 16_384;
-/** Characters of the calls of one link that are under way: 64 of the largest. */
+/** Characters of the calls in flight on one connection: 64 of the largest. */
 export const CALL_CHARACTERS_PER_LINK = 67_108_864;
 /**
  * Percent by which the cluster's own short requests may exceed those three limits: long polls and
  * slow calls must not starve the heartbeats on their connection.
  */
 export const RESERVED_PERCENT = 12;
-/**
- * Calls that one sweep of the deadlines looks at per millisecond until the next: a tenth of the
- * time at most.
- */
+/** Calls swept per millisecond of pause before the next sweep: at most a tenth of the time. */
 export const SWEPT_CALLS_PER_MS = 1_000;
-/** Calls that wait for their turn at a service that bounds how many run, unless it says so too. */
+/** Default length, in calls, of the queue of a service that limits its concurrency. */
 export const QUEUED_CALLS = 256;
 /**
- * Milliseconds before its deadline at which a call gives up waiting for its turn: its caller can
- * still hear that nothing of it was started.
+ * Milliseconds before its deadline at which a queued call is rejected: time for the caller to learn
+ * that it never started.
  */
 export const QUEUE_MARGIN_MS = 100;
-/**
- * Characters by which a client names the member that is to serve it: a name, an id, or an address,
- * whose host name alone may have 253.
- */
+/** Characters of a call's `node`: a name, an id, or an address with a host name of up to 253. */
 export const MEMBER_CHARACTERS = 300;
-/** Codes by which the failures of a service are counted: a handler may invent any number. */
+/** Distinct error codes counted per service: a handler may invent any number. */
 export const ERROR_CODES_COUNTED = 32;
-/**
- * Services that were offered once and of which the numbers are kept: programs that are restarted
- * come back under their names.
- */
+/** Services whose counters are kept, withdrawn ones included: a restarted program reuses them. */
 export const SERVICES_COUNTED = 256;
 /** Characters of replies that wait for congested connections, per node: 256 of the largest. */
 export const WAITING_REPLY_CHARACTERS = 268_435_456;

@@ -6,9 +6,9 @@ import type { ServedCall } from "./served_call.ts";
 
 /** A call, as middleware sees it. */
 export interface CallRequest {
-  /** What is called. */
+  /** The service called. */
   readonly service: string;
-  /** What it is given. */
+  /** The request body. */
   readonly body: Json;
   /** Options that middleware leaves out keep their values. */
   readonly options: CallOptions;

@@ -1,41 +1,41 @@
 /**
- * Calls to a given member, in both directions: a number for each, a deadline, a cancellation, one
- * answer in any order. The member that serves a call is chosen above, in `services`.
+ * Calls to a specific member, in both directions. Each has an id, a deadline and one response, and
+ * can be cancelled. Responses may arrive in any order. `services` chooses the member.
  *
  *     RpcClient ─┬─ a member ──► PeerPool ──► ConnectionCalls ─ call ──►
  *                │                            ConnectionCalls ◄── reply, error ─
  *                └─ this node ──► InProcessCalls ──► ServiceRegistry ──► handler
  *
- *     ─ call ──► RpcServer ─┬─ of a member ──► ServiceRegistry ──► handler
- *                           └─ of a client ──► chooser: says which member serves
+ *     ─ call ──► RpcServer ─┬─ from a member ──► ServiceRegistry ──► handler
+ *                           └─ from a client ──► ServiceChooser picks a member
  *
- * An answer is a `reply` or a typed `error` that always fits a frame. A caller that gave up sends
- * `cancel`; its call counts against the bounds of its link until its handler has ended.
+ * A response is a `reply`, or a typed `error` that always fits a frame. A caller that gives up
+ * sends `cancel`; the call counts against its connection's limits until the handler ends.
  *
- * An error says `started: false` when none of the handler has run, which only the node that refused
- * knows. A call that was sent and not answered fails with `outcome: "unknown"` in its details. A
- * node that leaves takes no new calls, and waits for the `CallsUnderWay`, those it passes on too.
+ * The serving node sets `started: false` on an error if the handler never ran. A call that was sent
+ * but not answered fails with `outcome: "unknown"` in its details. A leaving node refuses new calls
+ * and drains those in flight, proxied ones included.
  *
- * | owns                                                 | file                                   |
- * |------------------------------------------------------|----------------------------------------|
- * | all of it, as one part of a node                     | `rpc.ts`                               |
- * | calls over connections: asked, answered, given up    | `connection_calls.ts`, `outgoing_call.ts` |
- * | those that wait for an answer, or for room           | `pending_calls.ts`, `queued_call.ts`   |
- * | long polls, and the room reserved for other calls    | `waiting_calls.ts`                     |
- * | calls to a member, be it this node itself            | `rpc_client.ts`, `in_process_calls.ts` |
- * | calls of others, served                              | `rpc_server.ts`, `reply_queue.ts`                        |
- * | calls in distributed transactions                    | `participation.ts`, `call_tracker.ts`  |
- * | system calls forwarded by a third member             | `relay.ts`                             |
- * | which services a node has, and who may call them     | `service_registry.ts`                  |
- * | how a call is made, and what its handler knows of it | `call_context.ts`, `served_call.ts`    |
- * | a result that hands the call to another service      | `forward.ts`                           |
- * | code around calls; a call to every member | `middleware.ts`, `query.ts` |
- * | how a service is served                              | `handle_options.ts`                    |
- * | how many calls of a service run, and wait            | `bulkhead.ts`                          |
- * | whoever records traces of all that                   | `call_tracer.ts`                       |
- * | what is counted of the calls that are served         | `incoming_call.ts`, `service_counts.ts` |
- * | deadlines; what a node that leaves waits for         | `deadline_sweep.ts`, `calls_under_way.ts` |
- * | bounds                                               | `limits.ts`                            |
+ * | owns                               | file                                      |
+ * |------------------------------------|-------------------------------------------|
+ * | the node component                 | `rpc.ts`                                  |
+ * | outgoing calls on connections      | `connection_calls.ts`, `outgoing_call.ts` |
+ * | calls waiting for a reply or room  | `pending_calls.ts`, `queued_call.ts`      |
+ * | long polls and reserved capacity   | `waiting_calls.ts`                        |
+ * | calls to a member or to this node  | `rpc_client.ts`, `in_process_calls.ts`    |
+ * | incoming calls                     | `rpc_server.ts`, `reply_queue.ts`         |
+ * | calls in distributed transactions  | `participation.ts`, `call_tracker.ts`     |
+ * | system calls relayed by a member   | `relay.ts`                                |
+ * | a node's services and access rules | `service_registry.ts`                     |
+ * | call options and handler context   | `call_context.ts`, `served_call.ts`       |
+ * | forwarding to another service      | `forward.ts`                              |
+ * | middleware; calls to every member  | `middleware.ts`, `query.ts`               |
+ * | options for serving                | `handle_options.ts`                       |
+ * | per-service concurrency limits     | `bulkhead.ts`                             |
+ * | the tracing interface              | `call_tracer.ts`                          |
+ * | call counters                      | `incoming_call.ts`, `service_counts.ts`   |
+ * | deadlines; draining                | `deadline_sweep.ts`, `calls_under_way.ts` |
+ * | limits                             | `limits.ts`                               |
  *
  * @module
  */

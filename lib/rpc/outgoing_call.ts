@@ -13,43 +13,43 @@ import type { Forward } from "./forward.ts";
 
 /** How a call failed. */
 export interface CallFailure {
-  /** Why. */
+  /** The error. */
   readonly error: ClusterError;
-  /** Whether certainly nothing of its handler ran. */
+  /** Whether the handler certainly never started. */
   readonly isUnstarted: boolean;
-  /** Whether the member answered, with that error. */
+  /** Whether the error is the member's response. */
   readonly isAnswered: boolean;
-  /** When it was sent; when it failed, if it never was. */
+  /** When it was sent, or when it failed if it was never sent. */
   readonly sentAt: Millis;
-  /** When its caller gives it up. */
+  /** When the call times out. */
   readonly deadline: Millis;
 }
 
-/** Follows a call for the part that chose its member, and that may choose another. */
+/** Observes a call's outcome for the component that routed it, and may retry it. */
 export interface CallFollower {
-  /** It was answered with a reply. */
+  /** Called on a successful reply. */
   answered(sentAt: Millis): void;
-  /** It failed: its caller gets what this resolves to, or fails with. */
+  /** Called on failure. The returned promise becomes the call's outcome. */
   failed(request: OutgoingRequest, failure: CallFailure): Promise<Json>;
 }
 
-/** A call that we made and that waits for its answer. */
+/** A sent call that awaits its response. */
 export interface OutgoingCall extends PendingCall {
-  /** What is called. */
+  /** The service called. */
   readonly service: string;
-  /** How long its caller waits: it was sent so much before its deadline. */
+  /** The timeout; the call was sent at `deadline - timeoutMs`. */
   readonly timeoutMs: Millis;
-  /** A node that passes the call on learns from it what to tell its own caller. */
+  /** Records whether the handler started, for a node that proxies the call. */
   readonly fate: CallFate | undefined;
-  /** What was asked, if somebody follows it. */
+  /** The request, if it has a follower. */
   readonly followed: FollowedRequest | undefined;
-  /** What was asked, if this node would follow a forward. */
+  /** The request, if this node would follow a forward. */
   readonly forwardable?: OutgoingRequest | undefined;
   /** Present if it is a stream. */
   readonly pipe?: Pipe | undefined;
-  /** The answer is there. */
+  /** Completes the call with a reply. */
   resolve(body: Json): void;
-  /** There is no answer, or it is an error. */
+  /** Fails the call. */
   reject(error: ClusterError): void;
   /** Stops listening to the caller's signal. */
   release?: () => void;
@@ -67,21 +67,21 @@ export interface ParentCall {
   readonly waitsForHandler?: true;
 }
 
-/** What a caller asks of a link. */
+/** A call to send. */
 export interface OutgoingRequest {
-  /** What is called. */
+  /** The service to call. */
   service: string;
-  /** What it is given. */
+  /** The request body. */
   body: Json;
-  /** The member that is to serve it, when the other side is to pass it on. */
+  /** The target member, if the receiver is to route the call. */
   node?: string | undefined;
-  /** Likewise, what chooses that member: see {@linkcode CallOptions}. */
+  /** The routing key, for the same case: see {@linkcode CallOptions}. */
   key?: string | undefined;
-  /** Likewise, whether it may be done twice. */
+  /** Whether the call is safe to repeat, for the same case. */
   idempotent?: boolean | undefined;
-  /** What its handler finds in its context. */
+  /** Becomes the handler's `context.trace`. */
   trace?: string | undefined;
-  /** The trace that it belongs to: see {@linkcode CallOptions}. */
+  /** See {@linkcode CallOptions}. */
   traceparent?: string | undefined;
   /** The W3C `tracestate` that accompanies `traceparent`. */
   tracestate?: string | undefined;
@@ -101,17 +101,17 @@ export interface OutgoingRequest {
   branch?: string | undefined;
   /** To a participant: the time until that transaction times out. */
   branchTimeoutMs?: Millis | undefined;
-  /** Which try of the call it is. Default: the first. */
+  /** The attempt number. Default: the first. */
   attempt?: number | undefined;
-  /** For whom a member passes it on: see {@linkcode CallContext}. */
+  /** The client for which a member proxies the call: see {@linkcode CallContext}. */
   principal?: string | undefined;
-  /** How long the caller waits. Default `CALL_TIMEOUT_MS`. */
+  /** Default: `CALL_TIMEOUT_MS`. */
   timeoutMs?: Millis | undefined;
-  /** Gives it up. */
+  /** Cancels the call. */
   signal?: AbortSignal | undefined;
-  /** Told what became of the call, before its promise is rejected. */
+  /** Updated before the call's promise is rejected. */
   fate?: CallFate | undefined;
-  /** Told how it ends, and asked what its caller is to hear of a failure. */
+  /** Observes the outcome, and may retry a failure. */
   follower?: CallFollower | undefined;
 }
 
@@ -122,18 +122,18 @@ export type FollowForward = (
   deadline: Millis,
 ) => Promise<Json>;
 
-/** A request that somebody follows. */
+/** A request that has a follower. */
 export interface FollowedRequest extends OutgoingRequest {
-  /** Who follows it. */
+  /** Observes the outcome. */
   follower: CallFollower;
 }
 
-/** Whether somebody follows it. */
+/** Whether a request has a follower. */
 export function isFollowed(request: OutgoingRequest): request is FollowedRequest {
   return request.follower !== undefined;
 }
 
-/** What the caller of a request hears that failed before it was sent. */
+/** Fails a request that was never sent, through its follower if it has one. */
 export function unsent(request: OutgoingRequest, error: ClusterError, now: Millis): Promise<Json> {
   if (!isFollowed(request)) return Promise.reject(error);
   const deadline = now + (request.timeoutMs ?? CALL_TIMEOUT_MS);
@@ -141,7 +141,7 @@ export function unsent(request: OutgoingRequest, error: ClusterError, now: Milli
   return request.follower.failed(request, { error, ...how });
 }
 
-/** Ends a call that was sent: its caller hears of it, or its follower says what instead. */
+/** Fails a sent call, through its follower if it has one. */
 export function failCall(
   call: OutgoingCall,
   error: ClusterError,
@@ -157,11 +157,11 @@ export function failCall(
 }
 
 /**
- * Settles a call with another promise, which is waited for at once.
+ * Settles a call with another promise's outcome, attaching the handlers synchronously.
  *
- * A promise that is resolved with another waits for that one only a moment later. Deno lists each
- * that fails before anybody waits for it, and looks through the list when somebody does: of the
- * thousands of calls that end with one link it would take half a minute.
+ * `resolve(promise)` would attach them a microtask later. Deno lists every rejection that has no
+ * handler yet, and searches the list when one is attached. That takes half a minute when a
+ * connection with thousands of calls closes.
  */
 export function settleWith(
   { resolve, reject }: Pick<OutgoingCall, "resolve" | "reject">,
@@ -170,11 +170,7 @@ export function settleWith(
   outcome.then(resolve, reject);
 }
 
-/**
- * The error for a call that its caller cancelled.
- *
- * @param isSent whether it was on its way already, so that it may be done all the same.
- */
+/** The error for a cancelled call. If `isSent`, the call may still run. */
 export function cancelled(
   service: string,
   signal: AbortSignal | undefined,
@@ -187,11 +183,7 @@ export function cancelled(
   });
 }
 
-/**
- * The error for a call whose deadline passed.
- *
- * @param sentTo the member that has it, or may have it; `undefined` while it was not sent.
- */
+/** The error for a call that timed out. `sentTo` is `undefined` if it was never sent. */
 export function timedOut(
   service: string,
   timeoutMs: Millis,

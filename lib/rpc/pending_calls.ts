@@ -1,23 +1,23 @@
 import { isInteger, type Millis, RenewedMap } from "../core/mod.ts";
 
-/** A call that waits: its deadline, and whatever its owner keeps with it. */
+/** A call with a deadline. */
 export interface PendingCall {
-  /** When it is given up, on the monotonic clock. */
+  /** When it expires, on the monotonic clock. */
   readonly deadline: Millis;
 }
 
 /**
- * The calls that wait for an answer on one link, by number.
+ * The calls that await a response on one connection, by id.
  *
- * There is no timer per call, which would halve the rate: the owner sweeps when the earliest
- * deadline has come. `earliest` may be too early (its call may be answered by now), never too late.
+ * A timer per call would halve throughput, so the owner sweeps at the earliest deadline. `earliest`
+ * may be too early (that call may have been answered), but never too late.
  */
 export class PendingCalls<T extends PendingCall> {
   readonly #calls = new RenewedMap<number, T>();
   #lastId = 0;
   #earliest: Millis = Infinity;
 
-  /** How many wait. */
+  /** The number of pending calls. */
   get size(): number {
     return this.#calls.size;
   }
@@ -27,17 +27,17 @@ export class PendingCalls<T extends PendingCall> {
     return this.#earliest;
   }
 
-  /** A number that nothing else that is asked over this link has. */
+  /** Allocates an id that is unique on this connection. */
   draw(): number {
     return ++this.#lastId;
   }
 
-  /** Whether a call or request ever had that number. */
+  /** Whether an id was ever allocated. */
   wasDrawn(id: unknown): boolean {
     return isInteger(id, 1, this.#lastId);
   }
 
-  /** Keeps a call and gives it a number of its own. */
+  /** Adds a call, and returns its new id. */
   add(call: T): number {
     const id = ++this.#lastId;
     this.#calls.set(id, call);
@@ -45,24 +45,24 @@ export class PendingCalls<T extends PendingCall> {
     return id;
   }
 
-  /** All that wait, the oldest first. */
+  /** The pending calls, oldest first. */
   values(): IterableIterator<T> {
     return this.#calls.values();
   }
 
-  /** The call of that number, if it waits. */
+  /** The pending call with this id. */
   get(id: number): T | undefined {
     return this.#calls.get(id);
   }
 
-  /** Takes the call of that number out; `undefined` when it no longer waits. */
+  /** Removes and returns a call, if it is pending. */
   take(id: number): T | undefined {
     const call = this.#calls.get(id);
     this.#calls.delete(id);
     return call;
   }
 
-  /** Takes out all whose deadline has come, with their numbers. */
+  /** Removes and returns the expired calls, with their ids. */
   expire(now: Millis): Array<[number, T]> {
     const expired: Array<[number, T]> = [];
     this.#earliest = Infinity;
@@ -74,7 +74,7 @@ export class PendingCalls<T extends PendingCall> {
     return expired;
   }
 
-  /** Takes everything out: the link is over. */
+  /** Removes and returns all calls. */
   takeAll(): T[] {
     const calls = [...this.#calls.values()];
     this.#calls.clear();
@@ -82,7 +82,7 @@ export class PendingCalls<T extends PendingCall> {
     return calls;
   }
 
-  /** Takes out those of which it is true. */
+  /** Removes and returns the calls that match. */
   takeSome(isMeant: (call: T) => boolean): T[] {
     const taken = [...this.#calls].filter(([, call]) => isMeant(call));
     for (const [id] of taken) this.#calls.delete(id);

@@ -1,9 +1,9 @@
 import { CALL_TIMEOUT_MS, type Clock, type ClusterError, type Json, onAbort } from "../core/mod.ts";
 import { cancelled, type OutgoingRequest, settleWith, timedOut } from "./outgoing_call.ts";
 
-/** A call that waits for a link, or for room on one; its deadline and its signal hold meanwhile. */
+/** A call that waits for a connection, or for room on one. It can time out or be cancelled. */
 export class QueuedCall {
-  /** The reply's body, in the end. */
+  /** Resolves to the reply's body. */
   readonly reply: Promise<Json>;
   readonly #clock: Clock;
   readonly #request: OutgoingRequest;
@@ -12,11 +12,7 @@ export class QueuedCall {
   readonly #release: () => void;
   #isOver = false;
 
-  /**
-   * Waits from now on.
-   *
-   * @param over told when the wait is over, whatever came of it.
-   */
+  /** `over` is called when the wait ends, for any reason. */
   constructor(clock: Clock, request: OutgoingRequest, over: () => void = () => {}) {
     const { service, signal = request.parent?.signal, timeoutMs = CALL_TIMEOUT_MS } = request;
     this.reply = this.#outcome.promise;
@@ -35,17 +31,17 @@ export class QueuedCall {
     if (signal?.aborted) cancel();
   }
 
-  /** Sends it at once, with the time that is left, unless it was given up. */
+  /** Sends the call with its remaining time, unless it has already failed. */
   send(call: (request: OutgoingRequest) => Promise<Json>): void {
     if (this.#isOver) return;
     const leftMs = Math.ceil(this.#deadline - this.#clock.now());
-    // The timers of a machine that stood still are late.
+    // The timer may be late if the process was suspended.
     if (leftMs <= 0) return this.fail(this.#late());
     this.#release();
     settleWith(this.#outcome, call({ ...this.#request, timeoutMs: leftMs }));
   }
 
-  /** Gives it up. */
+  /** Fails the call as unstarted. */
   fail(error: ClusterError): void {
     if (this.#isOver) return;
     this.#release();

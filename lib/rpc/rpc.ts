@@ -19,40 +19,36 @@ import { type OfferingNode, ServiceRegistry, type SystemServices } from "./servi
 import { CALLER_MESSAGES, HANDLER_MESSAGES } from "../streams/mod.ts";
 import type { FollowForward } from "./outgoing_call.ts";
 
-/** What calls need of their node. */
+/** What `Rpc` needs from its node. */
 export interface CallingNode extends OfferingNode {
-  /** Who the node is. */
+  /** The node's id. */
   readonly id: NodeId;
   /** Its clock. */
   readonly ports: Pick<Ports, "clock">;
 }
 
-/** The calls of a node, in both directions, with the services that it has. */
+/** A node's outgoing and incoming calls, and its services. */
 export class Rpc {
   /** Its section of `status`. */
   readonly name = "calls";
-  /** Calls, and what becomes of them. */
+  /** The handlers for call and stream messages. */
   readonly messages: Messages;
-  /** `echo`, which answers with what it was sent, and the relay between members. */
+  /** `echo`, which returns its request, and the relay between members. */
   readonly services: SystemServices;
   /** The services of this node. */
   readonly registry: ServiceRegistry;
-  /** Calls of this node. */
+  /** Makes calls. */
   readonly client: RpcClient;
-  /** Calls of others. */
+  /** Serves calls. */
   readonly server: RpcServer;
-  /** This node's calls over links. */
+  /** Outgoing calls on connections. */
   readonly calls: ConnectionCalls;
   /** Forwards that this node has followed. */
   forwards = 0;
   readonly #inProcess: InProcessCalls;
   readonly #underWay = new CallsUnderWay();
 
-  /**
-   * Calls of a node, by the tags that say what it offers.
-   *
-   * @param tags what the node says of itself beside its services: both have one limit.
-   */
+  /** `tags` are the node's tags, which share one size limit with its service names. */
   constructor(node: CallingNode, tags: Readonly<Record<string, string>>, peers: PeerPool) {
     const { id, ports: { clock } } = node;
     this.registry = new ServiceRegistry(node, tags, clock);
@@ -72,7 +68,7 @@ export class Rpc {
         receive: (from, message) => this.server.cancel(from, message),
       },
       "reply": this.calls,
-      // One without the number of a call is a complaint about something that was sent.
+      // An `error` without a call id reports an invalid message.
       "error": this.calls,
       ...oneHandler(CALLER_MESSAGES, {
         from: "anyone",
@@ -99,10 +95,10 @@ export class Rpc {
   }
 
   /**
-   * The node leaves: its services are withdrawn, and new calls of others are answered with
-   * `SHUTTING_DOWN`, unstarted. What the cluster needs of a member is served on, until `close`.
+   * Starts draining: withdraws the node's services, and rejects new calls as unstarted with
+   * `SHUTTING_DOWN`. System services are served until `close`.
    *
-   * @returns the calls that are under way now, of both directions.
+   * @returns the calls now in flight, in both directions.
    */
   withdraw(): CallsUnderWay {
     this.registry.withdraw();
@@ -111,40 +107,40 @@ export class Rpc {
     return this.#underWay;
   }
 
-  /** The node is told to stay: what it offered it offers again. */
+  /** Offers the services again after a cancelled leave. */
   offerAgain(): void {
     this.#underWay.stay();
     this.registry.offerAgain();
   }
 
-  /** Tells the handlers that still run that the node goes without waiting for them. */
+  /** Aborts the handlers that are still running when the node stops waiting for them. */
   abandon(reason: ClusterError): void {
     this.server.abandon(reason);
     this.#inProcess.abandon(reason);
   }
 
-  /** Refuses every call of others from now on. */
+  /** Refuses all further incoming calls. */
   close(): void {
     this.registry.close();
   }
 
-  /** A connection is over: what waited for it fails, what was served for it is abandoned. */
+  /** Fails a closed connection's outgoing calls, and abandons its incoming calls. */
   disconnected(connection: Connection, failure: LinkFailure): void {
     this.calls.closed(connection, failure);
     this.server.closed(connection, failure);
   }
 
-  /** When the last answer was sent, once the node leaves. */
+  /** When the last response was sent while leaving. */
   get lastAnswerAt(): Millis {
     return this.server.lastAnswerAt;
   }
 
-  /** How many calls were made, and served, and how many of those failed. */
+  /** Counts of calls made, served and failed. */
   status(): JsonObject {
     return { made: this.calls.made, ...this.server.counters };
   }
 
-  /** Sets no more timers. */
+  /** Stops all timers. */
   stop(): void {
     this.calls.stop();
     this.server.stop();

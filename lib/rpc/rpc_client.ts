@@ -5,13 +5,13 @@ import type { InProcessCalls } from "./in_process_calls.ts";
 import type { OutgoingRequest } from "./outgoing_call.ts";
 import { QueuedCall } from "./queued_call.ts";
 
-/** Calls services of given members: what the parts above use of an {@linkcode RpcClient}. */
+/** The part of {@linkcode RpcClient} that higher layers use. */
 export interface MemberCalls {
   /** See {@linkcode RpcClient.call}. */
   call(member: NodeId, request: OutgoingRequest): Promise<Json>;
 }
 
-/** Calls services of a given member, be it this node itself. */
+/** Calls a service on a given member, which may be this node. */
 export class RpcClient implements MemberCalls {
   readonly #self: NodeId;
   readonly #clock: Clock;
@@ -19,7 +19,7 @@ export class RpcClient implements MemberCalls {
   readonly #calls: ConnectionCalls;
   readonly #inProcess: InProcessCalls;
 
-  /** Calls members over the links that there are. */
+  /** Uses the connections in `peers`. */
   constructor(
     self: NodeId,
     clock: Clock,
@@ -35,13 +35,10 @@ export class RpcClient implements MemberCalls {
   }
 
   /**
-   * Calls a service of a member; a link to it is made when there is none.
+   * Calls a service on a member, connecting first if necessary, and returns the reply's body.
    *
-   * @param member its id.
-   * @returns the reply's body.
-   * @throws {ClusterError} the handler's error as the same class, or `UNKNOWN_SERVICE`,
-   * `UNKNOWN_MEMBER`, `UNREACHABLE`, `TIMEOUT`, `CANCELLED`, `OVERLOADED`, `TOO_LARGE` or
-   * `SHUTTING_DOWN`.
+   * @throws {ClusterError} the handler's error, or `UNKNOWN_SERVICE`, `UNKNOWN_MEMBER`,
+   * `UNREACHABLE`, `TIMEOUT`, `CANCELLED`, `OVERLOADED`, `TOO_LARGE` or `SHUTTING_DOWN`.
    */
   call(member: NodeId, request: OutgoingRequest): Promise<Json> {
     if (member === this.#self) return this.#inProcess.call(request);

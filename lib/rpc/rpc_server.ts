@@ -57,26 +57,26 @@ import { Forward } from "./forward.ts";
 import { TX_CHARACTERS } from "./participation.ts";
 import { allowanceOf } from "./waiting_calls.ts";
 
-/** The calls of the other side of one connection. */
+/** The incoming calls of one connection. */
 export class IncomingCalls implements SlotState, Swept {
-  /** The link that the calls come over. */
+  /** The connection that carries the calls. */
   readonly connection: Connection;
   /** Sends the replies. */
   readonly replies: ReplyQueue;
-  /** Those that it waits for, by its numbers. */
+  /** The calls that the peer still waits for, by id. */
   readonly waitedFor: RenewedMap<number, ServedCall> = new RenewedMap();
-  /** Handlers that run for it, also for calls that it gave up: never fewer than `waitedFor`. */
+  /** Running handlers, including those of abandoned calls. Invariant: `>= waitedFor.size`. */
   running = 0;
-  /** Characters of the calls of those handlers. */
+  /** The total message length of the running calls. */
   characters = 0;
   /** How many of those are streams. */
   streams = 0;
-  /** Whether one was answered after this node had said that it leaves. */
+  /** Whether a call was answered after this node announced that it is leaving. */
   isAnsweredLate = false;
-  /** Whether they are judged again when the other side may do more, or less. */
+  /** Whether a listener is set to recheck access when the peer's rights change. */
   isFollowed = false;
 
-  /** No call is served yet. */
+  /** Starts empty. */
   constructor(connection: Connection) {
     this.connection = connection;
     this.replies = new ReplyQueue(connection.link);
@@ -91,16 +91,13 @@ export class IncomingCalls implements SlotState, Swept {
   }
 }
 
-/**
- * Serves the calls of others: those of members here, those of clients by whom the registry's
- * `chooser` chooses.
- */
+/** Serves incoming calls: a member's locally, a client's through the registry's `chooser`. */
 export class RpcServer implements MessageHandler {
   readonly from = "anyone";
   readonly needs: readonly Need[] = NO_NEEDS;
-  /** When the last answer was sent, once the node leaves. */
+  /** When the last response was sent while leaving. */
   lastAnswerAt: Millis = -Infinity;
-  /** Calls that were served, calls that failed, and those whose trace was not to be read. */
+  /** Counts of successful calls, failed calls and malformed `traceparent` fields. */
   readonly counters = { served: 0, failed: 0, malformedTraceparents: 0 };
   readonly #clock: Clock;
   readonly #registry: ServiceRegistry;
@@ -108,11 +105,7 @@ export class RpcServer implements MessageHandler {
   readonly #sweep: DeadlineSweep<IncomingCalls>;
   readonly #budget: ReplyBudget = { characters: WAITING_REPLY_CHARACTERS };
 
-  /**
-   * Serves what the registry offers.
-   *
-   * @param underWay the calls that the node waits for when it leaves.
-   */
+  /** `underWay` is notified of each call that ends, for draining. */
   constructor(clock: Clock, registry: ServiceRegistry, underWay: CallsUnderWay) {
     this.#clock = clock;
     this.#registry = registry;
@@ -120,14 +113,14 @@ export class RpcServer implements MessageHandler {
     this.#sweep = new DeadlineSweep(clock, (calls, now) => this.#expire(calls, now));
   }
 
-  /** The calls that others wait for, which may end. */
+  /** The calls that callers still wait for, other than watches, which may never end. */
   get waitedFor(): ServedCall[] {
     return [...this.#sweep.watched].flatMap(({ waitedFor }) =>
       [...waitedFor.values()].filter((context) => !context.isWatch)
     );
   }
 
-  /** Tells the handlers of the calls that a leaving node waited for: it waits no longer. */
+  /** Abandons the calls that the leaving node was draining. */
   abandon(reason: ClusterError): void {
     for (const { waitedFor } of this.#sweep.watched) {
       for (const context of waitedFor.values()) {
@@ -137,10 +130,8 @@ export class RpcServer implements MessageHandler {
   }
 
   /**
-   * Serves one call of the other side: its handler starts at once; its result or error is sent back
-   * unless the caller has given up by then.
-   *
-   * @param characters how long the call's text was.
+   * Starts a call's handler at once, and sends its result or error unless the caller has given up
+   * by then. `characters` is the length of the message.
    */
   receive(connection: Connection, message: Message, characters: number): void {
     const isStream = message["stream"] === true;
@@ -162,7 +153,7 @@ export class RpcServer implements MessageHandler {
     const call = new IncomingCall(id, service, characters, timeoutMs);
     const tx = message["tx"] ?? undefined;
     const allowance = allowanceOf(service, message["body"], isStream);
-    // Before anything is started: an overloaded call may be tried elsewhere.
+    // Check before starting anything, so that a rejected call can be retried elsewhere.
     const objection = objectionTo(calls, id, characters, allowance) ??
       objectionToText("trace", trace, TRACE_CHARACTERS) ?? objectionToText("tx", tx, TX_CHARACTERS);
     if (objection !== undefined) return this.#fail(calls, call, objection);
@@ -255,7 +246,7 @@ export class RpcServer implements MessageHandler {
     context.traceparent = this.#traceparentOf(message);
     context.tracestate = tracestateOf(context.traceparent, message["tracestate"]);
     const { chooser } = this.#registry;
-    // It may not have heard yet that this node leaves: another member may serve it.
+    // The client may not know yet that this node is leaving; another member can serve the call.
     if (chooser !== undefined) return chooser.serve(body, context, fate, wishOf(message));
     this.#registry.checkOpen(context.service);
     return this.#registry.serve(body, context, fate);
@@ -267,7 +258,7 @@ export class RpcServer implements MessageHandler {
     return undefined;
   }
 
-  /** @throws {ClusterError} why the other side may not call that. */
+  /** Throws a `ClusterError` if the peer may not make this call. */
   #checkAccess(connection: Connection, body: Json, context: ServedCall): void {
     const registry = this.#registry;
     const { service } = context;
@@ -278,7 +269,7 @@ export class RpcServer implements MessageHandler {
     context.rights = connection.peer.rights;
   }
 
-  /** A program may do less than when it called: what it waits for ends where it may not have it. */
+  /** Aborts the pending calls that a client's changed rights no longer allow. */
   #judgeAgain(calls: IncomingCalls): void {
     const { connection, waitedFor } = calls;
     for (const [id, context] of [...waitedFor]) {
@@ -352,7 +343,7 @@ export class RpcServer implements MessageHandler {
     calls.isAnsweredLate = true;
   }
 
-  /** The caller gave up. */
+  /** Handles a `cancel` message. */
   cancel(connection: Connection, message: Message): void {
     const { waitedFor } = connection.slot(IncomingCalls);
     const context = waitedFor.get(message["id"] as number);
@@ -362,7 +353,7 @@ export class RpcServer implements MessageHandler {
     this.#underWay.over(context);
   }
 
-  /** The connection is over: what was served for it is abandoned. */
+  /** Abandons the calls of a closed connection. */
   closed(connection: Connection, failure: LinkFailure): void {
     const calls = connection.slot(IncomingCalls);
     this.#sweep.forget(calls);
@@ -383,7 +374,7 @@ export class RpcServer implements MessageHandler {
     if (contexts.length > 0) this.#clock.setTimer(0, () => this.#abandonInTurns(contexts, reason));
   }
 
-  /** Sets no more timers. */
+  /** Stops the deadline timer. */
   stop(): void {
     this.#sweep.stop();
   }
@@ -408,7 +399,7 @@ function replyMessage(connection: Connection, id: number, body: Json | void): Me
   return body.toMessage(id);
 }
 
-/** Who is behind a call: members say it of those whose calls they pass on, and are believed. */
+/** The principal of a call. A member is trusted to name the client that it proxies for. */
 function principalOf({ peer }: Connection, { principal }: Message): string | undefined {
   if (peer.role !== "member") return peer.rights?.principal;
   return isNonEmptyString(principal, OWNER_CHARACTERS) ? principal : undefined;
@@ -421,7 +412,7 @@ function inboxOf({ peer }: Connection, { inbox }: Message): string | undefined {
   return inbox.startsWith(`$client.${owner}`) ? inbox : undefined;
 }
 
-/** Why a call of the other side is not started, if it is not. */
+/** The reason to reject an incoming call, if any. */
 function objectionTo(
   calls: IncomingCalls,
   id: number,
@@ -443,7 +434,7 @@ function objectionTo(
   return undefined;
 }
 
-/** What is wrong with a text that a call may have, if anything is. */
+/** Validates an optional string field of a call. */
 function objectionToText(name: string, text: unknown, most: number): ClusterError | undefined {
   if (text === undefined || isNonEmptyString(text, most)) return undefined;
   return new ClusterError(
@@ -452,11 +443,7 @@ function objectionToText(name: string, text: unknown, most: number): ClusterErro
   );
 }
 
-/**
- * What a client wants of the choice of who serves it.
- *
- * @throws {ClusterError} `BAD_REQUEST` when its key is invalid, or the member that it names.
- */
+/** Reads a client's routing options. Throws `BAD_REQUEST` for an invalid `key` or `node`. */
 function wishOf({ node, key, idempotent, timeoutMs, stream }: Message): ClientWish {
   const objection = objectionToText("key", key, CALL_KEY_CHARACTERS) ??
     objectionToText("node", node, MEMBER_CHARACTERS);
@@ -469,7 +456,7 @@ function wishOf({ node, key, idempotent, timeoutMs, stream }: Message): ClientWi
   };
 }
 
-/** Whether the caller still waits for this call's end. */
+/** Releases a call's capacity, and returns whether its caller is still waiting. */
 function finish(
   calls: IncomingCalls,
   { id, characters }: IncomingCall,

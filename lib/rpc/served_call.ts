@@ -25,13 +25,9 @@ import { Forward } from "./forward.ts";
 import type { CallTracker } from "./call_tracker.ts";
 import { isLongPoll } from "./waiting_calls.ts";
 
-/** Chooses who serves calls that name no member; set by the part that does. */
+/** Routes calls to members. Implemented in `services`. */
 export interface ServiceChooser {
-  /**
-   * Serves one call of a client, here or through another member.
-   *
-   * @param fate told when a handler begins.
-   */
+  /** Serves a client's call here or on another member, and records in `fate` whether it started. */
   serve(
     body: Json,
     context: ServedCall,
@@ -40,7 +36,7 @@ export interface ServiceChooser {
   ): ReturnType<ServiceHandler>;
   /** Whether the service has a route. */
   isRouted?(service: string): boolean;
-  /** Calls a service for a handler, within the call that it serves: see `CallContext.call`. */
+  /** Makes a nested call for a handler: see `CallContext.call`. */
   callWithin(
     context: CallContext,
     service: string,
@@ -55,7 +51,7 @@ export class ServedCall implements CallContext {
   service: string;
   readonly from: NodeId | undefined;
   readonly deadline: Millis;
-  /** Whether it waits for news that may never come: a node that leaves does not wait for it. */
+  /** Whether it is a subscription or long poll, which a leaving node does not wait for. */
   readonly isWatch: boolean;
   readonly trace: string | undefined;
   traceparent: string | undefined;
@@ -68,18 +64,12 @@ export class ServedCall implements CallContext {
   declare connection?: Connection;
   /** Set for a job: even when abandoned, the call fails only once its worker has stopped. */
   declare waitsForHandler?: true;
-  /**
-   * What the program may do that called; `undefined` for members, and where another member has
-   * passed the call on.
-   */
+  /** The calling client's rights; `undefined` for members and for proxied calls. */
   rights: Rights | undefined;
-  /** What it takes of the program that called, where that shows a token. */
+  /** The rights that the call requires, in a secured cluster. */
   needs: readonly Need[] = NO_NEEDS;
   readonly #chooser: Pick<ServiceChooser, "callWithin"> | undefined;
-  /**
-   * Called back when nobody waits any more, for one part that serves many calls: it costs less than
-   * the `signal`.
-   */
+  /** Called when the caller stops waiting. A single listener, cheaper than `signal`. */
   onAbandoned: ((reason: ClusterError) => void) | undefined;
   /** Present if the call is a stream. */
   pipe: Pipe | undefined;
@@ -94,11 +84,7 @@ export class ServedCall implements CallContext {
   #abort: AbortController | undefined;
   #reason: ClusterError | undefined;
 
-  /**
-   * A call that has just come.
-   *
-   * @param chooser serves what its handler calls.
-   */
+  /** `chooser` routes the handler's nested calls. */
   constructor(
     service: string,
     from: NodeId | undefined,
@@ -116,7 +102,7 @@ export class ServedCall implements CallContext {
   }
 
   get signal(): AbortSignal {
-    // Most handlers never ask, and a controller costs as much as the rest of the call.
+    // Created lazily: most handlers never use it, and it costs as much as the rest of the call.
     if (this.#abort === undefined) {
       this.#abort = new AbortController();
       if (this.#reason !== undefined) this.#abort.abort(this.#reason);
@@ -128,7 +114,7 @@ export class ServedCall implements CallContext {
     return this.#reason !== undefined;
   }
 
-  /** The code of why nobody waits any more; `undefined` while somebody does. */
+  /** The error code with which the call was abandoned, if it was. */
   get abandonedBy(): string | undefined {
     return this.#reason?.code;
   }
@@ -187,7 +173,7 @@ export class ServedCall implements CallContext {
     onAbandoned?.(reason);
   }
 
-  /** Tells the handler that nobody waits any more. */
+  /** Tells the handler that the caller has stopped waiting. */
   abandon(reason: ClusterError): void {
     if (this.#reason !== undefined) return;
     this.#reason = reason;

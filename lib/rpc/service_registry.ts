@@ -34,13 +34,13 @@ import { StreamCounts } from "../streams/mod.ts";
 import { notTransactional, type ParticipantPool, type TransactionHost } from "./participation.ts";
 import { type Interceptor, MiddlewareStack, type ServiceFeatures } from "./middleware.ts";
 
-/** A service of the cluster itself, which every member has without offering it. */
+/** A built-in service, which every member has without advertising it. */
 export interface SystemService {
-  /** Who may call it: to others it is unknown. */
+  /** Who may call it. Clients get `UNKNOWN_SERVICE` unless it is `anyone`. */
   readonly from: "member" | "voter" | "anyone";
   /**
-   * What a call takes of a program that uses a secured cluster, and whether it operates that: then
-   * no member without a vote calls it. Has to be said of what programs may call.
+   * The rights that a call requires in a secured cluster. Required if clients may call it. Among
+   * members, only voters may make a call that needs the right to operate.
    */
   readonly needs?: (body: Json) => readonly Need[];
   /** Serves one call. */
@@ -50,9 +50,9 @@ export interface SystemService {
 /** System services by their names. */
 export type SystemServices = Readonly<Record<string, SystemService>>;
 
-/** What the registry knows of a part. */
+/** A node component, as the registry sees it. */
 export interface ServiceProvider {
-  /** What the part is called. */
+  /** The component's name. */
   readonly name: string;
   /** The system services that it offers. */
   readonly services?: SystemServices;
@@ -60,21 +60,21 @@ export interface ServiceProvider {
 
 /** One system service, as it was registered. */
 export interface RegisteredService {
-  /** What it is called by. */
+  /** The service's name. */
   readonly service: string;
   /** Who may call it. */
   readonly from: SystemService["from"];
-  /** The part that serves it. */
+  /** The component that serves it. */
   readonly part: string;
 }
 
-/** Who offers services: what a registry needs of its node. */
+/** What the registry needs from its node. */
 export interface OfferingNode {
-  /** Its name may change while it finds its place. */
+  /** The name may change while the node joins. */
   readonly self: { readonly name: string };
 }
 
-/** A service that a program offers here. */
+/** An application service offered on this node. */
 interface OfferedService extends QueueingOptions {
   readonly handler: QueueingHandler;
   readonly counts: ServiceCounts;
@@ -82,25 +82,25 @@ interface OfferedService extends QueueingOptions {
   readonly bulkhead?: Bulkhead;
 }
 
-/** Whether every node has that service, under that name. */
+/** Whether a service is built into every node. */
 export function isSystemService(service: string): boolean {
   return service === "echo" || service === "info" || isClusterService(service);
 }
 
-/** The services that a node has: those that programs offer, and those of its own parts. */
+/** A node's application services and system services. */
 export class ServiceRegistry {
-  /** Chooses who serves what clients and handlers call; without it this node serves it. */
+  /** Routes the calls of clients and handlers. Without it, clients' calls are served locally. */
   chooser: ServiceChooser | undefined;
   /**
    * Whether a principal that is not connected has a right now, for work that runs on its behalf.
    * Security sets it; only members with a replica of the state can tell.
    */
   allows: (principal: string, need: Need) => boolean = () => true;
-  /** Records traces of calls, where the node does. */
+  /** Set if the node records traces. */
   tracer: CallTracer | undefined;
   /** Serves the calls that are in a transaction. */
   transactions: TransactionHost | undefined;
-  /** What the node's program has wrapped around calls. */
+  /** The middleware that the application has added. */
   readonly middleware: MiddlewareStack = new MiddlewareStack();
   /** Sets up a service's features, or throws a `TypeError`; set by the part that has them. */
   intercept: ((service: string, features: ServiceFeatures) => Interceptor | undefined) | undefined;
@@ -110,21 +110,17 @@ export class ServiceRegistry {
   readonly #tags: Readonly<Record<string, string>>;
   readonly #clock: Clock;
   readonly #offered = new Map<string, OfferedService>();
-  /** What was counted of services that were offered once, the latest last. */
+  /** Counters of current and withdrawn services, most recently offered last. */
   readonly #counts = new Map<string, ServiceCounts>();
-  /** Those of services that are offered, or were while calls still waited. */
+  /** Includes those of withdrawn services that still have queued calls. */
   readonly #bulkheads = new Set<Bulkhead>();
   readonly #system = new Map<string, SystemService>();
   readonly #registered: RegisteredService[] = [];
   readonly #listeners: Array<(names: string[]) => void> = [];
-  /** What is served: everything; while the node leaves, the cluster's services; then nothing. */
+  /** Which services accept calls: `system` while the node drains, then `none`. */
   #open: "all" | "system" | "none" = "all";
 
-  /**
-   * Offers nothing yet.
-   *
-   * @param tags what the node says of itself beside its services: both have one limit.
-   */
+  /** `tags` are the node's tags, which share one size limit with its service names. */
   constructor(node: OfferingNode, tags: Readonly<Record<string, string>>, clock: Clock) {
     this.#node = node;
     this.#tags = tags;
@@ -132,24 +128,24 @@ export class ServiceRegistry {
   }
 
   /**
-   * Whether a program of this node would offer a service, and waits for something: its start, or
-   * its group, which another member has. Set by who runs the programs.
+   * Whether a program on this node will offer a service once it has started, or once it takes over
+   * its group from another member. Set by `workers`.
    */
   isExpected: (service: string) => boolean = () => false;
-  /** Whether a program of this node starts, and will offer a service in a moment. Set likewise. */
+  /** Whether a program that is now starting here will offer a service. Set by `workers`. */
   isStarting: (service: string) => boolean = () => false;
 
-  /** The names of the services that programs offer here. */
+  /** The names of the application services offered here. */
   get names(): string[] {
     return this.#open === "all" ? [...this.#offered.keys()] : [];
   }
 
-  /** Whether a program offers that service here, even if it is withdrawn while the node leaves. */
+  /** Whether an application service is registered here, even if the node is draining. */
   has(service: string): boolean {
     return this.#offered.has(service);
   }
 
-  /** Whether what serves that service here copies what it is given. */
+  /** Whether local calls to a service need no copy: see `QueueingOptions.isCopying`. */
   isCopying(service: string): boolean {
     const offered = this.#offered.get(service);
     return offered?.isCopying === true && !this.#isWrapped(offered);
@@ -160,12 +156,12 @@ export class ServiceRegistry {
     this.#offered.get(service)?.interceptor?.invalidate();
   }
 
-  /** Whether a call of that service, which is offered here, would be started at once. */
+  /** Whether a call to a local service would start at once. */
   isFree(service: string): boolean {
     return this.#offered.get(service)?.isFree?.() ?? true;
   }
 
-  /** How many calls of that service run or wait here, as far as it says so. */
+  /** A local service's running and queued calls; 0 if it does not report its load. */
   loadOf(service: string): number {
     const load = this.#offered.get(service)?.load?.();
     return load === undefined ? 0 : load.running + load.waiting;
@@ -176,7 +172,7 @@ export class ServiceRegistry {
     return this.#offered.get(service)?.slots?.();
   }
 
-  /** Who serves that service's calls in transactions. */
+  /** The pool that serves a service's calls in transactions. */
   participantsOf(service: string): ParticipantPool | undefined {
     return this.#offered.get(service)?.participants;
   }
@@ -186,16 +182,15 @@ export class ServiceRegistry {
     return this.#offered.get(service)?.bulkhead?.occupy(context) ?? Promise.resolve(() => {});
   }
 
-  /** Calls back with the names whenever what programs offer here has changed. */
+  /** Calls `listener` with the service names whenever they change. */
   onChange(listener: (names: string[]) => void): void {
     this.#listeners.push(listener);
   }
 
   /**
-   * Gives a part the system services that it declares.
+   * Registers a component's system services.
    *
-   * @throws {TypeError} when another part has one of them already, or when one for programs does
-   * not say what it takes.
+   * @throws {TypeError} for a duplicate name, or a service that clients may call without `needs`.
    */
   register(part: ServiceProvider): void {
     for (const [service, declared] of Object.entries(part.services ?? {})) {
@@ -209,18 +204,15 @@ export class ServiceRegistry {
     }
   }
 
-  /** All system services that are registered, in that order. */
+  /** The system services, in order of registration. */
   get registered(): readonly RegisteredService[] {
     return this.#registered;
   }
 
   /**
-   * Offers a service, as `Node.handle` does.
+   * Offers a service, as `Node.handle` does, and returns the function that withdraws it.
    *
-   * @param options also what a part that serves by programs of its own says of them.
-   * @returns a function that withdraws the service.
-   * @throws {TypeError} when the name is not usable, or taken on this node, or the handler is not a
-   * function.
+   * @throws {TypeError} if the name is invalid or taken here, or the handler is not a function.
    */
   handle(
     service: string,
@@ -263,7 +255,7 @@ export class ServiceRegistry {
     };
   }
 
-  /** Withdraws what programs offer: only what the cluster needs of a member is served on. */
+  /** Withdraws all application services. System services stay available. */
   withdraw(): void {
     const hasOffered = this.names.length > 0;
     this.#open = "system";
@@ -276,17 +268,17 @@ export class ServiceRegistry {
     if (this.names.length > 0) this.#changed();
   }
 
-  /** Refuses every call of others from now on. */
+  /** Refuses all further incoming calls. */
   close(): void {
     this.#open = "none";
   }
 
-  /** Sets no more timers. */
+  /** Stops the bulkheads' timers. */
   stop(): void {
     for (const bulkhead of this.#bulkheads) bulkhead.stop();
   }
 
-  /** What was counted of each service that is offered here, and what it has under way. */
+  /** The counters and load of each service offered here. */
   *counted(): Generator<[service: string, counts: ServiceCounts, load: ServiceLoad]> {
     for (const [service, { counts, load }] of this.#offered) {
       yield [service, counts, load?.() ?? { running: counts.underWay, waiting: 0 }];
@@ -298,22 +290,18 @@ export class ServiceRegistry {
     return this.#counts.get(service)?.errors ?? [];
   }
 
-  /**
-   * Checks that others may still call a service, wherever it runs.
-   *
-   * @throws {ClusterError} `SHUTTING_DOWN` while the node leaves.
-   */
+  /** Throws `SHUTTING_DOWN` if the node no longer accepts calls to a service. */
   checkOpen(service: string): void {
     if (this.#open === "all" || (this.#open === "system" && isClusterService(service))) return;
     throw new ClusterError("SHUTTING_DOWN", `${this.#node.self.name} is leaving the cluster`);
   }
 
   /**
-   * Checks that clients may call a service, wherever it runs: also of another member through a node
-   * that leaves, since they may not have heard that yet.
+   * Checks that a client may call a service. A draining node still proxies calls, because its
+   * clients may not know yet that it is leaving.
    *
-   * @throws {ClusterError} `UNKNOWN_SERVICE` for what is between members, and for what only later
-   * versions have; `SHUTTING_DOWN` when the node is no longer a member.
+   * @throws {ClusterError} `UNKNOWN_SERVICE` for a system service that is members-only or unknown
+   * to this version; `SHUTTING_DOWN` once the node has left.
    */
   checkClient(service: string): void {
     if (this.#open === "none") this.checkOpen(service);
@@ -328,23 +316,22 @@ export class ServiceRegistry {
     );
   }
 
-  /** What calling a service takes of a program that uses a secured cluster. */
+  /** The rights that a call requires in a secured cluster. */
   needsOf(service: string, body: Json): readonly Need[] {
     const system = this.#system.get(service);
     if (system === undefined) return [{ action: "call", name: service }];
     return system.needs?.(body) ?? NO_NEEDS;
   }
 
-  /** Who may call a service: of a secured cluster, some are for its voters alone. */
+  /** Who may call a service. `voter` is enforced only in a secured cluster. */
   callersOf(service: string): SystemService["from"] {
     return this.#system.get(service)?.from ?? "anyone";
   }
 
   /**
-   * Serves a call here.
+   * Serves a call locally, and records in `fate` when it starts.
    *
-   * @param fate told when the call is started.
-   * @throws {ClusterError} `UNKNOWN_SERVICE`, or what the handler throws.
+   * @throws {ClusterError} `UNKNOWN_SERVICE`, or the handler's error.
    */
   serve(body: Json, context: ServedCall, fate: CallFate): ReturnType<ServiceHandler> {
     return this.tracer?.takes(context) === true
@@ -352,7 +339,7 @@ export class ServiceRegistry {
       : this.#serve(body, context, fate);
   }
 
-  // A method of its own: the closure would cost each call something, also when it is not made.
+  // A separate method, because the closure would slow down untraced calls too.
   #serveTraced(
     tracer: CallTracer,
     body: Json,
@@ -428,7 +415,7 @@ export class ServiceRegistry {
     return declared.serve(body, context);
   }
 
-  /** Programs that are started again go on with their numbers. */
+  /** A restarted program continues with its earlier counters. */
   #countsOf(service: string): ServiceCounts {
     const counts = this.#counts.get(service) ?? new ServiceCounts();
     this.#counts.delete(service);

@@ -2,7 +2,7 @@ import { isInteger, isJsonObject } from "../core/mod.ts";
 import { isClusterService } from "./call_context.ts";
 import { RESERVED_PERCENT } from "./limits.ts";
 
-/** Whether a call asks the cluster for news that may never come. */
+/** Whether a call is a system call that waits for an event which may never happen. */
 export function isLongPoll(service: string, body: unknown): boolean {
   return isClusterService(service) && isJsonObject(body) &&
     (body["op"] === "watch" || isInteger(body["waitMs"], 1));

@@ -32,7 +32,7 @@ export class ChunkReader implements ChunkSink, AsyncIterableIterator<Json> {
     this.#wake();
   }
 
-  /** No chunk follows. */
+  /** Marks the end of the flow. */
   end(): void {
     this.#wake();
   }

@@ -27,7 +27,7 @@ export interface Chunk {
 export interface ChunkSink {
   /** Takes the next chunk. */
   push(chunk: Chunk): void;
-  /** No chunk follows. */
+  /** Marks the end of the flow. */
   end(): void;
 }
 
@@ -112,7 +112,7 @@ export class Flow {
     this.#sink?.push(chunk);
   }
 
-  /** No chunk follows. */
+  /** Marks the end of the flow. */
   end(): void {
     if (this.isEnded) return;
     this.isEnded = true;

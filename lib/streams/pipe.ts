@@ -131,7 +131,7 @@ export class Pipe {
     else callback(this.closedBy);
   }
 
-  /** A stream that this one's handler has opened has no deadline either, so it ends with this. */
+  /** Makes a nested stream fail when this one closes, since it has no deadline of its own. */
   adopt(nested: Pipe): void {
     const end = (reason: ClusterError) => nested.fail(reason);
     this.onClose(end);
@@ -145,7 +145,7 @@ export class Pipe {
     this.onFailure?.(error);
   }
 
-  /** The call is over. */
+  /** Closes the pipe when the call has ended. */
   close(reason?: ClusterError): void {
     if (this.closedBy !== undefined) return;
     this.closedBy = reason ?? new ClusterError("CANCELLED", "The stream has already ended");
