@@ -8,7 +8,7 @@ import {
   LATEST_FORMAT,
 } from "../core/mod.ts";
 
-/** The format of a backup, unless the node that serves it names a higher one. */
+/** The backup format, unless the serving node reports a higher one. */
 const FORMAT = 1;
 
 /**
@@ -18,22 +18,20 @@ const FORMAT = 1;
 const SECURED_MARK: Json = { type: "policies", items: [] };
 
 /**
- * A backup as lines of JSON: `{type: "muster-backup", format, …}`, then `{part, checksum, chunk}`
+ * Writes a backup as JSON lines: `{type: "muster-backup", format, …}`, `{part, checksum, chunk}`
  * for each chunk, then `{type: "end", parts, checksum}`. A checksum is the CRC-32 of the chunk's
- * JSON, the last one that of all chunks' JSON in a row.
+ * JSON; the final one covers all chunks concatenated.
  */
 export class BackupWriter {
   #parts = 0;
   #checksum = 0;
   #isSecured = false;
 
-  /** The first line. */
   header(about: JsonObject): string {
     this.#isSecured = about["secured"] === true;
     return line({ type: "muster-backup", format: FORMAT, ...about });
   }
 
-  /** The line of the next chunk. */
   chunk(chunk: Json): string {
     const text = JSON.stringify(chunk);
     this.#checksum = crc32(text, this.#checksum);
@@ -41,7 +39,6 @@ export class BackupWriter {
     return this.#isSecured && this.#parts === 1 ? own + this.chunk(SECURED_MARK) : own;
   }
 
-  /** The last line. */
   end(): string {
     return line({ type: "end", parts: this.#parts, checksum: this.#checksum });
   }
@@ -55,12 +52,7 @@ export class BackupReader {
   #checksum = 0;
   #hasEnded = false;
 
-  /**
-   * Reads the next line.
-   *
-   * @returns its chunk, unless it is the first or the last line.
-   * @throws {ClusterError} `BAD_MESSAGE` when it is damaged or out of place.
-   */
+  /** Returns the line's chunk, if it has one. Throws `BAD_MESSAGE` if corrupt or out of order. */
   read(text: string): Json | undefined {
     const fields = parse(text, this.#lines++);
     const { type, format, part, parts, checksum, chunk } = fields;
@@ -88,11 +80,7 @@ export class BackupReader {
     return chunk as Json;
   }
 
-  /**
-   * Ends the input, and returns the first line: `time`, `node`, `term`, …
-   *
-   * @throws {ClusterError} `BAD_MESSAGE` when the backup is incomplete.
-   */
+  /** Ends the input and returns the header. Throws `BAD_MESSAGE` if the backup is incomplete. */
   finish(): JsonObject {
     if (this.#about === undefined) throw malformed("it has no backup header");
     if (!this.#hasEnded) throw malformed("it is truncated");
@@ -109,7 +97,7 @@ function parse(text: string, at: number): JsonObject {
     const value = JSON.parse(text);
     if (isJsonObject(value)) return value;
   } catch {
-    // Said below.
+    // Reported below.
   }
   throw malformed(`line ${at + 1} is not a JSON object`);
 }

@@ -1,46 +1,40 @@
 import type { CommandContext } from "./context.ts";
 import type { Flag, ParsedArguments } from "./arguments/flags.ts";
 
-/** One thing that the program does when it is asked to. */
+/** A CLI command. */
 export interface Command {
-  /** What a person types; empty for the node itself. */
+  /** The name as typed; empty for the command that runs a node. */
   readonly name: string;
   /** One line for the list of commands. */
   readonly summary: string;
-  /** How it is typed, after `muster`; each form is a line. */
+  /** The usage forms, without the leading `muster`. */
   readonly usage: readonly string[];
-  /** What else there is to know, for its own help. */
+  /** Additional text for the command's help. */
   readonly details?: string;
-  /** The flags that it takes, beside `--help`. */
+  /** Its flags, besides `--help`. */
   readonly flags: readonly Flag[];
-  /** What people type, with a few words on each. */
+  /** Example invocations, each with a short explanation. */
   readonly examples: readonly (readonly [typed: string, means: string])[];
-  /** The fewest and most positional arguments. */
+  /** The minimum and maximum number of positional arguments. */
   readonly arguments: readonly [fewest: number, most: number];
   /** Whether, without `--clusterip`, this machine's node is preferred to the members of a login. */
   readonly meansLocalNode?: (args: ParsedArguments) => boolean;
-  /**
-   * What its first argument names, each loaded only when it is used; then it does nothing itself.
-   */
+  /** Lazily loaded subcommands. A command that has them is never run itself. */
   readonly subcommands?: Readonly<Record<string, () => Promise<Command>>>;
-  /**
-   * Does it. What it throws is reported, and decides the exit code.
-   *
-   * @returns one of `EXIT`, or the exit code of a program that it ran.
-   */
+  /** Returns an `EXIT` code or a child program's exit code. The caller reports thrown errors. */
   run(args: ParsedArguments, context: CommandContext): Promise<number>;
 }
 
-/** All that can be typed after the name of the program. */
+/** All commands. */
 export interface Catalog {
-  /** The commands in the order of the help, each loaded only when it is used. */
+  /** The lazily loaded commands, in help order. */
   readonly commands: Readonly<Record<string, () => Promise<Command>>>;
   /** The same commands under their headings in `muster -h`. */
   readonly topics: Readonly<Record<string, Catalog["commands"]>>;
-  /** The `summary` of each, for the help of all: to load them takes four times as long. */
+  /** Each command's `summary`, for the main help: loading them all takes four times as long. */
   readonly summaries: Readonly<Record<string, string>>;
-  /** What people type instead, and the own name of what they mean. */
+  /** Maps aliases to canonical command names. */
   readonly aliases: Readonly<Record<string, string>>;
-  /** The command of a node, which has no name. */
+  /** Loads the unnamed command that runs a node. */
   node(): Promise<Command>;
 }

@@ -15,20 +15,12 @@ import { UsageError } from "./exit_code.ts";
 /** The variables that carry the credentials for an OpenTelemetry collector. */
 const COLLECTOR_HEADERS = /^OTEL_EXPORTER_OTLP_(?:TRACES_)?HEADERS$/;
 
-/**
- * Runs the program on this machine.
- *
- * @param args without the name of the program.
- * @param early what has listened for signals so far.
- * @returns the exit code.
- */
+/** Runs the CLI and returns the exit code. `args` excludes the program name. */
 export async function main(args: readonly string[], early?: EarlySignals): Promise<number> {
   return await runProgram(args, systemContext(early));
 }
 
-/**
- * This machine, as commands may use it. Nothing of it needs, or asks for, more than the network.
- */
+/** The real machine's context. Creating it needs and prompts for no permission but network. */
 export function systemContext(early?: EarlySignals): CommandContext {
   const clock = new SystemClock(EARLY_TIMERS);
   const out = new TextWriter(Deno.stdout, clock);
@@ -106,12 +98,12 @@ export function systemContext(early?: EarlySignals): CommandContext {
   };
 }
 
-/** What a node that keeps nothing never needs. */
+/** Loaded lazily, because a node without a data directory never needs it. */
 function disk(): Promise<typeof import("../io/disk/mod.ts")> {
   return import("../io/disk/mod.ts");
 }
 
-/** The size of the terminal; `undefined` where there is none, or it does not say. */
+/** `undefined` if there is no terminal or it reports no size. */
 function terminalSize(): { columns: number; rows: number } | undefined {
   try {
     const size = Deno.consoleSize();
@@ -130,7 +122,7 @@ function readVariable(variable: string): string | undefined {
   try {
     return Deno.env.get(variable);
   } catch (error) {
-    // Somebody's home may have such a name: it says nothing to us then.
+    // A variable like HOME may hold invalid UTF-8; treat it as unset.
     if (!variable.startsWith("MUSTER_")) return undefined;
     throw new UsageError(`${variable} is not valid UTF-8`, { cause: error });
   }

@@ -6,142 +6,120 @@ import type { PostJson } from "../tracing/mod.ts";
 import type { SignalChoice } from "./process/mod.ts";
 import type { LostLines, ProgressLine, Terminal } from "./terminal/mod.ts";
 
-/** Where a command's text goes. Nothing of it waits for its reader. */
+/** A command's output. Writes are buffered and never block. */
 export interface Output {
-  /** Queues a line for the one who asked. */
+  /** Queues a line for stdout. */
   out(line: string): void;
   /**
-   * Queues a line of a log: when it cannot be written it is counted, and the next is tried again.
+   * Queues a log line. A failed write is counted as lost, and later lines are still attempted.
    *
-   * @param lines that are lost with it: more than 1 when it tells of lost ones.
+   * @param lines how many to count if it is lost: more than 1 if it reports earlier losses.
    */
   log(line: string, lines?: number): void;
-  /** The lines of the log that could not be written since this was asked last. */
+  /** Returns the log lines lost since the last call. */
   takeLost(): LostLines | undefined;
-  /** Queues a line about what went wrong. */
+  /** Queues a line for stderr. */
   err(line: string): void;
-  /** Whether a person looks at it. */
+  /** Whether stdout is a terminal. */
   readonly isTerminal: boolean;
-  /** Columns of that person's terminal; `undefined` elsewhere, and where it does not say. */
+  /** The terminal's width, if known. */
   readonly columns?: number | undefined;
-  /** Characters that nobody has read yet. */
+  /** Characters buffered for stdout. */
   readonly waitingCharacters: number;
-  /** Whether the reader has gone, or a write failed: what follows would be for nobody. */
+  /** Whether the reader has closed stdout, or a write failed. */
   readonly isClosed: boolean;
-  /** Why a line could not be written, unless the reader has gone: the command has failed then. */
+  /** Why a write failed, unless the reader closed the pipe. If set, the command fails. */
   readonly failure: string | undefined;
-  /** Resolves when the reader has gone, or a write failed. */
+  /** Resolves when `isClosed` becomes true. */
   readonly closed: Promise<void>;
-  /** Resolves when everything has gone out; after `limitMs` the rest is dropped. */
+  /** Resolves once everything is written. After `limitMs`, the rest is dropped. */
   flush(limitMs?: Millis): Promise<void>;
 }
 
-/**
- * A file that is being written: it counts once it is finished, and is gone when it is disposed of
- * before.
- */
+/** A file being written. Disposing of it before `finish` discards it. */
 export interface FileSink extends AsyncDisposable {
-  /** Writes all of the text, at the end. */
+  /** Appends the text. */
   write(text: string): Promise<void>;
-  /** All is written: it takes the place of what was there. */
+  /** Completes the file, replacing any previous one. */
   finish(): Promise<void>;
 }
 
-/** All that a command may touch of the machine. */
+/** A command's only access to the machine. Optional features load on first use. */
 export interface CommandContext {
-  /** Where its text goes. */
+  /** Stdout and stderr. */
   readonly output: Output;
-  /** The terminal of the output, to be drawn on as a whole; only where `output.isTerminal`. */
+  /** The terminal, for full-screen output. Requires `output.isTerminal`. */
   terminal(): Promise<Terminal>;
-  /** Begins to tell how far some long work is, where a person looks; `work`: as `backup`. */
+  /** Starts a progress line, shown only on a terminal. `work` is its label, like `backup`. */
   progress(work: string): ProgressLine;
-  /** The network, the clock and the entropy to use. */
+  /** The network, clock and entropy. */
   ports(): Ports;
-  /** What a secured cluster takes beside these; loaded when it is asked for. */
+  /** Loads the additional ports that a secured cluster needs. */
   securedPorts(): Promise<SecuredPorts>;
-  /** What asks an etcd; loaded when it is asked for. */
+  /** Loads the etcd client. */
   connectEtcd(): Promise<ConnectEtcd>;
-  /** Opens a database; absent where there are none. */
+  /** Opens a database; absent if databases are unavailable. */
   readonly openSqlPool?: OpenSqlPool;
-  /** What sends a text to a server that speaks HTTP; loaded when it is asked for. */
+  /** Loads the HTTP client. */
   postJson(): Promise<PostJson>;
   /**
-   * Opens the folder that a node keeps its identity, log and state in.
+   * Opens a node's data directory.
    *
    * @throws {ClusterError} `NOT_PERMITTED` naming the missing permission, or `STORE_FAILED`.
    */
   openDataFolder(folder: string, wait?: FolderWait): Promise<Store>;
   /**
-   * Makes such a folder with something in it: all that `fill` puts there, or nothing.
+   * Creates a data directory atomically, with the contents that `fill` writes.
    *
-   * @throws {ClusterError} as `openDataFolder`, `BAD_REQUEST` when there is something in it, or
-   * what `fill` throws.
+   * @throws {ClusterError} as `openDataFolder`, or `BAD_REQUEST` if it is not empty.
    */
   makeDataFolder<T>(folder: string, fill: (store: Store) => T | Promise<T>): Promise<T>;
   /**
-   * Begins to make a file, or to replace one; `NOT_PERMITTED` names the missing permission.
+   * Starts creating or replacing a file; `NOT_PERMITTED` names the missing permission.
    *
    * @param isSecret whether only this user may read it.
-   * @param makesFolder whether a missing directory is created. Default: for a secret.
+   * @param makesFolder whether to create a missing directory. Default: `isSecret`.
    */
   replaceFile(path: string, isSecret?: boolean, makesFolder?: boolean): Promise<FileSink>;
-  /** Reads a file of text; `NOT_PERMITTED` names the missing permission. */
+  /** Reads a text file; `NOT_PERMITTED` names the missing permission. */
   readFile(path: string): Promise<string>;
-  /**
-   * A variable of the environment, where reading it is permitted; it never asks for the permission.
-   */
+  /** Reads an environment variable if that is permitted. It never prompts. */
   environment(name: string): string | undefined;
   /** Like `environment`, for a credential: programs started afterwards do not inherit it. */
   takeSecret?(name: string): string | undefined;
   /** Whether that variable may be read. */
   mayReadVariable?(name: string): boolean;
-  /**
-   * All of the standard input.
-   *
-   * @throws {UsageError} when it is over `limitBytes`, or no UTF-8.
-   */
+  /** Reads all of stdin. Throws `UsageError` if it exceeds `limitBytes` or is not UTF-8. */
   readInput(limitBytes: number): Promise<string>;
   /**
-   * Opens a file of any size, or the standard input for `-`. It fails as `readFile` does.
-   *
-   * @returns its bytes, and whether it is a regular file, which can be read again.
+   * Streams a file, or stdin for `-`, failing as `readFile` does. `isFile` marks a regular file,
+   * which can be read again.
    */
   openInput(
     path: string,
   ): Promise<{ bytes: AsyncIterable<Uint8Array>; isFile: boolean; size?: number }>;
-  /**
-   * Calls back at each signal to end; the returned function stops listening.
-   *
-   * @param which the usual ones, SIGINT and SIGTERM, these and SIGHUP, or every one that would end
-   * this process: for who must not end without having done something.
-   */
+  /** Calls `callback` on each termination signal. The returned function stops listening. */
   onEndSignal(callback: (signal: string) => void, which?: SignalChoice): () => void;
   /**
-   * Lets signals end this process as usual, unless `onEndSignal` has been called.
-   *
-   * @returns one that came while the program was loaded.
+   * Restores default signal handling, unless `onEndSignal` has been called. Returns a signal that
+   * arrived while the program was loading.
    */
   releaseSignals?(): string | undefined;
-  /**
-   * Whether the program was started on a terminal, whatever of it goes elsewhere; default: its
-   * output's.
-   */
+  /** Whether any standard stream is a terminal. Default: `output.isTerminal`. */
   readonly isOnTerminal?: boolean;
-  /** What listens for HTTP; loaded when it is asked for. */
+  /** Loads the HTTP server. */
   listenForHttp(): Promise<HttpWorld["listen"]>;
-  /** What the program runs on, such as `deno 2.9.6`, and what that was built for. */
+  /** The runtime, like `deno 2.9.6`, and its build target. */
   readonly runtime?: readonly string[];
-  /** Programs that a command runs; what that takes is loaded when it is asked for. */
+  /** Loads support for child processes. */
   childPrograms(): Promise<ChildPrograms>;
 }
 
-/** Programs that share our standard input and output. */
+/** Starts child processes that inherit stdin and stdout. */
 export interface ChildPrograms {
   /**
-   * Makes sure that a program may and can be started, or throws `NOT_PERMITTED` naming the
-   * permission.
-   *
-   * @returns what a person should know of what signals do not reach.
+   * Checks that a program can be started; `NOT_PERMITTED` names the missing permission. Returns a
+   * warning if signals will not reach the program's children.
    */
   checkMayRun(
     program: string,
@@ -149,7 +127,7 @@ export interface ChildPrograms {
     cwd?: string,
     env?: Readonly<Record<string, string>>,
   ): string | undefined;
-  /** Starts a program that shares our standard input and output. */
+  /** Starts a program. */
   startProgram(
     command: readonly string[],
     environment: Readonly<Record<string, string>>,

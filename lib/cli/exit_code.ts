@@ -1,20 +1,20 @@
 import { ACCESS_CODES, CannotRun, ClusterError } from "../core/mod.ts";
 
-/** What the program exits with; scripts may rely on it. */
+/** The exit codes. Scripts may rely on them. */
 export const EXIT = {
-  /** It did what was asked. */
+  /** Success. */
   done: 0,
-  /** It did not. */
+  /** Any failure without a more specific code. */
   failed: 1,
-  /** What was typed makes no sense. */
+  /** Invalid arguments. */
   usage: 2,
   /** No cluster was reached. */
   noCluster: 3,
-  /** A cluster was reached, and it refused. */
+  /** The cluster refused the request. */
   refused: 4,
-  /** The program to run is there and cannot be executed, as shells say it. */
+  /** The child program is not executable (shell convention). */
   notExecutable: 126,
-  /** There is no such program to run, as shells say it. */
+  /** The child program was not found (shell convention). */
   noSuchProgram: 127,
 } as const;
 
@@ -36,23 +36,22 @@ const REFUSED: ReadonlySet<string> = new Set([
   ...ACCESS_CODES,
 ]);
 
-/** The exit code that stands for what was thrown. */
+/** Maps a thrown value to an exit code. */
 export function exitCodeOf(thrown: unknown): ExitCode {
   if (thrown instanceof UsageError) return EXIT.usage;
   if (thrown instanceof CannotRun) return thrown.exitCode;
   if (!(thrown instanceof ClusterError)) return EXIT.failed;
-  // A member that a call does not reach is another matter: some cluster said so.
+  // `UNREACHABLE` does not count: the cluster answered, and only one member is unreachable.
   if (thrown.code === "NO_CLUSTER") return EXIT.noCluster;
-  // An address that this machine did not give has the system's error as its cause: no cluster said
-  // so.
+  // An error with a cause is local, like a failed bind, and not a refusal by the cluster.
   if (REFUSED.has(thrown.code) && thrown.cause === undefined) return EXIT.refused;
   return EXIT.failed;
 }
 
-/** What a person typed makes no sense: the exit code is 2, and the message says what to type. */
+/** Invalid arguments, with exit code 2. The message says what to type instead. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
-  /** The flag that is missing, where that is what is wrong. */
+  /** The missing flag, if that is the problem. */
   readonly missing: string | undefined;
 
   constructor(message: string, options: ErrorOptions & { missing?: string } = {}) {
@@ -62,10 +61,7 @@ export class UsageError extends Error {
   }
 }
 
-/**
- * What to throw when a check of options failed that were given as flags: its `TypeError` is a
- * {@linkcode UsageError} then.
- */
+/** Converts a `TypeError` from option validation into a {@linkcode UsageError}. */
 export function aboutFlags(thrown: unknown): unknown {
   return thrown instanceof TypeError ? new UsageError(thrown.message, { cause: thrown }) : thrown;
 }

@@ -1,75 +1,66 @@
-/** The bounds of commands, each with its unit and why that number. */
+/** The CLI's limits, each with its unit and reason. */
 
-/**
- * Milliseconds for which a command waits for a voter to go: longer than one waits, whatever its
- * profile.
- */
+/** Milliseconds to wait for a voter's removal: longer than it takes in any timing profile. */
 export const DEPARTURE_MS = 20_000;
-/** Milliseconds that `leave` waits for its node to stop: a voter's departure, and a whole drain. */
+/** Milliseconds that `leave` waits for its node to stop: a voter's removal plus a full drain. */
 export const LEAVE_WAIT_MS = 60_000;
-/** Milliseconds between two looks whether a node has stopped: a restart takes longer. */
+/** Milliseconds between checks whether a node has stopped: shorter than a restart. */
 export const STOPPED_POLL_MS = 100;
 /**
- * Characters that a command which tells what happens has waiting for a reader; past that it asks
- * for nothing more: some ten thousand lines, which a person who stopped the terminal comes back to.
+ * Characters of output that a streaming command buffers before it stops fetching: about ten
+ * thousand lines, for a user who paused the terminal.
  */
 export const OUTPUT_WAITING_CHARACTERS = 1_048_576;
-/** Characters of a node's log that wait for a reader; past that lines are lost, and counted. */
+/** Characters of a node's log to buffer; further lines are dropped and counted. */
 export const LOG_WAITING_CHARACTERS = 1_048_576;
-/** Milliseconds for the last lines of a node's log to be read: a stopped terminal may never. */
+/** Milliseconds to flush a node's log at exit: a paused terminal may never read it. */
 export const OUTPUT_FLUSH_MS = 1_000;
 /**
- * Milliseconds between two questions whether the node that decides over a singleton still answers:
- * two fit into `SINGLETON_SILENCE_MS`.
+ * Milliseconds between pings of the node that decides a singleton: two fit in
+ * `SINGLETON_SILENCE_MS`.
  */
 export const SINGLETON_POLL_MS = 300;
-/**
- * Milliseconds that this answer may take: with a silence of 700 ms the others elect another master.
- */
+/** Milliseconds that such a ping may take: after 700 ms of silence, voters start an election. */
 export const SINGLETON_SILENCE_MS = 700;
 /**
- * Members of one rehearsal: a minute of ten thousand takes minutes, and a gigabyte. What does not
- * fit into this process's memory is refused besides.
+ * Members in a rehearsal: one simulated minute of 10,000 takes minutes and a gigabyte. A plan that
+ * does not fit in memory is also refused.
  */
 export const REHEARSAL_NODES = 10_000;
-/** Milliseconds of one rehearsal: an hour shows what a day would. */
+/** Milliseconds that a rehearsal simulates: a day would show no more than an hour. */
 export const REHEARSAL_MS = 3_600_000;
-/** Milliseconds between two looks of `health --wait`: an election takes tens, a start hundreds. */
+/** Milliseconds between polls of `health --wait`: an election takes tens, a start hundreds. */
 export const HEALTH_POLL_MS = 200;
-/**
- * Milliseconds that `health --wait` waits: machines that start at once find each other in seconds.
- */
+/** Milliseconds that `health --wait` waits: nodes started together form a cluster in seconds. */
 export const HEALTH_WAIT_MS = 60_000;
-/** Milliseconds from one frame on a terminal to the next: times go on in whole seconds. */
+/** Milliseconds between screen redraws: times are shown in whole seconds. */
 export const SCREEN_MS = 1_000;
-/** Milliseconds from one look of `top` to the next: the numbers are of a second each. */
+/** Milliseconds between polls of `top`: its rates are per second. */
 export const TOP_LOOK_MS = 1_000;
-/** Milliseconds that `top` waits for one member before it asks another: a busy one takes tens. */
+/** Milliseconds that `top` waits for a member before trying another: a busy one takes tens. */
 export const TOP_TRY_MS = 2_000;
-/** Milliseconds without an answer that `top` tells of: one silent member costs a look less. */
+/** Milliseconds without a reply before `top` warns: longer than skipping one silent member. */
 export const TOP_SILENCE_MS = 3_000;
-/** Milliseconds that `top` goes from member to member, before it says so and begins anew. */
+/** Milliseconds that `top` spends trying members, before it reports failure and starts over. */
 export const TOP_ASK_MS = 10_000;
-/** Milliseconds from one look of `ps --watch` to the next: a person reads no faster. */
+/** Milliseconds between polls of `ps --watch`: users read no faster. */
 export const PS_WATCH_MS = 1_000;
-/** Milliseconds after which `logs --follow` looks who else runs the program by now: a restart. */
+/** Milliseconds between checks of `logs --follow` for new instances: about one restart. */
 export const LOGS_LOOK_MS = 2_000;
-/** Milliseconds that a question for new lines of a log waits: rare enough to cost nothing. */
+/** Milliseconds that a long poll for log lines waits: long enough to cost almost nothing. */
 export const LOGS_WAIT_MS = 10_000;
-/** Milliseconds that an answer has on its way back from who waited for news: a slow link's. */
+/** Milliseconds added to a long poll's timeout: the reply may cross a slow connection. */
 export const ANSWER_REST_MS = 5_000;
-/** Voters of a cluster that a login knows without looking again soon: one of three is there. */
+/** Voters that a login must know to skip a refresh: one of three is likely to be up. */
 export const VOTERS_KNOWN = 3;
-/** Milliseconds until they are looked up again: an hour. */
+/** Milliseconds between refreshes of a login's voters: an hour. */
 export const VOTERS_LOOK_MS = 3_600_000;
-/** Milliseconds that the look may take: nobody waits for it gladly. */
+/** Milliseconds that a refresh may take: it delays the command's exit. */
 export const VOTERS_WAIT_MS = 500;
-/**
- * Milliseconds that a cluster has to say what may be typed: a person who pressed TAB waits for it.
- */
+/** Milliseconds for the cluster to return completions: the user is waiting after TAB. */
 export const COMPLETION_MS = 300;
 /**
- * Milliseconds in which the same signal to a node is one: programs pass it on within tens, and a
- * person who presses Ctrl-C again, to wait no longer, has waited for longer.
+ * Milliseconds within which a repeated signal counts once: wrappers forward it within tens, and a
+ * deliberate second Ctrl-C comes later.
  */
 export const SAME_SIGNAL_MS = 300;

@@ -18,10 +18,8 @@ const CLIENT_FLAG_SHAPE = new RegExp(
 );
 
 /**
- * Runs the program: the command that the first argument names, or a node.
- *
- * @returns the exit code, when all of the output has gone out. What could not be written is a
- * failure.
+ * Runs the command that the first argument names, or a node. Returns the exit code once the output
+ * is flushed; a failed write counts as a failure.
  */
 export async function runProgram(
   typed: readonly string[],
@@ -68,7 +66,7 @@ async function perform(
       context.output.out(await helpOf(command, CATALOG));
       return EXIT.done;
     }
-    // A node hears what came while it was loaded; a command ends of it before it does anything.
+    // A node handles signals received during loading; any other command exits before it starts.
     const signal = command.name === "" ? undefined : context.releaseSignals?.();
     if (signal !== undefined) return exitCodeOfSignal(signal);
     const flags = flagsOf(command);
@@ -81,7 +79,7 @@ async function perform(
     await access.done?.();
     return code;
   } catch (error) {
-    // What ended it is the output: there is more to say of that than of what it was about to do.
+    // Closed output caused the cancellation, and `runProgram` reports a failed write instead.
     const isCancelled = error instanceof ClusterError && error.code === "CANCELLED";
     if (isCancelled && context.output.isClosed) return EXIT.failed;
     reportError(context.output, withVariableHint(error, unread), asJson);
@@ -89,7 +87,7 @@ async function perform(
   }
 }
 
-/** `muster --json members` is meant as `muster members --json`: no node takes these flags alone. */
+/** Rewrites `muster --json members` as `muster members --json`. */
 function withCommandFirst(args: readonly string[]): readonly string[] {
   let at = 0;
   for (let shape; (shape = CLIENT_FLAG_SHAPE.exec(args[at] ?? "")) !== null;) {
@@ -104,7 +102,7 @@ function withCommandFirst(args: readonly string[]): readonly string[] {
   return [...args.slice(at, last), ...args.slice(0, at), ...args.slice(last)];
 }
 
-/** Looked for before anything is understood: the very flags may be what is wrong. */
+/** Checked before parsing, because the error may be in the flags themselves. */
 function wantsJsonErrors(args: readonly string[]): boolean {
   return asksFor(args, "json") || asksFor(args, "log=json") ||
     asksFor(args, "o=?json", "output=json") ||
@@ -116,7 +114,7 @@ function checkPositionals(command: Command, given: ParsedArguments): void {
   const { length } = given.positionals;
   const usage = `: muster ${command.usage.join(" | muster ")}`;
   if (length < fewest) throw new UsageError(`Too few arguments${usage}`);
-  // The program would be taken for its own name.
+  // Otherwise the program after `--` would be taken for the NAME.
   const isNamed = / NAME .*-- /.test(command.usage[0] as string);
   if (isNamed && length > 0 && given.beforeDashes === 0) {
     throw new UsageError(`The NAME before "--" is missing${usage}`);
@@ -129,15 +127,10 @@ function checkPositionals(command: Command, given: ParsedArguments): void {
   throw new UsageError(`Unexpected argument "${extra}"${hint}`);
 }
 
-/** What the runtime makes of each byte that is not text (Unicode's replacement character). */
+/** The runtime substitutes this character for invalid UTF-8. */
 const REPLACEMENT = "\ufffd";
 
-/**
- * Checks that the arguments are what was typed. Two that differ in bytes that are not text would be
- * one here: one key, one name, one file.
- *
- * @throws {UsageError} naming the first that is not.
- */
+/** Rejects arguments with invalid UTF-8: distinct keys, names or paths would collide. */
 function checkText(typed: readonly string[]): void {
   const at = typed.findIndex((argument) => argument.includes(REPLACEMENT));
   if (at === -1) return;

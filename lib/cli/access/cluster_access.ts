@@ -10,7 +10,6 @@ export const CONTEXT_FLAG: Flag = {
   summary: "use this saved login",
 };
 
-/** What lets a command use a secured cluster. */
 const ACCESS_FLAGS: readonly Flag[] = [
   {
     name: "token",
@@ -20,7 +19,7 @@ const ACCESS_FLAGS: readonly Flag[] = [
   CONTEXT_FLAG,
 ];
 
-/** All flags of a command: one that asks a cluster may have to show who asks. */
+/** A command's flags, plus the access flags if it connects to a cluster. */
 export function flagsOf({ name, flags }: Command): readonly Flag[] {
   const asksCluster = name !== "" && flags.some((flag) => flag.name === "clusterip");
   const hasToken = flags.some((flag) => flag.name === "token");
@@ -28,10 +27,9 @@ export function flagsOf({ name, flags }: Command): readonly Flag[] {
 }
 
 /**
- * Lets a command use the cluster that its flags mean: with `--token`, or as a person who logged in.
+ * Resolves a command's credentials from `--token` or a saved login.
  *
- * @returns the context to run it in, and the addresses of a cluster that is known from a login.
- * @throws {UsageError} when it is not a token, or no such cluster is known.
+ * @throws {UsageError} for an invalid token or an unknown login.
  */
 export async function withAccess(
   command: Command,
@@ -40,12 +38,12 @@ export async function withAccess(
 ): Promise<Access> {
   const isPlain = flagsOf(command) === command.flags || args.text("context") === "none";
   if (isPlain) return { context, addresses: [] };
-  // A node needs nothing of it.
+  // Loaded lazily, because a node does not need it.
   const { accessOf } = await import("./shown_token.ts");
   return await accessOf(args, context, command.meansLocalNode?.(args));
 }
 
-/** The members of a login stand for `--clusterip` where that was not said. */
+/** Uses a login's addresses as the default for `--clusterip`. */
 export function withAddresses(
   given: ParsedArguments,
   addresses: readonly string[],

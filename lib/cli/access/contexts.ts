@@ -12,11 +12,7 @@ export {
 
 type Machine = Pick<CommandContext, "environment" | "replaceFile">;
 
-/**
- * Keeps the clusters that a person logged in to, in a file for this user only.
- *
- * @throws {ClusterError} `NOT_PERMITTED` naming the permission that is missing.
- */
+/** Saves the logins in an owner-only file. `NOT_PERMITTED` names a missing permission. */
 export async function writeContexts(machine: Machine, clusters: SavedClusters): Promise<void> {
   const path = contextsPath(machine);
   if (path === undefined) {

@@ -34,7 +34,7 @@ export async function findLogin(
   if (named === "none") return undefined;
   const addresses = named === undefined ? addressesOf(args, "clusterip") : [];
   const { current, contexts } = await readContexts(context).catch((error) => {
-    // A damaged file must not lock anybody out of a cluster that needs no login.
+    // A corrupt file must not block access to a cluster that needs no login.
     if (addresses.length === 0) throw error;
     return { current: undefined, contexts: {} };
   });
@@ -92,7 +92,7 @@ export async function localMember(
 /** A member of the login's cluster on this or another machine, another cluster's, or no node. */
 type Responder = "local" | "remote" | "other" | "nobody";
 
-/** Tells by a TLS handshake, without sending the token, whose node answers first. */
+/** Identifies the first node to answer by its TLS handshake, without sending the token. */
 async function identify(
   addresses: readonly Address[],
   { saved }: Login,

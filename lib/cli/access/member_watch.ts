@@ -3,19 +3,16 @@ import type { CommandContext } from "../context.ts";
 import { outputRoom } from "../output/output_room.ts";
 import type { ClusterAccess } from "./with_client.ts";
 
-/** What a watch is told. */
+/** The callbacks of a membership watch. */
 export interface MemberWatcher {
-  /** The members as they are when the watch begins. */
+  /** Receives the initial member list. */
   begun(members: JsonObject): void | Promise<void>;
-  /** Something happened. */
   happened(event: JsonObject): void | Promise<void>;
 }
 
 /**
- * Watches the asked member until a signal comes, `forMs` have passed, or nobody reads the output
- * any more.
- *
- * @throws {ClusterError} `UNREACHABLE` when the member goes away.
+ * Watches the connected member until a signal arrives, `forMs` passes or the output closes. Throws
+ * `UNREACHABLE` if the connection is lost.
  */
 export async function watchMember(
   access: ClusterAccess,
@@ -28,7 +25,7 @@ export async function watchMember(
   void context.output.closed.then(end);
   const stopListening = context.onEndSignal(end);
   const { clock } = context.ports();
-  // Looking for the member is part of its time.
+  // The time spent connecting counts towards `forMs`.
   const timer = forMs === undefined
     ? undefined
     : clock.setTimer(access.startedAt + forMs - clock.now(), end);

@@ -3,13 +3,13 @@ import type { CommandContext } from "../context.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { withClient } from "./with_client.ts";
 
-/** What operators ask of the security of a cluster, by a service that every voter has. */
+/** The security administration service, which every voter offers. */
 export const SECURITY_SERVICE = "muster.security";
 
 /**
- * Asks the cluster to do something about its tokens or roles.
+ * Sends a security administration request.
  *
- * @throws {ClusterError} `FORBIDDEN` without an admin's token, `NOT_SECURED` if all is plain.
+ * @throws {ClusterError} `FORBIDDEN` without an admin token, `NOT_SECURED` on an unsecured cluster.
  */
 export async function askSecurity(
   args: ParsedArguments,
@@ -20,14 +20,14 @@ export async function askSecurity(
     const request = {
       service: SECURITY_SERVICE,
       body: body as Json,
-      // The member that the token was shown to: no other is told of it.
+      // Only the connected member has seen the token.
       node: client.node.id,
       timeoutMs,
     };
     try {
       return await client.call(request) as JsonObject;
     } catch (error) {
-      // A plain cluster has no such service; neither had a secured one of an earlier version.
+      // Unsecured clusters lack this service, but so do secured ones of earlier versions.
       const isPlain = ClusterError.from(error).code === "UNKNOWN_SERVICE" &&
         (await ask({ type: "status" }))["security"] === undefined;
       if (!isPlain) throw error;

@@ -8,20 +8,19 @@ import { readToken } from "../startup/security_flags.ts";
 import { UsageError } from "../exit_code.ts";
 import { lookUpVoters } from "./voter_addresses.ts";
 
-/** How a command uses a cluster. */
+/** How a command connects to a cluster. */
 export interface Access {
-  /** What to run it in. */
   readonly context: CommandContext;
-  /** Members of a cluster that is known from a login; empty: those that the flags name. */
+  /** The login's members. If empty, the flags name the members. */
   readonly addresses: readonly string[];
-  /** To be called when it is done. */
+  /** To call after the command has run. */
   readonly done?: () => Promise<void>;
 }
 
 /**
- * Which token a command shows: that of `--token`, or of a cluster that a person logged in to.
+ * Selects the token of `--token` or of a saved login.
  *
- * @throws {UsageError} when it is not a token, or no such cluster is known.
+ * @throws {UsageError} for an invalid token or an unknown login.
  */
 export async function accessOf(
   args: ParsedArguments,
@@ -43,7 +42,7 @@ export async function accessOf(
   return { context: own, addresses, done };
 }
 
-/** The same machine, whose links are secured and show that token. */
+/** Returns a context whose connections use TLS and present the token. */
 export async function withToken(context: CommandContext, text: string): Promise<CommandContext> {
   const token = await readToken(text, context);
   if (token.kind === "voter" || token.kind === "join") {

@@ -7,10 +7,10 @@ import { VOTERS_KNOWN, VOTERS_LOOK_MS, VOTERS_WAIT_MS } from "../limits.ts";
 import { readMembersView } from "../output/members_table.ts";
 
 /**
- * Where a cluster's voters are: an admin's token is shown to no others, and they outlive whoever
- * was named.
+ * The addresses to save for a login. Voters are preferred: only they may see an admin token, and
+ * they tend to outlive other members.
  *
- * @param named members that answered: the voters among them come first, the others last.
+ * @param named members that answered. The voters among them come first, the others last.
  */
 export function voterAddresses({ members }: MembersView, named: readonly string[]): string[] {
   const voters = members.filter(({ role, state }) =>
@@ -20,10 +20,8 @@ export function voterAddresses({ members }: MembersView, named: readonly string[
 }
 
 /**
- * Looks up where the voters of a cluster are by now, for the next command: the one that was named
- * at the login may be gone then. It is done now and then, and nothing is said when it fails.
- *
- * @param context in which the cluster can be used.
+ * Occasionally refreshes a login's voter addresses, since the saved members may be gone by the next
+ * command. Failures are ignored. `context` must carry the login's token.
  */
 export async function lookUpVoters(
   name: string,
@@ -46,6 +44,6 @@ export async function lookUpVoters(
     const seen = { ...saved, addresses: isNews ? found : addresses, seenAt: now };
     await writeContexts(context, { current, contexts: { ...contexts, [name]: seen } });
   } catch {
-    // The command itself is done, and the next one looks again.
+    // The command itself has finished, and the next one retries.
   }
 }

@@ -15,31 +15,25 @@ import type { ParsedArguments } from "../arguments/flags.ts";
 /** A command's connection to a cluster. */
 export interface ClusterAccess {
   readonly client: Client;
-  /** When the command began, on its clock. */
+  /** When the command started, on the monotonic clock. */
   readonly startedAt: Millis;
-  /**
-   * How long to wait for the next answer: what is left of the time of the command, if that is
-   * bounded.
-   */
+  /** The timeout for the next request: the command's remaining time, if it has a deadline. */
   readonly timeoutMs: Millis;
-  /** Asks the member something: its answer without the fields of the envelope. */
+  /** Sends a request, and returns the reply without `type` and `id`. */
   ask(message: Message): Promise<JsonObject>;
 }
 
 /** How long a command may take. */
 export interface CommandTime {
-  /** All of it; `--timeout`, unless that means something else. */
+  /** For the whole command; usually `--timeout`. */
   readonly wholeMs?: Millis | undefined;
-  /** Each answer, where the whole is not bounded. */
+  /** For each request, if `wholeMs` is unset. */
   readonly eachMs?: Millis;
 }
 
 /**
- * Connects to the first of `--clusterip` that answers, and closes the link when `use` is done.
- *
- * @param time `--timeout` bounds the whole command unless this says otherwise.
- * @param addresses instead of all of `--clusterip`.
- * @throws {ClusterError} `NO_CLUSTER` when none does, or what `use` throws.
+ * Connects to the first of `addresses` that answers, runs `use`, and disconnects. Throws
+ * `NO_CLUSTER` if none answers.
  */
 export async function withClient<T>(
   args: ParsedArguments,
@@ -51,8 +45,7 @@ export async function withClient<T>(
   const { wholeMs, eachMs = CALL_TIMEOUT_MS } = time;
   const ports = context.ports();
   const startedAt = ports.clock.now();
-  // Without --timeout every address gets its turn, however many there are. A watch that is to end
-  // soon does not look for a member for longer.
+  // Without --timeout, every address is tried. A watch's --timeout also limits connecting.
   const withinMs = wholeMs ?? timeoutOf(args);
   await using client = await Client.connect(ports, addresses, DIAL_MS, { withinMs });
   const leftMs = () =>
@@ -72,15 +65,15 @@ export async function withClient<T>(
   });
 }
 
-/** The members to go through: those of `--clusterip`, or this machine's usual one. */
+/** The members to try: those of `--clusterip`, or the default local address. */
 export function membersOf(args: ParsedArguments): Address[] {
   const named = addressesOf(args, "clusterip");
   return named.length > 0 ? named : [{ host: "127.0.0.1", port: DEFAULT_PORT }];
 }
 
 /**
- * The node that is meant itself, where another must not stand in for it: the first of `--clusterip`
- * alone. A list is often the same on all machines.
+ * Only the first address of `--clusterip`, for commands that target one specific node. They must
+ * not fail over, since the rest of the list is often the same on all machines.
  */
 export function askedNodeOf(args: ParsedArguments): Address[] {
   return membersOf(args).slice(0, 1);

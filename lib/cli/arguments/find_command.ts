@@ -2,7 +2,7 @@ import { nearestOf } from "../../core/mod.ts";
 import type { Catalog, Command } from "../command.ts";
 import { UsageError } from "../exit_code.ts";
 
-/** The words of a command by their own names, when they begin with other names of it. */
+/** Expands a leading command alias; `undefined` if there is none. */
 export function meantBy(
   { aliases }: Catalog,
   words: readonly string[],
@@ -16,10 +16,10 @@ export function meantBy(
 }
 
 /**
- * The command that the first words name, and the arguments that are left.
+ * Returns the command that the first words name, and the remaining arguments.
  *
- * @param isLenient whether a command of which one part is unknown will do: for its help.
- * @throws {UsageError} naming the nearest when there is none.
+ * @param isLenient whether an unknown subcommand yields its parent, as for help.
+ * @throws {UsageError} suggesting the closest name if there is no such command.
  */
 export async function findCommand(
   catalog: Catalog,
@@ -56,7 +56,7 @@ async function loadNamed(
   );
 }
 
-/** `muster kv sett` is meant as `muster kv set`, which is another name of `kv put`. */
+/** Suggests `kv put` for `kv sett`, through its alias `kv set`. */
 function aliasNear({ aliases: known }: Catalog, name: string, before: string): string | undefined {
   const aliases = Object.keys(known).filter((alias) => alias.startsWith(before))
     .map((alias) => alias.slice(before.length))
@@ -65,7 +65,7 @@ function aliasNear({ aliases: known }: Catalog, name: string, before: string): s
   return nearest === undefined ? undefined : known[before + nearest]?.slice(before.length);
 }
 
-/** `muster get` is meant as `muster kv get`. */
+/** Suggests `kv get` for `get`. */
 async function subcommandOf(
   catalog: Catalog,
   name: string,

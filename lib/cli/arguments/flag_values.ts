@@ -30,20 +30,15 @@ export const TIMEOUT_FLAG: Flag = {
   value: "DURATION",
   summary: "overall timeout, like 500ms, 5s or 1m30s (5s per request)",
 };
-/** `--force`, of the commands that take a voter out. */
+/** `--force`, of the commands that remove a voter. */
 export const FORCE_FLAG: Flag = {
   name: "force",
   summary: "proceed even if the cluster loses its quorum and can no longer write",
 };
-/** The flags that every command of a client takes. */
+/** The flags of every client command. */
 export const CLIENT_FLAGS: readonly Flag[] = [CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG];
 
-/**
- * The whole number of a flag.
- *
- * @param most default {@linkcode Number.MAX_SAFE_INTEGER}.
- * @throws {UsageError} when it is not one, or out of these bounds.
- */
+/** Reads an integer flag. Throws `UsageError` if it is invalid or out of range. */
 export function integerOf(
   args: ParsedArguments,
   name: string,
@@ -60,11 +55,7 @@ export function integerOf(
   );
 }
 
-/**
- * The port of `--myport`; 0 means any free one.
- *
- * @throws {UsageError} when it is not a port.
- */
+/** Reads a port flag; 0 means any free port. Throws `UsageError` if it is invalid. */
 export function portOf(args: ParsedArguments, name: string): number | undefined {
   const text = args.text(name);
   const port = text === undefined ? undefined : integerIn(text, 0, 65_535);
@@ -74,16 +65,14 @@ export function portOf(args: ParsedArguments, name: string): number | undefined 
   );
 }
 
-/** The whole number that a text is; `undefined` when it is not one, or out of the bounds. */
 function integerIn(text: string, least: number, most: number): number | undefined {
   const number = /^\d{1,16}$/.test(text) ? Number(text) : NaN;
   return number >= least && number <= most ? number : undefined;
 }
 
 /**
- * The addresses of a repeatable flag. An empty one is ignored: lists are put together by scripts.
- *
- * @throws {UsageError} when one of them is not an address, or all are empty.
+ * Reads a repeatable address flag, skipping empty items, which scripts often produce. Throws
+ * `UsageError` if an address is invalid or all are empty.
  */
 export function addressesOf(args: ParsedArguments, name: string): Address[] {
   const texts = args.texts(name);
@@ -94,12 +83,7 @@ export function addressesOf(args: ParsedArguments, name: string): Address[] {
   return addresses.map((text) => readAddress(text, args.sourceOf(name)));
 }
 
-/**
- * The address of a flag.
- *
- * @param defaultPort of an address without a port.
- * @throws {UsageError} when it is not an address.
- */
+/** Reads an address flag. Throws `UsageError` if it is invalid. */
 export function addressOf(
   args: ParsedArguments,
   name: string,
@@ -109,20 +93,12 @@ export function addressOf(
   return text === undefined ? undefined : readAddress(text, args.sourceOf(name), defaultPort);
 }
 
-/**
- * The duration of `--timeout`.
- *
- * @throws {UsageError} when it is not a duration, or longer than any call may take.
- */
+/** Reads `--timeout`, as {@linkcode durationOf} does. */
 export function timeoutOf(args: ParsedArguments): Millis | undefined {
   return durationOf(args, "timeout");
 }
 
-/**
- * The duration of a flag.
- *
- * @throws {UsageError} when it is not a duration, or longer than any call may take.
- */
+/** Reads a duration flag. Throws `UsageError` if it is invalid or exceeds the longest call. */
 export function durationOf(args: ParsedArguments, name: string): Millis | undefined {
   const text = args.text(name);
   if (text === undefined) return undefined;
@@ -132,9 +108,8 @@ export function durationOf(args: ParsedArguments, name: string): Millis | undefi
 }
 
 /**
- * The tags of a repeatable `K=V` flag. A value may hold commas: `--tag` is one tag each time.
- *
- * @throws {UsageError} when one has no key, or a key comes twice.
+ * Reads a repeatable `K=V` flag. Each occurrence is one tag, so values may contain commas. Throws
+ * `UsageError` for an invalid or duplicate key.
  */
 export function tagsOf(args: ParsedArguments, name: string): Record<string, string> {
   const tags = new Map<string, string>();
@@ -154,11 +129,7 @@ export function tagsOf(args: ParsedArguments, name: string): Record<string, stri
   return Object.fromEntries(tags);
 }
 
-/**
- * The value of a flag that takes one of a few.
- *
- * @throws {UsageError} when it is not one of them.
- */
+/** Reads a flag whose value must be one of `choices`, or throws `UsageError`. */
 export function choiceOf<T extends string>(
   args: ParsedArguments,
   name: string,

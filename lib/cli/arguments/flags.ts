@@ -4,69 +4,62 @@ import { UsageError } from "../exit_code.ts";
 
 /** A flag of a command. */
 export interface Flag {
-  /** Without dashes, as it is typed. */
+  /** The name, without dashes. */
   readonly name: string;
-  /** Other names of it, which other programs have made a habit; one of a letter has one dash. */
+  /** Alternative names, familiar from other tools. Single letters take one dash. */
   readonly aliases?: readonly string[];
-  /**
-   * For a flag without a value: flags of other names that turn it on, or leave it off, by theirs.
-   */
+  /** For a boolean flag: other flags whose value turns it on or off, like `-o json`. */
   readonly choice?: {
     readonly names: readonly string[];
     readonly on: readonly string[];
     readonly off: readonly string[];
   };
-  /** What stands for the value in the help; a flag without one is on or off. */
+  /** The value's placeholder in the help; absent for a boolean flag. */
   readonly value?: string;
   /** Whether it may be given more than once. */
   readonly isRepeatable?: boolean;
-  /** Whether `true` or `false` may follow as an argument of its own, as the tutorial wrote it. */
+  /** Whether `true` or `false` may follow as a separate argument, as in the tutorial. */
   readonly mayBeFollowedByTruth?: boolean;
   /** One line for the help. */
   readonly summary: string;
 }
 
-/** What a person gave a command, read but not understood yet. */
+/** A command's parsed arguments. Values are not validated yet. */
 export interface ParsedArguments {
-  /** What is not a flag, in order. */
+  /** The arguments that are not flags, in order. */
   readonly positionals: readonly string[];
-  /** How many of them stand before `--`. */
+  /** How many positionals precede `--`. */
   readonly beforeDashes: number;
-  /** Whether a flag without a value is on. */
+  /** Whether a boolean flag is on. */
   isOn(name: string): boolean;
-  /** The value of a flag, when it was given. */
+  /** A flag's value, if given. */
   text(name: string): string | undefined;
   /** The values of a repeatable flag, each as it was given. */
   rawTexts(name: string): readonly string[];
-  /** The values of a repeatable flag; one value may be several, with commas between. */
+  /** The values of a repeatable flag, split at commas. */
   texts(name: string): string[];
-  /** What a person set: `--myport`, or `MUSTER_MYPORT` when the value came from there. */
+  /** Where the value came from, for messages: `--myport` or `MUSTER_MYPORT`. */
   sourceOf(name: string): string;
 }
 
-/** How the standard library gives the arguments back. */
+/** The result of `parseArgs`. */
 interface RawArguments {
   readonly flags: Record<string, unknown>;
   readonly positionals: string[];
   readonly unknown: string[];
 }
 
-/**
- * The variable that stands for a flag: `--makeMasterOnError` is `MUSTER_MAKE_MASTER_ON_ERROR`, and
- * `--state-ca` is `MUSTER_STATE_CA`.
- */
+/** A flag's environment variable: `--makeMasterOnError` is `MUSTER_MAKE_MASTER_ON_ERROR`. */
 export function variableOf(flagName: string): string {
   const name = flagName.replace(/[A-Z]/g, (letter) => `_${letter}`).replaceAll("-", "_");
   return `MUSTER_${name.toUpperCase()}`;
 }
 
 /**
- * Reads the arguments of a command. Flags stand anywhere, have one dash or two, and their value is
- * the next argument or follows `=`; after `--` nothing is a flag. What is not given is looked for
- * in the environment.
+ * Parses a command's arguments. Flags may appear anywhere before `--`, with one dash or two. A
+ * value is the next argument or follows `=`. Omitted flags are read from the environment.
  *
- * @param environment a variable's value, where it may be read.
- * @throws {UsageError} for an unknown flag, a missing value, a flag given twice.
+ * @throws {UsageError} for an unknown flag, a missing value or a duplicate flag.
  */
 export function parseFlags(
   args: readonly string[],
@@ -109,16 +102,13 @@ export function parseFlags(
   };
 }
 
-/** All of them are positionals. */
+/** Counts the arguments after `--`, which are all positionals. */
 function behindDashes(args: readonly string[]): number {
   const at = args.indexOf("--");
   return at === -1 ? 0 : args.length - at - 1;
 }
 
-/**
- * The flag that a person means by a name, perhaps another name of it. One of a choice then has its
- * values: `-o json|table|text`.
- */
+/** Finds a flag by name or alias. For a `choice` name, `value` lists the choices. */
 export function flagNamed(flags: readonly Flag[], name: string): Flag | undefined {
   const named = flags.find((flag) => flag.name === name || flag.aliases?.includes(name));
   if (named !== undefined) return named;
@@ -127,18 +117,14 @@ export function flagNamed(flags: readonly Flag[], name: string): Flag | undefine
   return { ...flag, value: [...flag.choice.on, ...flag.choice.off].join("|") };
 }
 
-/** Whether the arguments ask for a flag that has no value, before anything else is read. */
+/** Checks for a boolean flag without parsing the other arguments. */
 export function asksFor(args: readonly string[], ...names: readonly string[]): boolean {
   const end = args.indexOf("--");
   return args.slice(0, end === -1 ? args.length : end)
     .some((arg) => names.some((name) => new RegExp(`^--?${name}(?:=true)?$`).test(arg)));
 }
 
-/**
- * The arguments with every flag by its own name.
- *
- * @throws {UsageError} when a choice is not one of its values: `-o yaml`.
- */
+/** Replaces flag aliases with canonical names. Throws `UsageError` for an invalid choice. */
 export function withoutAliases(args: readonly string[], flags: readonly Flag[]): string[] {
   const plain: string[] = [];
   const end = args.indexOf("--");
@@ -158,7 +144,7 @@ export function withoutAliases(args: readonly string[], flags: readonly Flag[]):
   return plain.concat(args.slice(last));
 }
 
-/** A flag's name and its value, if they stand together: `--output=json`, `-o=json`, `-ojson`. */
+/** Splits a flag's name from an attached value: `--output=json`, `-o=json`, `-ojson`. */
 function shapeOf(arg: string, flags: readonly Flag[]): readonly (string | undefined)[] {
   const [, letter = "", attached = ""] = /^-([A-Za-z])([\w-]+)$/.exec(arg) ?? [];
   const chosen = flags.find(({ choice }) => choice?.names.includes(letter))?.choice;
@@ -177,7 +163,7 @@ function isChosen({ choice }: Flag, arg: string, value: string | undefined): boo
   );
 }
 
-/** The tutorial wrote long flags with one dash; a single letter stays a short flag. */
+/** Accepts the tutorial's single-dash long flags. A single letter stays a short flag. */
 function withTwoDashes(args: readonly string[], flags: readonly Flag[]): string[] {
   const end = args.indexOf("--");
   const rest = end === -1 ? [] : args.slice(end);
@@ -193,17 +179,13 @@ function withTwoDashes(args: readonly string[], flags: readonly Flag[]): string[
         `--${name} takes true or false, not "${value.slice(1)}"`,
       );
     }
-    // Otherwise the library would take a "true" that follows for the flag's own, wherever it
-    // belongs.
+    // Otherwise `parseArgs` would consume a positional "true" as this flag's value.
     const isAlone = value === "" && flag.mayBeFollowedByTruth !== true;
     return `--${name}${isAlone ? "=true" : value}`;
   }).concat(rest);
 }
 
-/**
- * `--myport -1` gives a value, if a bad one, and `--token -` names the standard input: the library
- * would take them for other flags.
- */
+/** Attaches the values in `--myport -1` and `--token -`, which `parseArgs` takes for flags. */
 function withDashedValues(args: readonly string[], flags: readonly Flag[]): string[] {
   const given: string[] = [];
   let isValueNext = false;
@@ -251,8 +233,8 @@ function unknownFlag(arg: string, flags: readonly Flag[]): UsageError {
 }
 
 /**
- * @returns the variable that gave the value. Who goes by `MUSTER_MYPORT` may write a longer name as
- * one word, too.
+ * Returns the variable that supplied the value. Like `MUSTER_MYPORT`, a camel-case name may be
+ * written without underscores.
  */
 function addFromEnvironment(
   values: Map<string, string[]>,

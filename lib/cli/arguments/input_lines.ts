@@ -36,9 +36,9 @@ export async function* inputLines(
 export const ARRAY_ADVICE = "to get one line for each element, pipe it through: jq -c '.[]'";
 
 /**
- * Reads input that has one JSON value on each line, and recognizes one JSON array instead.
+ * Reads JSON lines, and detects input that is a single JSON array instead.
  *
- * @param warn is told if the only line is an array, which is also a valid value.
+ * @param warn called if the only line is an array, which is also a valid value.
  * @throws {UsageError} as {@linkcode inputLines}, or if the first line starts a longer array.
  */
 export async function* jsonLines(

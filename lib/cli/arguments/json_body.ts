@@ -2,15 +2,10 @@ import { type Json, lossIn, messageOf, withoutSecrets } from "../../core/mod.ts"
 import { displayWidth, sanitize } from "../terminal/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
-/** Characters that are shown on either side of a fault. */
+/** Characters shown on each side of a syntax error. */
 const AROUND_FAULT = 30;
 
-/**
- * Reads the JSON of a file.
- *
- * @throws {UsageError} naming the file, and showing where it stops being JSON, or what would be
- * lost of it.
- */
+/** Parses a file's JSON. Throws `UsageError` for a syntax error or if parsing loses data. */
 export function parseFile(path: string, written: string): Json {
   const text = withoutMark(written);
   let found: Json;
@@ -25,11 +20,8 @@ export function parseFile(path: string, written: string): Json {
 }
 
 /**
- * Reads JSON that a person typed.
- *
- * @param what it is, for the error.
- * @param advice what else the person may have meant, when it is not JSON.
- * @throws {UsageError} showing where it stops being JSON, or what would be lost of it.
+ * Parses a JSON argument. Throws `UsageError` for a syntax error or if parsing loses data. `what`
+ * names the argument in a syntax error, and `advice` is appended to it.
  */
 export function parseBody(typed: string, what = "body", advice = ""): Json {
   const text = withoutMark(typed);
@@ -58,13 +50,13 @@ function parse(text: string, what: string, advice: string): Json {
   }
 }
 
-/** What keeps a text from being JSON, where, and the place itself on a line of its own. */
+/** Describes a syntax error and its position, with an excerpt on the following lines. */
 function faultIn(text: string): string {
   const at = jsonFaultAt(text);
   const line = text.slice(0, at).split("\n").length;
   const lineStart = text.lastIndexOf("\n", at - 1) + 1;
   const lineEnd = text.indexOf("\n", at) === -1 ? text.length : text.indexOf("\n", at);
-  // Characters as people count them: an emoji is one.
+  // Count code points, so that an emoji is one character.
   const before = Array.from(text.slice(lineStart, at));
   const after = Array.from(text.slice(at, lineEnd));
   const found = at >= text.length
@@ -78,10 +70,7 @@ function faultIn(text: string): string {
   return `${found} at ${where}\n${excerpt(before, after)}`;
 }
 
-/**
- * Whether an argument is meant as JSON: it is JSON, or begins as an object, an array or a text
- * does.
- */
+/** Whether an argument is JSON, or starts like a JSON object, array or string. */
 export function isMeantAsJson(text: string): boolean {
   if (/^\s*[{["]/.test(text)) return true;
   try {
@@ -92,7 +81,7 @@ export function isMeantAsJson(text: string): boolean {
   }
 }
 
-/** What stands in the line on both sides of a fault, with a mark below it. */
+/** The text around a syntax error, with a caret below it. */
 function excerpt(before: readonly string[], after: readonly string[]): string {
   const near = (before.length > AROUND_FAULT ? "…" : "") +
     sanitize(before.slice(-AROUND_FAULT).join(""));
@@ -107,11 +96,11 @@ const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const WORDS = ["true", "false", "null"];
 
 /**
- * Where a text stops being JSON, as the index of the first character that cannot stand there. The
- * engine's own message names the place only for some of the faults.
+ * The index of the first character that is invalid JSON. `JSON.parse` reports a position for only
+ * some errors.
  */
 export function jsonFaultAt(text: string): number {
-  // What may come next, innermost last: a stack of our own, so that no depth overflows.
+  // The open brackets, innermost last. An explicit stack cannot overflow on deep nesting.
   const closers: string[] = [];
   let at = 0;
   let wants: "value" | "value-or-end" | "key" | "key-or-end" | "more" = "value";

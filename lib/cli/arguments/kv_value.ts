@@ -13,7 +13,7 @@ export const VALUE_FLAGS: readonly Flag[] = [
   { name: "json-value", summary: "require values to be JSON" },
 ];
 
-/** What the help says of values. */
+/** The help text about values. */
 export const VALUE_DETAILS =
   "A value is stored as JSON if it parses and prints back unchanged, and otherwise as a string: " +
   "42, true, null and '{\"a\":1}' are JSON; blue, 007, 1.10 and 12345678901234567890 are " +
@@ -21,11 +21,7 @@ export const VALUE_DETAILS =
   "string (use --text), a number inside JSON that a 64-bit float cannot hold (quote " +
   "9007199254740993), and duplicate object keys.";
 
-/**
- * The value that an argument stands for; {@linkcode VALUE_DETAILS} tells the rule.
- *
- * @throws {UsageError} when it is broken JSON.
- */
+/** Parses a value by the rule in {@linkcode VALUE_DETAILS}, or throws `UsageError`. */
 export function readValue(text: string, args: ParsedArguments): Json {
   const isJson = args.isOn("json-value");
   if (args.isOn("text")) {
@@ -38,29 +34,26 @@ export function readValue(text: string, args: ParsedArguments): Json {
   }
   try {
     const value = JSON.parse(text) as Json;
-    // A number that JSON would write otherwise would lose digits: it is a version, a code, an id.
+    // A number that does not round-trip is probably a version or an ID, so it stays a string.
     return JSON.stringify(value) === text ? value : text;
   } catch {
     return text;
   }
 }
 
-/** The text of a value argument: `-` is the standard input, without the line break at its end. */
+/** Returns a value argument, or for `-`, stdin without its final line break. */
 export async function valueTextOf(argument: string, context: CommandContext): Promise<string> {
   if (argument !== "-") return argument;
   return (await context.readInput(FRAME_BYTES)).replace(/\r?\n$/, "");
 }
 
-/**
- * A value alone: on a terminal as {@linkcode showValue} has it, else exactly as it is, for a file
- * or the next program.
- */
+/** Formats a value: with {@linkcode showValue} on a terminal, otherwise unmodified. */
 export function valueText(value: unknown, isTerminal: boolean): string {
   if (isTerminal) return showValue(value);
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-/** A value for a person: text as it stands, everything else as JSON on one line. */
+/** Formats a value for display: a sanitized string, or JSON on one line. */
 export function showValue(value: unknown): string {
   return typeof value === "string" ? sanitize(value) : jsonLine(value);
 }
@@ -86,11 +79,7 @@ export function readFields(args: ParsedArguments): ReadRequest {
   };
 }
 
-/**
- * What a command is about: the key that was given, or all with `--prefix`.
- *
- * @throws {UsageError} when it is both.
- */
+/** The KEY argument or `--prefix`. Throws `UsageError` if both are given. */
 export function selectorOf(
   args: ParsedArguments,
 ): { key: string } | { prefix: string } | undefined {

@@ -6,19 +6,19 @@ import { choiceOf, integerOf } from "./flag_values.ts";
 import type { Flag, ParsedArguments } from "./flags.ts";
 import { UsageError } from "../exit_code.ts";
 
-/** What a rehearsal is asked for. */
+/** The parameters of a rehearsal. */
 export interface RehearsalPlan {
   nodes: number;
   seed: number;
   profile: ProfileName;
-  /** The share of transmissions that are lost, 0 to 1. */
+  /** The fraction of packets lost, from 0 to 1. */
   loss: number;
   latencyMs: Millis;
   durationMs: Millis;
   faults: Fault[];
 }
 
-/** The flags of `rehearse`, `--json` aside. */
+/** The flags of `rehearse`, except `--json`. */
 export const REHEARSAL_FLAGS: readonly Flag[] = [
   { name: "nodes", value: "N", summary: "initial number of members (5)" },
   { name: "seed", value: "S", summary: "random seed; the same seed repeats the run (1)" },
@@ -41,18 +41,14 @@ export const REHEARSAL_FLAGS: readonly Flag[] = [
   },
 ];
 
-/** How late messages to a slow member are, at most. */
+/** The maximum delay of messages to a slow member. */
 const SLOW_MS = 1_000;
 
 function flag(name: string, value: string, summary: string): Flag {
   return { name, value, summary, isRepeatable: true };
 }
 
-/**
- * Reads what is to be rehearsed.
- *
- * @throws {UsageError} naming the flag, and what it should look like.
- */
+/** Reads the plan from the flags. Throws `UsageError` naming an invalid flag. */
 export function planOf(args: ParsedArguments): RehearsalPlan {
   const names = Object.keys(PROFILES) as ProfileName[];
   const plan: RehearsalPlan = {
@@ -153,7 +149,7 @@ function checkFault(fault: Fault, plan: RehearsalPlan): void {
   if (fault.type === "join") checkIsAway(fault, plan);
 }
 
-/** Only who is not there can join: a new member, or one that has ended before. */
+/** Only a new member, or one that has stopped, can join. */
 function checkIsAway(joining: Fault & { type: "join" }, { nodes, faults }: RehearsalPlan): void {
   const { member } = joining;
   const before = faults.filter((fault) =>

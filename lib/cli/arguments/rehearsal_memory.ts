@@ -3,18 +3,13 @@ import { PROFILES, rehearsalBytes } from "../../rehearsal/mod.ts";
 import type { RehearsalPlan } from "./rehearsal_flags.ts";
 import { UsageError } from "../exit_code.ts";
 
-/** The share of its memory past which a process does little but collect garbage. */
+/** The fraction of the heap limit above which garbage collection dominates. */
 const FULL_SHARE = 0.55;
-/** The share of it that may come to be used before it is worth to see how much is garbage. */
+/** The growth, as a fraction of the heap limit, that justifies another forced collection. */
 const GARBAGE_SHARE = 0.15;
 const MEGABYTE = 1_048_576;
 
-/**
- * Refuses a rehearsal that would end for want of memory, or be slowed down by it.
- *
- * @param memoryBytes how much this process may use.
- * @throws {UsageError} saying how much it would take, what would fit, and how to give it more.
- */
+/** Throws `UsageError`, with suggestions, if a rehearsal would not fit in `memoryBytes`. */
 export function checkMemory(plan: RehearsalPlan, memoryBytes: number): void {
   const bytes = bytesOf(plan);
   if (bytes <= memoryBytes) return;
@@ -33,17 +28,16 @@ export function checkMemory(plan: RehearsalPlan, memoryBytes: number): void {
   );
 }
 
-/** How much memory this process uses, and may use. */
+/** The V8 heap. */
 export interface Heap {
-  /** How much it may use. */
   readonly limitBytes: number;
-  /** How much is in use, garbage too. */
+  /** Includes garbage. */
   usedBytes(): number;
-  /** Collects all garbage now. */
+  /** Forces a garbage collection. */
   collect(): void;
 }
 
-/** The memory of this process. */
+/** The heap of this process. */
 export async function ownHeap(): Promise<Heap> {
   const [{ default: v8 }, { default: vm }] = await Promise.all([
     import("node:v8"),
@@ -57,27 +51,18 @@ export async function ownHeap(): Promise<Heap> {
   };
 }
 
-/**
- * Ends a rehearsal that takes more than was reckoned, before the process does nothing but collect
- * garbage.
- */
+/** Aborts a rehearsal that outgrows its estimate, before garbage collection takes over. */
 export class MemoryWatch {
   readonly #heap: Heap;
-  /** How much may be in use until it is known again how much of it is garbage. */
+  /** The heap usage that triggers the next forced collection. */
   #lookAtBytes: number;
 
-  /** Has looked at nothing yet. */
   constructor(heap: Heap) {
     this.#heap = heap;
     this.#lookAtBytes = FULL_SHARE * heap.limitBytes;
   }
 
-  /**
-   * Looks whether there is room to go on.
-   *
-   * @param now simulated milliseconds.
-   * @throws {UsageError} when hardly any is left.
-   */
+  /** Throws `UsageError` if the heap is nearly full. `now` is simulated time. */
   look(now: Millis): void {
     const { limitBytes } = this.#heap;
     if (this.#heap.usedBytes() < this.#lookAtBytes) return;
@@ -90,7 +75,7 @@ export class MemoryWatch {
           `or ${moreThan(2 * limitBytes)}`,
       );
     }
-    // Collecting takes a while: it pays only when there may be much.
+    // A collection is slow, so wait until there may be enough garbage.
     this.#lookAtBytes = Math.max(FULL_SHARE * limitBytes, keptBytes + GARBAGE_SHARE * limitBytes);
   }
 }
@@ -99,7 +84,7 @@ function bytesOf({ profile, ...plan }: RehearsalPlan): number {
   return rehearsalBytes({ ...plan, profile: PROFILES[profile] });
 }
 
-/** The largest number below `end` that fits, in two digits; 0 when none does. */
+/** The largest number below `end` that fits, to two significant digits; 0 if none does. */
 function largest(end: number, fits: (number: number) => boolean): number {
   let [low, high] = [0, Math.ceil(end)];
   while (high - low > 1) {

@@ -3,7 +3,7 @@ import type { CommandContext } from "../context.ts";
 import { type ParsedArguments, variableOf } from "./flags.ts";
 import { UsageError } from "../exit_code.ts";
 
-/** The flags that were looked for in the environment, and whose variable may not be read. */
+/** The omitted flags whose environment variables we have no permission to read. */
 export function unreadFlags(
   context: CommandContext,
   flags: readonly string[],
@@ -16,10 +16,8 @@ export function unreadFlags(
 }
 
 /**
- * The failure, with a hint where a variable that may not be read could have prevented it: a person
- * who set it would look for the reason in vain.
- *
- * @param unread the flags that were not given, and whose variable may not be read.
+ * Adds a hint to an error that the variable of an `unread` flag could have prevented. Otherwise a
+ * user who set the variable would not know why it was ignored.
  */
 export function withVariableHint(thrown: unknown, unread: readonly string[]): unknown {
   const hint = variableHint(flagsThatHelp(thrown).filter((name) => unread.includes(name)));
@@ -29,16 +27,14 @@ export function withVariableHint(thrown: unknown, unread: readonly string[]): un
   return ClusterError.from({ ...thrown.toJSON(), message: thrown.message + hint });
 }
 
-/**
- * What a person should know of flags whose variables may not be read: to be put behind a sentence.
- */
+/** A message suffix saying that these flags' variables need `--allow-env`. */
 export function variableHint(flags: readonly string[]): string {
   if (flags.length === 0) return "";
   const verb = flags.length === 1 ? "is" : "are";
   return `; ${flags.map(variableOf).join(" and ")} ${verb} ignored without --allow-env`;
 }
 
-/** The flags without which there is such a failure. */
+/** The flags whose absence can cause this error. */
 function flagsThatHelp(thrown: unknown): readonly string[] {
   if (thrown instanceof UsageError) return thrown.missing === undefined ? [] : [thrown.missing];
   if (!(thrown instanceof ClusterError)) return [];

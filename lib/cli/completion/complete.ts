@@ -19,20 +19,17 @@ import { clusterLocks, clusterPrograms } from "../../client/surveys/mod.ts";
 import { readMembersView } from "../output/members_table.ts";
 import { SECURITY_SERVICE } from "../access/security_request.ts";
 
-/** What a shell knows best itself: it gets an empty word with this behind it. */
+/** The kinds that the shell completes. They are sent as an empty word with this summary. */
 const OF_THE_SHELL: readonly WordKind[] = ["files", "shell commands"];
-/** A word with one of these could not be typed, or would be two lines. */
+/** Characters that cannot be typed, or that would break the line. */
 const UNTYPABLE = /\p{Cc}|[\u2028\u2029]/u;
 
-/** How to use a cluster: what any command takes that asks one. */
+/** A stand-in command with the flags for connecting to a cluster. */
 const ASKING: Pick<Command, "name" | "flags"> = { name: "complete", flags: CLIENT_FLAGS };
 
 /**
- * `muster __complete WORDS…`: what the last word may become, a line each, with a tab before the
- * summary. Nobody waits for it for long, and no failure is worth a word while somebody types.
- *
- * @param typed what was typed after the name of the program; the last word is perhaps empty.
- * @returns the exit code.
+ * `muster __complete WORDS…`: prints the completions of the last word, which may be empty, as
+ * `WORD<tab>SUMMARY` lines. It times out quickly and prints no errors. Returns the exit code.
  */
 export async function completeWords(
   catalog: Catalog,
@@ -76,7 +73,7 @@ function ofTheShell(kind: WordKind): Word {
   return { text: "", summary: kind };
 }
 
-/** The names of this person's logins, and those that the cluster knows. */
+/** Completes names from the saved logins or the cluster. */
 async function namesOf(
   kinds: readonly WordKind[],
   typed: string,
@@ -94,7 +91,7 @@ async function namesOf(
   const flags = flagsOf(command);
   const access = given.filter((flag) =>
     flags.some(({ name, value }) => value !== undefined && flag.startsWith(`--${name}=`)) &&
-    // The input is the terminal that the shell reads.
+    // Stdin is the terminal, which the shell is reading.
     flag !== "--token=-" && !flag.startsWith("--timeout=")
   );
   const args = parseFlags(access, flags, (name) => context.environment(name));
@@ -109,7 +106,7 @@ async function namesOf(
 
 type Ask = (access: ClusterAccess, typed: string) => Promise<Word[]>;
 
-/** How the names of each kind are asked for. */
+/** How to fetch each kind of name. */
 const CLUSTER_WORDS: Partial<Readonly<Record<WordKind, Ask>>> = {
   members: async (access) =>
     (await membersOf(access)).map((member) => ({
@@ -162,7 +159,7 @@ const CLUSTER_WORDS: Partial<Readonly<Record<WordKind, Ask>>> = {
       limit: LIST_ENTRIES,
       stale: true,
     });
-    // The cluster's own keys are offered only once one is begun.
+    // Offer system keys only after the user has typed their `$`.
     return result.entries.map(({ key }) => ({ text: String(key), summary: "" }))
       .filter(({ text }) => prefix !== "" || !text.startsWith("$"));
   },

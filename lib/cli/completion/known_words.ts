@@ -1,7 +1,7 @@
 import { flagsOf } from "../access/cluster_access.ts";
 import type { Catalog, Command } from "../command.ts";
 
-/** What may be typed, and a few words on it. */
+/** A completion candidate. */
 export interface Word {
   readonly text: string;
   readonly summary: string;
@@ -9,7 +9,7 @@ export interface Word {
 
 type Loaders = Readonly<Record<string, () => Promise<Command>>>;
 
-/** The commands of a list, as they are typed there. */
+/** Command names as candidates. */
 export async function commandWords(commands: Loaders): Promise<Word[]> {
   return await Promise.all(
     Object.entries(commands)
@@ -24,8 +24,8 @@ export function flagWords(command: Command): Word[] {
 }
 
 /**
- * All that is known without a cluster, by what stands before it: `kv` has its commands, `kv get -`
- * its flags; those of a node stand behind ` -`.
+ * The completions that need no cluster, keyed by the preceding words: `kv` has its subcommands, `kv
+ * get -` its flags, and ` -` the node's flags.
  */
 export async function knownWords(catalog: Catalog): Promise<Map<string, readonly Word[]>> {
   const known = new Map<string, readonly Word[]>();

@@ -2,23 +2,20 @@ import { VERSION } from "../../core/mod.ts";
 import type { Catalog } from "../command.ts";
 import { knownWords, type Word } from "./known_words.ts";
 
-/** The shells that can complete these commands. */
+/** The supported shells. */
 export const SHELLS = ["bash", "zsh", "fish"] as const;
-/** One of them. */
+/** A supported shell. */
 export type Shell = (typeof SHELLS)[number];
 
 type Known = readonly (readonly [before: string, words: readonly Word[]])[];
 
-/**
- * The script that makes a shell complete the commands: what needs no cluster stands in it, so that
- * TAB starts no program for it.
- */
+/** Generates a completion script. Commands and flags are embedded, to avoid a process per TAB. */
 export async function shellScript(shell: Shell, catalog: Catalog): Promise<string> {
   const known = [...await knownWords(catalog)];
   const title =
     `Completion of muster ${VERSION} for ${shell}, made by: muster completions ${shell}`;
   if (shell === "fish") return `# ${title}\n${fishTable(known)}\n${FISH}`;
-  // Zsh finds by its first line what a file in its path completes.
+  // Zsh reads the first line of a file in `fpath` to learn which command it completes.
   const first = shell === "zsh" ? "#compdef muster\n" : "";
   const table = `${first}# ${title}\n${bourneTable(known)}\n${BOURNE_WORDS}\n`;
   return table + (shell === "zsh" ? ZSH : BASH);
@@ -57,8 +54,8 @@ function lines(words: readonly Word[], quoted: (text: string) => string): string
 }
 
 /**
- * For bash and zsh: `_muster_words CURRENT BEFORE…` prints what the current word may become. It
- * starts the program only for what does not stand in the script.
+ * For bash and zsh: `_muster_words CURRENT BEFORE…` prints the completions. It runs `muster` only
+ * for those that are not embedded.
  */
 const BOURNE_WORDS: string = `
 _muster_words() {
@@ -79,9 +76,8 @@ _muster_words() {
 }`;
 
 /**
- * Bash parts words at the characters of `COMP_WORDBREAKS`, and `:` and `=` stand in addresses and
- * flags: what has no blank before it is put together again, and only the end of it is replied. The
- * system's own bash of macOS is version 3.2.
+ * Bash splits words at `COMP_WORDBREAKS`, including the `:` and `=` in addresses and flags. The
+ * script rejoins the pieces and completes only the last. It must run on macOS's bash 3.2.
  */
 const BASH: string = `
 _muster() {
@@ -110,7 +106,7 @@ _muster() {
 }
 complete -F _muster muster`;
 
-/** Zsh: in a file of its path, or evaluated. */
+/** Works both as a file in `fpath` and when evaluated. */
 const ZSH: string = `
 _muster() {
   local -a found
@@ -128,7 +124,7 @@ _muster() {
 }
 if [ "$funcstack[1]" = _muster ]; then _muster "$@"; else compdef _muster muster; fi`;
 
-/** For fish, which escapes what it inserts by itself, and shows the summaries. */
+/** Fish escapes the inserted text itself, and shows the summaries. */
 const FISH: string = `
 function __muster_words
   set -l before (commandline -opc)

@@ -4,14 +4,14 @@ import { findCommand } from "../arguments/find_command.ts";
 import { type Flag, flagNamed } from "../arguments/flags.ts";
 import { argumentMeaning, type Meaning, meaningOf } from "./usage_places.ts";
 
-/** What the last word is, of those that a person has typed so far. */
+/** What the word being completed is. */
 export type LastWord =
   | { readonly is: "command"; readonly of: Catalog["commands"] }
   | { readonly is: "flag"; readonly command: Command }
   | {
     readonly is: "name";
     readonly meaning: Meaning;
-    /** What stands before the name in the same word: `--node=`. */
+    /** The name's prefix within the same word, like `--node=`. */
     readonly before: string;
   };
 
@@ -21,23 +21,23 @@ interface Before {
   readonly awaiting: Flag | undefined;
   /** How many words are not flags. */
   readonly positionals: number;
-  /** Whether nothing is a flag any more. */
+  /** Whether `--` has ended the flags. */
   readonly isPlain: boolean;
-  /** The flags that were given, with their values, by their own names. */
+  /** The flags with values, as `--canonical-name=value`. */
   readonly given: readonly string[];
 }
 
-/** What is meant by the last word, and the flags that were given before it. */
+/** The word being completed, and the flags before it. */
 export interface TypedWords {
   readonly last: LastWord;
   readonly given: readonly string[];
 }
 
 /**
- * Reads what a person has typed so far, after the name of the program.
+ * Parses a partial command line, without the program name.
  *
- * @param access the flags that may stand before the command.
- * @throws {UsageError} when there is no such command.
+ * @param access the flags that may precede the command.
+ * @throws {UsageError} for an unknown command.
  */
 export async function readTyped(
   catalog: Catalog,
@@ -57,7 +57,7 @@ export async function readTyped(
   const meant = meaningOfLast(last, command, flags, read);
   if (meant !== undefined) return { last: meant, given: read.given };
   const of = isNode ? catalog.commands : command.subcommands;
-  // A node takes no arguments: whoever gave it flags has said what to do.
+  // After a node flag, no command can follow.
   const isCommand = of !== undefined && read.positionals === 0 &&
     (!isNode || named.length === 0);
   if (isCommand) return { last: { is: "command", of }, given: read.given };
@@ -67,7 +67,7 @@ export async function readTyped(
   return { last: { is: "name", meaning, before: "" }, given: read.given };
 }
 
-/** The last word, when it is a flag or the value of one. */
+/** Classifies the last word if it is a flag or a flag's value. */
 function meaningOfLast(
   last: string,
   command: Command,
@@ -83,7 +83,7 @@ function meaningOfLast(
   return { is: "name", meaning: meaningOf(flagNamed(flags, name)?.value ?? ""), before };
 }
 
-/** Where the command is: behind what says which cluster to ask. */
+/** The index of the command, after any leading connection flags. */
 function commandAt(words: readonly string[], access: readonly Flag[]): number {
   let at = 0;
   while (at < words.length) {

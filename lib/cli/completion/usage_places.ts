@@ -1,7 +1,7 @@
 import type { Command } from "../command.ts";
 import { type Flag, flagNamed } from "../arguments/flags.ts";
 
-/** What a word may name, in the cluster, on this machine or in the program. */
+/** The kinds of name that can be completed. */
 export type WordKind =
   | "addresses"
   | "commands"
@@ -19,8 +19,8 @@ export type WordKind =
   | "free";
 
 /**
- * What the placeholders of usages and flags stand for. Those of arguments are all here, as a test
- * finds: nobody is to forget a new command. Any other value of a flag is free.
+ * The kind of each placeholder. A test checks that every positional placeholder is listed; unlisted
+ * flag placeholders are free text.
  */
 const KINDS: Readonly<Record<string, WordKind>> = {
   "@FILE": "files",
@@ -59,26 +59,23 @@ const KINDS: Readonly<Record<string, WordKind>> = {
   "VALUE": "free",
 };
 
-/** What may stand somewhere: words as they are, and kinds of names. */
+/** What a position accepts: literal words, and kinds of names. */
 export interface Meaning {
   readonly words: readonly string[];
   readonly kinds: readonly WordKind[];
-  /** Placeholders that nothing is known of. */
+  /** Placeholders missing from `KINDS`. */
   readonly unknown: readonly string[];
 }
 
 /** One argument of a usage. */
 interface Place {
   readonly placeholder: string;
-  /** How many arguments stand before it at least, and at most. */
+  /** The minimum and maximum number of arguments before it. */
   readonly fewest: number;
   readonly most: number;
 }
 
-/**
- * What a placeholder stands for, as `alive|dead`, `NODE|master` or `ROLE[,…]`. What may follow in
- * the same word is left out.
- */
+/** Interprets placeholders like `alive|dead` or `ROLE[,…]`, ignoring optional suffixes. */
 export function meaningOf(...placeholders: readonly string[]): Meaning {
   const parts = placeholders
     .flatMap((placeholder) => placeholder.replace(/\[[^\]]*\]|…/g, "").split("|"))
@@ -92,7 +89,7 @@ export function meaningOf(...placeholders: readonly string[]): Meaning {
   };
 }
 
-/** What may be a command's argument, when that many stand before it. */
+/** What a command accepts after `before` positional arguments. */
 export function argumentMeaning(command: Command, flags: readonly Flag[], before: number): Meaning {
   const places = command.usage.flatMap((usage) => placesOf(command.name, usage, flags));
   return meaningOf(
@@ -101,7 +98,7 @@ export function argumentMeaning(command: Command, flags: readonly Flag[], before
   );
 }
 
-/** All that the arguments of a command may be. */
+/** What a command accepts at any position. */
 export function allMeanings(command: Command, flags: readonly Flag[]): Meaning {
   const places = command.usage.flatMap((usage) => placesOf(command.name, usage, flags));
   return meaningOf(...places.map(({ placeholder }) => placeholder));
@@ -111,7 +108,7 @@ export function allMeanings(command: Command, flags: readonly Flag[]): Meaning {
 function placesOf(name: string, usage: string, flags: readonly Flag[]): Place[] {
   const places: Place[] = [];
   let [depth, fewest, isValue] = [0, 0, false];
-  // A bracket within a word is an addition to it: `NAME[#WORKER]`.
+  // Drop optional suffixes, as in `NAME[#WORKER]`.
   const words = usage.slice(name.length).replace(/([^\s[])\[[^\]]*\]/g, "$1").split(" ");
   for (const word of words.filter((each) => each !== "" && each !== "--")) {
     depth += word.split("[").length - 1;

@@ -17,21 +17,21 @@ export function errorData(thrown: unknown): ErrorData {
   return { code, message: messageOf(thrown), retryable: false };
 }
 
-/** Hides passwords and tokens in our own remarks, which quote arguments. Programs' lines pass. */
+/** Redacts passwords and tokens in our own stderr lines, but not in those of child programs. */
 export function hidingSecrets(output: Output): Output {
   const err = (line: string): void =>
     output.err(line.startsWith("muster: ") ? withoutSecrets(line) : line);
   return Object.create(output, { err: { value: err } });
 }
 
-/** Says what went wrong: `muster: MESSAGE`, or one JSON object on one line. */
+/** Prints an error as `muster: MESSAGE`, or as one line of JSON. */
 export function reportError(output: Output, thrown: unknown, asJson: boolean): void {
   if (asJson) {
     const { code, message, retryable, details } = jsonWithoutSecrets(errorData(thrown));
     output.err(jsonLine({ code, message, retryable, ...(details ? { details } : {}) }));
     return;
   }
-  // Only our own words have lines: a message of the network stays on one.
+  // Only our own messages may span lines; one from the network stays on one line.
   const isOurs = thrown instanceof UsageError;
   const message = withoutSecrets(messageOf(thrown));
   output.err(
@@ -39,14 +39,14 @@ export function reportError(output: Output, thrown: unknown, asJson: boolean): v
   );
   for (const line of workerLinesOf(thrown)) output.err(line);
   if (isInDoubt(thrown)) output.err("The operation may still have taken effect");
-  // What nobody foresaw is a bug, and the stack is what its report needs.
+  // An unexpected error is a bug, and its report needs the stack.
   const isForeseen = isOurs || thrown instanceof ClusterError;
   if (!isForeseen && thrown instanceof Error && thrown.stack !== undefined) {
     output.err(withoutSecrets(thrown.stack).split("\n").map(sanitize).join("\n"));
   }
 }
 
-/** What a worker wrote before it failed, for a person: some errors are about that. */
+/** The failed worker's last log lines, if the error carries them. */
 export function workerLinesOf(thrown: unknown): string[] {
   const log = thrown instanceof ClusterError ? thrown.details?.["log"] : undefined;
   return Array.isArray(log) ? log.map((line) => `  ${sanitize(String(line))}`) : [];

@@ -10,7 +10,7 @@ const EXIT_CODES =
 /** The first node flags are enough to form a cluster, so the help lists them above the commands. */
 const STARTING_FLAGS = 3;
 
-/** The help of a command; that of the node, which has no name, is the help of the whole program. */
+/** A command's help. The unnamed node command's help covers the whole program. */
 export async function helpOf(
   command: Command,
   { aliases, summaries, topics }: Catalog,
@@ -57,10 +57,10 @@ export async function helpOf(
   return blocks.join("\n\n");
 }
 
-/** Columns of a paragraph: what a wide terminal shows, and people still read. */
+/** The width of a paragraph: it fits a wide terminal and is still readable. */
 const TEXT_COLUMNS = 110;
 
-/** Breaks the lines of a text that are too long, but for those that are indented. */
+/** Wraps long lines, except indented ones. */
 function wrapped(text: string): string {
   const tooLong = new RegExp(`(.{1,${TEXT_COLUMNS}})(?: +|$)`, "g");
   return text.split("\n")

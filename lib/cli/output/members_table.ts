@@ -23,10 +23,10 @@ const HEADER = ["NAME", "ADDRESS", "STATE", "ROLE", "SINCE", "RTT", "TAGS", "SER
 const RIGHT_ALIGNED = [4, 5];
 const NOTHING = "-";
 
-/** What stands above the members while nobody leads them. */
+/** Shown above the members while the cluster has no master. */
 export const NO_MASTER = "There is no master";
 
-/** The members as a table for a person. */
+/** Formats the members as a table. */
 export function membersTable(view: MembersView, now: number, paint: Paint): string {
   const header = HEADER.map((title) => paint("heading", title));
   return formatTable(
@@ -36,7 +36,7 @@ export function membersTable(view: MembersView, now: number, paint: Paint): stri
   );
 }
 
-/** One member as a line, for streams that are appended to. */
+/** Formats a member as one line, for append-only output. */
 export function memberLine(member: MemberView): string {
   const { name, address, state, role } = member;
   const tags = tagsText(member.tags);
@@ -51,22 +51,20 @@ export function memberLine(member: MemberView): string {
   ].join("  ");
 }
 
-/** Tags as `k=v,k=v`, or a dash: those that people gave, and not the program's own. */
+/** Formats tags as `k=v,k=v` or a dash, omitting reserved tags. */
 export function tagsText(tags: Readonly<Record<string, string>>): string {
   const given = Object.entries(tags).filter(([key]) => !key.startsWith(RESERVED_TAG_PREFIX));
   const pairs = given.map(([key, value]) => `${key}=${value}`);
   return pairs.length === 0 ? NOTHING : sanitize(pairs.join(","));
 }
 
-/**
- * The members of an answer of the wire, safe to print: of a later or odd node anything may come.
- */
+/** Decodes and sanitizes a member list: a newer or faulty node may send anything. */
 export function readMembersView(answer: Readonly<Record<string, unknown>>): MembersView {
   const view = readMembers(answer);
   return { ...view, members: view.members.map(safe) };
 }
 
-/** A member of an answer of the wire, safe to print. */
+/** Decodes and sanitizes one member. */
 export function readMemberView(value: Readonly<Record<string, unknown>>): MemberView {
   return safe(readMember(value));
 }
@@ -99,7 +97,7 @@ function servicesText(services: readonly string[]): string {
   return services.length === 0 ? NOTHING : sanitize(services.join(","));
 }
 
-/** How the cluster is, in as many lines of the terminal as the sentence takes. */
+/** The health summary, wrapped to the terminal's width. */
 export function healthLines({ level, sentence }: ClusterHealth, paint: Paint): string[] {
   const safe = sanitize(sentence);
   const lines = paint.columns === undefined ? [safe] : wrapText(safe, paint.columns);

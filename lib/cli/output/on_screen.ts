@@ -3,8 +3,8 @@ import { OUTPUT_FLUSH_MS, SCREEN_MS } from "../limits.ts";
 import { Screen, type Terminal } from "../terminal/mod.ts";
 
 /**
- * Lets a command redraw the whole terminal each second, and restores the terminal however the
- * command ends: an error is printed below what stood there before.
+ * Runs a full-screen command, redrawing every second. The terminal is always restored, so an error
+ * prints below its previous contents.
  */
 export async function onScreen<T>(
   context: CommandContext,

@@ -2,14 +2,11 @@ import { type Millis, sleep } from "../../core/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { OUTPUT_WAITING_CHARACTERS } from "../limits.ts";
 
-/** Milliseconds between two looks whether somebody has read on. */
 const LOOK_MS: Millis = 100;
 
 /**
- * Waits until there is room for more output, where a command goes on telling what happens. A
- * terminal may be stopped for a night, and all that happened meanwhile would wait in memory.
- *
- * @param signal ends the wait: the command is to end.
+ * Back-pressure for streaming commands: waits until the output buffer has room or `signal` aborts.
+ * Otherwise a paused terminal would make the buffer grow without bound.
  */
 export async function outputRoom(
   { output, ports }: Pick<CommandContext, "output" | "ports">,

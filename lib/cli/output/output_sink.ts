@@ -1,6 +1,6 @@
 import type { FileSink, Output } from "../context.ts";
 
-/** The standard output, as a file that is written. */
+/** Wraps stdout as a `FileSink`. */
 export function outputSink({ out, flush }: Output): FileSink {
   return {
     write: async (text) => {

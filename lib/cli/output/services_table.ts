@@ -49,7 +49,7 @@ export function servingTable(members: readonly ServingMember[], paint: Paint): s
   return formatTable([header, ...rows], [1, 2, 3, 4, 5, 6, 7], fit);
 }
 
-/** What members counted of the services that they offer, and of those that they call. */
+/** Each member's statistics for the services that it offers and calls. */
 export function statsTable({ answers }: MemberAnswers<MemberStats>, paint: Paint): string {
   const heading = (titles: string[]) => titles.map((title) => paint("heading", title));
   const served = answers.flatMap(({ member, answer }) =>

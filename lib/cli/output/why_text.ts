@@ -6,7 +6,7 @@ import { formatTable, type Paint, toneOfState } from "../terminal/mod.ts";
 const HEADER = ["TIME", "STATE", "INCARNATION", "CAUSE", "BY"];
 const MASTER_HEADER = ["TIME", "TERM", "MASTER", "REASON"];
 
-/** Who leads and why, and what became of the master before: an answer to `why master`. */
+/** Formats the reply to `why master`: leadership changes, and the previous master's history. */
 export function leaderText(answer: JsonObject, names: MemberNames, paint: Paint): string {
   const { member, events, predecessor, recordedBy } = answer;
   const changes = Array.isArray(events) ? events.filter(isJsonObject) : [];
@@ -33,7 +33,7 @@ export function leaderText(answer: JsonObject, names: MemberNames, paint: Paint)
     : text;
 }
 
-/** What led to a member's present state: an answer to `why NODE`. */
+/** Formats the reply to `why NODE`: the member's state changes. */
 export function historyText(answer: JsonObject, names: MemberNames, paint: Paint): string {
   const member = isJsonObject(answer["member"]) ? answer["member"] : {};
   const { state } = readMemberView(member);

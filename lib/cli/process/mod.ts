@@ -1,9 +1,9 @@
 /**
- * The signals that reach this program: those before anything is loaded, too.
+ * Signal handling, including signals that arrive while the program is loading.
  *
- * | owns                                                    | file         |
- * |---------------------------------------------------------|--------------|
- * | which signals ask us to end, their exit codes, and what came early | `signals.ts` |
+ * | owns                                                 | file         |
+ * |------------------------------------------------------|--------------|
+ * | termination signals, their exit codes, early signals | `signals.ts` |
  *
  * @module
  */

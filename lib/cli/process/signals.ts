@@ -1,9 +1,9 @@
-/** The signals that ask a program to end, on this system. */
+/** This platform's usual termination signals. */
 const USUAL: readonly Deno.Signal[] = Deno.build.os === "windows"
   ? ["SIGINT", "SIGBREAK"]
   : ["SIGINT", "SIGTERM"];
 
-/** The number of a signal, which the exit code of a process that it ended tells. */
+/** Signal numbers, for exit codes. */
 const NUMBERS: Readonly<Record<string, number>> = {
   SIGHUP: 1,
   SIGINT: 2,
@@ -12,9 +12,8 @@ const NUMBERS: Readonly<Record<string, number>> = {
 };
 
 /**
- * The signals that would end us, and may be heard. SIGPIPE is not among them, for Deno ignores it;
- * nor are those that tell of a fault of the process itself (SIGSEGV, SIGBUS, SIGTRAP), which would
- * come for ever.
+ * The catchable signals that would terminate the process. Excluded are SIGPIPE, which Deno ignores,
+ * and faults (SIGSEGV, SIGBUS, SIGTRAP), which would recur forever.
  */
 const EVERY: readonly Deno.Signal[] = Deno.build.os === "windows"
   ? ["SIGINT", "SIGBREAK", "SIGHUP"]
@@ -35,7 +34,7 @@ const EVERY: readonly Deno.Signal[] = Deno.build.os === "windows"
     ...(Deno.build.os === "linux" ? ["SIGSTKFLT", "SIGIO", "SIGPWR"] as const : []),
   ];
 
-/** Which signals to listen for. */
+/** Which signals to handle: SIGINT and SIGTERM, also SIGHUP, or every catchable fatal one. */
 export type SignalChoice = "usual" | "with-hangup" | "every";
 
 const SIGNALS: Readonly<Record<SignalChoice, readonly Deno.Signal[]>> = {
@@ -44,17 +43,12 @@ const SIGNALS: Readonly<Record<SignalChoice, readonly Deno.Signal[]>> = {
   "every": EVERY,
 };
 
-/** The exit code of a process that such a signal ended, as shells tell it. */
+/** The exit code that shells report for a process killed by this signal. */
 export function exitCodeOfSignal(signal: string): number {
   return 128 + (NUMBERS[signal] ?? 0);
 }
 
-/**
- * Calls back at each signal to end; the returned function stops listening.
- *
- * @param which the usual ones, these and the one of a terminal that is closed, or every one that
- * would end this process.
- */
+/** Calls `callback` on each termination signal. The returned function stops listening. */
 export function onEndSignal(
   callback: (signal: string) => void,
   which: SignalChoice = "usual",
@@ -67,8 +61,8 @@ export function onEndSignal(
   };
 }
 
-/** Signals that came before the program was loaded: `main.ts` has listened for them so far. */
+/** The signals that `main.ts` caught while the program was loading. */
 export interface EarlySignals {
-  /** What was heard; from now on somebody else listens, or signals end the process as usual. */
+  /** Returns them and stops listening, leaving signals to another listener or the default. */
   take(): string[];
 }
