@@ -2,12 +2,9 @@ import { type Clock, type Json, onAbort, type Timer } from "../core/mod.ts";
 import { readFed, type Stream } from "../streams/mod.ts";
 import { failureOf } from "../wire/mod.ts";
 import { STREAM_QUIET_MS } from "./limits.ts";
-import { streamedAnswer } from "./streamed_answer.ts";
+import { acceptsSse, sseEvent, streamedAnswer } from "./streamed_answer.ts";
 
-type Format = (kind: "chunk" | "result" | "error", value: unknown) => string;
-
-const asLine: Format = (kind, value) => `${JSON.stringify({ [kind]: value })}\n`;
-const asEvent: Format = (kind, value) => `event: ${kind}\ndata: ${JSON.stringify(value)}\n\n`;
+const asLine = (kind: string, value: unknown): string => `${JSON.stringify({ [kind]: value })}\n`;
 
 /**
  * Answers with a stream's chunks and then its result or error, as NDJSON or server-sent events. The
@@ -19,8 +16,8 @@ export async function streamAnswer(
   input: AsyncIterable<Json> | undefined,
   clock: Clock,
 ): Promise<Response> {
-  const isSse = headers.get("accept")?.includes("text/event-stream") === true;
-  const format = isSse ? asEvent : asLine;
+  const isSse = acceptsSse(headers);
+  const format = isSse ? sseEvent : asLine;
   const overdue = Promise.withResolvers<boolean>();
   let timer: Timer | undefined;
   let isAnswered = false;

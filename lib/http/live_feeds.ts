@@ -4,7 +4,7 @@ import { type Clock, ClusterError, type JsonObject, type Timer } from "../core/m
 import { type Caller, callerOf } from "./client_pool.ts";
 import type { EventLog, KeptEvent } from "./event_log.ts";
 import { HTTP_STREAMS, MEMBERS_PAUSE_MS, NUMBERS_MS, STREAM_WAITING_BYTES } from "./limits.ts";
-import { SSE_KEEP_ALIVE } from "./streamed_answer.ts";
+import { SSE_KEEP_ALIVE, sseEvent } from "./streamed_answer.ts";
 
 /** All streams of events, by the link to the node that their token has. */
 export class LiveFeeds {
@@ -197,9 +197,7 @@ const ENCODER = new TextEncoder();
  * @param id what a reader resumes from; `undefined`: from where it was.
  */
 export function encodedEvent(event: string, data: object, id?: string): Uint8Array<ArrayBuffer> {
-  const head = id === undefined ? "" : `id: ${id}\n`;
-  // JSON has no line breaks of its own.
-  return ENCODER.encode(`${head}event: ${event}\ndata: ${JSON.stringify(data)}\n\n`);
+  return ENCODER.encode(sseEvent(event, data, id));
 }
 
 /** One reader of server-sent events (WHATWG HTML, 9.2). */

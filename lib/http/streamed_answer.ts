@@ -10,6 +10,18 @@ export const SSE_KEEP_ALIVE = ":\n\n";
 /** It becomes leading whitespace of the next line. An empty line would fail in a JSON parser. */
 const NDJSON_KEEP_ALIVE = " ";
 
+/** Whether a request asks for server-sent events rather than NDJSON. */
+export function acceptsSse(headers: Headers): boolean {
+  return headers.get("accept")?.includes("text/event-stream") === true;
+}
+
+/** Encodes a server-sent event. One `data` line is enough, since JSON has no line breaks. */
+export function sseEvent(event: string | undefined, data: unknown, id?: string): string {
+  const idLine = id === undefined ? "" : `id: ${id}\n`;
+  const eventLine = event === undefined ? "" : `event: ${event}\n`;
+  return `${idLine}${eventLine}data: ${JSON.stringify(data)}\n\n`;
+}
+
 /** What a streamed response is read from. */
 export interface RecordSource {
   /** Sent at once. Default: a keep-alive, if `isOverdue`. */

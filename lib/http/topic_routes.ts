@@ -7,7 +7,7 @@ import { jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
 import { booleanField, durationIn, taking } from "./query_fields.ts";
 import { jsonOf, restOf } from "./request_body.ts";
-import { type RecordSource, streamedAnswer } from "./streamed_answer.ts";
+import { acceptsSse, type RecordSource, sseEvent, streamedAnswer } from "./streamed_answer.ts";
 
 const PUBLISH = "/api/v1/publish/";
 const SUBSCRIBE = "/api/v1/subscribe/";
@@ -29,7 +29,7 @@ export function addTopicRoutes(app: Hono<WithCaller>, clock: Clock): void {
   });
   app.get(`${SUBSCRIBE}*`, taking("group"), async ({ req, var: { caller } }) => {
     const isHead = req.raw.method === "HEAD";
-    const isSse = isHead || req.header("accept")?.includes("text/event-stream") === true;
+    const isSse = isHead || acceptsSse(req.raw.headers);
     // A HEAD request must not take a group's events.
     const group = isHead ? undefined : req.query("group");
     const pattern = restOf(req.url, SUBSCRIBE);
@@ -43,11 +43,10 @@ export function addTopicRoutes(app: Hono<WithCaller>, clock: Clock): void {
 }
 
 function recordsOf(feed: Feed, isSse: boolean, abort: AbortController): RecordSource {
-  const format = (record: object): string => {
-    const json = JSON.stringify(record);
-    if (!isSse) return `${json}\n`;
-    return `${"topic" in record ? "" : `event: ${Object.keys(record)[0]}\n`}data: ${json}\n\n`;
-  };
+  const format = (record: object): string =>
+    isSse
+      ? sseEvent("topic" in record ? undefined : Object.keys(record)[0], record)
+      : `${JSON.stringify(record)}\n`;
   return {
     first: format({ subscribed: feed.pattern }),
     async next() {
