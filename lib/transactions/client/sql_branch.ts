@@ -28,7 +28,7 @@ const TAG =
   "select set_config('application_name', concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
   "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, SECONDS * 1000)::int::text, true) " +
   "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name";
-const FENCE = `begin; select pg_advisory_xact_lock_shared(${SESSION_FENCE}); commit`;
+const FENCE = `select pg_advisory_xact_lock_shared(${SESSION_FENCE})`;
 
 /** In MySQL a named lock tells finishers which connection has the branch. */
 const LOCK = "set @muster = get_lock(GID, 0), " +
