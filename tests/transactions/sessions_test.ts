@@ -7,7 +7,7 @@ import { connect, type DistributedTransaction } from "../../lib/mod.ts";
 import type { TxDetails, TxSummary } from "../../lib/transactions/protocol/mod.ts";
 import { MysqlResource } from "../../lib/transactions/resources/mysql.ts";
 import { PostgresResource } from "../../lib/transactions/resources/postgres.ts";
-import { DATABASE_PASSWORD, DatabaseServer, needing } from "../support/database_server.ts";
+import { DATABASE_PASSWORD, DatabaseServer, MYSQLD, needing } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { DatabaseLink } from "./database_link.ts";
 import { hooks, until } from "./support.ts";
@@ -186,6 +186,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
     await untilValue(11);
   });
 
+  let rights = "";
   await t.step("a session that the node may not end is listed, with what to do", async () => {
     let id = "";
     await failureOf(node.transact(async (tx) => {
@@ -202,6 +203,11 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
     assertEquals((await show(id)).state, "aborting");
     for (const { resource, status } of (await show(id)).branches) {
       const db = servers[resource as Name];
+      if (db === stock) {
+        const [, mysql = "", maria = "", more] = /grant (\w+) \(MariaDB: (.*?)\)(?: and (\w+))?/
+          .exec(status) ?? [];
+        rights = [MYSQLD ? mysql : maria, ...more ? [more] : []].join();
+      }
       await db.query(
         /Run (.*?) as/.exec(status)?.[1] as string,
         db.adminUrl.replace(/postgres$/, "app"),
@@ -210,6 +216,32 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
     await untilValue(11);
     await until(async () => (await list()).length === 0);
   });
+
+  await t.step(
+    "with the rights that it asks for, a node spares another user's commit",
+    async () => {
+      await stock.query(`grant ${rights} on *.* to app`, stock.adminUrl);
+      const gid = "muster_zzzzzzzz-00000000-000000000000_0_0";
+      const participant = await mysql.createConnection(asOther(stock));
+      const backup = await mysql.createConnection(stock.adminUrl);
+      const pool = await openSqlPool(stock.url);
+      const resource = new MysqlResource("stock", new SystemClock(), pool, pool);
+      await participant.query(`do get_lock('${gid}', 0)`);
+      await participant.query(`xa start '${gid}'`);
+      await participant.query(`insert into muster_branches (gid) values ('${gid}')`);
+      for (const verb of ["end", "prepare"]) await participant.query(`xa ${verb} '${gid}'`);
+      await backup.query("flush tables with read lock");
+      const commit = participant.query(`xa commit '${gid}'`).then(() => "committed", String);
+      await until(async () =>
+        /xa commit/.test(JSON.stringify(await backup.query("show processlist")))
+      );
+      await resource.finish(gid, "commit").finally(() => backup.end());
+      assertEquals(await commit, "committed");
+      const closed = new Promise((resolve) => participant.on("error", resolve));
+      await resource.endSession(gid).finally(() => resource.close());
+      await closed;
+    },
+  );
 
   await t.step("a node that is a superuser lets handlers write markers", async () => {
     await orders.query("create database second owner app", orders.adminUrl);
@@ -223,6 +255,18 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
     assertEquals(await orders.query(`select ${may("app")}, ${may("bystander")}`, url), [
       { app: true, bystander: false },
     ]);
+  });
+
+  await t.step("a search for those handlers that times out does not stop recovery", async () => {
+    const pool = await openSqlPool(orders.url);
+    const resource = new class extends PostgresResource {
+      protected override query<Row>(...statements: string[]): Promise<Row[]> {
+        const isSearch = statements.some((text) => text.includes("pg_roles"));
+        const slow = ["set local statement_timeout = 1", "select pg_sleep(1)"];
+        return super.query(...isSearch ? slow : statements);
+      }
+    }("orders", new SystemClock(), pool, pool);
+    await resource.check().finally(() => resource.close());
   });
 
   /** A resource behind a link, whose statements time out when the test says so. */

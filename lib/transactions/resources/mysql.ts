@@ -124,7 +124,8 @@ export class MysqlResource extends SqlResource {
 
   /** KILL looks the connection up again, behind a lock that its participant needs to let go. */
   async #kill(gid: string, holder: unknown): Promise<void> {
-    // It ends by itself, and some versions of MariaDB roll back an interrupted commit.
+    // It ends by itself, and some versions of MariaDB roll back an interrupted commit. Seeing
+    // another user's statement takes the PROCESS privilege.
     const committing = await this.query(
       `select id from information_schema.processlist where id = ${Number(holder)} ` +
         "and info like 'xa commit%'",
@@ -142,7 +143,8 @@ export class MysqlResource extends SqlResource {
       throw new ClusterError(
         "UNAVAILABLE",
         `its participant's connection holds it. Run KILL ${holder} as an administrator, or grant ` +
-          `CONNECTION_ADMIN (MariaDB: CONNECTION ADMIN) to the nodes' user. ${messageOf(error)}`,
+          "CONNECTION_ADMIN (MariaDB: CONNECTION ADMIN) and PROCESS to the nodes' user. " +
+          messageOf(error),
       );
     }
   }

@@ -49,7 +49,9 @@ export class PostgresResource extends SqlResource {
       "(gid varchar(64) primary key, created_at timestamptz not null default now())",
     );
     // A superuser's table is closed to handlers. Of nodes that grant at once, one succeeds.
-    const writers = (await this.query<{ name: string }>(WRITERS)).map(({ name }) => name);
+    // With very many roles and tables the search times out, which must not stop the sweeps.
+    const writers = (await this.query<{ name: string }>(WRITERS).catch(() => []))
+      .map(({ name }) => name);
     if (writers.length > 0) await this.succeeds(`grant insert on muster_branches to ${writers}`);
   }
 
