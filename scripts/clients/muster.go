@@ -1433,7 +1433,7 @@ const (
 		"SECONDS * 1000)::int::text, true) " +
 		"from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
 	// fenceSession waits for a node that is ending this session, which must not hit its next user.
-	fenceSession = "begin; select pg_advisory_xact_lock_shared(1836413812, 0); commit"
+	fenceSession = "select pg_advisory_xact_lock_shared(1836413812, 0)"
 	// lockSession and unlockSession do the same in MySQL, whose settings last until they are restored.
 	lockSession = "set @muster = get_lock(GID, 0), " +
 		"@muster_idle = @@wait_timeout, @muster_wait = @@innodb_lock_wait_timeout, " +

@@ -544,7 +544,7 @@ _TAG = (
     "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
 )
 # Waits for a node that is ending this session, so that it cannot hit the session's next user.
-_FENCE = "begin; select pg_advisory_xact_lock_shared(1836413812, 0); commit"
+_FENCE = "select pg_advisory_xact_lock_shared(1836413812, 0)"
 # The same two for MySQL, whose settings last until they are restored.
 _LOCK = (
     "set @muster = get_lock(GID, 0), "

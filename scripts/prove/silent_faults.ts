@@ -97,7 +97,8 @@ export class SilentFaults implements AsyncDisposable {
     const { longest, mostBackends } = this.#watch;
     assert(mostBackends <= backends, `A database had ${mostBackends} backends`);
     if (databases.length === 0) return;
-    console.log(`Longest lock: ${inSeconds(longest.ms)}; most backends: ${mostBackends}`);
+    const lock = `${inSeconds(longest.ms)} (${longest.description})`;
+    console.log(`Longest lock: ${lock}; most backends: ${mostBackends}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -125,6 +126,8 @@ export class SilentFaults implements AsyncDisposable {
       await delay(FAULT_MS);
       // The databases must be freed without any help from the lost side.
       await this.#awaitRelease(cutAt + 1_000);
+      // Healing would cut short a pause that began late, and hide that it had no end.
+      await this.#awaitProgress(others);
     } finally {
       heal();
     }
@@ -148,10 +151,10 @@ export class SilentFaults implements AsyncDisposable {
     } while (performance.now() < seenBefore || watch.olderThan(seenBefore).length > 0);
   }
 
-  /** Waits until every probe has succeeded again. */
-  async #awaitProgress(): Promise<void> {
+  /** Waits until those probes have succeeded again. */
+  async #awaitProgress(probes = this.#progress): Promise<void> {
     for (const since = performance.now();; await delay(POLL_MS)) {
-      const stalled = this.#progress.filter(({ at }) => at <= since);
+      const stalled = probes.filter(({ at }) => at <= since);
       if (stalled.length === 0) return;
       if (performance.now() > since + RECOVERY_MS) assertEquals(stalled, [], "No recovery");
     }
