@@ -7,6 +7,7 @@ import {
   OPERATE_NEEDS,
   SEE_NEEDS,
 } from "../core/mod.ts";
+import { boolean, expect, object, oneOf, string, tagged } from "../core/shapes/mod.ts";
 import { needsOfEffects } from "../queues/mod.ts";
 import { SHAPES } from "../queues/protocol/mod.ts";
 import type { TxCaller } from "./master_requests.ts";
@@ -28,11 +29,11 @@ export interface MasterEnvelope extends TxCaller {
   readonly request: TxRequest | HostRequest;
 }
 
-const { array, boolean, expect, id: name, object, oneOf, string, tagged } = SHAPES;
+const { batch, id: name } = SHAPES;
 const gid = expect("a branch id", (value) => parseGid(value) !== undefined);
 const resource = expect("a resource name", (value) => value === null || isResourceName(value));
 const decision = oneOf("commit", "abort");
-const services = array(name);
+const services = batch(name);
 
 const HOST_REQUESTS = {
   enlist: object({ id: expect("a transaction id", isTransactionId), secret: name, service: name }, {
@@ -43,10 +44,10 @@ const HOST_REQUESTS = {
       isLocal: boolean,
     }),
   }),
-  judge: object({ branches: array(object({ gid, resource })), isPrepared: boolean }),
+  judge: object({ branches: batch(object({ gid, resource })), isPrepared: boolean }),
   confirm: object({ gid, services }),
-  lingering: object({ resource, sessions: array(object({ gid, detail: string })) }),
-  obsolete: object({ gids: array(string) }),
+  lingering: object({ resource, sessions: batch(object({ gid, detail: string })) }),
+  obsolete: object({ gids: batch(string) }),
 };
 const hostRequest = tagged("op", HOST_REQUESTS);
 

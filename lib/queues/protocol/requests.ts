@@ -1,16 +1,27 @@
 import {
   ClusterError,
-  isInteger,
-  isJsonObject,
   isNonEmptyString,
-  type JsonObject,
+  type Json,
   LEASE_MIN_MS,
-  nearestOf,
   nestingFault,
   OUTCOME_UNKNOWN,
   SERVICE_NAME_CHARACTERS,
   utf8Bytes,
 } from "../../core/mod.ts";
+import {
+  array,
+  boolean,
+  either,
+  expect,
+  integer,
+  nullable,
+  object,
+  oneOf,
+  type Shape,
+  shape,
+  string,
+  tagged,
+} from "../../core/shapes/mod.ts";
 import {
   BATCH_JOBS,
   BODY_BYTES,
@@ -54,97 +65,21 @@ export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {
   maxIds: 4_000_000,
 };
 
-/** Throws if the value of a field is invalid. */
-export type Check = (value: unknown, field: string) => void;
-
-function invalid(message: string): ClusterError {
-  return new ClusterError("BAD_REQUEST", message);
-}
-
-function expect(description: string, isValid: (value: unknown) => boolean): Check {
-  return (value, field) => {
-    if (!isValid(value)) throw invalid(`"${field}" must be ${description}`);
-  };
-}
-
-function integer(low: number, high: number = Number.MAX_SAFE_INTEGER): Check {
-  return expect(`an integer from ${low} to ${high}`, (value) => isInteger(value, low, high));
-}
-
-function oneOf(...choices: string[]): Check {
-  return expect(`one of ${choices.join(", ")}`, (value) => choices.includes(value as string));
-}
-
-function nullable(check: Check): Check {
-  return (value, field) => value === null ? undefined : check(value, field);
-}
-
-function json(limit: number): Check {
-  return (value, field) => {
+function json(limit: number): Shape<Json> {
+  return shape({ description: `any JSON of up to ${limit} bytes` }, (value, field) => {
     if (nestingFault(value, BODY_DEPTH) !== undefined) {
-      throw invalid(`"${field}" must have at most ${BODY_DEPTH} levels and no key "__proto__"`);
+      const message = `"${field}" must have at most ${BODY_DEPTH} levels and no key "__proto__"`;
+      throw new ClusterError("BAD_REQUEST", message);
     }
     const text = JSON.stringify(value);
     if (text.length * 3 <= limit || utf8Bytes(text) <= limit) return;
     const message = `"${field}" has ${utf8Bytes(text)} bytes; the limit is ${limit}`;
     throw new ClusterError("TOO_LARGE", message, { details: { limit } });
-  };
+  });
 }
 
-function array(check: Check, most: number = BATCH_JOBS): Check {
-  return (value, field) => {
-    if (!Array.isArray(value) || value.length > most) {
-      throw invalid(`"${field}" must be an array of at most ${most} items`);
-    }
-    for (const item of value) check(item, field);
-  };
-}
-
-function object(required: Record<string, Check>, optional: Record<string, Check> = {}): Check {
-  const checks = new Map(Object.entries({ ...required, ...optional }));
-  const names = Object.keys(required);
-  return (value, field) => {
-    if (!isJsonObject(value)) throw invalid(`Expected an object in "${field}"`);
-    for (const name in value) {
-      const check = checks.get(name);
-      if (check === undefined) {
-        const shown = name.slice(0, 64);
-        throw invalid(`Unknown field "${shown}" in "${field}"${suggestion(shown, checks.keys())}`);
-      }
-      if (value[name] !== undefined) check(value[name], name);
-    }
-    for (const name of names) {
-      if (value[name] === undefined) throw invalid(`"${name}" is missing in "${field}"`);
-    }
-  };
-}
-
-/** An object that has at most one of two fields; if `isRequired`, exactly one. */
-function either(first: string, second: string, isRequired: boolean, check: Check): Check {
-  return (value, field) => {
-    check(value, field);
-    const { [first]: a, [second]: b } = value as JsonObject;
-    if (a === undefined ? isRequired && b === undefined : b !== undefined) {
-      throw invalid(`Give either "${first}" or "${second}"`);
-    }
-  };
-}
-
-/** An object whose shape depends on the field `tag`. */
-function tagged(tag: string, shapes: Record<string, Check>): Check {
-  const checkTag = oneOf(...Object.keys(shapes));
-  return (value, field) => {
-    if (!isJsonObject(value)) throw invalid(`Expected an object in "${field}"`);
-    const { [tag]: kind, ...fields } = value;
-    checkTag(kind, tag);
-    shapes[kind as string]?.(fields, kind as string);
-  };
-}
-
-/** The end of an error message that names the nearest known word; empty if none is near. */
-export function suggestion(typed: string, known: Iterable<string>): string {
-  const nearest = nearestOf(typed, [...known]);
-  return nearest === undefined ? "" : `; did you mean "${nearest}"?`;
+function batch<Item>(item: Shape<Item>): Shape<Item[]> {
+  return array(item, BATCH_JOBS);
 }
 
 const name = expect(
@@ -166,8 +101,6 @@ const traceparent = expect(
   (value) =>
     typeof value === "string" && /^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/.test(value),
 );
-const string = expect("a string", (value) => typeof value === "string");
-const boolean = expect("true or false", (value) => typeof value === "boolean");
 const duration = integer(0, MAX_DELAY_MS);
 const priority = integer(0, 9);
 const limit = integer(1, BATCH_JOBS);
@@ -197,18 +130,18 @@ const options = object(
     maxJobs: integer(1),
     maxBytes: integer(1),
     maxIds: integer(1, MAX_JOBS),
-  } satisfies Record<keyof QueueOptions, Check>,
+  } satisfies Record<keyof QueueOptions, Shape>,
 );
 
-function job(required: Record<string, Check>): Check {
+function job(required: Record<string, Shape>): Shape {
   const ttlMs = integer(1, MAX_DELAY_MS);
   const optional = { id, key: id, priority, delayMs: duration, at: integer(0), ttlMs };
   return either("delayMs", "at", false, object(required, optional));
 }
 
-function selection(required: Record<string, Check>, ...states: string[]): Check {
+function selection(required: Record<string, Shape>, ...states: string[]): Shape {
   const optional = {
-    ids: array(id),
+    ids: batch(id),
     state: oneOf(...states, "delayed", "dead"),
     limit,
     requestId: id,
@@ -216,7 +149,7 @@ function selection(required: Record<string, Check>, ...states: string[]): Check 
   return either("ids", "state", true, object(required, optional));
 }
 
-const settle = array(tagged("action", {
+const settle = batch(tagged("action", {
   done: object({ token }, { result }),
   fail: object({ token }, { error: string }),
   dead: object({ token }, { error: string }),
@@ -225,25 +158,23 @@ const settle = array(tagged("action", {
 }));
 
 /** The checks of `JobEffects`. The key-value store does the rest when it stages them. */
-export const EFFECT_FIELDS: Record<string, Check> = {
-  if: array(object({ key: string, target: string, operator: string, operand: body })),
-  keys: array(tagged("type", {
+export const EFFECT_FIELDS: Record<string, Shape> = {
+  if: batch(object({ key: string, target: string, operator: string, operand: body })),
+  keys: batch(tagged("type", {
     put: object({ key: string, value: body }, { lease: integer(1) }),
     delete: object({ key: string }),
   })),
-  jobs: array(job({ queue, body })),
+  jobs: batch(job({ queue, body })),
 };
 const then = object({}, EFFECT_FIELDS);
 
 /** Checks that the requests of distributed transactions share. */
-export const SHAPES: Record<"boolean" | "string" | "name" | "id" | "result", Check> & {
-  array(item: Check): Check;
-  expect(description: string, isValid: (value: unknown) => boolean): Check;
-  integer(low: number, high?: number): Check;
-  object(required: Record<string, Check>, optional?: Record<string, Check>): Check;
-  oneOf(...choices: string[]): Check;
-  tagged(tag: string, shapes: Record<string, Check>): Check;
-} = { array, boolean, expect, id, integer, name, object, oneOf, result, string, tagged };
+export const SHAPES: { batch: typeof batch; name: Shape; id: Shape; result: Shape } = {
+  batch,
+  name,
+  id,
+  result,
+};
 
 const schedule = either(
   "cron",
@@ -275,13 +206,13 @@ const request = tagged(
     delete: object({ queue }, { force: boolean }),
     show: object({ queue }),
     list: object({}, { after: string }),
-    put: object({ queue, jobs: array(job({ body })) }, {
+    put: object({ queue, jobs: batch(job({ body })) }, {
       requestId: id,
       each: boolean,
-      traceparents: array(nullable(traceparent)),
+      traceparents: batch(nullable(traceparent)),
     }),
     publish: object({
-      events: array(object({ topic: (value) => checkName("topic", value), body })),
+      events: batch(object({ topic: (value) => checkName("topic", value), body })),
     }, { requestId: id }),
     job: object({ queue, id }),
     result: object({ queue, id }, { waitMs }),
@@ -313,7 +244,7 @@ const request = tagged(
     "schedule-pause": object({ name }),
     "schedule-resume": object({ name }),
     "schedule-remove": object({ name }),
-  } satisfies Record<QueueOp, Check>,
+  } satisfies Record<QueueOp, Shape>,
 );
 
 /**

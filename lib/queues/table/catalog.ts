@@ -1,4 +1,5 @@
 import { type Millis, utf8Bytes } from "../../core/mod.ts";
+import { suggestion } from "../../core/shapes/mod.ts";
 import { bad, type Blobs, CommandError } from "../../state/store/mod.ts";
 import {
   type EnqueuedJob,
@@ -7,7 +8,6 @@ import {
   PUBLISHED_JOBS,
   REQUEST_WINDOW_MS,
   type ScheduleInfo,
-  suggestion,
 } from "../protocol/mod.ts";
 import {
   expiryTime,

@@ -1,4 +1,5 @@
 import { ClusterError } from "../../core/mod.ts";
+import { boolean, expect, integer, object, oneOf, string, tagged } from "../../core/shapes/mod.ts";
 import { EFFECT_FIELDS, SHAPES } from "../../queues/protocol/mod.ts";
 import { isResourceName, isTransactionId } from "./ids.ts";
 import { DECISION_OPERATIONS, TX_TIMEOUT_MAX_MS, TX_TIMEOUT_MIN_MS } from "./limits.ts";
@@ -9,15 +10,15 @@ export const TX_SERVICE = "muster.tx";
 /** The service by which a node sends a `BranchRequest` to one of its participants. */
 export const BRANCH_SERVICE = "muster.branch";
 
-const { array, boolean, expect, integer, object, oneOf, string, tagged } = SHAPES;
+const { batch } = SHAPES;
 const id = expect("a transaction id, as muster tx list prints it", isTransactionId);
-const done = array(object({ queue: SHAPES.name, token: SHAPES.id }, { result: SHAPES.result }));
+const done = batch(object({ queue: SHAPES.name, token: SHAPES.id }, { result: SHAPES.result }));
 
 const request = tagged("op", {
   begin: object({}, {
     timeoutMs: integer(TX_TIMEOUT_MIN_MS, TX_TIMEOUT_MAX_MS),
     idempotencyId: SHAPES.id,
-    acknowledged: array(id),
+    acknowledged: batch(id),
   }),
   commit: object({ id }, { effects: object({}, { ...EFFECT_FIELDS, done }) }),
   abort: object({ id }, { reason: string }),
