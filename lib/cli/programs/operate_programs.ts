@@ -10,36 +10,30 @@ import { jsonLine, paletteFor, sanitize } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";
 import { workerLinesOf } from "../output/error_report.ts";
 
-/** `--group`, of the commands that start and end programs. */
+/** `--group`, of the commands that start and stop programs. */
 export const GROUP_FLAG = {
   name: "group",
   value: "GROUP",
   summary: "apply to all programs in this group, in order",
 } as const;
 
-/** What a person wants done with a program. */
+/** An operation on a program or group. */
 export interface ProgramWish {
-  /** What each member that runs it is asked. */
+  /** Sent to each member that runs it. */
   readonly request: Exclude<ServingRequest, { op: "ps" | "logs" }>;
-  /** What has been done then, as `reloaded`. */
+  /** The word that reports success, like `reloaded`. */
   readonly done: string;
-  /** Whether one member follows the other, and the first that fails ends it. */
+  /** Whether to go one member at a time, stopping at the first failure. */
   readonly isOneByOne?: boolean;
 }
 
-/** What came of it at one member. */
 interface MemberOutcome {
   readonly member: AskedMember;
-  /** `null`: it is done. */
+  /** `null` on success. */
   readonly error: ClusterError | null;
 }
 
-/**
- * Starts or ends a program, or those of `--group`.
- *
- * @param done as `started`.
- * @throws {UsageError} when neither is named, or both.
- */
+/** Starts, stops or restarts a program or `--group`. Throws `UsageError` for neither or both. */
 export function orderPrograms(
   args: ParsedArguments,
   context: CommandContext,
@@ -57,10 +51,7 @@ export function orderPrograms(
   throw new UsageError(`Specify a program or a group: muster ${op} PROGRAM, or --group GROUP`);
 }
 
-/**
- * Has every member that runs a program (or the one of `--node`) do something with it, and says what
- * came of it at each.
- */
+/** Runs an operation on each member with the program, or on `--node`, and prints the results. */
 export async function operatePrograms(
   args: ParsedArguments,
   context: CommandContext,

@@ -19,10 +19,9 @@ import type { ClusterAccess } from "../access/with_client.ts";
 import { type Paint, sanitize } from "../terminal/mod.ts";
 
 /**
- * Those of the programs that have that name.
+ * The instances of a program. Throws `BAD_REQUEST`, with a suggestion, if there are none.
  *
- * @param node the only member that was asked, if it was one.
- * @throws {ClusterError} `BAD_REQUEST` naming the nearest when nobody runs one.
+ * @param node the member that was queried, if it was only one.
  */
 export function programsNamed(
   { programs, silent }: ClusterPrograms,
@@ -40,11 +39,7 @@ export function programsNamed(
   throw new ClusterError("BAD_REQUEST", `${missing}: ${hintFor(name, programs)}${others}`);
 }
 
-/**
- * The members that have programs of a group.
- *
- * @throws {ClusterError} `BAD_REQUEST` when there is none.
- */
+/** The members with programs in a group. Throws `BAD_REQUEST` if there are none. */
 export function membersOfGroup({ programs }: ClusterPrograms, name: string): AskedMember[] {
   const members = new Map(
     programs.filter(({ group }) => group === name).map(({ member }) => [member.id, member]),
@@ -55,7 +50,7 @@ export function membersOfGroup({ programs }: ClusterPrograms, name: string): Ask
   throw new ClusterError("BAD_REQUEST", `No member has programs in the group "${name}": ${hint}`);
 }
 
-/** What a person may have meant who names a program that is not there. */
+/** A suggestion for an unknown program name. */
 function hintFor(name: string, programs: readonly MemberProgram[]): string {
   const owner = programs.find(({ services }) => services.includes(name));
   if (owner !== undefined) return `it is a service of "${owner.program}"`;
@@ -65,11 +60,7 @@ function hintFor(name: string, programs: readonly MemberProgram[]): string {
   return names.length === 0 ? "no programs are running" : `there are ${names.join(", ")}`;
 }
 
-/**
- * Asks one member's `muster.serving`.
- *
- * @throws {ClusterError} what it refuses with, or that it does not answer.
- */
+/** Calls one member's `muster.serving` service. */
 export async function askServing(
   { client }: Pick<ClusterAccess, "client">,
   { id }: AskedMember,
@@ -87,11 +78,7 @@ export async function askServing(
   return isJsonObject(answer) ? answer : {};
 }
 
-/**
- * The programs of one member.
- *
- * @throws {ClusterError} as `askServing`.
- */
+/** Lists one member's programs. */
 export async function programsOf(
   access: Pick<ClusterAccess, "client">,
   member: AskedMember,

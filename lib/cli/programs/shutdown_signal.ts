@@ -1,23 +1,18 @@
 import type { ChildProgram, Millis } from "../../core/mod.ts";
 import type { CommandContext } from "../context.ts";
 
-/** When a command that runs on is to end. */
+/** Tells a long-running command when to stop. */
 export interface ShutdownSignal extends Disposable {
-  /** Aborted by a signal of the system, when the time is over, and when nobody reads the output. */
+  /** Aborted by an OS signal, by the time limit, or when the output closes. */
   readonly signal: AbortSignal;
   /**
-   * Passes every signal on to a program that has been started in this turn, until the returned
-   * function is called. The listener stays the same: between two, one that comes at the wrong
-   * moment would reach none.
+   * Forwards signals to a child started in this tick, until the returned function is called. It
+   * reuses the existing listener, because a signal could be lost while swapping listeners.
    */
   passTo(program: Pick<ChildProgram, "signal">): () => void;
 }
 
-/**
- * Begins to listen for the end of a command; the time is without a bound unless `forMs` is given.
- *
- * @param which signals are heard, as `CommandContext.onEndSignal` has it.
- */
+/** Starts listening for shutdown. Without `forMs` there is no time limit. */
 export function shutdownSignal(
   context: CommandContext,
   forMs: Millis | undefined,

@@ -3,7 +3,7 @@ import type { ChildPrograms, CommandContext } from "../context.ts";
 import { sanitize } from "../terminal/mod.ts";
 import type { ShutdownSignal } from "./shutdown_signal.ts";
 
-/** What the help of the commands that run a program says of it. */
+/** The help text shared by commands that run a child program. */
 export const PROGRAM_DETAILS =
   "Signals are forwarded to CMD and its children; a signal before CMD starts cancels it. When " +
   "run from source, this needs --allow-run=CMD, or --allow-run=CMD,kill to reach the " +
@@ -18,12 +18,10 @@ export const PROGRAM_DETAILS =
 export type SupervisingContext = CommandContext & ChildPrograms;
 
 /**
- * Makes sure that a program may and can be run, before anything is waited for, and says once what
- * signals will not reach.
+ * Checks that a program can be run, before the command waits for anything. Unless `isQuiet`, it
+ * warns if signals will not reach the program's children.
  *
- * @param isQuiet whether only errors are printed: a program reads them.
- * @returns what to run it in.
- * @throws {ClusterError} `NOT_PERMITTED` naming the permission, or that it cannot be run.
+ * @throws `NOT_PERMITTED` naming the permission, or `CannotRun`.
  */
 export async function checkProgram(
   context: CommandContext,
@@ -38,12 +36,10 @@ export async function checkProgram(
 }
 
 /**
- * Runs a program to its end, and passes on every signal that we are sent.
+ * Runs a program, forwarding signals to it, and returns its exit code.
  *
- * @param heard what has listened for signals so far, and has heard none.
- * @param over when aborted, the program is asked to end (SIGTERM), and killed when it has not in 5
- * s.
- * @returns its exit code.
+ * @param heard the active signal listener, which must not have fired yet.
+ * @param over on abort, the program gets SIGTERM, then SIGKILL after 5 s.
  */
 export async function supervise(
   context: SupervisingContext,

@@ -104,7 +104,7 @@ async function waitForMember(
     for (const address of addresses) {
       const own = await hostTowards(ports, address);
       if (typeof own === "string") return own;
-      // A node that may not dial learns more by trying to join.
+      // Without permission to dial, the join itself gives the better error.
       if (own.kind === "unpermitted") return undefined;
       const message = `${own.message}; still waiting`;
       tell({ event: "join-attempt", address: formatAddress(address), ok: false, message });
@@ -114,7 +114,7 @@ async function waitForMember(
   return undefined;
 }
 
-/** This machine's address on the way to another, or why there is none. */
+/** The local address of a connection to `address`, or why connecting failed. */
 function hostTowards({ network }: Ports, address: Address): Promise<string | LinkFailure> {
   return new Promise((resolve) =>
     network.dial(address, DIAL_MS, {

@@ -8,11 +8,7 @@ import { sanitize } from "../terminal/mod.ts";
 import type { FurtherPart } from "../../node/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
-/**
- * Reads the programs of a file, and checks all of them.
- *
- * @throws {UsageError} naming the file, the field, its value and the rule.
- */
+/** Reads and validates a services file. A `UsageError` names the file, field, value and rule. */
 export async function readServicesFile(
   path: string,
   context: Pick<CommandContext, "readFile">,
@@ -26,11 +22,10 @@ export async function readServicesFile(
 }
 
 /**
- * What runs programs once its node is a member.
+ * Returns the part that starts the programs once the node has joined.
  *
- * @param read reads their file anew, if they are from one.
- * @throws {ClusterError} `NOT_PERMITTED` when one of them cannot be run, with the reason: then none
- * is.
+ * @param read rereads the services file, if there is one.
+ * @throws {ClusterError} `NOT_PERMITTED` if any program cannot be run; then none is started.
  */
 export async function runPrograms(
   { output, ports }: CommandContext,
@@ -44,7 +39,7 @@ export async function runPrograms(
       const note = await checkProgram(processes, plan);
       if (note !== undefined) notes.add(note);
     } catch (error) {
-      // Its exit code is that of a program which we run in our place; here there may be others.
+      // Exit codes 126 and 127 are for commands that run one program; there may be several here.
       const message = messageOf(error);
       const isNamed = error instanceof ClusterError && error.details?.["program"] === plan.name;
       const reason = isNamed ? message : `${message}; it is the command of "${plan.name}"`;

@@ -6,10 +6,8 @@ import type { FurtherPart } from "../../node/mod.ts";
 import { aboutFlags, UsageError } from "../exit_code.ts";
 
 /**
- * What makes a node speak HTTP, by `--http` and `--http-name`, if a person wants that; loaded only
- * then.
- *
- * @throws {UsageError} when the address makes no sense, or others could read tokens on their way.
+ * Loads the HTTP part if `--http` is given. Throws `UsageError` if the address is invalid or would
+ * expose tokens on the network.
  */
 export async function httpOf(
   args: ParsedArguments,

@@ -12,17 +12,17 @@ import {
   sanitize,
 } from "../terminal/mod.ts";
 
-/** How a node tells what happens: `--log`. */
+/** The values of `--log`. */
 export const LOG_MODES = ["pretty", "json", "quiet"] as const;
-/** One of the ways in which a node tells what happens. */
+/** A value of `--log`. */
 export type LogMode = typeof LOG_MODES[number];
 
-/** What is told of a cluster comes after the line that says that the node is in it. */
+/** Cluster events, which are held back until after the ready line. */
 const AFTER_READY: ReadonlySet<NodeEvent["event"]> = new Set([
   ...["member", "master", "voters", "program", "line"] as const,
 ]);
 
-/** What the line of a node that is ready tells. */
+/** The data for the ready line. */
 export interface ReadyNode {
   readonly id: string;
   readonly name: string;
@@ -32,9 +32,8 @@ export interface ReadyNode {
 }
 
 /**
- * What a node prints. The ready line comes once, before all that happens to members; a reader that
- * does not keep up loses lines, as a disk that is full does, and is told how many: the node itself
- * never waits for it.
+ * A node's log. The ready line is printed once, before any membership event. Logging never blocks
+ * the node: with a slow reader or a full disk, lines are dropped and their count reported.
  */
 export class NodeLog {
   readonly #output: Output;
@@ -44,11 +43,11 @@ export class NodeLog {
   readonly #times: LineTimes;
   readonly #names = new MemberNames();
   #isReady = false;
-  /** What tells the lines of this node from those of others, once it has its place. */
+  /** Identifies this node in JSON lines, once it has joined. */
   #place: { readonly node: string; readonly cluster: string } | undefined;
-  /** What happened between being a member and the ready line. */
+  /** Events held back until the ready line. */
   #early: NodeEvent[] = [];
-  /** Lines that nobody read in time, since that was told. */
+  /** Lines dropped because of a slow reader, and not yet reported. */
   #lost: LostLines | undefined;
 
   constructor(output: Output, mode: LogMode, clock: Clock) {
@@ -59,31 +58,30 @@ export class NodeLog {
     this.#times = new LineTimes(clock, output.isTerminal, this.#paint);
   }
 
-  /** Takes an event of the node. */
   event(event: NodeEvent): void {
     if (event.event === "ready") this.#place = { node: event.name, cluster: event.cluster };
-    // A node that could not start says so as an error.
+    // A failed start is reported as an error instead.
     if (event.event === "ready" || (event.event === "stopped" && !this.#isReady)) return;
     if (!this.#isReady && AFTER_READY.has(event.event)) this.#early.push(event);
     else this.#print(event);
     if (event.event !== "stopped") return;
-    // Its program may have a node join another cluster in its place, which has a ready line, too.
+    // The process may join another cluster next, which prints its own ready line.
     this.#isReady = false;
     this.#place = undefined;
   }
 
-  /** Something to know that is not an event of the cluster: where the first tokens are, for one. */
+  /** Logs a message that is not a cluster event, such as where the first tokens are. */
   note(text: string): void {
     const message = withoutSecrets(text);
     this.#write(this.#mode === "json" ? this.#json("info", "note", { message }) : message);
   }
 
-  /** The node was told to end before it was a member. */
+  /** Logs that the node was stopped while joining. */
   gaveUp(reason: string): void {
     this.#print({ event: "stopped", reason: `${reason} while joining` });
   }
 
-  /** The node is a member: `ready NAME ADDRESS …`. */
+  /** Prints `ready NAME ADDRESS …`, then the held-back events. */
   ready(node: ReadyNode): void {
     const { id, name, address, listening } = node;
     const { cluster, master, term, members } = node.membersView();
@@ -96,7 +94,7 @@ export class NodeLog {
       this.#write(this.#json("info", "ready", about));
     } else {
       const where = `${sanitize(name)} ${sanitize(address)}`;
-      // A person who advertises another address (a proxy's) needs to know where that has to lead.
+      // With another advertised address, such as a proxy's, the user needs the real one too.
       const elsewhere = listening === address ? "" : `, listening on ${listening}`;
       this.#write(
         ...(this.#mode === "pretty" ? this.#times.dateLine() : []),
@@ -105,7 +103,7 @@ export class NodeLog {
     }
     this.#isReady = true;
     for (const event of this.#early.splice(0)) {
-      // The ready line counted those who were here: a program wants them all the same.
+      // The ready line already counts these members, but JSON consumers need every event.
       const isCounted = event.event === "member" && event.change === "joined";
       if (!isCounted || this.#mode === "json") this.#print(event);
     }
@@ -157,10 +155,10 @@ export class NodeLog {
   }
 }
 
-/** How much a line of a log matters, by the names that most collectors of logs know. */
+/** The level names that most log collectors recognize. */
 type LogLevel = "debug" | "info" | "warning" | "error";
 
-/** The level of each type of event; `LOG.md` has them for people. */
+/** The level of each type of event. */
 const LEVELS: {
   readonly [Name in NodeEvent["event"]]: (event: Extract<NodeEvent, { event: Name }>) => LogLevel;
 } = {
@@ -183,12 +181,11 @@ const LEVELS: {
   "stopped": () => "info",
 };
 
-/** How much an event matters. */
 function levelOf(event: NodeEvent): LogLevel {
   return (LEVELS[event.event] as (event: NodeEvent) => LogLevel)(event);
 }
 
-/** Only these come from the programs that a node runs. */
+/** Validates a level that came from a supervised program. */
 function isLevel(level: string | undefined): level is LogLevel {
   return level === "debug" || level === "info" || level === "warning" || level === "error";
 }

@@ -6,16 +6,15 @@ import { tokenText } from "../../security/rules/mod.ts";
 import { SECURITY_SERVICE } from "../access/security_request.ts";
 import { UsageError } from "../exit_code.ts";
 
-/** What a founder is told of its tokens. */
+/** The first tokens of a new cluster. */
 type Founded = Parameters<NonNullable<SecuredStart["founded"]>>[0];
 
 /**
- * Starts a node of a secured cluster, and hands out the tokens that were asked for.
+ * Starts a node of a secured cluster, and delivers its first tokens or a new admin token.
  *
- * @param folder where the tokens go that no terminal shows.
- * @param note tells a person where they are.
- * @param start starts it, once it is known how.
- * @param signal ends the wait for the first tokens.
+ * @param folder the data directory, where token files go.
+ * @param note logs where the tokens were written.
+ * @param signal cancels the wait for the first tokens.
  */
 export async function startSecured(
   context: CommandContext,
@@ -70,12 +69,9 @@ async function untilWritten(
 type TokenPlace = { readonly folder: string } | "terminal";
 
 /**
- * Chooses where the founder of a secured cluster finds its first tokens, before it founds.
- *
- * What a service prints is kept in a journal that many may read: hence only a terminal shows them.
- * A data directory always gets them, in files that only this user may read.
- *
- * @throws {UsageError} when there is neither.
+ * Chooses where the first tokens go, before the cluster is created. They are printed only on a
+ * terminal, since many users can read a service's journal. A data directory always gets them, in
+ * owner-only files. Throws `UsageError` if there is neither.
  */
 function tokenPlace({ output }: CommandContext, folder: string | undefined): TokenPlace {
   if (folder !== undefined) return { folder };
@@ -86,12 +82,7 @@ function tokenPlace({ output }: CommandContext, folder: string | undefined): Tok
   );
 }
 
-/**
- * Gives the founder the first tokens: one to do everything with, and one for the next machine.
- *
- * @param founder where it is, for the command that joins it.
- * @param note says where they are, when they are in files.
- */
+/** Prints or writes the first admin token, and a join token for the next machine. */
 async function giveFirstTokens(
   { output, replaceFile }: Pick<CommandContext, "output" | "replaceFile">,
   place: TokenPlace,
@@ -121,7 +112,7 @@ async function giveFirstTokens(
   );
 }
 
-/** Who can join a founder, and the command for it: nobody else can dial its loopback address. */
+/** Who can join the founder, and how. Other machines cannot dial its loopback address. */
 function nextMachine(
   { address, listening }: Pick<Node, "address" | "listening">,
 ): { who: string; join: string } {
@@ -137,10 +128,8 @@ function nextMachine(
 }
 
 /**
- * Writes another admin's token: anybody who may read the folder of a voter can do everything
- * anyway.
- *
- * @throws {ClusterError} `FORBIDDEN` when the node is not a voter, `NO_QUORUM` without a master.
+ * Writes a new admin token. This grants nothing new: reading a voter's data directory already gives
+ * full access. Throws `FORBIDDEN` on a non-voter, and `NO_QUORUM` without a master.
  */
 async function giveAdminToken(
   { replaceFile }: Pick<CommandContext, "replaceFile">,

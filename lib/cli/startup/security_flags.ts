@@ -3,7 +3,7 @@ import type { CommandContext } from "../context.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { UsageError } from "../exit_code.ts";
 
-/** The flags by which a node comes into a secured cluster. */
+/** The node flags for creating or joining a secured cluster. */
 export const SECURITY_FLAGS: readonly Flag[] = [
   { name: "secure", summary: "create a secured cluster, with mutual TLS and tokens" },
   {
@@ -18,21 +18,19 @@ export const SECURITY_FLAGS: readonly Flag[] = [
   },
 ];
 
-/** How a node is secured, as its flags say. */
+/** The parsed security flags. */
 export interface SecurityChoice {
-  /** It founds a secured cluster. */
+  /** Whether to create a secured cluster. */
   readonly founds: boolean;
-  /** It joins one. */
+  /** The join token. */
   readonly token?: Token;
-  /** The file for another admin's token. */
+  /** The file to write a new admin token to. */
   readonly newAdminToken?: string;
 }
 
 /**
- * Reads the flags of a secured node.
- *
- * @returns `undefined` when they say nothing of it.
- * @throws {UsageError} when they contradict each other, or the token is not for machines.
+ * Reads the security flags; `undefined` if none is given. Throws `UsageError` if they conflict or
+ * the token is not a join token.
  */
 export async function securityOf(
   args: ParsedArguments,
@@ -54,7 +52,7 @@ export async function securityOf(
     throw new UsageError("--insecure cannot be combined with --secure or --token");
   }
   if (given === undefined) {
-    // A data directory may hold a cluster already. An empty one still founds nothing by itself.
+    // The data directory may already hold a cluster. An empty one needs --makeMasterOnError.
     if (args.isOn("makeMasterOnError") || args.text("data") !== undefined) return { founds };
     throw new UsageError("--secure creates a cluster: add --makeMasterOnError", {
       missing: "makeMasterOnError",
@@ -70,15 +68,14 @@ export async function securityOf(
   );
 }
 
-/** Characters of a file or input that holds a token: one has 126. */
+/** Characters to read from stdin for a token, which has 126. */
 const TOKEN_INPUT_CHARACTERS = 1_024;
 
 /**
- * Reads the value of `--token`: a token, `@` and the path of a file that holds one, or `-` for the
- * standard input. What stands on a command line is seen by other users of the machine.
+ * Reads `--token`: a token, `@FILE`, or `-` for stdin. The last two hide it from other users, who
+ * can see the command line.
  *
- * @throws {UsageError} when that is not a token; it is not quoted, as it may be a secret all the
- * same.
+ * @throws {UsageError} that does not quote the invalid token, since it may still be a secret.
  */
 export async function readToken(
   given: string,

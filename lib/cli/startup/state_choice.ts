@@ -6,17 +6,15 @@ import type { CommandContext } from "../context.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { aboutFlags, UsageError } from "../exit_code.ts";
 
-/** Where the password may be, for who has it in no file. */
+/** The alternative to `--state-password-file`. */
 const PASSWORD_VARIABLE = "MUSTER_STATE_PASSWORD";
 
-/** What makes the engine of a node, once it starts. */
+/** Creates a node's state engine at startup. */
 export type StartEngine = (listener?: EventListener, signal?: AbortSignal) => Promise<Engine>;
 
 /**
- * What has a node keep its state on an etcd, as its flags say.
- *
- * @returns `undefined` when they name the members.
- * @throws {UsageError} when what is said of it makes no sense.
+ * Reads the `--state…` flags into an etcd engine; `undefined` for the embedded backend. Throws
+ * `UsageError` if they are invalid.
  */
 export async function stateOf(
   args: ParsedArguments,

@@ -3,21 +3,17 @@ import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import type { FurtherPart } from "../../node/mod.ts";
 import { aboutFlags } from "../exit_code.ts";
 
-/** By which other programs are told of their collector, too. */
+/** The standard OpenTelemetry variables, which also enable tracing. */
 const ENDPOINT_VARIABLES = ["OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"];
 
-/** `--trace`: the collector, and the part of the calls that is traced. */
+/** `--trace`: the collector and the sampling ratio. */
 export const TRACE_FLAG: Flag = {
   name: "trace",
   value: "URL[,RATIO]",
   summary: "send traces to an OpenTelemetry collector, like http://HOST:4318 (ratio 0.01)",
 };
 
-/**
- * What traces the calls of a node, if a person wants that; loaded only then.
- *
- * @throws {UsageError} when what is said of it makes no sense.
- */
+/** Loads the tracing parts if tracing is configured. Throws `UsageError` for invalid settings. */
 export async function tracingOf(
   args: ParsedArguments,
   context: Pick<CommandContext, "environment" | "postJson">,

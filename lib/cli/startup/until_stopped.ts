@@ -22,21 +22,18 @@ const ON_SIGNAL = { isForced: true, isRestart: true } as const;
 
 /** A node that a command runs. */
 export interface NodeRun {
-  /** How it is started. */
   readonly options: NodeOptions;
-  /** What it prints. */
   readonly mode: LogMode;
-  /** The folder that it keeps things in. */
+  /** The data directory. */
   readonly folder?: string | undefined;
-  /** Further parts. */
+  /** Optional parts, such as HTTP or tracing. */
   readonly more?: readonly FurtherPart[];
-  /** Makes what keeps its state. Default: the members do. */
+  /** Default: the embedded backend. */
   readonly engine?: StartEngine | undefined;
-  /** How it comes into a secured cluster. */
   readonly security?: SecurityChoice | undefined;
   /**
-   * Of a node that waits for its cluster, however long that takes: resolves to what it joins with,
-   * once somebody is there. A node with an identity on disk does not wait.
+   * Waits indefinitely for the cluster, then returns the options to join with. It is skipped if the
+   * node has an identity on disk.
    */
   readonly whenReached?: (
     tell: (event: NodeEvent) => void,
@@ -45,10 +42,8 @@ export interface NodeRun {
 }
 
 /**
- * Runs a node until it is no longer a member. The first signal makes it leave, a second one ends
- * it.
- *
- * @returns the exit code.
+ * Runs a node until it is no longer a member, and returns the exit code. The first signal makes it
+ * leave gracefully; a second exits at once.
  */
 export async function untilStopped(context: CommandContext, run: NodeRun): Promise<ExitCode> {
   const { output } = context;
@@ -66,7 +61,7 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
     goOn: (message) => log.event({ event: "warning", code: "SIGHUP", message }),
   });
   const live = async (): Promise<ExitCode> => {
-    // A signal that came while the program was loaded is heard now: then no node is started.
+    // Deliver any signal received during loading, so that no node is started after one.
     await undefined;
     try {
       node = await start(context, run, log, told.signal);
@@ -76,7 +71,7 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
       return EXIT.done;
     }
     log.ready(node);
-    // It may have been told in the very turn in which it became a member.
+    // The signal may have arrived in the same tick in which the node joined.
     if (told.signal.aborted) void node.leave(String(told.signal.reason), ON_SIGNAL);
     const isReplaced = run.whenReached !== undefined && run.folder === undefined
       ? leaveReplacedCluster(node)
@@ -96,7 +91,7 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
   }
 }
 
-/** Starts the node; one that waits for its cluster tries on until there is one. */
+/** Starts the node. With `whenReached`, it retries until there is a cluster. */
 async function start(
   context: CommandContext,
   run: NodeRun,
@@ -109,7 +104,7 @@ async function start(
   const news = {
     event: (event: NodeEvent) => {
       if (event.event === "join-attempt") {
-        // The same again and again is not news.
+        // Log a repeated failure only once.
         if (told.get(event.address) === event.message) return;
         told.set(event.address, event.message);
       }
@@ -121,13 +116,13 @@ async function start(
   return await retry(context.ports().clock, startOnce, {
     pauseMs: REDIAL_MS,
     signals: [signal],
-    // A cluster that has lost its voters may have them back.
+    // A cluster that has lost its quorum may regain it.
     mayPass: (error) =>
       error instanceof ClusterError && ["NO_CLUSTER", "NO_QUORUM"].includes(error.code),
   });
 }
 
-/** Opens the folder, if there is one, and starts the node, unless it is told to end before. */
+/** Opens the data directory, if any, and starts the node, unless `signal` aborts first. */
 async function startWithFolder(
   context: CommandContext,
   run: NodeRun,
@@ -152,7 +147,7 @@ async function startWithFolder(
   if (!isSecured(store, security, options)) {
     return await startNode(ports, options, listener, signal, further);
   }
-  // A plain node needs nothing of it.
+  // Loaded lazily, because an unsecured node does not need it.
   const { startSecured } = await import("./secured_start.ts");
   return await startSecured(
     context,
@@ -164,7 +159,7 @@ async function startWithFolder(
   );
 }
 
-/** @throws {UsageError} when the flags contradict the folder. */
+/** Throws `UsageError` if the flags contradict the data directory. */
 function isSecured(
   store: Store | undefined,
   security: SecurityChoice | undefined,
@@ -187,27 +182,24 @@ function forcedOut(node: Node, error: ClusterError): ClusterError {
   });
 }
 
-/** What signals do to a node. */
 interface NodeSignalHandler {
-  /** The first signal to end: the node is to leave. */
+  /** The first signal: leave gracefully. */
   leave(reason: string): void;
-  /** A second one: its sender does not want to wait. */
+  /** A second signal: exit at once. */
   end(): void;
-  /** A terminal was closed that is not this node's. */
+  /** SIGHUP was ignored. */
   goOn(message: string): void;
 }
 
 /**
- * Listens for what a node is told by signals; the returned function stops listening.
+ * Handles a node's signals. The returned function stops listening.
  *
- * SIGHUP says that the terminal is closed: a node that was started on one leaves in order. Any
- * other was meant to outlive its terminal (`nohup`, a service manager), and goes on.
- *
- * One Ctrl-C may come more than once: from the terminal, which sends it to all that run there, and
- * from a program like npx, which passes on what it got itself.
+ * On SIGHUP, a node started on a terminal leaves gracefully. Any other (`nohup`, a service manager)
+ * keeps running. One Ctrl-C may arrive twice: from the terminal, which signals the whole process
+ * group, and from a wrapper like npx, which forwards it.
  */
 function listenForNode(context: CommandContext, handler: NodeSignalHandler): () => void {
-  // Asked for now: once closed, a terminal no longer counts as one.
+  // Check now: a closed terminal no longer counts as one.
   const isOnTerminal = context.isOnTerminal ?? context.output.isTerminal;
   const { clock } = context.ports();
   let signals = 0;
@@ -216,7 +208,7 @@ function listenForNode(context: CommandContext, handler: NodeSignalHandler): () 
     if (signal === "SIGHUP") {
       const message = "Ignored SIGHUP: the node was not started on a terminal";
       if (!isOnTerminal) return handler.goOn(message);
-      // The shell and the system both send it when a terminal is closed.
+      // Both the shell and the kernel send it when a terminal closes.
       if (signals > 0) return;
     }
     const at = clock.now();
@@ -229,11 +221,10 @@ function listenForNode(context: CommandContext, handler: NodeSignalHandler): () 
 }
 
 /**
- * Makes a node that never votes leave a cluster which can no longer have a master, as soon as
- * another cluster answers where a member of it was: the first node was started again, and knows
- * nothing of the one before.
+ * Makes a non-voter leave a cluster with no live voters once another cluster answers at a member's
+ * address. That happens when the first node restarts without its state.
  *
- * @returns says, once the node has stopped, whether that was why.
+ * @returns a function that reports whether the node stopped for this reason.
  */
 export function leaveReplacedCluster(node: Node): () => boolean {
   let isReplaced = false;

@@ -4,9 +4,7 @@ import { stripAnsiCode } from "../../std/fmt/colors.ts";
 const COLOUR = /(\x1b\[[\d;]*m)/;
 const PLAIN = /^[\x20-\x7e]*$/;
 
-/**
- * How many columns of a terminal a text takes: none for its colours, two for each wide character.
- */
+/** A string's width in terminal columns: none for colour codes, two for a wide character. */
 export function displayWidth(text: string): number {
   const bare = stripAnsiCode(text);
   if (PLAIN.test(bare)) return bare.length;
@@ -15,26 +13,21 @@ export function displayWidth(text: string): number {
   return width;
 }
 
-/** Whether a character takes two columns. */
 function isWide(character: string): boolean {
-  // Half-width katakana share the script of the wide ones. Scripts take milliseconds to look up,
-  // which a start has not: hence this is not a constant of the module.
+  // Half-width katakana are excluded explicitly. The pattern is not a module constant, because
+  // compiling its script classes would add milliseconds to startup.
   return /(?![\uff61-\uffdc])[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\u3000-\u303e\uff01-\uff60\uffe0-\uffe6\p{Emoji_Presentation}]|\ufe0f/u
     .test(character);
 }
 
-/** What stands where a text was cut. */
 const ELLIPSIS = "…";
 
-/**
- * A text in so many columns: what does not fit is cut, and an ellipsis says so. Its colours end as
- * they would.
- */
+/** Truncates a string to `columns` with an ellipsis, keeping all colour codes. */
 export function clipText(text: string, columns: number): string {
   if (displayWidth(text) <= columns) return text;
   let left = columns - ELLIPSIS.length;
   let isCut = false;
-  // Every other part is one of a colour.
+  // The parts at odd indexes are colour codes.
   return text.split(COLOUR).map((part, at) => {
     if (at % 2 === 1) return part;
     if (isCut) return "";
@@ -51,7 +44,7 @@ export function clipText(text: string, columns: number): string {
   }).join("");
 }
 
-/** A text in lines of so many columns, broken between words where they allow it. */
+/** Wraps a string to `columns`, breaking between words where possible. */
 export function wrapText(text: string, columns: number): string[] {
   if (displayWidth(text) <= columns) return [text];
   const lines = [""];

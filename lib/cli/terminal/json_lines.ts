@@ -1,16 +1,11 @@
 const UNPRINTABLE_IN_JSON = /[\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g;
 
-/** A value as one line of JSON that is harmless on a terminal, too. */
+/** One line of JSON, with control and invisible characters escaped for a terminal. */
 export function jsonLine(value: unknown): string {
   return escapeInJson(JSON.stringify(value));
 }
 
-/**
- * A value as indented JSON.
- *
- * @param isTerminal whether it has to be harmless on a terminal; else texts stand there as they
- * are.
- */
+/** Indented JSON. On a terminal, control and invisible characters are escaped. */
 export function jsonLines(value: unknown, isTerminal: boolean): string {
   const text = JSON.stringify(value, null, 2);
   return isTerminal ? escapeInJson(text) : text;

@@ -2,9 +2,8 @@ import type { Clock } from "../../core/mod.ts";
 import type { Paint } from "./palette.ts";
 
 /**
- * When things happened, before each line that tells of one: in full for a file or another program
- * (`2026-11-25T20:27:33+01:00`, ISO 8601), and short on a terminal (`20:27:33`) under a line with
- * the date, at the beginning and whenever another day has begun.
+ * Timestamps for log lines: ISO 8601 in a file or pipe (`2026-11-25T20:27:33+01:00`), and only the
+ * time on a terminal, with a date line at the start and whenever the day changes.
  */
 export class LineTimes {
   readonly #clock: Pick<Clock, "wallTime">;
@@ -12,18 +11,14 @@ export class LineTimes {
   readonly #paint: Paint;
   #date = "";
 
-  /**
-   * Before the first line it knows no day: the first says the date.
-   *
-   * @param isTerminal whether a person reads along.
-   */
+  /** The first line on a terminal is preceded by the date. */
   constructor(clock: Pick<Clock, "wallTime">, isTerminal: boolean, paint: Paint) {
     this.#clock = clock;
     this.#isTerminal = isTerminal;
     this.#paint = paint;
   }
 
-  /** The date as a line of its own, if it is due. */
+  /** The date line, if one is due. */
   dateLine(): string[] {
     const { date, zone } = partsOf(this.#clock.wallTime());
     if (!this.#isTerminal || date === this.#date) return [];
@@ -31,7 +26,7 @@ export class LineTimes {
     return [this.#paint("gone", `${date}, UTC${zone}`)];
   }
 
-  /** A text behind the time, and before it the date if that is due. */
+  /** The text with a timestamp, preceded by the date line if one is due. */
   lines(text: string): string[] {
     const { date, time, zone } = partsOf(this.#clock.wallTime());
     const stamp = this.#isTerminal ? time : `${date}T${time}${zone}`;
@@ -39,7 +34,7 @@ export class LineTimes {
   }
 }
 
-/** The local time of this machine, in the parts of ISO 8601. */
+/** The local time, as ISO 8601 parts. */
 function partsOf(wallTime: number): { date: string; time: string; zone: string } {
   const at = new Date(wallTime);
   const date = [at.getFullYear(), two(at.getMonth() + 1), two(at.getDate())].join("-");

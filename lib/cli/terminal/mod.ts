@@ -1,17 +1,16 @@
 /**
- * What a terminal shows and takes: tables, widths, colours, durations, text from standard input.
+ * Terminal I/O and formatting: tables, widths, colours, durations, stdin.
  *
- * Text from elsewhere passes `sanitize` before a terminal sees it, so that nobody else's bytes
- * steer it.
+ * Untrusted text must pass through `sanitize`, so that it cannot inject escape sequences.
  *
- * | owns                                   | file                                            |
- * |----------------------------------------|-------------------------------------------------|
- * | tables, and how wide a text is         | `table.ts`, `display_width.ts`                  |
- * | colours, times and durations           | `palette.ts`, `line_times.ts`, `number_text.ts` |
- * | a terminal that is drawn on as a whole | `screen.ts`, `system_terminal.ts`               |
- * | how far long work is                   | `progress_line.ts`                              |
- * | text out, and in                       | `text_writer.ts`                                |
- * | JSON that is harmless on a terminal    | `json_lines.ts`                                 |
+ * | owns                         | file                                            |
+ * |------------------------------|-------------------------------------------------|
+ * | tables and text width        | `table.ts`, `display_width.ts`                  |
+ * | colours, times and durations | `palette.ts`, `line_times.ts`, `number_text.ts` |
+ * | full-screen output           | `screen.ts`, `system_terminal.ts`               |
+ * | progress lines               | `progress_line.ts`                              |
+ * | writing and reading text     | `text_writer.ts`                                |
+ * | terminal-safe JSON           | `json_lines.ts`                                 |
  *
  * @module
  */

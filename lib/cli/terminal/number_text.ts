@@ -4,17 +4,17 @@ import { UsageError } from "../exit_code.ts";
 const NOTHING = "-";
 const UNITS = ["B", "K", "M", "G", "T"];
 
-/** How often something happens a second: what is rare has a digit behind the point. */
+/** Formats a rate, with one decimal below 10. */
 export function formatRate(perSecond: number): string {
   return perSecond > 0 && perSecond < 10 ? perSecond.toFixed(1) : String(Math.round(perSecond));
 }
 
-/** How long something took; `-` when nothing did. */
+/** Formats a latency; `-` for `null`. */
 export function formatLatency(timeMs: Millis | null): string {
   return timeMs === null ? NOTHING : formatRoundTrip(timeMs);
 }
 
-/** Bytes in the largest unit of which there is one, as `ls -h` writes them: `1.5M`. */
+/** Formats bytes as `ls -h` does: `1.5M`. */
 export function formatBytes(bytes: number | null): string {
   if (bytes === null) return NOTHING;
   let [amount, unit] = [bytes, 0];
@@ -22,11 +22,7 @@ export function formatBytes(bytes: number | null): string {
   return `${unit > 0 && amount < 9.95 ? amount.toFixed(1) : Math.round(amount)}${UNITS[unit]}`;
 }
 
-/**
- * Reads a duration that a person typed: `500ms`, `5s`, `1m30s`, `2h`.
- *
- * @throws {UsageError} when it is not a duration, or is 0.
- */
+/** Parses a duration like `500ms` or `1m30s`. Throws `UsageError` if it is invalid or 0. */
 export function parseDuration(text: string): Millis {
   try {
     return parse(text);
@@ -35,7 +31,7 @@ export function parseDuration(text: string): Millis {
   }
 }
 
-/** A short time for a person, with three digits that mean something: `0.214 ms`, `18.9 s`. */
+/** Formats a duration to three significant digits: `0.214 ms`, `18.9 s`. */
 export function formatRoundTrip(roundTripMs: number): string {
   if (roundTripMs < 999.5) return `${roundTripMs.toPrecision(3)} ms`;
   const seconds = roundTripMs / 1_000;

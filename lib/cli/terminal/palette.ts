@@ -1,11 +1,11 @@
 import type { Tone } from "../../client/events/mod.ts";
 import { bold, cyan, dim, green, red, yellow } from "../../std/fmt/colors.ts";
 
-/** How text looks where it goes. */
+/** The output's colours and width. */
 export interface Paint {
-  /** Paints a text for what it says, or leaves it alone. */
+  /** Colours a string by tone, if the output is a terminal. */
   (tone: Tone | undefined, text: string): string;
-  /** Columns that a line may take there; `undefined`: any number, as in a file. */
+  /** The maximum line width; `undefined` means unlimited. */
   readonly columns?: number | undefined;
 }
 
@@ -18,11 +18,7 @@ const COLOURS: Readonly<Record<Tone, (text: string) => string>> = {
   name: cyan,
 };
 
-/**
- * Colours on a terminal, none elsewhere; `NO_COLOR` is heeded by the colours themselves.
- *
- * @param columns of the terminal.
- */
+/** Colours only on a terminal. The colour functions themselves honour `NO_COLOR`. */
 export function paletteFor(isTerminal: boolean, columns?: number): Paint {
   const paint = (tone: Tone | undefined, text: string) =>
     tone === undefined || !isTerminal ? text : COLOURS[tone](text);

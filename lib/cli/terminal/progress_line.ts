@@ -1,27 +1,24 @@
 import { type Clock, formatAge, type Millis } from "../../core/mod.ts";
 import { clipText } from "./display_width.ts";
 
-/** Where progress is told: a terminal, of which the line that the cursor is on is free. */
+/** A terminal whose current line can be used for progress. */
 export interface ProgressTerminal {
-  /** Columns of a line; `undefined` where it does not say. */
+  /** Its width, if known. */
   readonly columns: number | undefined;
-  /** Writes at once, also while the program has no time for anything else. */
+  /** Writes synchronously, so it works while the event loop is busy. */
   write(text: string): void;
 }
 
-/** Milliseconds of work before anything is told: what is done by then needs no word. */
+/** The delay before progress appears, so that quick work shows none. */
 const QUIET_MS: Millis = 500;
-/** Milliseconds between two lines: a person reads no faster. */
+/** The minimum interval between redraws. */
 const EACH_MS: Millis = 200;
-/** Milliseconds of work from which on the rest is guessed. */
+/** The elapsed time needed to estimate the time remaining. */
 const GUESS_MS: Millis = 1_000;
 const USUAL_COLUMNS = 80;
 const CLEAR = "\r\x1b[K";
 
-/**
- * Tells a person how far long work is: one line, drawn anew, that is gone when the work is done.
- * Where nobody looks nothing is told.
- */
+/** A progress line that is redrawn in place and erased at the end. */
 export class ProgressLine implements Disposable {
   readonly #terminal: ProgressTerminal | undefined;
   readonly #clock: Pick<Clock, "now">;
@@ -29,12 +26,7 @@ export class ProgressLine implements Disposable {
   readonly #startedAt: Millis;
   #toldAt: Millis | undefined;
 
-  /**
-   * Begins now.
-   *
-   * @param terminal `undefined`: nobody looks.
-   * @param work what is done, as `backup`.
-   */
+  /** Starts timing. `work` is the label, like `backup`. Without a terminal, it prints nothing. */
   constructor(terminal: ProgressTerminal | undefined, clock: Pick<Clock, "now">, work: string) {
     this.#terminal = terminal;
     this.#clock = clock;
@@ -43,10 +35,8 @@ export class ProgressLine implements Disposable {
   }
 
   /**
-   * Tells how far it is.
-   *
-   * @param done of `all`, in any unit; of which there may be none: then only time is told.
-   * @param detail what else there is to say, as `12M`.
+   * Reports `done` of `all`, in any unit, and a `detail` like `12M`. If either number is 0, the
+   * elapsed time replaces the percentage and estimate.
    */
   tell(done: number, all: number, detail = ""): void {
     if (this.#terminal === undefined) return;
@@ -60,12 +50,12 @@ export class ProgressLine implements Disposable {
       ...detail === "" ? [] : [detail],
       leftText(done, all, tookMs),
     ];
-    // The last column stays free: some terminals begin another line behind it.
+    // Keep the last column free: some terminals wrap after it.
     const text = clipText(`${this.#work}: ${parts.join(", ")}`, columns - 1);
     this.#terminal.write(CLEAR + text);
   }
 
-  /** Takes the line away. */
+  /** Erases the line. */
   [Symbol.dispose](): void {
     if (this.#toldAt !== undefined) this.#terminal?.write(CLEAR);
     this.#toldAt = undefined;

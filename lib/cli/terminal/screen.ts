@@ -1,74 +1,65 @@
 import { clipText, displayWidth } from "./display_width.ts";
 
-/** How much a terminal shows. */
+/** A terminal's size. */
 export interface TerminalSize {
-  /** Characters a line. */
+  /** Width in characters. */
   readonly columns: number;
-  /** Lines. */
+  /** Height in lines. */
   readonly rows: number;
 }
 
-/** A person's terminal, which a command may take over while it runs. */
+/** A terminal that a full-screen command can take over. */
 export interface Terminal {
-  /** Its size now; 80 by 24 where it does not say. */
+  /** The current size; 80 by 24 if unknown. */
   size(): TerminalSize;
-  /** Writes a text as it is; nothing waits for its reader. */
+  /** Writes raw text without blocking. */
   write(text: string): void;
-  /** Whether something is still unread: more would only come later. */
+  /** Whether earlier output is still buffered. */
   readonly isBehind: boolean;
-  /**
-   * Calls back when the size has changed, and when the program goes on after it was stopped; the
-   * returned function ends that.
-   */
+  /** Calls back on resize and on SIGCONT. The returned function stops listening. */
   onChange(callback: () => void): () => void;
-  /**
-   * Calls back with what is typed, key by key and without showing it; the returned function gives
-   * the keyboard back.
-   */
+  /** Calls back with raw keystrokes, without echo. The returned function restores the mode. */
   onTyped(callback: (text: string) => void): () => void;
 }
 
-// The alternate screen keeps what was there before; `2026` has a terminal show a frame as a whole,
-// and means nothing to those that do not know it.
+// The alternate screen preserves the previous contents. Mode `2026` (synchronized output) draws
+// each frame atomically; terminals without it ignore it.
 const TAKE = "\x1b[?1049h";
 const BEGIN = "\x1b[?2026h\x1b[?25l\x1b[H";
 const END = "\x1b[?2026l";
 const CLEAR_LINE = "\x1b[K";
 const CLEAR_BELOW = "\x1b[J";
-/** Restores what a terminal showed before it was taken over. */
+/** The escape sequence that restores the original screen. */
 export const GIVE_BACK = "\x1b[?2026l\x1b[0m\x1b[?25h\x1b[?1049l";
 
-/** What is to be seen, in as much room as there is; lines that are too long are cut. */
+/** Returns the lines to show at a size. Long lines are truncated. */
 export type Render = (size: TerminalSize) => readonly string[];
 
-/** A terminal that is drawn on as a whole, frame by frame. */
+/** A full-screen display, drawn frame by frame. */
 export class Screen {
   readonly #terminal: Terminal;
   readonly #stopListening: () => void;
   #render: Render = () => [];
   #shown = "";
 
-  /** Takes the terminal over, until it is closed. */
+  /** Takes over the terminal until `close`. */
   constructor(terminal: Terminal) {
     this.#terminal = terminal;
     terminal.write(TAKE);
     this.#stopListening = terminal.onChange(() => {
-      // It may show something else by now.
+      // The terminal's contents may have changed, so force a redraw.
       this.#shown = "";
       this.refresh();
     });
   }
 
-  /** Shows something, from now on: it is drawn anew whenever the size changes. */
+  /** Sets the render function and draws. A resize draws again. */
   show(render: Render): void {
     this.#render = render;
     this.refresh();
   }
 
-  /**
-   * Draws what is to be seen, if that has changed. A terminal that has not taken the last frame
-   * gets none: a later one tells more.
-   */
+  /** Draws the frame if it has changed. It is skipped while the last one is still buffered. */
   refresh(): void {
     const size = this.#terminal.size();
     const frame = frameOf(this.#render(size), size);
@@ -77,7 +68,7 @@ export class Screen {
     this.#terminal.write(BEGIN + frame + END);
   }
 
-  /** Gives the terminal back: it shows what it did before. */
+  /** Restores the original screen. */
   close(): void {
     this.#stopListening();
     this.#terminal.write(GIVE_BACK);
@@ -91,14 +82,14 @@ function frameOf(lines: readonly string[], { columns, rows }: TerminalSize): str
     : [...lines.slice(0, rows - 1), `… and ${hidden + 1} more lines`];
   const text = shown.map((line) => {
     const clipped = clipText(line, columns);
-    // Behind the last column the cursor stands on it: clearing would take the character away.
+    // On a full line the cursor stays on the last character, which clearing would erase.
     return clipped + (displayWidth(clipped) < columns ? CLEAR_LINE : "");
   }).join("\r\n");
-  // Nothing follows the last line of the screen, which would scroll.
+  // A line break after the last row would scroll.
   return text + (shown.length < rows ? `\r\n${CLEAR_BELOW}` : "");
 }
 
-/** A key that is not a character, by its name. */
+/** A non-character key. */
 export type NamedKey =
   | "backspace"
   | "down"
@@ -110,10 +101,10 @@ export type NamedKey =
   | "page-up"
   | "up";
 
-/** What was typed: a character as it is, another key by its name. */
+/** A pressed key. */
 export type Key = { readonly name: NamedKey } | { readonly character: string };
 
-// What terminals send for the keys that are not characters.
+// The escape sequences of non-character keys, without their prefix.
 const SEQUENCES: Readonly<Record<string, NamedKey>> = {
   "A": "up",
   "B": "down",
@@ -137,7 +128,7 @@ const CONTROLS: Readonly<Record<string, NamedKey>> = {
 // deno-lint-ignore no-control-regex
 const TYPED = /\x1b[[O]([\d;]*[A-Za-z~])|([^])/gu;
 
-/** The keys that a terminal sent a text for; those that mean nothing here are left out. */
+/** Decodes terminal input into keys, skipping unknown ones. */
 export function keysOf(text: string): Key[] {
   return Array.from(text.matchAll(TYPED), ([, sequence, character = ""]): Key | undefined => {
     const name = sequence === undefined ? CONTROLS[character] : SEQUENCES[sequence];

@@ -2,12 +2,12 @@ import type { ProgressTerminal } from "./progress_line.ts";
 import { GIVE_BACK, type Terminal } from "./screen.ts";
 import type { TextWriter } from "./text_writer.ts";
 
-/** What a terminal is taken to have that does not say it: that of the first ones. */
+/** The traditional size, for terminals that report none. */
 const USUAL_SIZE = { columns: 80, rows: 24 };
-/** Bytes that are read at once: more than a person types. */
+/** Bytes per read: more than a user types at once. */
 const READ_BYTES = 1_024;
 
-/** The terminal that this process runs on. It takes no permission. */
+/** This process's terminal. It needs no permission. */
 export function systemTerminal(
   out: Pick<TextWriter, "write" | "waitingCharacters">,
 ): Terminal {
@@ -25,7 +25,7 @@ export function systemTerminal(
   };
 }
 
-/** The terminal on which errors are told, for progress; `undefined` where there is none. */
+/** Stderr as a progress terminal; `undefined` if it is not a terminal. */
 export function progressTerminal(): ProgressTerminal | undefined {
   if (!Deno.stderr.isTerminal()) return undefined;
   const encoder = new TextEncoder();
@@ -39,13 +39,13 @@ export function progressTerminal(): ProgressTerminal | undefined {
 }
 
 function onChange(callback: () => void): () => void {
-  // An error that nobody caught ends the process without a word to the terminal.
+  // Restore the screen if an unhandled rejection ends the process.
   const giveBack = () => void Deno.stdout.writeSync(new TextEncoder().encode(GIVE_BACK));
   globalThis.addEventListener("unhandledrejection", giveBack);
   const stopListening = listen({
     SIGWINCH: callback,
     SIGCONT: callback,
-    // The shell would go on below a screen that is not its own.
+    // Ignore Ctrl-Z, which would leave the shell on the alternate screen.
     SIGTSTP: () => {},
   });
   return () => {
@@ -55,7 +55,7 @@ function onChange(callback: () => void): () => void {
 }
 
 function listen(listeners: Partial<Record<Deno.Signal, () => void>>): () => void {
-  // Windows has none of them: there the size is looked up with each frame.
+  // Windows lacks these signals, but every frame reads the size anyway.
   if (Deno.build.os === "windows") return () => {};
   const all = Object.entries(listeners) as [Deno.Signal, () => void][];
   for (const [signal, listener] of all) Deno.addSignalListener(signal, listener);
@@ -66,7 +66,7 @@ function listen(listeners: Partial<Record<Deno.Signal, () => void>>): () => void
 
 function onTyped(callback: (text: string) => void): () => void {
   if (!Deno.stdin.isTerminal()) return () => {};
-  // Ctrl-C stays a signal: it works while the program is busy, too.
+  // Keep Ctrl-C a signal, so that it works while the program is busy.
   Deno.stdin.setRaw(true, { cbreak: true });
   let isOver = false;
   void read(callback, () => isOver);
@@ -76,7 +76,7 @@ function onTyped(callback: (text: string) => void): () => void {
   };
 }
 
-/** The last read ends with the process: nothing can take it back. */
+/** A pending read cannot be cancelled, so the last one ends with the process. */
 async function read(callback: (text: string) => void, isOver: () => boolean): Promise<void> {
   const bytes = new Uint8Array(READ_BYTES);
   const decoder = new TextDecoder();

@@ -3,33 +3,26 @@ import { isJsonObject, type JsonObject, sanitize } from "../../core/mod.ts";
 import type { Paint } from "./palette.ts";
 
 const GAP = "  ";
-/**
- * Columns that a text keeps while there is another column that can be left out: those of an
- * address.
- */
+/** The width below which columns are dropped rather than truncated: about one address. */
 const LEAST_TEXT = 16;
 
-/** What becomes of a table that is too wide for where it goes. */
+/** How to fit a table that is too wide. */
 export interface TableFit {
-  /** Columns that a line may take; `undefined`: any number. */
+  /** The maximum line width; `undefined` means unlimited. */
   readonly columns?: number | undefined;
-  /**
-   * The columns of the table that are left out, the first of them first; default: from the last to
-   * the second. Texts are shortened before.
-   */
+  /** Columns to drop, in order, if truncating is not enough. Default: last to second. */
   readonly leaveOut?: readonly number[] | undefined;
-  /** Columns whose texts are never shortened, as a time that would mean nothing. */
+  /** Columns that are never truncated, such as timestamps. */
   readonly whole?: readonly number[] | undefined;
-  /** The column whose texts go on below instead of being cut: one that a person needs whole. */
+  /** The column that wraps instead of being truncated. */
   readonly wrap?: number | undefined;
 }
 
 /**
- * Rows as lines of aligned columns; the last column is not padded.
+ * Formats rows as aligned columns, without trailing spaces.
  *
- * @param rows of cells that are {@linkcode sanitize | sanitized} already; the first may be the
- * header.
- * @param alignRight the columns whose cells end together, as numbers do: these are never shortened.
+ * @param rows of cells that are already {@linkcode sanitize | sanitized}.
+ * @param alignRight the right-aligned columns, which are never truncated.
  */
 export function formatTable(
   rows: readonly (readonly string[])[],
@@ -56,7 +49,7 @@ export function formatTable(
   return rows.flatMap((row) => wrapped(row, fit.wrap, fitted)).map(lineOf).join("\n");
 }
 
-/** A row, and those below it on which one of its cells goes on. */
+/** Splits a row into several if its `column` wraps. */
 function wrapped(
   row: readonly string[],
   column: number | undefined,
@@ -68,7 +61,7 @@ function wrapped(
     .map((part, line) => row.map((cell, at) => at === column ? part : line === 0 ? cell : ""));
 }
 
-/** The widths of the columns as they fit; `undefined` for those that are left out. */
+/** The fitted column widths; `undefined` for dropped columns. */
 function fittedWidths(
   widths: readonly number[],
   whole: readonly number[],
@@ -86,7 +79,7 @@ function fittedWidths(
   }
 }
 
-/** The widths with texts as short as it takes; `undefined` when `least` columns are too many. */
+/** Narrows the widest columns to fit; `undefined` if one would have to go below `least`. */
 function shortened(
   widths: readonly (number | undefined)[],
   whole: readonly number[],
@@ -108,15 +101,15 @@ function shortened(
   return fitted;
 }
 
-/** How deep objects within objects get rows of their own; past that they are shown as JSON. */
+/** The nesting depth up to which objects get their own rows. Deeper ones are shown as JSON. */
 const ROW_DEPTH = 3;
 
-/** What to show for a text under a key: a name for an id, or the text itself. */
+/** Maps a string value to its display form, such as an ID to a name. */
 export type NameOf = (text: string, key: string) => string;
 
 /**
- * An object as rows of key and value. The plain fields of an object within it stand on one row as
- * `key=value`, an object within that on a row of its own, as `outer.inner`.
+ * Formats an object as key and value rows. A nested object's other fields share a row as
+ * `key=value`, and its objects get their own rows as `outer.inner`.
  */
 export function keyValueTable(
   object: JsonObject,

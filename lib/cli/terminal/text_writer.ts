@@ -1,7 +1,7 @@
 import { type Clock, diskMessageOf, sleep } from "../../core/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
-/** What takes bytes, and may take only some of them. */
+/** A writer that may accept only some of the bytes. */
 export interface ByteSink {
   write(bytes: Uint8Array): Promise<number>;
 }
@@ -10,32 +10,26 @@ export interface ByteSink {
 export interface LostLines {
   /** How many lines were lost. */
   readonly lines: number;
-  /** What the system said, the last time. */
+  /** The most recent error message. */
   readonly why: string;
 }
 
-/** A text that waits to be written. */
+/** Buffered text. */
 interface Waiting {
   readonly text: string;
-  /**
-   * Of a log: the lines that are lost with it. Of anything else, which must not be lost:
-   * `undefined`.
-   */
+  /** For log text, the lines to count if it is lost; `undefined` if it must not be lost. */
   readonly lines: number | undefined;
 }
 
-/**
- * Milliseconds before a sink that has no room at the moment, and does not wait by itself, is tried
- * again.
- */
+/** The delay before retrying a non-blocking sink that is full. */
 const FULL_PAUSE_MS = 10;
 
 /**
- * Writes text in the background, in order: its producer never waits for its reader.
+ * Writes text in order in the background, so that the producer never blocks.
  *
- * A reader that has gone (EPIPE, as behind "| head") is no failure: what follows is for nobody. Any
- * other failure (a full disk) ends the writing of text that must not be lost, and says why; lines
- * of a log are counted instead, and those that follow are tried again.
+ * EPIPE (as with `| head`) closes the writer and is not a failure. Any other error, such as a full
+ * disk, closes it and sets `failure`, unless only log lines were affected: those are counted as
+ * lost, and writing continues.
  */
 export class TextWriter {
   readonly #sink: ByteSink;
@@ -47,55 +41,47 @@ export class TextWriter {
   #isClosed = false;
   #failure: string | undefined;
   #lost: LostLines | undefined;
-  /** Whether a failure cut a line short: the next begins on a line of its own. */
+  /** Whether a failure truncated a line, so the next write must start with a line break. */
   #isMidLine = false;
   readonly #end = Promise.withResolvers<void>();
 
-  /** Writes into that sink, from now on. */
+  /** Creates a writer on `sink`. */
   constructor(sink: ByteSink, clock: Pick<Clock, "setTimer">) {
     this.#sink = sink;
     this.#clock = clock;
   }
 
-  /** Characters that were not taken yet. */
+  /** Characters not yet written. */
   get waitingCharacters(): number {
     return this.#waitingCharacters;
   }
 
-  /** Whether nothing is written any more: the reader has gone, or a write failed. */
+  /** Whether writing has stopped: the reader has gone, or a write failed. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** Resolves when nothing is written any more. */
+  /** Resolves when `isClosed` becomes true. */
   get closed(): Promise<void> {
     return this.#end.promise;
   }
 
-  /**
-   * Why text that must not be lost could not be written; `undefined` while all could, or nobody
-   * reads.
-   */
+  /** Why text queued by `write` could not be written. EPIPE does not set it. */
   get failure(): string | undefined {
     return this.#failure;
   }
 
-  /** Queues a text that must not be lost. */
+  /** Queues text that must not be lost. */
   write(text: string): void {
     this.#queue({ text, lines: undefined });
   }
 
-  /**
-   * Queues a line of a log.
-   *
-   * @param lines that are lost with it when it cannot be written: more than 1 when it tells of lost
-   * ones.
-   */
+  /** Queues a log line. If it is lost it counts as `lines`: more than 1 if it reports losses. */
   writeLog(line: string, lines: number): void {
     this.#queue({ text: line, lines });
   }
 
-  /** The lines of the log that were lost since this was asked last. */
+  /** Returns the log lines lost since the last call. */
   takeLost(): LostLines | undefined {
     const lost = this.#lost;
     this.#lost = undefined;
@@ -103,9 +89,8 @@ export class TextWriter {
   }
 
   /**
-   * Resolves when everything was taken, or the reader has gone.
-   *
-   * @param limitMs after which the rest is dropped: a terminal that was stopped may never read it.
+   * Resolves once everything is written or the writer closes. After `limitMs` the rest is dropped,
+   * since a paused terminal may never read it.
    */
   async flush(limitMs?: number): Promise<void> {
     const timer = limitMs === undefined
@@ -132,7 +117,7 @@ export class TextWriter {
   }
 
   async #writeAll(): Promise<void> {
-    // What one turn of the event loop queues goes out in one write.
+    // Batch everything queued in this tick into one write.
     await Promise.resolve();
     while (this.#waiting.length > 0) {
       const batch = this.#waiting;
@@ -188,10 +173,8 @@ export class TextWriter {
 const NEWLINE = 10;
 
 /**
- * All of an input, as text. Bytes that are not text are refused: put in the place of others they
- * would be kept as something else in silence.
- *
- * @throws {UsageError} when it is over `limitBytes`, or no UTF-8.
+ * Reads all input as a string. Throws `UsageError` if it exceeds `limitBytes` or is not UTF-8,
+ * since replacing invalid bytes would silently corrupt the data.
  */
 export async function inputText(
   input: AsyncIterable<Uint8Array>,
@@ -208,7 +191,7 @@ export async function inputText(
   }
   const whole = await new Blob(chunks as BlobPart[]).bytes();
   try {
-    // A byte order mark is a character of the text, too.
+    // Keep a byte order mark as part of the text.
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(whole);
   } catch (error) {
     throw new UsageError(

@@ -1,16 +1,14 @@
 /**
- * `muster top`: the cluster on one screen, live.
+ * `muster top`: a live, full-screen view of the cluster.
  *
  *     keys, numbers, events ─► topStep ─► TopState ─► topLines ─► Screen
- *                                 └─► TopWish: end, or ask why
+ *                                 └─► TopWish: quit, or ask why
  *
- * | owns                                                    | file           |
- * |---------------------------------------------------------|----------------|
- * | what is shown, and what keys do to it                   | `top_model.ts` |
- * | how it looks in so many rows and columns                | `top_lines.ts`, `queue_lines.ts` |
- * | members that are asked, one after another, and the terminal | `run_top.ts`   |
- *
- * All but the last are pure.
+ * | owns                               | file                             |
+ * |------------------------------------|----------------------------------|
+ * | state and key handling (pure)      | `top_model.ts`                   |
+ * | layout (pure)                      | `top_lines.ts`, `queue_lines.ts` |
+ * | polling, failover and the terminal | `run_top.ts`                     |
  *
  * @module
  */

@@ -18,21 +18,17 @@ import { TOP_BEGINNING, type TopEvent, type TopInput, topStep, type TopWish } fr
 import { readMembersView } from "../../wire/mod.ts";
 import { describeEvent, MemberNames } from "../../client/events/mod.ts";
 
-/** Failures that pass: another member answers soon, or the same one again. */
+/** Transient errors, worth retrying. */
 const PASSING: ReadonlySet<string> = new Set(["NO_CLUSTER", "NOT_A_MEMBER", "TIMEOUT"]);
 
-/** Looks at a cluster again and again, through whichever member answers. */
+/** Polls a cluster through whichever member answers. */
 export class TopWatch {
   readonly #context: CommandContext;
   readonly #client: FailoverClient;
   readonly #numbers: ClusterNumbers;
   readonly #signal: AbortSignal;
 
-  /**
-   * Has not looked yet.
-   *
-   * @param signal ends it.
-   */
+  /** Polling stops when `signal` aborts. */
   constructor(context: CommandContext, client: FailoverClient, signal: AbortSignal) {
     this.#context = context;
     this.#client = client;
@@ -40,7 +36,7 @@ export class TopWatch {
     this.#signal = signal;
   }
 
-  /** The numbers as they are now, of all members. */
+  /** Fetches all members' current statistics. */
   look(signal = this.#signal): Promise<NumbersView> {
     const patience = { timeoutMs: TOP_ASK_MS, tryMs: TOP_TRY_MS, signal };
     return this.#client.askTogether(patience, (client, leftMs) =>
@@ -54,7 +50,7 @@ export class TopWatch {
       }));
   }
 
-  /** Calls back with the numbers each second, until it is ended. */
+  /** Calls `show` with the statistics every second, until aborted. */
   async each(show: (view: NumbersView) => void): Promise<void> {
     const { clock } = this.#context.ports();
     while (!this.#signal.aborted) {
@@ -69,7 +65,7 @@ export class TopWatch {
     }
   }
 
-  /** Shows all of it on the terminal, until a person ends it. */
+  /** Runs the interactive screen until the user quits. */
   async onTerminal(): Promise<void> {
     const { clock } = this.#context.ports();
     const ended = new AbortController();
@@ -119,7 +115,7 @@ export class TopWatch {
     while (!signal.aborted) {
       const startedAt = clock.now();
       const since = clock.wallTime();
-      // A person is told soon; until a member answers it is asked on.
+      // Warn the user early, while the request keeps trying other members.
       const late = clock.setTimer(TOP_SILENCE_MS, () => take({ type: "silence", since }));
       try {
         if (!isPaused()) take({ type: "numbers", view: await this.look(signal) });
@@ -162,20 +158,20 @@ function mayPass(error: unknown): boolean {
   return error instanceof ClusterError && (error.retryable || PASSING.has(error.code));
 }
 
-/** Why something is told late. */
+/** The cause given for an event that was missed during a failover. */
 const SEEN_LATE = "noticed after switching to another member";
 
 /**
- * What happens in a cluster, as one member after another tells it. What is told by none, since it
- * happened between two of them, shows in the members that the next begins with.
+ * Merges successive members' watches into one event stream. Events missed during a failover are
+ * inferred from the next watch's initial member list.
  */
 export class ClusterEvents {
   readonly #names = new MemberNames();
-  /** What is known of each member; `undefined` before the first was asked. */
+  /** Each member's last known state; `undefined` before the first watch. */
   #states: Map<NodeId, string> | undefined;
   #master: unknown = null;
 
-  /** The events that a message of a watch tells of; `now`: the time of day. */
+  /** The events in a watch message. `now` is wall-clock time. */
   take({ type, id: _id, ...rest }: Message, now: number): TopEvent[] {
     if (type === "event") return [this.#hear(rest, now)];
     return type === "watch" ? this.#begin(rest, now) : [];
@@ -194,7 +190,7 @@ export class ClusterEvents {
       ? []
       : [{ event: "master", master, term, reason: SEEN_LATE }];
     const events = [...missed, ...changed].map((event) => this.#hear(event, now));
-    // At first all of it is news, and none of it has just happened.
+    // The first member list is the baseline, not a set of changes.
     return known === undefined ? [] : events;
   }
 

@@ -22,18 +22,18 @@ const HEADER = [
   ...["CPU", "SERVICES"],
 ];
 const RIGHT_ALIGNED = [3, 4, 5, 6, 7, 8, 9, 10];
-/** What is left out where there is no room, the first at first. */
+/** The order in which a narrow terminal drops columns. */
 const LEAVE_OUT = [11, 10, 8, 3, 6, 7, 9, 5, 2, 4];
 const NOTHING = "-";
-/** Rows of a terminal below which every line counts: no line is left empty. */
+/** The height below which blank separator lines are omitted. */
 const ROOMY_ROWS = 16;
-/** Rows that the chosen member needs, with the heads of the columns and the last line. */
+/** Rows for the header, the selected member and the footer. */
 const FEWEST_ROWS = 3;
-/** Lines that the sentence on the cluster's health has: its beginning says most. */
+/** Lines for the health summary, whose beginning matters most. */
 const SENTENCE_LINES = 2;
-/** Milliseconds after which a member should have heard whom to let in: twice the usual. */
+/** The policy age that is highlighted as stale: twice the usual. */
 const POLICY_OLD_MS: Millis = 10_000;
-/** Events that are shown where the members leave little room, and at most. */
+/** The minimum and maximum number of events shown. */
 const EVENTS_SHOWN = [3, 10] as const;
 
 const KEYS = [
@@ -51,7 +51,7 @@ const MEANINGS =
   "counts running and queued calls, and LAG the log entries that it is behind. RTT is " +
   "measured by the contacted member. A silent member is reported alive but does not answer.";
 
-/** The lines of the whole screen: no more than it has. */
+/** Renders the whole screen, in at most `rows` lines. */
 export function topLines(
   state: TopState,
   { rows }: Pick<TerminalSize, "rows">,
@@ -64,13 +64,13 @@ export function topLines(
     ? memberLines(state, room, rows >= ROOMY_ROWS, paint)
     : scrolled(pageLines(state, paint), state.scrolled, room);
   const fill = Array.from({ length: Math.max(0, room - lines.length) }, () => "");
-  // What is old is seen to be.
+  // Dim stale data.
   const isOld = state.silentSince !== undefined;
   const shown = [...above, ...lines].map((line) => isOld ? paint("gone", bare(line)) : line);
   return [...[...shown, ...fill].slice(0, rows - 1), footLine(state, now, paint)];
 }
 
-/** Lines of its page that are above the screen when its end is shown. */
+/** The current page's maximum scroll offset. */
 export function pageEnd(
   state: TopState,
   { rows }: Pick<TerminalSize, "rows">,
@@ -81,13 +81,13 @@ export function pageEnd(
   return Math.max(0, pageLines(state, paint).length - room);
 }
 
-/** What stands above each page. */
+/** The header of every page. */
 function linesAbove({ view }: TopState, rows: number, paint: Paint): string[] {
   const head = view === undefined ? ["…"] : headLines(view, paint, SENTENCE_LINES);
   return rows >= ROOMY_ROWS ? [...head, ""] : head.slice(0, Math.max(0, rows - FEWEST_ROWS));
 }
 
-/** The same as text that is printed once, with all members. */
+/** Renders all members and queues as text to print once. */
 export function plainTopLines(view: NumbersView, paint: Paint): string[] {
   const members = shownMembers({ view, filter: "", order: 0 });
   const queues = queueLines(view, paint);
@@ -99,7 +99,7 @@ export function plainTopLines(view: NumbersView, paint: Paint): string[] {
   ];
 }
 
-/** How the cluster is, and what it does. */
+/** The cluster's health and totals. */
 function headLines(
   { health, totals, term, members, losses = [] }: NumbersView,
   paint: Paint,
@@ -110,7 +110,7 @@ function headLines(
   const looping = members.flatMap(({ numbers }) => numbers?.crashLooping ?? []).length;
   const failures = `${formatRate(failuresPerSecond)} failed/s`;
   const parts = [
-    // At first, for a narrow terminal cuts the end off.
+    // First, because a narrow terminal truncates the end.
     ...looping === 0 ? [] : [paint("bad", `${looping} crash-looping (muster ps)`)],
     `${formatRate(callsPerSecond)} calls/s`,
     failuresPerSecond > 0 ? paint("bad", failures) : failures,
@@ -126,10 +126,7 @@ function headLines(
   return [...healthLines(health, paint).slice(0, sentenceLines), parts.join(", "), ...lossLines];
 }
 
-/**
- * A member lets others in by the last policy that it heard: a person should know when that was long
- * ago.
- */
+/** Members enforce the last policy that they received, so a stale one is highlighted. */
 function policyText(ageMs: Millis, paint: Paint): string {
   return paint(ageMs > POLICY_OLD_MS ? "doubtful" : undefined, `policy ${formatAge(ageMs)} old`);
 }
@@ -150,7 +147,7 @@ function memberLines(state: TopState, room: number, isRoomy: boolean, paint: Pai
   );
   const below = events.length === 0 ? [] : [...isRoomy ? [""] : [], ...events];
   const rows = Math.max(1, room - 1 - below.length);
-  // The chosen one stays in sight.
+  // Keep the selected member visible.
   const first = Math.max(0, Math.min(place - Math.floor(rows / 2), members.length - rows));
   const table = tableLines(members.slice(first, first + rows), paint, place - first);
   const nobody = members.length === 0 && state.view !== undefined ? ["  no such member"] : [];
@@ -184,7 +181,7 @@ function cellsOf(
   const role = sanitize(member.role);
   return [
     mark + sanitize(member.name),
-    // It lives, as others say, and does not answer us.
+    // "silent": gossip reports it alive, but it did not answer us.
     error === null ? paint(toneOfState(state), state) : paint("doubtful", "silent"),
     paint(role === "master" ? "name" : undefined, role),
     formatLatency(member.roundTripMs ?? null),
@@ -218,7 +215,7 @@ function pageLines({ page, why, view }: TopState, paint: Paint): readonly string
   return historyText(answer, names, paint).split("\n");
 }
 
-/** As much of a page as there is room for: at its end it scrolls no further. */
+/** The visible part of a page, never scrolled past its end. */
 function scrolled(lines: readonly string[], by: number, room: number): string[] {
   const first = Math.max(0, Math.min(by, lines.length - room));
   return lines.slice(first, first + room);

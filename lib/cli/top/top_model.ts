@@ -2,69 +2,69 @@ import type { ClusterError, JsonObject, NodeId } from "../../core/mod.ts";
 import { isHidden, type NumberedMember, type NumbersView } from "../../client/surveys/mod.ts";
 import type { Key, Tone } from "../terminal/mod.ts";
 
-/** Events that are kept to be shown: more than a screen has lines for. */
+/** Events to keep: more than fit on a screen. */
 const EVENTS_KEPT = 100;
 
-/** An event as it was told, and when. */
+/** A cluster event, ready to display. */
 export interface TopEvent {
-  /** What happened, in words. */
+  /** Its description. */
   readonly text: string;
-  /** What its colour says. */
+  /** Its colour. */
   readonly tone: Tone | undefined;
-  /** The time of day, in milliseconds since 1970. */
+  /** When it was received, in Unix milliseconds. */
   readonly at: number;
 }
 
-/** What led to a member's state, as a member answered `why`. */
+/** A `why` request and its reply. */
 export interface TopWhy {
-  /** Whose state. */
+  /** The member to explain. */
   readonly node: NodeId;
-  /** The answer, or why there is none; `undefined` while it is awaited. */
+  /** The reply or error; `undefined` while in flight. */
   readonly answer: JsonObject | ClusterError | undefined;
 }
 
-/** What stands in the place of the members. */
+/** The pages of the main area. */
 export type TopPage = "members" | "queues" | "why" | "help";
 
-/** All that `muster top` shows, and what a person did to it. */
+/** The data and UI state of `muster top`. */
 export interface TopState {
-  /** The numbers that were told last; `undefined` before the first. */
+  /** The latest statistics, if any. */
   readonly view: NumbersView | undefined;
-  /** Since when no member has answered, as a time of day; `undefined`: one does. */
+  /** The wall-clock time since which no member has answered, if so. */
   readonly silentSince: number | undefined;
-  /** The latest is the last. */
+  /** Recent events, oldest first. */
   readonly events: readonly TopEvent[];
   /** Which page is shown. */
   readonly page: TopPage;
-  /** What was asked last; `undefined` when nothing was. */
+  /** The current `why` request, if any. */
   readonly why: TopWhy | undefined;
-  /** Lines of the page that are above the screen. */
+  /** The scroll offset, in lines. */
   readonly scrolled: number;
-  /** The member that keys are for; `undefined`: the first. */
+  /** The selected member; `undefined` means the first. */
   readonly chosen: NodeId | undefined;
-  /** Which of `ORDERS` the members stand in. */
+  /** The sort order, as an index into `ORDERS`. */
   readonly order: number;
-  /** A text that all that are shown have in them. */
+  /** A substring that the members shown must contain. */
   readonly filter: string;
-  /** Whether what is typed is added to the filter. */
+  /** Whether keystrokes edit the filter. */
   readonly isTyping: boolean;
-  /** Whether the numbers stand still. */
+  /** Whether polling is paused. */
   readonly isPaused: boolean;
 }
 
-/** What happens to it. */
+/** An input to `topStep`. */
 export type TopInput =
-  /** `end`: lines of the page that can be above the screen, at most. */
+  /** `end` is the maximum scroll offset. */
   | { readonly type: "key"; readonly key: Key; readonly end: number }
   | { readonly type: "numbers"; readonly view: NumbersView }
   | { readonly type: "silence"; readonly since: number }
   | { readonly type: "event"; readonly event: TopEvent }
   | { readonly type: "why"; readonly why: TopWhy };
 
-/** What a person wants done beside. */
+/** An effect that the caller of `topStep` must perform. */
 export type TopWish = { readonly type: "end" } | { readonly type: "why"; readonly node: NodeId };
 
-/** How the members may stand; `of`: those with more of it come first. */
+/** The sort orders. Members sort by `of`, descending. */
 export const ORDERS: readonly {
   readonly name: string;
   readonly of?: (member: NumberedMember) => number;
@@ -78,7 +78,7 @@ export const ORDERS: readonly {
   { name: "round trip", of: ({ member }) => member.roundTripMs ?? -1 },
 ];
 
-/** Before anything was heard or typed. */
+/** The initial state. */
 export const TOP_BEGINNING: TopState = {
   view: undefined,
   silentSince: undefined,
@@ -93,7 +93,7 @@ export const TOP_BEGINNING: TopState = {
   isPaused: false,
 };
 
-/** The state after something has happened, and what is to be done. */
+/** Applies an input, and returns the new state and any effect. */
 export function topStep(state: TopState, input: TopInput): { state: TopState; wish?: TopWish } {
   switch (input.type) {
     case "key":
@@ -105,12 +105,12 @@ export function topStep(state: TopState, input: TopInput): { state: TopState; wi
     case "event":
       return { state: { ...state, events: [...state.events, input.event].slice(-EVENTS_KEPT) } };
     case "why":
-      // The person may look at something else by now.
+      // Ignore the reply if the user has moved on.
       return { state: input.why.node === state.why?.node ? { ...state, why: input.why } : state };
   }
 }
 
-/** The members that are to be seen, in their order. */
+/** The members to show, filtered and sorted. */
 export function shownMembers(
   { view, filter, order }: Pick<TopState, "view" | "filter" | "order">,
 ): readonly NumberedMember[] {
@@ -122,7 +122,7 @@ export function shownMembers(
   return amount === undefined ? shown : shown.toSorted((a, b) => amount(b) - amount(a));
 }
 
-/** Where the chosen member stands among those shown: the first, when it is not one of them. */
+/** The selected member's index in `shown`, or 0 if it is absent. */
 export function chosenPlace(state: TopState, shown: readonly NumberedMember[]): number {
   return Math.max(0, shown.findIndex(({ member }) => member.id === state.chosen));
 }
@@ -132,7 +132,7 @@ function textOf({ name, address, state, role, tags, services }: NumberedMember["
   return [name, address, state, role, ...pairs, ...services].join("\n").toLowerCase();
 }
 
-/** What a key does to the filter that is being typed. */
+/** Applies a key to the filter being typed. */
 function typed(state: TopState, key: Key): TopState {
   if ("character" in key) return { ...state, filter: state.filter + key.character };
   switch (key.name) {
@@ -175,7 +175,7 @@ function pressed(
   }
 }
 
-/** How far keys move; one that leads to an end leads there from everywhere. */
+/** How many rows each key moves. */
 const STEPS: Readonly<Record<string, number>> = {
   "down": 1,
   "j": 1,
