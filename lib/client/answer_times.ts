@@ -1,53 +1,48 @@
 import { type Clock, ClusterError, type Millis } from "../core/mod.ts";
 import { LONGEST_TRY_MS } from "./limits.ts";
 
-/** How long a request may take. */
+/** Timeouts and options of a request that is retried across members. */
 export interface AskTimeouts {
-  /** After which it fails with what failed last. */
+  /** The total timeout, after which the request fails with the last error. */
   readonly timeoutMs: Millis;
   /**
-   * After which a member that is silent is given up for another, if answers do not take longer of
-   * late. Default a little over 3 s.
+   * The timeout of one attempt, after which another member is tried. It grows while replies are
+   * slow. Default: just over 3 s.
    */
   readonly tryMs?: Millis;
-  /** Whether each try waits for room in the client's request window. */
+  /** Whether each attempt waits for room in the client's request window. */
   readonly isPaced?: boolean | undefined;
-  /** Gives it up. */
+  /** Cancels the request. */
   readonly signal?: AbortSignal | undefined;
-  /** Told of each try that failed and is made again. */
+  /** Called with each retryable failure. */
   readonly onFailure?: (error: ClusterError) => void;
-  /** The trace that it belongs to. */
+  /** The request's W3C `traceparent`. */
   readonly traceparent?: string | undefined;
   /** The W3C `tracestate` that accompanies `traceparent`. */
   readonly tracestate?: string | undefined;
 }
 
-/** The part by which the patience for slow answers goes back with each that is faster. */
+/** The fraction by which the timeout shrinks toward its target with each faster reply. */
 const FORGOTTEN_PART = 1 / 16;
 
 /**
- * For how long a client waits for one answer of the leader, before it asks through another member.
+ * An adaptive timeout for one attempt at a request to the leader.
  *
- * Where a disk or a machine is slow all that is asked is answered late. Asking again then adds to
- * the work, which makes the answers later still: in the end everything is asked again and again,
- * and nothing is answered in time. So the wait is reckoned as TCP reckons when to send anew (RFC
- * 6298): twice what answers take, and twice as long after none came.
+ * When a disk or machine is slow, retries add load and delay replies further, until none arrives in
+ * time. So, like TCP's retransmission timeout (RFC 6298), this one is twice the observed latency,
+ * and doubles after a timeout.
  */
 export class AnswerTimes {
   readonly #clock: Pick<Clock, "now">;
   #bearableMs: Millis = 0;
 
-  /** Knows of no answer yet. */
   constructor(clock: Pick<Clock, "now">) {
     this.#clock = clock;
   }
 
   /**
-   * Asks once.
-   *
-   * @param leastMs how long to wait at least.
-   * @param leftMs what the caller has left.
-   * @param ask is told how long to wait, and fails with `TIMEOUT` after that.
+   * Makes one attempt, with a timeout of at least `leastMs` but at most the caller's `leftMs`.
+   * `ask` must fail with `TIMEOUT` after `withinMs`.
    */
   async ask<T>(
     leastMs: Millis,
@@ -61,7 +56,7 @@ export class AnswerTimes {
       this.#learn(2 * (this.#clock.now() - askedAt));
       return answer;
     } catch (error) {
-      // All that were asked together say the same, which counts once.
+      // Attempts that time out together double the timeout only once.
       const isLate = error instanceof ClusterError && error.code === "TIMEOUT";
       if (isLate) this.#learn(Math.max(this.#bearableMs, 2 * withinMs));
       throw error;

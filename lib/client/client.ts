@@ -35,13 +35,11 @@ import { CLIENT_SILENCE_MS } from "./limits.ts";
 import { SilenceWatch } from "./silence_watch.ts";
 import { HANDLER_MESSAGES, type Lane, Outbox } from "../streams/mod.ts";
 
-/**
- * What ends an attempt to connect as a whole, however many addresses there are, and who will do.
- */
+/** Limits a whole connection attempt, over all addresses, and says which members are acceptable. */
 export interface ConnectBounds extends Omit<FirstLinkOptions, "eachMs"> {
-  /** The cluster that is meant; any by default. */
+  /** The expected cluster. Default: any. */
   readonly cluster?: ClusterId | undefined;
-  /** After how long a silent member is given up. Default: `CLIENT_SILENCE_MS`. */
+  /** The silence after which the member counts as unreachable. Default: `CLIENT_SILENCE_MS`. */
   readonly silenceMs?: Millis;
 }
 
@@ -49,7 +47,7 @@ export interface ConnectBounds extends Omit<FirstLinkOptions, "eachMs"> {
 export interface Referral {
   /** The member. */
   readonly node: NodeIdentity;
-  /** Where it says that the voters are. Their certificates are checked as always. */
+  /** The voters' addresses, as the member reports them. Their certificates are still verified. */
   readonly voters: readonly Address[];
 }
 
@@ -62,25 +60,25 @@ export interface ClientPorts extends Pick<Ports, "clock" | "network"> {
 /** Requests about one node, which the voter in between must not answer for itself. */
 const NODE_REQUESTS: ReadonlySet<string> = new Set(["status", "leave", "reload-config"]);
 
-/** A program that uses a cluster without being a member: it talks through one member. */
+/** A client's connection to one member. */
 export class Client implements AsyncDisposable {
-  /** The member that it talks to. */
+  /** The connected member. */
   readonly node: NodeIdentity;
   /** The member that was addressed: `node`, unless that is a voter relaying to a non-voter. */
   target: NodeIdentity;
-  /** The cluster of that member; `undefined` when it was still joining one. */
+  /** That member's cluster; `undefined` if it was still joining one. */
   readonly cluster: ClusterId | undefined;
-  /** Resolves when the link is over, whichever side ended it. */
+  /** Resolves when either side has closed the connection. */
   readonly closed: Promise<void>;
-  /** Sees each message of the member first, and returns whether it has handled it. */
+  /** Sees each incoming message first, and returns whether it has handled it. */
   intercept: ((message: Message) => boolean) | undefined;
-  /** Whether it gave the member up as silent, rather than seeing the connection close. */
+  /** Whether the client disconnected because the member was unresponsive. */
   wasSilent = false;
   readonly #clock: Clock;
   readonly #connection: Connection;
   readonly #silence: SilenceWatch;
   readonly #calls: ConnectionCalls;
-  /** What takes the answers to requests, by the number of each, which no call has either. */
+  /** Response callbacks by request id. Requests and calls share one id sequence. */
   readonly #requests = new Map<number, (answer: Message | ClusterError) => void>();
   #failure: ClusterError | undefined;
 
@@ -108,12 +106,10 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Connects to the first of the addresses that answers; they are tried overlapping.
+   * Connects to the first address that answers, with overlapping attempts.
    *
    * @param timeout for each address.
-   * @param bounds what ends the attempt as a whole.
-   * @throws {ClusterError} `NO_CLUSTER`, with what came of each address; `OTHER_CLUSTER` when
-   * another cluster than the one meant answers.
+   * @throws {ClusterError} `NO_CLUSTER`, with each address's failure, or `OTHER_CLUSTER`.
    */
   static connect(
     ports: ClientPorts,
@@ -150,7 +146,7 @@ export class Client implements AsyncDisposable {
     });
   }
 
-  /** Calls a service: of the member named, or of any that offers it. */
+  /** Calls a service on the named member, or on any member that offers it. */
   call(request: OutgoingRequest): Promise<Json> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#connection.isClosing) {
@@ -161,10 +157,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Asks the member something; the answer has the request's type. `members` that come in pages are
-   * asked for until all are there.
-   *
-   * @param timeout for each page.
+   * Sends a request, and returns the response, which has the same type. It fetches all pages of a
+   * member list; `timeout` applies to each.
    */
   async request(message: Message, timeout: Millis): Promise<Message> {
     if (this.target !== this.node && NODE_REQUESTS.has(message.type)) {
@@ -228,8 +222,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Asks for something that goes on: the first answer, then every message that follows. A reader
-   * that is too slow gets an error instead of a gap.
+   * Yields the response to a request, then every later message with its id. A slow reader gets
+   * `OVERLOADED` instead of a gap.
    */
   async *stream(message: Message): AsyncGenerator<Message, void, void> {
     if (this.#failure !== undefined) throw this.#failure;
@@ -253,7 +247,7 @@ export class Client implements AsyncDisposable {
         queue = [];
         for (const next of batch) {
           if (next instanceof ClusterError) throw next;
-          // What changes meanwhile waits in the queue, behind the members that it changes.
+          // Events that arrive meanwhile stay queued behind the member list that they change.
           yield await wholeAnswer(
             next,
             (after) => this.#ask({ type: "members", after }, CALL_TIMEOUT_MS),
@@ -267,8 +261,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Asks the member nothing more, since another is asked. Only calls of programs go on, which
-   * nobody makes again; the link is closed behind the last.
+   * Stops using this member after a failover. Application calls continue, since they would not be
+   * retried; the connection closes after the last one.
    */
   leave(): void {
     const reason = `Switched from ${this.node.name} to another member`;
@@ -278,18 +272,18 @@ export class Client implements AsyncDisposable {
     this.#hearBye();
   }
 
-  /** Asks nothing more; the link is closed behind the last answer. */
+  /** Starts no more calls, and closes the connection after the last response. */
   finish(): void {
     this.#hearBye();
   }
 
-  /** Closes the link in order. */
+  /** Closes the connection gracefully. */
   async close(): Promise<void> {
     this.#connection.close("done");
     await this.closed;
   }
 
-  /** Closes the link in order. */
+  /** Closes the connection gracefully. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
@@ -316,7 +310,7 @@ export class Client implements AsyncDisposable {
     if (!this.#requests.has(id)) this.#settled();
   }
 
-  /** The member closes, and lets us do it: once everything that it owes us is there. */
+  /** Starts a graceful close: this side disconnects once all responses have arrived. */
   #hearBye(): void {
     this.#connection.isClosing = true;
     this.#connection.settled = () => this.#settled();
@@ -330,7 +324,7 @@ export class Client implements AsyncDisposable {
     }
   }
 
-  /** The member is silent: nobody waits for it, nor for its link to be over in order. */
+  /** Fails everything at once, without waiting for the silent member's connection to close. */
   #giveUp(seconds: number): void {
     this.wasSilent = true;
     this.#failure ??= new ClusterError(
@@ -352,7 +346,6 @@ export class Client implements AsyncDisposable {
     this.#calls.stop();
   }
 
-  /** Fails all that waits for the member. */
   #fail(failure: LinkFailure): void {
     this.#calls.closed(this.#connection, failure);
     this.#failRequests();
@@ -386,12 +379,12 @@ function noMember(tried: readonly FailedDial[]): ClusterError {
   );
 }
 
-/** How the other side ends a link that it takes, and has no room for yet. */
+/** The failure kinds of a connection that the peer accepted and then dropped. */
 const HUNG_UP: ReadonlySet<unknown> = new Set(["closed", "reset"]);
 
 /**
- * Whether one of the addresses took the connection and hung up before it said anything, as a member
- * of a secured cluster does when too many connect at once: it may have room soon.
+ * Whether an address accepted the connection and closed it without a response. A secured member
+ * does that when too many clients connect at once, so a retry may succeed.
  */
 export function isHungUp({ code, details }: ClusterError): boolean {
   const tried = details?.["tried"];
@@ -399,10 +392,7 @@ export function isHungUp({ code, details }: ClusterError): boolean {
     tried.some((dial) => isJsonObject(dial) && HUNG_UP.has(dial["kind"]));
 }
 
-/**
- * A stranger where a member was is an answer, as is a node that is not there yet; the silence of
- * others is not.
- */
+/** The error to report if a node refused the connection, which says more than `NO_CLUSTER`. */
 function strangerAmong(
   tried: readonly FailedDial[],
   meant: ClusterId | undefined,
@@ -417,7 +407,7 @@ function strangerAmong(
   );
 }
 
-/** What a member said to whom it does not let in, with where that was. */
+/** A member's access or quorum refusal, prefixed with its address. */
 function barredBy(tried: readonly FailedDial[]): ClusterError | undefined {
   const barred = tried.find(({ refusal }) => ACCESS_CODES.has(refusal?.code ?? "")) ??
     tried.find(({ refusal }) => refusal?.code === "NO_QUORUM");
@@ -428,10 +418,9 @@ function barredBy(tried: readonly FailedDial[]): ClusterError | undefined {
 }
 
 /**
- * Makes an answer whole that may be the first page of several.
+ * Completes a paginated member list. `more` fetches the page after a cursor.
  *
- * @param more asks for the page after that.
- * @throws {ClusterError} `BAD_MESSAGE` when the pages make no way.
+ * @throws {ClusterError} `BAD_MESSAGE` if the cursor does not advance or the list is too long.
  */
 export async function wholeAnswer(
   first: Message,

@@ -23,24 +23,23 @@ import type {
 import type { AskTimeouts } from "./answer_times.ts";
 import type { FailoverClient } from "./failover_client.ts";
 
-/** Milliseconds for which one member may be silent before another is asked. */
+/** Milliseconds to wait for one member before trying another. */
 const TRY_MS: Millis = 1_000;
 
-/** How long a request goes on, by the time that its caller has. */
+/** Derives a request's timeouts from its caller's timeout. */
 export type TimeoutsOf = (request: StateRequest, withinMs: Millis) => AskTimeouts;
 
 /**
- * The shared state as programs outside of the cluster have it: through one member after another.
+ * The replicated state as a client reaches it, with failover between members.
  *
- * A request may so be made twice: a command has to be harmless when repeated, or numbered by its
- * caller.
+ * A request may be sent twice, so a command must be idempotent or numbered by its caller.
  */
 export class ClientEngine implements StateEngine {
   readonly clock: Clock;
   readonly #client: FailoverClient;
   readonly #timeoutsOf: TimeoutsOf;
 
-  /** Asks the members that the client reaches. */
+  /** Sends requests through `client`. */
   constructor(clock: Clock, client: FailoverClient, timeoutsOf: TimeoutsOf = timeoutsOfMember) {
     this.clock = clock;
     this.#client = client;
@@ -71,7 +70,7 @@ export class ClientEngine implements StateEngine {
     return this.#client.onLost(callback);
   }
 
-  /** Asks one member after another until one has an answer. */
+  /** Sends a request, failing over until a member answers. */
   ask<Request extends StateRequest>(
     request: Request,
     { timeoutMs = 0, signal, traceparent }: AskOptions = {},
@@ -84,7 +83,7 @@ export class ClientEngine implements StateEngine {
   }
 }
 
-/** A question that waits for news is silent while there is none. */
+/** A watch gets a longer attempt, because it is not answered until something changes. */
 function timeoutsOfMember(request: StateRequest, withinMs: Millis): AskTimeouts {
   const tryMs = request.op === "watch"
     ? (request.waitMs ?? WATCH_POLL_MS) + LEADER_WAIT_MS

@@ -72,49 +72,45 @@ import {
   type TopicHandler,
 } from "../pubsub/client/mod.ts";
 
-/** Milliseconds for which one member may be silent before another is asked. */
+/** Milliseconds to wait for one member before trying another. */
 const TRY_MS: Millis = 1_000;
-/**
- * Milliseconds that a watch looks for a member that goes on telling: a failover, and a machine that
- * starts.
- */
+/** Milliseconds that a watch tries to reconnect: enough for a failover and a machine restart. */
 const WATCH_PATIENCE_MS: Millis = 30_000;
-/** Stands for the master: the member that is asked finds it. */
+/** A placeholder for the master's id; the connected member finds the real master. */
 const MASTER: NodeId = "master";
 
-/** What fails since the client is closed says so. */
 const CLOSED = "The client is closed";
 
-/** What {@linkcode ClusterClient.watch} tells. */
+/** What {@linkcode ClusterClient.watch} yields. */
 export type ClusterEvent =
-  /** The members as they are: at first, and whenever another member goes on telling. */
+  /** The full member list: sent first, and again after each reconnection. */
   | { event: "members"; through: string; view: MembersView }
-  /** Something happened. */
+  /** An event of the connected member. */
   | NodeEvent;
 
 /**
- * A program's access to a cluster without being a member: it needs no port of its own, is not
- * probed and cannot vote.
+ * Access to a cluster for a program that is not a member. It listens on no port, is not probed and
+ * cannot vote.
  *
- * It goes through one member, and through another when that leaves, dies or falls silent; but never
- * into another cluster (`OTHER_CLUSTER`). While it asks the shared state often, it has a second
- * link, to the master. Reads and writes of that state are repeated until they are answered, each
- * write is done once; a call that may have been started is never repeated.
+ * It connects to one member, and fails over to another when that one leaves, dies or stops
+ * responding, but never to a different cluster (`OTHER_CLUSTER`). While it uses the replicated
+ * state heavily, it also connects to the master. State reads and writes are retried, and each write
+ * is applied once. A call that may have started is not resent by the client.
  */
 export interface ClusterClient
   extends AsyncDisposable, EventAccess, QueueAccess, TransactionAccess {
-  /** The cluster. */
+  /** The cluster's id. */
   readonly cluster: ClusterId;
   /** The name of the member that it is connected to; `undefined` while it switches to another. */
   readonly member: string | undefined;
-  /** The small consistent state that the members share. */
+  /** The replicated key-value store. */
   readonly kv: KvClient;
   /**
-   * Calls a service of the member named, or of any that offers it.
+   * Calls a service on the named member, or on any member that offers it.
    *
    * @returns the reply's body.
-   * @throws {ClusterError} the handler's error, `UNKNOWN_SERVICE`, `UNKNOWN_MEMBER`, `TIMEOUT`, …;
-   * with `outcome: "unknown"` in its details it may have been done all the same.
+   * @throws {ClusterError} the handler's error, `UNKNOWN_SERVICE`, `UNKNOWN_MEMBER`, `TIMEOUT`, …
+   * If its details have `outcome: "unknown"`, the call may have run.
    */
   call<Reply = Json, Body = unknown>(
     service: string,
@@ -149,35 +145,35 @@ export interface ClusterClient
     options?: Omit<SubscribeOptions, "group">,
   ): Promise<Subscription<Body>>;
   /**
-   * Acquires a lock that one holder in the cluster has at a time; see `Node.lock`.
+   * Acquires a cluster-wide exclusive lock; see `Node.lock`.
    *
    * @throws {ClusterError} `LOCKED`, `CANCELLED`, `TIMEOUT`, `NO_QUORUM`.
    */
   lock(name: string, options?: LockOptions): Promise<Lock>;
   /**
-   * Asks for a lease, and keeps it alive until it is revoked or lost; see `Node.lease`.
+   * Creates a lease, and renews it until it is revoked or lost; see `Node.lease`.
    *
    * @throws {ClusterError} `NO_QUORUM`.
    */
   lease(ttlMs?: Millis): Promise<Lease>;
-  /** The members, as the member that is asked sees them. */
+  /** The member list, as the connected member sees it. */
   members(options?: AskOptions): Promise<MembersView>;
   /**
-   * Everything that happens from now on, until the loop over it ends or the signal is aborted.
+   * Yields the member list and then cluster events, until the loop ends or the signal is aborted.
    *
-   * @throws {ClusterError} `NO_CLUSTER` when no member answers for 30 s, `OTHER_CLUSTER`.
+   * @throws {ClusterError} `NO_CLUSTER` if no member answers for 30 s, or `OTHER_CLUSTER`.
    */
   watch(options?: { signal?: AbortSignal | undefined }): AsyncGenerator<ClusterEvent, void, void>;
-  /** Withdraws offers, releases locks and leases, and closes the link. */
+  /** Withdraws offers, releases locks and leases, and closes the connection. */
   close(): Promise<void>;
 }
 
 /**
- * Connects to the first of the addresses at which a member answers.
+ * Connects to the first address at which a member answers.
  *
- * @param timeoutMs for the whole of it.
+ * @param timeoutMs for the whole attempt.
  * @param requestTimeoutMs replaces the default timeouts of calls and key operations.
- * @throws {ClusterError} `NO_CLUSTER`, with what came of each address.
+ * @throws {ClusterError} `NO_CLUSTER`, with each address's failure.
  */
 export async function connectTo(
   ports: Ports,
@@ -401,7 +397,7 @@ class MemberlessClient implements ClusterClient {
   }
 }
 
-/** A client's way to the state: whichever member is asked finds the leader itself. */
+/** A client's route to the state. The connected member forwards requests to the leader. */
 class ClientRoute implements StateRoute {
   readonly isMajorityDead = false;
   readonly whyStopped = CLOSED;
@@ -428,15 +424,15 @@ class ClientRoute implements StateRoute {
     timeoutMs: Millis,
     { signal, traceparent }: Pick<AskOptions, "signal" | "traceparent">,
   ): Attempt<AnswerTo<Request>> {
-    // Nothing but the caller's signal ever ends it: it needs no controller of its own.
+    // Only the caller's signal cancels it, so it needs no controller of its own.
     const answer = this.#engine.ask(request, { timeoutMs, signal, traceparent });
     return { answer, giveUp: () => {} };
   }
 
-  /** Another member is asked by then. */
+  /** Nothing to do: `FailoverClient` has already switched members. */
   reportFailure(): void {}
 
-  /** What failed last says more than that there is no majority: perhaps nobody answers at all. */
+  /** Prefers the last error to `NO_QUORUM`, since no member may be reachable at all. */
   noLeaderError(cause: unknown): ClusterError {
     return cause instanceof ClusterError ? cause : noLeader(cause);
   }

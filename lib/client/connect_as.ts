@@ -3,10 +3,10 @@ import type { SecuredPorts, Token } from "../security/mod.ts";
 import { Client } from "./client.ts";
 
 /**
- * Connects to a node with a token: the node judges what that allows.
+ * Returns a function that connects to a node with a token, which the node verifies.
  *
- * @param ports of programs without a token, made when one of them connects.
- * @param securedPorts the ports of secured links; loaded with the first token.
+ * @param ports called for each connection.
+ * @param securedPorts called only when there is a token, so that TLS loads lazily.
  */
 export function connectAs(
   ports: () => Ports,
@@ -23,11 +23,7 @@ export function connectAs(
   };
 }
 
-/**
- * The ports of a program that uses a secured cluster with a token, and is not a member of it.
- *
- * @param secured the ports of secured links.
- */
+/** Ports that connect a client to a secured cluster with a token. */
 export async function portsWithToken(
   secured: SecuredPorts,
   ports: Ports,

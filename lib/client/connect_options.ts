@@ -16,15 +16,15 @@ import { readContexts, type SavedCluster, type UserSettings } from "./saved_clus
  */
 export interface ConnectOptions {
   /**
-   * Members to go through, as `HOST[:PORT]`: an array, or a string with commas. Default:
+   * Members to connect to, as `HOST[:PORT]`: an array or a comma-separated string. Default:
    * `MUSTER_CLUSTERIP`, or else `127.0.0.1:8001`.
    */
   clusterip?: string | readonly string[] | undefined;
   /** How long connecting may take, in milliseconds. Default: `MUSTER_TIMEOUT`, or else 10,000. */
   timeoutMs?: number | undefined;
   /**
-   * For a secured cluster: a token for programs, as `muster token create --role` prints it, or
-   * `@FILE`. Default: `MUSTER_TOKEN`.
+   * For a secured cluster: an access token from `muster token create --role`, or `@FILE`. Default:
+   * `MUSTER_TOKEN`.
    */
   token?: string | undefined;
   /**

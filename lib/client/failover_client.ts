@@ -41,11 +41,11 @@ import {
 import { type Client, type ConnectBounds, isHungUp } from "./client.ts";
 import { PinnedCluster } from "./pinned_cluster.ts";
 
-/** Milliseconds before the members are tried again when none answered. */
+/** Milliseconds between retries. */
 const RETRY_MS = 100;
-/** Milliseconds for which a member may be silent: it may have to wait for a leader itself. */
+/** Default milliseconds for one attempt: the member may itself have to wait for a leader. */
 const SILENT_MS = LEADER_WAIT_MS + RETRY_MS;
-/** Failures of a call that was not started with which another member may do better. */
+/** Error codes for which an unstarted call is retried through another member. */
 const PASSING: ReadonlySet<string> = new Set([
   "NO_CLUSTER",
   "NOT_A_MEMBER",
@@ -54,10 +54,9 @@ const PASSING: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A client that outlives the member it talks to: it knows the others, and goes on through them, as
- * long as they are of the cluster that it began with.
+ * A client that fails over to other members of the cluster that it first connected to.
  *
- * A request may so be served twice: only what is harmless when repeated is asked here.
+ * Except with `call`, a request may be served twice, so it must be safe to repeat.
  */
 export class FailoverClient implements AsyncDisposable {
   /** The timeout of a call that has none, instead of `CALL_TIMEOUT_MS`. */
@@ -69,14 +68,14 @@ export class FailoverClient implements AsyncDisposable {
   readonly #window: RequestWindow;
   /** Until then the member counts as busy, not silent, because it has answered a probe. */
   #busyUntil: Millis = -Infinity;
-  /** The next to try is the first; at most `KNOWN_MEMBERS`. */
+  /** In the order in which to try them. Learned addresses fill it up to `KNOWN_MEMBERS`. */
   #addresses: Address[];
   #client: Client | undefined;
   #connecting: Promise<Client> | undefined;
-  /** Those that it talked to before, while something of programs still goes on there. */
+  /** Former connections that still have application calls in flight. */
   readonly #left = new Set<Client>();
   readonly #onLost = new Set<() => void>();
-  /** Aborted when it is closed: no request waits for its next try then. */
+  /** Aborted on close, to end the pauses between retries. */
   readonly #over = new AbortController();
   #isClosed = false;
 
@@ -90,13 +89,12 @@ export class FailoverClient implements AsyncDisposable {
   }
 
   /**
-   * Connects to the first of the addresses that answers, and learns of the other members. A node
-   * that is still joining a cluster is waited for, and so is a busy one: where a thousand programs
-   * come at once the last of them is answered late, or has to come again.
+   * Connects to the first address that answers, and discovers the other members. It retries while a
+   * node is still joining, or is too busy because many clients connect at once.
    *
-   * @param bounds what ends the attempt as a whole. Default: `DIAL_MS` for each address.
-   * @throws {ClusterError} `NO_CLUSTER`, also when it was given up, or `NOT_A_MEMBER` when a node
-   * joins for too long.
+   * @param bounds limits the whole attempt. Default: `DIAL_MS` for each address.
+   * @throws {ClusterError} `NO_CLUSTER`, also if aborted, or `NOT_A_MEMBER` if a node takes too
+   * long to join.
    */
   static async connect(
     ports: Ports,
@@ -124,7 +122,7 @@ export class FailoverClient implements AsyncDisposable {
     return client;
   }
 
-  /** The cluster that it began with. */
+  /** The cluster that it first connected to. */
   get cluster(): ClusterId | undefined {
     return this.#cluster.id;
   }
@@ -135,10 +133,8 @@ export class FailoverClient implements AsyncDisposable {
   }
 
   /**
-   * Calls back whenever the link to a member broke: a caller that relies on what it was told should
-   * ask again.
-   *
-   * @returns what stops that.
+   * Calls `callback` whenever the connection breaks, so that callers can refresh what they rely on.
+   * Returns the function that unsubscribes.
    */
   onLost(callback: () => void): () => void {
     this.#onLost.add(callback);
@@ -146,11 +142,11 @@ export class FailoverClient implements AsyncDisposable {
   }
 
   /**
-   * Asks the shared state, through one member after another until one has an answer.
+   * Sends a request to the replicated state, failing over until a member answers.
    *
-   * @returns the state's outcome, its errors included.
-   * @throws {ClusterError} `CANCELLED`, `OTHER_CLUSTER` when another cluster answers and ours does
-   * not, or what failed last; with `outcome: "unknown"` when a command may have been done.
+   * @returns the state's outcome, which may be an error.
+   * @throws {ClusterError} `CANCELLED`, `OTHER_CLUSTER` if only a different cluster answers, or the
+   * last error; with `outcome: "unknown"` if a command may have been applied.
    */
   ask<Request extends StateRequest>(
     request: Request,
@@ -223,9 +219,8 @@ export class FailoverClient implements AsyncDisposable {
   }
 
   /**
-   * Asks a member what it knows, through one after another until one answers.
+   * Sends a request with failover, and returns the response without `type` and `id`.
    *
-   * @returns the answer, without the fields of the envelope.
    * @throws {ClusterError} as `ask`.
    */
   async request(message: Message, patience: AskTimeouts): Promise<JsonObject> {
@@ -236,10 +231,9 @@ export class FailoverClient implements AsyncDisposable {
   }
 
   /**
-   * Asks one member several things that belong together, and another for all of them when it does
-   * not answer.
+   * Runs several related requests on one member, and repeats all of them on another after a
+   * retryable failure. They must be safe to repeat.
    *
-   * @param ask may be called again: what it asks is harmless when repeated.
    * @throws {ClusterError} as `ask`.
    */
   askTogether<T>(
@@ -250,17 +244,16 @@ export class FailoverClient implements AsyncDisposable {
   }
 
   /**
-   * Calls a service. A call that may have been started is never made again: what became of it is
-   * unknown then.
+   * Calls a service. A call that may have started is never resent, so its outcome may be unknown.
    *
-   * @throws {ClusterError} the handler's, or as `ask`.
+   * @throws {ClusterError} the handler's error, or as `ask`.
    */
   call(request: OutgoingRequest): Promise<Json> {
     const { timeoutMs = this.defaultTimeoutMs ?? CALL_TIMEOUT_MS, signal } = request;
     const fate: CallFate = { isUnstarted: true };
     // A stream has no deadline, but does not look for a member forever.
     const openBy = request.pipe && this.#ports.clock.now() + CALL_TIMEOUT_MS;
-    // A member that asked several others has tried what there is: it decides, and nobody behind it.
+    // `details.tries` means that the member has already retried on others, so its error is final.
     const isOver = ({ code, details }: ClusterError) =>
       !fate.isUnstarted || !PASSING.has(code) || details?.["tries"] !== undefined ||
       (openBy !== undefined && this.#ports.clock.now() > openBy);
@@ -284,10 +277,9 @@ export class FailoverClient implements AsyncDisposable {
   }
 
   /**
-   * What happens in the cluster: the members at first, then each change; and again from the
-   * beginning whenever another member goes on telling.
+   * Yields the member list and then each change, starting over after every failover.
    *
-   * @throws {ClusterError} when no member has answered for a while, or another cluster does.
+   * @throws {ClusterError} if no member answers in time, or a different cluster does.
    */
   async *watch(patience: AskTimeouts): AsyncGenerator<Message, void, void> {
     const { signal } = patience;
@@ -312,7 +304,8 @@ export class FailoverClient implements AsyncDisposable {
           if (!isPassing || this.#isClosed) throw error;
           this.#drop(client);
         } finally {
-          // One that waits for a message ends with its link alone: nobody waits for it here.
+          // Not awaited: a generator that is waiting for a message may not return until the
+          // connection closes.
           void stream.return();
         }
       }
@@ -322,8 +315,10 @@ export class FailoverClient implements AsyncDisposable {
   }
 
   /**
-   * @param isOver whether a failure that may pass is final all the same.
-   * @param doubt is set when a try before the last one may have been done.
+   * Runs `attempt` with retries and failover.
+   *
+   * @param isOver whether a retryable error is final anyway.
+   * @param doubt is set if a failed attempt may have taken effect.
    */
   async #anew<T>(
     patience: AskTimeouts,
@@ -336,9 +331,9 @@ export class FailoverClient implements AsyncDisposable {
     checkSignal(signal);
     const giveUpAt = clock.now() + timeoutMs;
     let client: Client | undefined;
-    /** What a member said of a missing majority or database, if nothing else was said since. */
+    /** The last report of a missing quorum or database, if only timeouts have followed it. */
     let outage: ClusterError | undefined;
-    /** What a try came to that had all its time, if it was silence. */
+    /** The last timeout of an attempt that had its full time. */
     let late: ClusterError | undefined;
     let isCutShort = false;
     const once = async () => {
@@ -382,7 +377,7 @@ export class FailoverClient implements AsyncDisposable {
     return client;
   }
 
-  /** Closes the link, and gives up what is asked. */
+  /** Closes all connections, and fails pending requests. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true;
     this.#over.abort();
@@ -404,10 +399,11 @@ export class FailoverClient implements AsyncDisposable {
   }
 
   /**
-   * Connects to a member. Where ours was a node may be that is just joining a cluster, or founding
-   * one: it is asked again soon, for if that is another, what its client holds is lost at once.
+   * Connects to a member. If a node at a known address is joining or founding a cluster, it is
+   * polled quickly: should that be a different cluster, this client's locks are already lost.
    *
-   * @param eachMs for each address. Default: less than at first, as there are others.
+   * @param eachMs for each address. The default is shorter than for the first connection, since
+   * other members are known.
    */
   async #connect(eachMs: Millis = REDIAL_MS, bounds: ConnectBounds = {}): Promise<Client> {
     const { clock } = this.#ports;
@@ -444,7 +440,7 @@ export class FailoverClient implements AsyncDisposable {
       }
       this.#addresses = [...known.values()];
     } catch {
-      // What it knows already has to do.
+      // Keep the addresses that are already known.
     }
   }
 
@@ -457,7 +453,7 @@ export class FailoverClient implements AsyncDisposable {
     ];
   }
 
-  /** Asks a member nothing more; what programs have called there is not made again, and goes on. */
+  /** Stops using a member. Application calls in flight on it continue. */
   #drop(client: Client): void {
     if (this.#client !== client) return;
     this.#client = undefined;
@@ -471,8 +467,8 @@ export class FailoverClient implements AsyncDisposable {
 }
 
 /**
- * What a request failed with whose last try may have had no time left: then what came of the one
- * before tells more, and whether a command was done is as unknown as after that try.
+ * Replaces a final timeout, whose attempt may have had too little time, with the more informative
+ * earlier error. The details keep whether the outcome is unknown.
  */
 function asBefore(error: unknown, before: ClusterError): unknown {
   if (!(error instanceof ClusterError) || error.code !== "TIMEOUT") return error;
@@ -483,7 +479,6 @@ function asBefore(error: unknown, before: ClusterError): unknown {
   return new ClusterError(code, before.message, { cause: error, details });
 }
 
-/** Throws `CANCELLED` when the caller gave up. */
 function checkWanted(signal: AbortSignal | undefined): void {
   if (signal?.aborted !== true) return;
   throw new ClusterError("CANCELLED", "The caller gave up", { cause: signal.reason });

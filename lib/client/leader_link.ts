@@ -23,53 +23,51 @@ import {
 } from "./limits.ts";
 import type { PinnedCluster } from "./pinned_cluster.ts";
 
-/** Asks something through a link, for so long. */
+/** Makes a call through a given connection, with a timeout. */
 export type CallThrough = (client: Client, timeoutMs: Millis) => Promise<Json>;
 
-/** The longest address that an answer may name. */
+/** The longest leader address accepted in a reply. */
 const ADDRESS_CHARACTERS = 300;
 
 /**
- * The second link of a client that asks the shared state often: straight to the member that leads.
+ * A second connection, directly to the leader, for a client that uses the state heavily.
  *
- * Any member takes a request, and passes on what only the leader can answer; the answer then says
- * where the leader is. The two ways between those members took 13 to 26 % of the time of a write.
- * So a client that hears this `LEADER_LINK_AFTER` times in a second goes there itself.
+ * Any member forwards requests to the leader, and adds the leader's address to the reply. That hop
+ * was measured at 13 to 26 % of write latency, so a client connects directly after
+ * `LEADER_LINK_AFTER` forwarded requests in a second.
  *
- * Nobody depends on this link: while there is none, and whenever it fails, the client's own member
- * is asked, which also knows first who leads next.
+ * This is only an optimization. Without the connection, or when it fails, requests go to the
+ * client's own member, which is also the first to learn of a new leader.
  */
 export class LeaderLink {
   readonly #ports: Pick<Ports, "clock" | "random">;
   readonly #cluster: PinnedCluster;
   #client: Client | undefined;
-  /** Answers since `#countedFrom` that another member than the one asked had to give. */
+  /** Forwarded requests since `#countedFrom`. */
   #passedOn = 0;
   #countedFrom: Millis = -Infinity;
   #connecting: Promise<void> | undefined;
-  /** Links in a row that failed before the leader answered anything. */
+  /** Consecutive connection failures since the leader last replied. */
   #failures = 0;
-  /** Until when no link is tried, since the last one failed. */
+  /** The end of the backoff after a failure. */
   #restsUntil: Millis = -Infinity;
   #usedAt: Millis = 0;
   #idle: Timer | undefined;
-  /** Leaders of before, until they have answered. */
+  /** Connections to former leaders that are still closing. */
   readonly #left = new Set<Client>();
-  /** Aborted when it is closed: nobody is dialled any more. */
+  /** Aborted on close, to stop dialing. */
   readonly #over = new AbortController();
 
-  /** Connects nowhere yet. */
   constructor(ports: Pick<Ports, "clock" | "random">, cluster: PinnedCluster) {
     this.#ports = ports;
     this.#cluster = cluster;
   }
 
   /**
-   * Asks the leader itself while there is a link to it, else the member. What the leader does not
-   * answer is asked of the member at once: so it may be done twice.
+   * Calls the leader if connected, otherwise `member`. A retryable failure at the leader is retried
+   * through `member` at once, so the request may run twice.
    *
-   * @param doubt is set when the leader may have done it, and its answer was lost.
-   * @throws {ClusterError} what the last one said.
+   * @param doubt is set if the failed attempt may have taken effect.
    */
   async ask(
     member: Client,
@@ -96,7 +94,7 @@ export class LeaderLink {
     }
   }
 
-  /** Closes the link in order; there is no other after it. */
+  /** Closes the connection gracefully, and opens no more. */
   async close(): Promise<void> {
     this.#over.abort();
     this.#leave();
@@ -104,21 +102,21 @@ export class LeaderLink {
     await Promise.all([...this.#left].map((client) => client.close()));
   }
 
-  /** Takes out of an answer where the leader is, when that is not who was asked. */
+  /** Removes the leader's address from a forwarded reply, and connects to it when worthwhile. */
   #heed(answer: Json, member: Client): Json {
     const now = this.#ports.clock.now();
     this.#usedAt = now;
     if (!isJsonObject(answer) || answer["master"] === undefined) return answer;
     const { master: leader, ...told } = answer;
     if (!isNonEmptyString(leader, ADDRESS_CHARACTERS)) return told;
-    // It was asked before there was a link to that one.
+    // The request was sent before this connection existed.
     if (leader === this.#client?.node.address) return told;
     if (now - this.#countedFrom > LEADER_LINK_WINDOW_MS) {
       this.#countedFrom = now;
       this.#passedOn = 0;
     }
     if (++this.#passedOn < LEADER_LINK_AFTER) return told;
-    // An earlier leader said so: the client has its link to this one.
+    // A former leader forwarded it to the client's own member, so no second connection is needed.
     if (leader === member.node.address) this.#leave();
     else if (this.#connecting === undefined && now >= this.#restsUntil) {
       this.#connecting = this.#connect(leader).finally(() => this.#connecting = undefined);
@@ -126,7 +124,7 @@ export class LeaderLink {
     return told;
   }
 
-  /** Gives a link up that failed: for a while the member is asked. */
+  /** Drops a failed connection, and backs off. */
   #drop(client: Client): void {
     if (client !== this.#client) return;
     this.#rest();
@@ -134,8 +132,8 @@ export class LeaderLink {
   }
 
   /**
-   * All clients of a leader lose it at once, and are not to come to the next at once. Where the
-   * leader is out of reach it stays so: it is tried ever more seldom.
+   * Backs off with jitter, because all clients lose a leader at once, and exponentially, because
+   * the leader may be permanently unreachable from here.
    */
   #rest(): void {
     const { clock, random } = this.#ports;
@@ -156,13 +154,13 @@ export class LeaderLink {
       void client.closed.then(() => this.#client === client && this.#leave());
       this.#lookLater(LEADER_LINK_IDLE_MS);
     } catch (error) {
-      // From here the leader may be out of reach; the members reach it.
+      // The leader may be unreachable from this client, though the members can reach it.
       if (!(error instanceof ClusterError || error instanceof TypeError)) throw error;
       this.#rest();
     }
   }
 
-  /** A link that nobody uses any more costs the leader memory. */
+  /** Closes the connection when it is idle, since it costs the leader memory. */
   #lookLater(delayMs: Millis): void {
     const { clock } = this.#ports;
     this.#idle = clock.setTimer(delayMs, () => {
@@ -172,7 +170,7 @@ export class LeaderLink {
     });
   }
 
-  /** Asks that leader nothing more: what it was asked may still be answered. */
+  /** Stops using the connection. Requests in flight may still complete. */
   #leave(): void {
     this.#idle?.cancel();
     this.#idle = undefined;

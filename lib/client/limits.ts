@@ -1,50 +1,47 @@
-/** The bounds of a client, with their units and why those numbers. */
+/** Limits of the client, each with its unit and reason. */
 
 /**
- * Milliseconds of silence after which a client gives its member up, a third more at worst: two
- * pings were not answered, and its work goes on elsewhere within 10 s.
+ * Milliseconds of silence after which a client drops its member, at worst a third more: two pings
+ * go unanswered, and it fails over within 10 s.
  */
 export const CLIENT_SILENCE_MS = 6_000;
 /** Bytes of an upload that earn a member one more ping: what 1 Mbit/s carries between two. */
 export const UPLOAD_BYTES_PER_PING = 250_000;
-/** Pings that an upload may add: on such a link, the largest frame has arrived by then. */
+/** Pings that an upload may add: at 1 Mbit/s, the largest frame has arrived by then. */
 export const UPLOAD_PINGS = 5;
-/**
- * Members that a command remembers, so as to go on when its own dies: more never die in one
- * command.
- */
+/** Member addresses that a client keeps for failover: more are unlikely to fail at once. */
 export const KNOWN_MEMBERS = 16;
 /**
- * Milliseconds between two looks at a node that joins a cluster where a member of ours was: so long
- * the holder of a lock may not know yet that another cluster has taken its place.
+ * Milliseconds between polls of a joining node at a former member's address: for this long, a lock
+ * holder may not know that a different cluster has replaced its own.
  */
 export const JOINING_RETRY_MS = 10;
-/** Milliseconds for which it is looked at so often: a node that founds waits for half a second. */
+/** Milliseconds for which that polling lasts: a founding node waits for half a second. */
 export const JOINING_MS = 1_000;
-/** Milliseconds that one try of a request grows to, where answers are slow. */
+/** Milliseconds up to which an attempt's timeout grows, when replies are slow. */
 export const LONGEST_TRY_MS = 10_000;
 /**
- * Answers within `LEADER_LINK_WINDOW_MS` that another member than the one asked had to give, after
- * which a client connects to that one, too: a client that asks less often would gain little.
+ * Forwarded requests within `LEADER_LINK_WINDOW_MS` after which a client connects to the leader: a
+ * less active client would gain little.
  */
 export const LEADER_LINK_AFTER = 16;
-/** Milliseconds in which they are counted: a program at work, not one that looks now and then. */
+/** Milliseconds over which they are counted: short, so that occasional use does not qualify. */
 export const LEADER_LINK_WINDOW_MS = 1_000;
 /**
- * Milliseconds without a request after which the link to the leader is closed: each costs that one
- * node memory, and thousands of clients may have asked once.
+ * Milliseconds of idleness after which the leader connection closes: each costs the leader memory,
+ * and there may be thousands of clients.
  */
 export const LEADER_LINK_IDLE_MS = 5_000;
 /**
- * Milliseconds for which no other is tried after one has failed, and by chance up to as many again:
- * the members find a new leader.
+ * Milliseconds of backoff after a leader connection fails, plus up to as much jitter: time for an
+ * election.
  */
 export const LEADER_LINK_REST_MS = 2_000;
-/** Milliseconds that they grow to, doubled with each failure: it may never be in reach. */
+/** Milliseconds up to which that backoff doubles: the leader may never be reachable. */
 export const LEADER_LINK_LONGEST_REST_MS = 60_000;
 /**
- * Milliseconds of silence after which a leader is given up, unless it is far away: about as long as
- * the members wait before they choose another.
+ * Milliseconds of silence after which the connection to a nearby leader is dropped: about the
+ * election timeout.
  */
 export const LEADER_LINK_SILENCE_MS = 450;
 /** Calls that an offer runs at once by default: JavaScript handlers mostly wait for IO. */

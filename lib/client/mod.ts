@@ -1,24 +1,24 @@
 /**
- * Clients: programs that use a cluster without being of it.
+ * Clients: programs that use a cluster without being members.
  *
  *     Client ─ hello (role client) ──► member: AdminApi ──► members, status, watch, why, rtt, …
  *        └──── call ─────────────────► member: RpcServer ──► services, its own or another member's
  *
  * | owns                                | file                                      |
  * |-------------------------------------|-------------------------------------------|
- * | a link to one member                | `client.ts`                               |
- * | one that outlives its member        | `failover_client.ts`, `pinned_cluster.ts` |
- * | what a program holds of a cluster   | `cluster_client.ts`                       |
- * | the shared state through any member | `client_engine.ts`, `state_answers.ts`    |
- * | queues through any member           | `remote_queues.ts`                        |
- * | a link with the rights of a token   | `connect_as.ts`                           |
- * | when a member falls silent          | `silence_watch.ts`                        |
- * | the second link of who asks often   | `leader_link.ts`                          |
- * | how long one answer is waited for   | `answer_times.ts`                         |
+ * | a connection to one member          | `client.ts`                               |
+ * | failover within one cluster         | `failover_client.ts`, `pinned_cluster.ts` |
+ * | the public client API               | `cluster_client.ts`                       |
+ * | access to the replicated state      | `client_engine.ts`, `state_answers.ts`    |
+ * | access to queues                    | `remote_queues.ts`                        |
+ * | access to transactions              | `remote_transactions.ts`                  |
+ * | connecting with a token             | `connect_as.ts`                           |
+ * | detecting an unresponsive member    | `silence_watch.ts`                        |
+ * | a direct connection to the leader   | `leader_link.ts`                          |
+ * | adaptive timeouts                   | `answer_times.ts`                         |
  * | options, variables and saved logins | `connect_options.ts`, `saved_clusters.ts` |
  * | offered services, and workers       | `serving/mod.ts`                          |
- * | transactions, through any member    | `remote_transactions.ts`                  |
- * | bounds                              | `limits.ts`                               |
+ * | limits                              | `limits.ts`                               |
  *
  * @module
  */

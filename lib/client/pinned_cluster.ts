@@ -9,33 +9,31 @@ import type { Welcome } from "../transport/mod.ts";
 import { Client, type ConnectBounds } from "./client.ts";
 
 /**
- * The one cluster that a client means which outlives the member it talks to: that of the first
- * member which answered.
+ * Pins a client to the cluster of the first member that answers.
  *
- * Behind an address that is dialled again may stand another cluster: a node without a data folder
- * was started again, or another machine has the address now. The locks, leases and revisions of one
- * mean nothing in the other.
+ * An address may later belong to a different cluster, if a node restarts without a data directory
+ * or another machine takes the address. Locks, leases and revisions are invalid there.
  */
 export class PinnedCluster {
   readonly #ports: Pick<Ports, "clock" | "network">;
   #id: ClusterId | undefined;
 
-  /** Means no cluster yet: the first that answers is the one. */
+  /** Starts unpinned. */
   constructor(ports: Pick<Ports, "clock" | "network">) {
     this.#ports = ports;
   }
 
-  /** The cluster; `undefined` until a member has answered. */
+  /** The cluster's id; `undefined` until a member has answered. */
   get id(): ClusterId | undefined {
     return this.#id;
   }
 
   /**
-   * Connects to the first of the addresses at which a member of the cluster answers.
+   * Connects to the first address at which a member of the cluster answers.
    *
    * @param timeoutMs for each address.
-   * @throws {ClusterError} `OTHER_CLUSTER` when another cluster answers and ours does not, else
-   * `NOT_A_MEMBER` when a node is still joining one, else `NO_CLUSTER`.
+   * @throws {ClusterError} `OTHER_CLUSTER` if only a different cluster answers, otherwise
+   * `NOT_A_MEMBER` if a node is still joining, otherwise `NO_CLUSTER`.
    */
   async connect(
     addresses: readonly Address[],
@@ -54,13 +52,13 @@ export class PinnedCluster {
   }
 }
 
-/** Why a node that welcomes us is not of the cluster that is meant. */
+/** The reason to reject a node that is not in the expected cluster. */
 function objectionTo(
   { cluster, node }: Welcome,
   meant: ClusterId | undefined,
 ): ClusterError | undefined {
   if (cluster === undefined) {
-    // It may end up in another cluster than the one meant, and this link with it.
+    // It may yet join a different cluster, and take this connection with it.
     return new ClusterError("NOT_A_MEMBER", `${node.name} is still joining a cluster`);
   }
   if (meant === undefined || cluster === meant) return undefined;

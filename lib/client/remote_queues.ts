@@ -9,7 +9,7 @@ import {
 import { Doubt } from "../state/access/mod.ts";
 import type { FailoverClient } from "./failover_client.ts";
 
-/** Milliseconds for which one member may be silent before another is asked. */
+/** Milliseconds to wait for one member before trying another. */
 const TRY_MS = 1_000;
 
 /** The cluster's queue engine, as a client reaches it through any member. */

@@ -3,7 +3,7 @@ import type { InitiatorChannel } from "../transactions/client/mod.ts";
 import { PHASE_TWO_MS, TX_SERVICE } from "../transactions/protocol/mod.ts";
 import type { FailoverClient } from "./failover_client.ts";
 
-/** Milliseconds for which one member may be silent before another is asked. */
+/** Milliseconds to wait for one member before trying another. */
 const TRY_MS = 2 * PHASE_TWO_MS;
 
 /** Sends transaction requests to the master through any member. */

@@ -1,20 +1,20 @@
 import { ClusterError, isJsonObject, type JsonObject, type Millis } from "../core/mod.ts";
 
-/** A cluster that a person logged in to. */
+/** A login saved by `muster login`. */
 export interface SavedCluster {
-  /** Members to go through. */
+  /** Member addresses. */
   readonly addresses: readonly string[];
-  /** The token to use it with. */
+  /** The access token. */
   readonly token: string;
   /** When the members were last looked up, in milliseconds since 1970. */
   readonly seenAt?: Millis;
 }
 
-/** The clusters that a person logged in to, and which one is meant without a word. */
+/** A user's saved logins. */
 export interface SavedClusters {
-  /** The name of the one that is meant by default. */
+  /** The name of the default login. */
   readonly current?: string | undefined;
-  /** By their names. */
+  /** The logins by name. */
   readonly contexts: Readonly<Record<string, SavedCluster>>;
 }
 
@@ -26,11 +26,11 @@ export interface UserSettings {
   readFile(path: string): Promise<string>;
 }
 
-/** Where a person's configuration is; `undefined` where the environment may not be read. */
+/** The path of the logins file; `undefined` if the environment is unreadable or names no home. */
 export function contextsPath(
   { environment }: Pick<UserSettings, "environment">,
 ): string | undefined {
-  // One that is empty says nothing (XDG Base Directory Specification).
+  // An empty variable counts as unset (XDG Base Directory Specification).
   const given = (name: string) => environment(name) || undefined;
   const home = given("HOME");
   const folder = given("XDG_CONFIG_HOME") ?? given("APPDATA") ??
@@ -39,9 +39,9 @@ export function contextsPath(
 }
 
 /**
- * Reads the clusters that a person logged in to: none where that may not be read, or is not there.
+ * Reads the saved logins. A missing or unreadable file has none.
  *
- * @throws {ClusterError} `BAD_REQUEST` when the file is no such file.
+ * @throws {ClusterError} `BAD_REQUEST` if the file is malformed.
  */
 export async function readContexts(machine: UserSettings): Promise<SavedClusters> {
   const path = contextsPath(machine);

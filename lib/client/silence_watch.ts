@@ -2,33 +2,33 @@ import type { Clock, Millis, Timer } from "../core/mod.ts";
 import type { Connection } from "../transport/mod.ts";
 import { CLIENT_SILENCE_MS, UPLOAD_BYTES_PER_PING, UPLOAD_PINGS } from "./limits.ts";
 
-/** After how many questions without an answer a member counts as silent. */
+/** Consecutive silent checks after which a member counts as unresponsive. */
 const QUESTIONS = 3;
 
 /**
- * Asks a silent member whether it is there, and notices when it is not: a process that was stopped,
- * or a machine that lost its power, says nothing of it, and its link stays.
+ * Pings a silent member, to detect a stopped process or a dead machine, whose connection stays
+ * open.
  *
- * Only the looks are counted, not the time between them: a program that was itself suspended finds
- * one of them late when it goes on, and hears the member before the next.
+ * It counts checks rather than elapsed time. If this process is suspended, only one check is late,
+ * and the member's messages are read before the next.
  */
 export class SilenceWatch {
   readonly #clock: Clock;
   readonly #connection: Connection;
   readonly #lookMs: Millis;
   readonly #isSilent: () => void;
-  /** How many looks in a row have found that nothing came. */
+  /** Consecutive checks at which nothing had been received. */
   #looks = 0;
-  /** What the link had carried at the last look. */
+  /** The connection's traffic at the last check. */
   #last = { receivedBytes: 0, sentBytes: 0 };
-  /** What it had sent at the last look before the member was last heard. */
+  /** Bytes sent as of the last check before the member last sent anything. */
   #answeredBytes = 0;
-  /** Further looks, for an upload that the first ping has to wait behind. */
+  /** Extra checks, for an upload that delays the first ping. */
   #grace = 0;
   readonly #mostGrace: number;
   #timer: Timer;
 
-  /** @param isSilent told once, when the member has not answered for `silenceMs`. */
+  /** `isSilent` is called once, when the member has sent nothing for `silenceMs`. */
   constructor(clock: Clock, connection: Connection, silenceMs: Millis, isSilent: () => void) {
     this.#clock = clock;
     this.#connection = connection;
@@ -40,7 +40,6 @@ export class SilenceWatch {
     this.#timer = this.#next();
   }
 
-  /** Stops asking. */
   stop(): void {
     this.#timer.cancel();
   }

@@ -9,29 +9,25 @@ import {
 } from "../state/access/mod.ts";
 import type { Client } from "./client.ts";
 
-/** What the shared state answered: its revision, and the result. */
+/** A result from the replicated state, with its revision. */
 export interface StateAnswer<T> {
   /** The latest revision of the state. */
   readonly revision: number;
-  /** What was asked for. */
+  /** The operation's result. */
   readonly result: T;
 }
 
-/** Through whom the shared state is asked. */
+/** The connection and options for state requests. */
 export interface StateAsker {
-  /** A link to a member. */
+  /** A connection to a member. */
   readonly client: Pick<Client, "call">;
-  /** How long a question may take. */
+  /** The timeout of each request. */
   readonly timeoutMs: Millis;
-  /** The trace that questions belong to. Default: none. */
+  /** The requests' W3C `traceparent`. Default: none. */
   readonly traceparent?: string | undefined;
 }
 
-/**
- * Asks the shared state through the member.
- *
- * @throws {ClusterError} the state's own errors too.
- */
+/** Sends a request to the replicated state, and throws a failed outcome as a `ClusterError`. */
 export async function askState<T>(
   { client, timeoutMs, traceparent }: StateAsker,
   request: Exclude<StateRequest, WatchRequest>,
@@ -42,7 +38,7 @@ export async function askState<T>(
   return { revision: outcome.revision, result: resultOf(outcome) as T };
 }
 
-/** An entry as programs read it: its `revision` is the one that wrote it. */
+/** An entry in its public form, where `revision` is that of its last write. */
 export function entryView({ key, value, modRevision, ...rest }: KeyValue): JsonObject {
   return { key, value, revision: modRevision, ...rest };
 }

@@ -1,19 +1,19 @@
 import { isJsonObject, type JsonObject, type NodeId, sanitize } from "../../core/mod.ts";
 
-/** An event as a sentence, and what its colour says. */
+/** A human-readable description of an event. */
 export interface EventText {
-  /** The sentence, without a point at its end. */
+  /** The sentence, without a final period. */
   readonly text: string;
-  /** Whether it is good news; `undefined`: neither. */
+  /** Its color; `undefined` for neutral. */
   readonly tone: Tone | undefined;
 }
 
-/** The members that were heard of so far: events mention their ids, and what is new of them. */
+/** Remembers members' names and services, to resolve the ids in events and detect changes. */
 export class MemberNames {
   readonly #names = new Map<NodeId, string>();
   readonly #services = new Map<NodeId, string>();
 
-  /** Remembers a member that was listed, or that an event was about. */
+  /** Records a member from a list or an event. */
   learn(member: unknown): void {
     if (!isJsonObject(member)) return;
     const { id, name } = member;
@@ -21,7 +21,7 @@ export class MemberNames {
     if (typeof id === "string") this.#services.set(id, servicesText(member));
   }
 
-  /** What a member offers, if that is other than when it was learnt of; else `undefined`. */
+  /** A member's services if they have changed since `learn`, otherwise `undefined`. */
   newServices(member: JsonObject): string | undefined {
     const services = servicesText(member);
     return services === (this.#services.get(String(member["id"])) ?? "") ? undefined : services;
@@ -34,7 +34,7 @@ export class MemberNames {
     this.#services.delete(member["id"]);
   }
 
-  /** The name for an id, or the part of the id that tells it from others. */
+  /** A member's name, or its short id if the name is unknown. */
   of(id: unknown): string {
     const text = String(id);
     return sanitize(this.#names.get(text) ?? shortId(text));
@@ -45,7 +45,7 @@ function servicesText({ services }: JsonObject): string {
   return textsOf(services).toSorted().join(", ");
 }
 
-/** The part of an id that tells it from others: its time, down to the millisecond. */
+/** An id's distinguishing prefix: its timestamp in milliseconds. */
 export function shortId(id: string): string {
   return id.slice(0, 13);
 }
@@ -61,7 +61,7 @@ const CHANGES: Readonly<Record<string, string>> = {
   forgotten: "is forgotten",
 };
 
-/** An event of a node, as data from the wire or from the node itself, for a person. */
+/** Describes a node event, received or local, for a person. */
 export function describeEvent(event: JsonObject, names: MemberNames): EventText {
   switch (event["event"]) {
     case "member":
@@ -136,12 +136,12 @@ function toneOfLine({ level }: JsonObject): Tone | undefined {
   return level === "error" ? "bad" : level === "warning" ? "doubtful" : undefined;
 }
 
-/** The members on whose word something is believed; empty when nobody is named. */
+/** Formats the members that reported something as `by A, B`; empty if there are none. */
 export function byText(by: unknown, names: MemberNames): string {
   return Array.isArray(by) && by.length > 0 ? `by ${by.map((id) => names.of(id)).join(", ")}` : "";
 }
 
-/** Who and where: `NAME (ADDRESS)`, or once where the name is the address. */
+/** `NAME (ADDRESS)`, or just the name if it is the address. */
 export function nameAndAddress(member: { name?: unknown; address?: unknown }): string {
   const name = shown(member.name);
   const address = shown(member.address);
@@ -162,7 +162,7 @@ function describeMember(event: JsonObject, names: MemberNames): EventText {
     return { text, tone: undefined };
   }
   const who = change === "joined" ? nameAndAddress(member) : shown(member["name"]);
-  // Its own word about itself needs no witness.
+  // Omit the member itself from those that reported the change.
   const others = Array.isArray(event["by"]) ? event["by"].filter((id) => id !== member["id"]) : [];
   const reason = shown(event["cause"]);
   const isTold = others.every((id) => reason.split(/[\s,]+/).includes(names.of(id)));
@@ -175,12 +175,12 @@ function describeMember(event: JsonObject, names: MemberNames): EventText {
   };
 }
 
-/** Any value of an answer as text that is safe to print; nothing for nothing. */
+/** A value as a string that is safe to print; empty for `null` and `undefined`. */
 export function shown(value: unknown): string {
   return value === undefined || value === null ? "" : sanitize(String(value));
 }
 
-/** What a text says of a cluster, and so its colour. */
+/** The meaning of a piece of output, which selects its color. */
 export type Tone = "good" | "doubtful" | "bad" | "gone" | "heading" | "name";
 
 /** The tone of a member's state. */

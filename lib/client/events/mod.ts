@@ -1,10 +1,9 @@
 /**
- * What happens in a cluster, as sentences for people. The command line and the status page both
- * tell events by these.
+ * Human-readable descriptions of cluster events, shared by the CLI and the web console.
  *
- * | owns                                                | file            |
- * |-----------------------------------------------------|-----------------|
- * | an event as a sentence, and whether it is good news | `event_text.ts` |
+ * | owns                          | file            |
+ * |-------------------------------|-----------------|
+ * | an event's sentence and color | `event_text.ts` |
  *
  * @module
  */

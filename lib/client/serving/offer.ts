@@ -25,7 +25,7 @@ export interface OfferOptions extends TransactionalOptions {
 /** Services that a client offers. Disposing of the offer withdraws it. */
 export interface Offer extends AsyncDisposable {
   /**
-   * Resolves when the offer is over: to `undefined` after `withdraw` or the client's `close`, or to
+   * Resolves when the offer ends: to `undefined` after `withdraw` or the client's `close`, or to
    * the error that ended it, such as `FORBIDDEN`, `TOKEN_EXPIRED` or `OTHER_CLUSTER`.
    */
   readonly ended: Promise<ClusterError | undefined>;
@@ -145,7 +145,7 @@ export class StandingOffer implements Offer {
     return { client, lost: lost.promise };
   }
 
-  /** The member answers `withdraw` once the calls in flight are over. */
+  /** The member answers `withdraw` once the calls in flight have ended. */
   #drain(client: Client): void {
     const close = () => client.close();
     const drained: Promise<unknown> = client.request({ type: "withdraw" }, CALL_TIMEOUT_MAX_MS)

@@ -2,30 +2,26 @@ import { formatAge, type Millis, type NodeId } from "../../core/mod.ts";
 import type { MembersView, MemberView } from "../../wire/mod.ts";
 import { QUORUM_READ_MS, WAN_QUORUM_READ_MS } from "./limits.ts";
 
-/** Members that a sentence names; of more it says how many. */
+/** Failed members that the summary names; the rest are counted. */
 const NAMED = 3;
 
-/** How a cluster is, as its members see it. */
+/** A cluster's health, derived from its member list. */
 export interface ClusterHealth {
-  /** `bad`: nothing can be written; `doubtful`: a person should look; `good`: all is well. */
+  /** `bad`: writes are impossible; `doubtful`: some member is not alive; `good`: all are alive. */
   readonly level: "good" | "doubtful" | "bad";
-  /** All of it in one sentence for a person; the names in it are as their members gave them. */
+  /** A one-sentence summary. Member names in it are not sanitized. */
   readonly sentence: string;
-  /** Members that live. */
+  /** Members that are alive or suspect. */
   readonly alive: number;
   /** Members that are alive or dead, and stopped voters. */
   readonly members: number;
-  /** How many voters may fail at once before nothing can be written. */
+  /** How many more voters may fail before writes become impossible. */
   readonly mayFail: number;
   /** The master, unless there is none. */
   readonly master: NodeId | null;
 }
 
-/**
- * Says how a cluster is: the one judgement that `members`, `top` and the status page show.
- *
- * @param now the time of day, in milliseconds since 1970.
- */
+/** Assesses a cluster for `members`, `top` and the web console. `now` is in Unix milliseconds. */
 export function clusterHealth(view: MembersView, now: number): ClusterHealth {
   const members = view.members.filter(({ state, role, superseded, removed }) =>
     state !== "guest" && (state !== "left" || role === "voter") && superseded !== true &&
@@ -34,7 +30,7 @@ export function clusterHealth(view: MembersView, now: number): ClusterHealth {
   const living = members.filter(isLiving);
   const voters = members.filter(({ role }) => role === "voter" || role === "master");
   const majority = Math.floor(voters.length / 2) + 1;
-  // Nobody votes where the members do not keep the state: any of them may go.
+  // With the etcd backend there are no voters, so any member may fail.
   const spare = (view.stateIn === undefined ? voters.filter(isLiving).length : living.length) -
     majority;
   const master = living.find(({ id }) => id === view.master);
@@ -105,10 +101,8 @@ function spareText(
 }
 
 /**
- * How long a read that needs a majority may take, before a node is said to have none: what `muster
- * health` and `/readyz` go by.
- *
- * @param profile the node's timing, as `status` tells it.
+ * The timeout of the quorum read that `muster health` and `/readyz` use, for the timing `profile`
+ * in a node's status.
  */
 export function quorumReadMs(profile: unknown): Millis {
   return profile === "wan" ? WAN_QUORUM_READ_MS : QUORUM_READ_MS;

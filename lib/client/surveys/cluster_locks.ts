@@ -4,11 +4,9 @@ import { LOCK_PAGES } from "./limits.ts";
 import type { SurveyAccess } from "./asked_members.ts";
 
 /**
- * The locks that are held, by name, each with its holder and those that wait: as the master has
- * them, through any member.
+ * Lists the master's held locks whose names start with `prefix`, with holders and waiters.
  *
- * @param prefix only locks whose names begin with it.
- * @throws {ClusterError} `NO_QUORUM` when there is no master to ask.
+ * @throws {ClusterError} `NO_QUORUM` if there is no master.
  */
 export async function clusterLocks(
   access: SurveyAccess,
@@ -16,16 +14,16 @@ export async function clusterLocks(
 ): Promise<{ locks: LockView[] }> {
   const locks = new Map<string, LockView>();
   for await (const page of pagesOf(access, { op: "locks", prefix })) {
-    // One that was handed on between two pages may be on both.
+    // A lock that changed hands between two pages may be on both.
     for (const lock of readLocks(page)) locks.set(lock.name, lock);
   }
   return { locks: [...locks.values()].toSorted((a, b) => a.name < b.name ? -1 : 1) };
 }
 
 /**
- * The leases that live, by id: as the master has them, through any member.
+ * Lists the master's live leases, by id.
  *
- * @throws {ClusterError} `NO_QUORUM` when there is no master to ask.
+ * @throws {ClusterError} `NO_QUORUM` if there is no master.
  */
 export async function clusterLeases(access: SurveyAccess): Promise<{ leases: LeaseWithKeys[] }> {
   const leases: LeaseWithKeys[] = [];

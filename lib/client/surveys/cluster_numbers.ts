@@ -12,75 +12,69 @@ import { ROUND_TRIP_MEMBERS } from "./limits.ts";
 import { type QueueNumbers, queueNumbers } from "./queue_numbers.ts";
 
 /**
- * What a member does, or all of them together. Rates are of the time since the last look; at the
- * first look they are of the last ten seconds. What a member does not tell is `null`.
+ * Statistics of one member, or totals. Rates cover the time since the previous poll, or the last
+ * ten seconds at the first poll. Unreported values are `null`.
  */
 export interface MemberNumbers {
-  /** Calls that it served a second. */
+  /** Calls served per second. */
   readonly callsPerSecond: number;
-  /** Those of them that failed. */
+  /** Failed calls per second. */
   readonly failuresPerSecond: number;
-  /**
-   * Half of the calls since the last look took no longer; `null` without any. At the first look: of
-   * all calls since it started.
-   */
+  /** Median call latency since the previous poll, or else since startup; `null` without calls. */
   readonly p50Ms: Millis | null;
-  /** 99 of 100 of them took no longer. */
+  /** Call latency, p99. */
   readonly p99Ms: Millis | null;
-  /** Calls that run. */
+  /** Running calls. */
   readonly running: number;
-  /** Calls that wait to be started. */
+  /** Queued calls. */
   readonly waiting: number;
   /**
-   * Half of the changes of the state took no longer to be agreed on: those since the last look, or
-   * all before when there were none. `null` but for the master.
+   * Median commit latency since the previous poll, or since startup if nothing was committed
+   * meanwhile. `null` except on the master.
    */
   readonly commitMs: Millis | null;
-  /** The last entry of the log that its copy of the state has; `null` without a copy. */
+  /** The last log index applied to its replica; `null` without a replica. */
   readonly appliedIndex: number | null;
-  /** Entries that the master has and it lacks; `null` without a copy. */
+  /** Log entries by which it is behind the master; `null` without a replica. */
   readonly lag: number | null;
-  /** How late it came to what was due, in the last ten seconds; `null` when first asked. */
+  /** Event loop lag in the last ten seconds; `null` when first polled. */
   readonly loopLagMs: Millis | null;
-  /** Memory of its process. */
+  /** Resident memory of its process. */
   readonly residentBytes: number | null;
-  /** The share of one core that its process takes: 1 is all of it. `null` at the first look. */
+  /** CPU use, where 1 is one core. `null` at the first poll. */
   readonly cpu: number | null;
-  /** Its programs whose workers end again and again; of all: nothing. */
+  /** Its programs that are in a crash loop. Empty in totals. */
   readonly crashLooping: readonly string[];
-  /**
-   * How long its probes of other members take, by their names; of all, and of more than 24 members:
-   * nothing.
-   */
+  /** Probe round-trip times by member name. Empty in totals, and with over 24 members. */
   readonly roundTripsMs: Readonly<Record<string, Millis>>;
-  /** Open links. */
+  /** Open connections. */
   readonly links: number;
   /**
-   * Since it last heard from the master whom a secured cluster lets in; of all: the longest. `null`
-   * in a plain cluster.
+   * Time since it last received the access policy from the master; the maximum in totals. `null` in
+   * an unsecured cluster.
    */
   readonly policyAgeMs: Millis | null;
-  /** Since it started; of all: the longest. */
+  /** Its uptime; the maximum in totals. */
   readonly uptimeMs: Millis;
-  /** The version that it runs; of all: each that there is, with commas. */
+  /** Its version; in totals, all distinct versions, comma-separated. */
   readonly version: string | null;
 }
 
-/** A member with its numbers. */
+/** A member with its statistics. */
 export interface NumberedMember {
-  /** As the asked member sees it. */
+  /** As the connected member sees it. */
   readonly member: MemberView;
-  /** `null` when it is gone, does not answer, or is of a version that does not count. */
+  /** `null` if it is gone, did not answer, or is too old to report metrics. */
   readonly numbers: MemberNumbers | null;
-  /** Why it did not answer; `null` when it did, or was not asked. */
+  /** Why the request to it failed, or `null`. */
   readonly error: string | null;
 }
 
-/** A cluster with its numbers: what `top`, `status --cluster` and the status page show. */
+/** The cluster statistics that `top`, `status --cluster` and the web console show. */
 export interface NumbersView {
-  /** When they were asked for, in ISO 8601. */
+  /** The time of the poll, in ISO 8601. */
   readonly time: string;
-  /** How the cluster is. */
+  /** The cluster's health. */
   readonly health: ClusterHealth;
   /** The master, unless there is none. */
   readonly master: NodeId | null;
@@ -96,27 +90,23 @@ export interface NumbersView {
   readonly losses?: readonly { member: string; subscriber: string; lost: number }[];
 }
 
-/** Looks at the numbers of a whole cluster again and again, and makes rates of what is counted. */
+/** Polls all members' metrics, and derives rates from their counters. */
 export class ClusterNumbers {
   readonly #clock: Clock;
-  /** What each member had counted at the last look. */
+  /** Each member's metrics at the previous poll. */
   #before: ReadonlyMap<NodeId, Reading> = new Map();
 
-  /** Has not looked yet. */
+  /** Starts without a previous poll. */
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** The raw metrics of a member at the last look. */
+  /** A member's raw metrics at the last poll. */
   samplesOf(member: NodeId): readonly MetricSample[] {
     return this.#before.get(member)?.metrics.samples ?? [];
   }
 
-  /**
-   * Asks the members now: all that live, so many at once.
-   *
-   * @throws {ClusterError} when the member does not answer through which they are asked.
-   */
+  /** Polls all live members. Throws a `ClusterError` if the member list cannot be fetched. */
   async look(access: SurveyAccess): Promise<NumbersView> {
     const view = readMembersView(await access.ask({ type: "members" }));
     const living = view.members.filter(({ state }) => state === "alive" || state === "suspect");
@@ -163,12 +153,12 @@ export class ClusterNumbers {
   }
 }
 
-/** What one member had counted at one look. */
+/** One member's metrics at one poll. */
 class Reading {
-  /** Entries that others lack, by their names, as the master says. */
+  /** On the master: each follower's lag in log entries, by name. */
   readonly lags: ReadonlyMap<string, number>;
   readonly appliedIndex: number | null;
-  /** How long all its calls took. */
+  /** The latency of all its services' calls. */
   readonly calls = new LatencyHistogram();
   readonly commits = new LatencyHistogram();
   readonly metrics: MemberMetrics;
@@ -188,12 +178,12 @@ class Reading {
     }
   }
 
-  /** The calls since then, or all. */
+  /** Call latency since `before`, or since startup. */
   callsSince(before: Reading | undefined): LatencyHistogram {
     return difference(this.calls, this.#follows(before) ? before.calls : undefined);
   }
 
-  /** What the member did since then, or lately. */
+  /** The statistics since `before`, or the member's own recent rates without it. */
   since(before: Reading | undefined): Omit<MemberNumbers, "lag"> {
     const { uptimeMs, version } = this.metrics;
     const last = this.#follows(before) ? before : undefined;
@@ -237,7 +227,7 @@ class Reading {
     };
   }
 
-  /** Whether the same process had told that, some time before. */
+  /** Whether `before` is an earlier reading of the same process, judging by uptime. */
   #follows(before: Reading | undefined): before is Reading {
     return before !== undefined && before.metrics.uptimeMs < this.metrics.uptimeMs;
   }
@@ -257,7 +247,6 @@ class Reading {
   }
 }
 
-/** What was counted since an earlier count. */
 function difference(now: LatencyHistogram, before?: LatencyHistogram): LatencyHistogram {
   const known = new Map(before?.toJSON());
   const left = new LatencyHistogram();

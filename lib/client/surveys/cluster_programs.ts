@@ -9,23 +9,22 @@ import {
 
 /** A program of one member. */
 export interface MemberProgram extends ProgramView {
-  /** Who runs it. */
+  /** The member that runs it. */
   readonly member: AskedMember;
 }
 
-/** The programs of the cluster, and the members that did not say what they run. */
+/** The cluster's programs. */
 export interface ClusterPrograms {
-  /** By name, then by member. */
+  /** Sorted by name, then by member. */
   readonly programs: readonly MemberProgram[];
-  /** Who did not answer. */
+  /** The members that did not answer. */
   readonly silent: readonly SilentMember[];
 }
 
 /**
- * Asks members what programs they run, all at once.
+ * Lists the programs of all live members, or only those of `node`.
  *
- * @param node the only one to ask; `undefined`: all that live.
- * @throws {ClusterError} `UNKNOWN_MEMBER` when there is none of that name.
+ * @throws {ClusterError} `UNKNOWN_MEMBER` if `node` names no member.
  */
 export async function clusterPrograms(
   access: SurveyAccess,

@@ -5,17 +5,17 @@ import type { SurveyAccess } from "./asked_members.ts";
 /** The states that members are listed in. */
 export const LISTED_STATES = ["alive", "suspect", "dead", "left", "guest"] as const;
 
-/** Which members a person wants to see. */
+/** Selects members to list. */
 export interface MemberFilter {
   /** Only those in this state; `undefined`: in any. */
   readonly state: string | undefined;
-  /** Whether earlier lives, and those that an operator removed, are shown too. */
+  /** Whether to include the members that `isHidden` would omit. */
   readonly isAll?: boolean;
   /** All of them must match. */
   readonly tags: Readonly<Record<string, string>>;
 }
 
-/** The members as `members` answers them, of which the filter lets some through. */
+/** Applies a filter to a member list. */
 export function filterMembers(view: MembersView, filter: MemberFilter): MembersView {
   const members = view.members.filter((member) =>
     (filter.isAll === true || !isHidden(member, filter.state)) &&
@@ -36,10 +36,8 @@ export function hasTags(
 }
 
 /**
- * Whether a member is of use to few: the earlier life of another, one that was removed, or an
- * observer that left in order. There is one for each `muster serve` that ever ran.
- *
- * @param wanted the state that a person asks for.
+ * Whether a member is omitted by default: it was superseded or removed, or it is an observer that
+ * left, of which every past `muster serve` leaves one. `wanted` is the requested state.
  */
 export function isHidden(member: MemberView, wanted?: string): boolean {
   const { superseded, removed, state, role } = member;
@@ -47,17 +45,13 @@ export function isHidden(member: MemberView, wanted?: string): boolean {
   return superseded === true || removed === true || isDone;
 }
 
-/** The members as `muster members --json` prints them: with how the cluster is. */
+/** The output of `muster members --json`. */
 export interface MembersDocument extends MembersView {
-  /** Judged by all members, whatever the filter. */
+  /** Based on all members, regardless of the filter. */
   readonly health: ClusterHealth;
 }
 
-/**
- * Asks for the members.
- *
- * @param now the time of day, in milliseconds since 1970.
- */
+/** Fetches the member list. `now` is in Unix milliseconds. */
 export async function membersDocument(
   access: Pick<SurveyAccess, "ask">,
   filter: MemberFilter,

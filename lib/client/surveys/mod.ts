@@ -1,21 +1,20 @@
 /**
- * Surveys: what a person or a program wants to know of a whole cluster, put together from what its
- * members answer. The command line and the status page both show these, so that they agree.
+ * Surveys: cluster-wide reports assembled from the members' replies. The CLI and the web console
+ * share them, so that they agree.
  *
- *     SurveyAccess ─ members ─► the member asked ─► who lives ─► each of them, 64 at once
- *                                                                  └─► answers, and who was silent
+ *     SurveyAccess ─► member list ─► each live member, 64 at once ─► replies and failures
  *
- * | owns                                        | file                  |
- * |---------------------------------------------|-----------------------|
- * | how members are asked                       | `asked_members.ts`    |
- * | how the cluster is, in one sentence         | `cluster_health.ts`   |
- * | the members, those that are wanted          | `members_document.ts` |
- * | each member, as it sees itself              | `cluster_status.ts`   |
- * | the services, and how they do               | `service_document.ts` |
- * | who holds which lock, and which leases live | `cluster_locks.ts`    |
- * | the programs that members run               | `cluster_programs.ts` |
- * | what every member does, in numbers          | `cluster_numbers.ts`, `queue_numbers.ts` |
- * | bounds                                      | `limits.ts`           |
+ * | owns                          | file                                     |
+ * |-------------------------------|------------------------------------------|
+ * | querying many members         | `asked_members.ts`                       |
+ * | the health summary            | `cluster_health.ts`                      |
+ * | the filtered member list      | `members_document.ts`                    |
+ * | each member's own status      | `cluster_status.ts`                      |
+ * | services and their statistics | `service_document.ts`                    |
+ * | locks and leases              | `cluster_locks.ts`                       |
+ * | the programs that members run | `cluster_programs.ts`                    |
+ * | member and queue statistics   | `cluster_numbers.ts`, `queue_numbers.ts` |
+ * | limits                        | `limits.ts`                              |
  *
  * @module
  */

@@ -23,28 +23,27 @@ import {
   type ServedStats,
 } from "../../wire/mod.ts";
 
-/** Where policies are, in the shared state. */
+/** The key prefix of service policies in the replicated state. */
 export const POLICY_KEYS = "$policy/";
 
 /** One service, as `muster services NAME --json` prints it. */
 export interface ServiceDocument {
-  /** What it is called by. */
+  /** The service's name. */
   readonly service: string;
-  /** What it is for, as a program says that serves it; `null`: none does. */
+  /** The description from a program that serves it, or `null`. */
   readonly description: string | null;
-  /** How everybody is to call it; `null`: as usual. */
+  /** Its call policy; `null` for the defaults. */
   readonly policy: Json;
-  /** Who offers it, and how each does. */
+  /** The members that offer it, with their statistics. */
   readonly members: readonly ServingMember[];
-  /** Who did not answer, and why. */
+  /** The members that did not answer, with the errors. */
   readonly silent: Json;
 }
 
 /**
- * Asks for one service.
+ * Reports on one service, and also returns the members that did not answer.
  *
- * @returns the document, and who was silent with the errors themselves.
- * @throws {ClusterError} `UNKNOWN_SERVICE` naming the nearest when nobody offers it.
+ * @throws {ClusterError} `UNKNOWN_SERVICE`, with a suggestion, if no member offers it.
  */
 export async function serviceDocument(
   access: SurveyAccess,
@@ -61,7 +60,7 @@ export async function serviceDocument(
   return { document, silent: found.silent };
 }
 
-/** The policy of a service, as any member has it; `null` when it has none. */
+/** A service's policy, from a stale read; `null` if it has none. */
 export async function policyOf(
   access: SurveyAccess,
   service: string,
@@ -83,9 +82,8 @@ async function descriptionOf(access: SurveyAccess, wanted: string): Promise<stri
 }
 
 /**
- * The same error with what a person may have meant, for one that a call came to.
- *
- * @returns the error itself when that cannot be told, or is about a service that a handler called.
+ * Adds a "did you mean" hint to a call's `UNKNOWN_SERVICE` error. Returns the original error if the
+ * lookup fails, or if the service exists, so that the error came from a nested call.
  */
 export async function namingServices(
   error: ClusterError,
@@ -113,25 +111,25 @@ function unknownService(name: string, known: readonly string[]): ClusterError {
   return new ClusterError("UNKNOWN_SERVICE", `No member offers a service "${name}"${hint}`);
 }
 
-/** What a service does, at one member or at all: `--json` prints it as it is. */
+/** A service's statistics on one member or on all, as `--json` prints them. */
 export interface ServiceNumbers {
-  /** Programs that serve it; `null` when only handlers in the members' own processes do. */
+  /** The number of workers; `null` if only in-process handlers serve it. */
   readonly workers: number | null;
-  /** Calls a second, over the last ten. */
+  /** Calls per second, over the last ten seconds. */
   readonly callsPerSecond: number;
-  /** Those of them that failed. */
+  /** Failed calls per second. */
   readonly failuresPerSecond: number;
-  /** Half of the calls took no longer; `null` before the first. */
+  /** Median latency; `null` before the first call. */
   readonly p50Ms: Millis | null;
-  /** 99 of 100 took no longer. */
+  /** Latency, p99. */
   readonly p99Ms: Millis | null;
-  /** Calls that run. */
+  /** Running calls. */
   readonly running: number;
-  /** Calls that wait to be started. */
+  /** Queued calls. */
   readonly waiting: number;
 }
 
-/** Asks members for what they counted, all at once; `node`: the only one to ask. */
+/** Fetches the service statistics of all live members, or only those of `node`. */
 export function clusterStats(
   access: SurveyAccess,
   node?: string,
@@ -145,7 +143,7 @@ export function clusterStats(
   });
 }
 
-/** What members counted of one service, together. */
+/** Sums one service's statistics over members. */
 export function addedUp(served: readonly ServedStats[]): ServiceNumbers {
   const latency = new LatencyHistogram();
   for (const each of served) latency.merge(each.latency);
@@ -165,13 +163,13 @@ export function addedUp(served: readonly ServedStats[]): ServiceNumbers {
 
 /** One service of the cluster. */
 export interface ClusterService extends ServiceNumbers {
-  /** What it is called by. */
+  /** The service's name. */
   readonly service: string;
-  /** Who offers it. */
+  /** The members that offer it. */
   readonly members: readonly AskedMember[];
 }
 
-/** The services that members offer, by name, with the numbers of all members together. */
+/** The offered services, sorted by name, with their cluster-wide statistics. */
 export function servicesOf({ answers }: MemberAnswers<MemberStats>): ClusterService[] {
   const byName = new Map<string, { member: AskedMember; served: ServedStats }[]>();
   for (const { member, answer } of answers) {
@@ -190,9 +188,9 @@ export function servicesOf({ answers }: MemberAnswers<MemberStats>): ClusterServ
 
 /** One member that offers a service. */
 export interface ServingMember extends ServiceNumbers {
-  /** Who it is. */
+  /** The member. */
   readonly member: AskedMember;
-  /** The callers that send it no calls at present, as calls of theirs failed there. */
+  /** The callers' circuit breakers for this member that are not closed. */
   readonly breakers: readonly {
     readonly by: AskedMember;
     readonly state: string;
@@ -217,7 +215,7 @@ export function membersServing(
   }).toSorted((a, b) => a.member.name < b.member.name ? -1 : 1);
 }
 
-/** An error as `--json` prints it. */
+/** The members that did not answer, as `--json` prints them. */
 export function silentView({ silent }: MemberAnswers<unknown>): Json {
   return silent.map(({ member, error }) => ({
     member: { ...member },
