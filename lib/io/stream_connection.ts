@@ -13,7 +13,7 @@ interface Source {
   destroy(): void;
 }
 
-/** What a reader waits with for bytes. */
+/** A pending read. */
 interface Reader {
   readonly into: Uint8Array;
   resolve(bytes: number | null): void;
@@ -21,10 +21,10 @@ interface Reader {
 }
 
 /**
- * A `node:tls` or `node:net` socket with the methods that a link reads and writes. With TLS:
+ * Adapts a `node:tls` or `node:net` socket to a `TcpConnection`. With TLS:
  *
  *     TcpLink ── read, write ──► StreamConnection ──► TLSSocket ──► ConnDuplex ──► Deno.TcpConn
- *                                      └── nobody reads: hold; somebody does: release ──┘
+ *                                      └──── hold, unless a read is pending ────┘
  */
 export class StreamConnection implements TcpConnection {
   readonly remoteAddr: Deno.NetAddr;
@@ -32,15 +32,14 @@ export class StreamConnection implements TcpConnection {
   readonly #conn: Endpoint;
   readonly #socket: Duplex;
   readonly #source: Source;
-  /** What came and nobody took, in order; of the first a part may be gone. */
+  /** Received chunks that are not yet read, in order. */
   readonly #waiting: Uint8Array[] = [];
-  /** Bytes in the clear that may still come; without end once it is known who says them. */
+  /** Plaintext bytes that may still be received; unlimited once the peer is trusted. */
   #allowance = STRANGER_BYTES;
-  /** Whether the other side sends no more. */
   #hasEnded = false;
   #failure: Error | undefined;
   #reader: Reader | undefined;
-  /** Reject the writes that wait: a socket that breaks does not always call back. */
+  /** Rejects the pending writes: a broken socket does not always call back. */
   readonly #failed = new Set<(error: Error) => void>();
 
   /** Takes over a socket whose handshake is done, with the streams below it. */
@@ -56,7 +55,7 @@ export class StreamConnection implements TcpConnection {
     socket.on("close", () => this.#fail(new Error("the connection was closed")));
   }
 
-  /** Reads what is there, or waits for the next bytes; `null`: the other side sends no more. */
+  /** Reads available bytes, or waits for some; `null` at the end of input. */
   read(into: Uint8Array): Promise<number | null> {
     const taken = this.#take(into);
     if (taken > 0) return Promise.resolve(taken);
@@ -68,7 +67,7 @@ export class StreamConnection implements TcpConnection {
     });
   }
 
-  /** Writes all of it: resolves when the connection below has taken it. */
+  /** Writes the whole chunk. */
   write(chunk: Uint8Array): Promise<number> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== undefined) return reject(this.#failure);
@@ -81,7 +80,7 @@ export class StreamConnection implements TcpConnection {
     });
   }
 
-  /** Says that no more follows; the other side may still speak. */
+  /** Half-closes the connection. */
   closeWrite(): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== undefined) return reject(this.#failure);
@@ -93,30 +92,28 @@ export class StreamConnection implements TcpConnection {
     });
   }
 
-  /** Ends it at once, both ways. */
+  /** Closes both directions at once. */
   close(): void {
     this.#fail(new Error("the connection was closed here"));
     this.#socket.destroy();
     this.#source.destroy();
   }
 
-  /** Until then it reads a few bytes, and no more. */
+  /** Lifts the limit on received bytes. */
   trust(): void {
     this.#allowance = Infinity;
     if (this.#reader !== undefined) this.#source.release();
   }
 
-  /** Whether it has given all that there was: the next read waits for bytes. */
+  /** Whether nothing is buffered, so that the next read will wait. */
   get isDrained(): boolean {
     return this.#waiting.length === 0 && this.#source.isDrained;
   }
 
-  /** As of the connection below. */
   setNoDelay(isOn?: boolean): void {
     this.#conn.setNoDelay(isOn);
   }
 
-  /** As of the connection below. */
   setKeepAlive(isOn?: boolean): void {
     this.#conn.setKeepAlive(isOn);
   }

@@ -9,12 +9,10 @@ import {
 import type { Part, SystemServices } from "../part/mod.ts";
 import type { OwnNumbers } from "./own_numbers.ts";
 
-/** The service that answers with all numbers of the member that it is asked of: `MemberMetrics`. */
+/** The service that returns a member's `MemberMetrics`. */
 export const METRICS_SERVICE = "muster.metrics";
 
-/**
- * Answers with what the parts of this node count. A node that nobody asks measures nothing for it.
- */
+/** Serves the metrics of this node's parts. It measures nothing until the first request. */
 export class MetricsService implements Part {
   readonly name = "metrics";
   readonly services: SystemServices = {
@@ -27,11 +25,7 @@ export class MetricsService implements Part {
   #loading: Timer | undefined;
   #isStopped = false;
 
-  /**
-   * Counts nothing itself.
-   *
-   * @param parts gives those that may.
-   */
+  /** `parts` returns the parts to collect from. */
   constructor(ports: Ports, parts: () => Iterable<Part>) {
     this.#ports = ports;
     this.#startedAt = ports.clock.now();
@@ -55,7 +49,7 @@ export class MetricsService implements Part {
 
   async #begin(): Promise<OwnNumbers> {
     const { OwnNumbers } = await import("./own_numbers.ts");
-    // Another may have asked meanwhile.
+    // A concurrent request may have created it meanwhile.
     const own = this.#own ?? new OwnNumbers(this.#ports, this.#startedAt);
     if (this.#isStopped) own.stop();
     return this.#own = own;

@@ -1,16 +1,16 @@
 /**
- * The numbers of a node: its parts count, and yield what they counted when somebody asks.
+ * A node's metrics, which its parts yield on request.
  *
- *     each Part ─ metrics() ─► MetricsService ─ muster.metrics ─► top, status, the page
+ *     each Part ─ metrics() ─► MetricsService ─ muster.metrics ─► top, status, the console
  *                                                            └──► prometheus/ ─► GET /metrics
  *
- * Every node has this door; what measures and what prints is loaded when it is first used.
+ * Every node has the service. The code that measures and formats loads lazily.
  *
- * | owns                                                | file                 |
- * |-----------------------------------------------------|----------------------|
- * | the service that answers with all numbers           | `metrics_service.ts` |
- * | what no part counts: process, lag of the event loop | `own_numbers.ts`     |
- * | the table of all metrics, and their text            | `prometheus/`        |
+ * | owns                                    | file                 |
+ * |-----------------------------------------|----------------------|
+ * | the `muster.metrics` service            | `metrics_service.ts` |
+ * | process, network and event loop metrics | `own_numbers.ts`     |
+ * | metric definitions; Prometheus format   | `prometheus/`        |
  *
  * @module
  */

@@ -10,19 +10,15 @@ import {
 } from "../core/mod.ts";
 import type { Part } from "../part/mod.ts";
 
-/** Puts together what a node answers, with what none of its parts counts. */
+/** Collects the parts' metrics, and adds those of the process, network and event loop. */
 export class OwnNumbers {
   readonly #ports: Ports;
   readonly #startedAt: Millis;
-  /** In seconds since 1970: the same each time, also when the machine's clock is set. */
+  /** In Unix seconds. Computed once, so that clock changes do not move it. */
   readonly #startTime: number;
   readonly #lag: LoopLag;
 
-  /**
-   * Measures from now on.
-   *
-   * @param startedAt when the node was started, on its clock.
-   */
+  /** Starts measuring. `startedAt` is the node's start, on the monotonic clock. */
   constructor(ports: Ports, startedAt: Millis) {
     const { clock } = ports;
     this.#ports = ports;
@@ -31,7 +27,7 @@ export class OwnNumbers {
     this.#lag = new LoopLag(clock);
   }
 
-  /** All numbers of now, as they travel. */
+  /** All current metrics, in wire form. */
   async answer(parts: Iterable<Part>): Promise<Json> {
     const usage = await ownUsage(this.#ports);
     const metrics = [...this.#own(usage)];
@@ -66,7 +62,6 @@ export class OwnNumbers {
   }
 }
 
-/** What this process takes; `undefined` where that cannot be told. */
 function ownUsage(ports: Ports): Promise<ProcessUsage | undefined> {
   return new Promise((resolve) => {
     if (ports.askOwnUsage === undefined) resolve(undefined);

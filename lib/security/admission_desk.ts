@@ -35,34 +35,34 @@ import {
 import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
 
-/** What a machine shows that wants to be let in. Its token's secret never travels. */
+/** A machine's request to join. The token's secret is never sent. */
 export interface AdmissionRequest {
   /** The token's id. */
   readonly token: string;
-  /** Proves that the request's maker has the token: see {@linkcode admissionProof}. */
+  /** Proves possession of the token; see {@linkcode admissionProof}. */
   readonly proof: string;
-  /** Who it will be. */
+  /** The node id that it will have. */
   readonly node: NodeId;
-  /** The request for its certificate, in PEM. */
+  /** Its certificate signing request (CSR), in PEM. */
   readonly request: string;
 }
 
-/** What a member shows that needs its next certificate. */
+/** A member's request for its next certificate. */
 export interface RenewalRequest {
-  /** Who it is. */
+  /** Its node id. */
   readonly node: NodeId;
-  /** The request for its next certificate, in PEM. */
+  /** The CSR, in PEM. */
   readonly request: string;
-  /** The public key of its last one, in PEM. */
+  /** The public key of its current certificate, in PEM. */
   readonly key: string;
-  /** That it has the private half: the request, signed with it, behind a fixed beginning. */
+  /** A fixed prefix and the CSR, signed with that key. */
   readonly signature: string;
 }
 
-/** What stands before the request that a member signs to renew its certificate. */
+/** That prefix, for domain separation. */
 const RENEWAL_TEXT = "muster-renew-1";
 
-/** Asks for a member's next certificate, by the key of its last one. */
+/** Builds a renewal request, signed with the current key. */
 export async function renewalRequest(
   cryptography: Cryptography,
   { id, privateKey }: Pick<MemberCertificate, "id" | "privateKey">,
@@ -74,26 +74,23 @@ export async function renewalRequest(
   return { node: id, request, key, signature };
 }
 
-/** What a machine gets that was let in. */
+/** The reply to a successful admission or renewal. */
 export interface Admitted {
-  /** The cluster that it is of from now on. */
+  /** The cluster's id. */
   readonly cluster: ClusterId;
-  /** What it may be there, by its token. */
+  /** The member's kind, from its token. */
   readonly kind: MemberKind;
-  /** Its certificate, and each step up to the authority that tokens name, in PEM. */
+  /** Its certificate chain, up to the CA that tokens name, in PEM. */
   readonly chain: readonly string[];
-  /** The certificates of the authorities that it may trust, in PEM. */
+  /** The trusted CA certificates, in PEM. */
   readonly trust: readonly string[];
-  /** The members removed until then: a machine refuses them before it has heard a policy. */
+  /** The removed members, to be refused until the first policy arrives. */
   readonly removed: readonly NodeId[];
 }
 
 /**
- * Proves that a request for a certificate was made by the owner of a token: a member that passes it
- * on can do nothing else with it, nor use the token up for somebody else.
- *
- * @param secretHash the SHA-256 of the token's secret.
- * @param node who the machine will be.
+ * An HMAC that binds a token to one node id and CSR, so that a relaying member cannot use the token
+ * for anything else. `secretHash` is the SHA-256 of the token's secret.
  */
 export function admissionProof(
   cryptography: Pick<Cryptography, "proof">,
@@ -105,11 +102,8 @@ export function admissionProof(
 }
 
 /**
- * Proves that what a machine is told comes from who knows its token, which members without a vote
- * do not: they pass the answer on, and it says whom the machine trusts from then on.
- *
- * @param secretHash the SHA-256 of the token's secret.
- * @param request what the answer is to.
+ * An HMAC of the reply to the CSR `request`. The reply says which CAs to trust, and may be relayed
+ * by a non-voter, which does not know `secretHash` and so cannot forge it.
  */
 export function answerProof(
   cryptography: Pick<Cryptography, "proof">,
@@ -121,10 +115,7 @@ export function answerProof(
   return cryptography.proof(secretHash, `muster-admitted-1${text}`);
 }
 
-/**
- * Lets machines in, at the master: checks the proof, records with the voters who is let in, and
- * then gives it its certificate.
- */
+/** Admits machines, on the master: checks the proof, commits the record, returns a certificate. */
 export class AdmissionDesk {
   readonly #cryptography: Cryptography;
   readonly #keys: AuthorityKeys;
@@ -133,18 +124,14 @@ export class AdmissionDesk {
   readonly #clock: Clock;
   readonly #admissions = new Turns(ADMISSIONS_PER_SECOND, ADMISSIONS_WAITING);
   readonly #renewals = new Turns(RENEWALS_PER_SECOND, RENEWALS_WAITING);
-  /** Members that are given their next certificates now. */
+  /** Members with a renewal in progress. */
   readonly #renewing = new Set<NodeId>();
-  /** How often a majority is asked whether there is a token that this node does not know. */
+  /** Limits the quorum reads for tokens that this replica does not know. */
   readonly #unknown = new RateLimit(UNKNOWN_TOKENS_PER_SECOND, 1_000);
-  /** How often a person is told of copied certificates. */
+  /** Limits the warnings about copied certificates. */
   readonly #twins = new RateLimit(1, SKEW_AGAIN_MS);
 
-  /**
-   * Signs with the keys that this node has.
-   *
-   * @param warn told of a member that is there twice.
-   */
+  /** `warn` reports a certificate that two machines use. */
   constructor(
     clock: Clock,
     cryptography: Cryptography,
@@ -160,10 +147,10 @@ export class AdmissionDesk {
   }
 
   /**
-   * Lets a machine in.
+   * Admits a machine.
    *
    * @throws {ClusterError} `TOKEN_INVALID`, `TOKEN_EXPIRED`, `TOKEN_USED_UP`, `IDENTITY_TAKEN`,
-   * `BAD_REQUEST`, `AUTHORITY_LOCKED`, `NOT_MASTER`, or `OVERLOADED` when too many ask at once.
+   * `BAD_REQUEST`, `AUTHORITY_LOCKED`, `NOT_MASTER` or `OVERLOADED`.
    */
   async admit(
     cluster: ClusterId,
@@ -172,7 +159,7 @@ export class AdmissionDesk {
     const { token, proof, node, request } = wish;
     const record = await this.#record(token);
     const expected = record && admissionProof(this.#cryptography, record.hash, node, request);
-    // The proof is looked at before the request: strangers make nobody parse anything.
+    // Check the proof first, so that an unauthenticated CSR is never parsed.
     if (record === undefined || !this.#cryptography.isSame(expected ?? "", proof)) {
       throw new ClusterError("TOKEN_INVALID", "That token is unknown, wrong, or was revoked");
     }
@@ -187,13 +174,12 @@ export class AdmissionDesk {
   }
 
   /**
-   * Gives a member its next certificate, with another key.
+   * Issues a member's next certificate, for a new key.
    *
-   * @throws {ClusterError} `NOT_A_MEMBER`, `CERTIFICATE_EXPIRED` when the last one ended too long
-   * ago, `BAD_REQUEST`, `AUTHORITY_LOCKED`, `NOT_MASTER`, or `OVERLOADED` when too many ask at
-   * once.
-   *
-   * @param from the member that asks, for itself or for one whose certificate has ended.
+   * @param from the calling member, which may relay for one whose certificate has expired.
+   * @throws {ClusterError} `IDENTITY_TAKEN` unless the key is the recorded one,
+   * `CERTIFICATE_EXPIRED` after the grace period, `BAD_REQUEST`, `AUTHORITY_LOCKED`, `NOT_MASTER`
+   * or `OVERLOADED`.
    */
   async renew(cluster: ClusterId, wish: RenewalRequest, from: NodeId): Promise<Admitted> {
     const { node, request, key, signature } = wish;
@@ -201,13 +187,13 @@ export class AdmissionDesk {
     const issued = table.issued.get(node);
     const isSigned = this.#cryptography.isSignedBy(key, `${RENEWAL_TEXT}${request}`, signature);
     const publicKey = isSigned ? await this.#cryptography.publicKeyOfRequest(request) : undefined;
-    // A machine that asks again for a key that has a certificate did not get the answer. It has
-    // that key, which signs the request.
+    // If the new key is already recorded, this is a retry after a lost reply. The CSR proves
+    // possession of that key.
     const isProved = [key, publicKey].some((each) =>
       each !== undefined && issued !== undefined && this.#isKey(issued.key, each)
     );
     if (issued === undefined || !isSigned || !isProved) {
-      // For strangers that is nothing: anybody can name a member.
+      // Warn only if the member itself called: a relayed request can name anyone.
       if (from === node && this.#twins.take(this.#clock.now())) {
         this.#warn(`Two machines have used the certificate of ${node}: one is a copy of the other`);
       }
@@ -229,7 +215,7 @@ export class AdmissionDesk {
     if (this.#renewing.has(node)) {
       throw new ClusterError("OVERLOADED", "That member's previous request is still pending");
     }
-    // One that asks all the time takes nobody else's turn.
+    // One request per member, so that it cannot use up the rate limit.
     this.#renewing.add(node);
     try {
       const subject = { cluster, id: node, kind: issued.kind };
@@ -243,7 +229,7 @@ export class AdmissionDesk {
     try {
       return this.#cryptography.keyDigest(publicKey) === digest;
     } catch {
-      // What a stranger sends need not be a key.
+      // Untrusted input may not be a key.
       return false;
     }
   }
@@ -258,7 +244,7 @@ export class AdmissionDesk {
     const key = this.#cryptography.keyDigest(publicKey);
     const by = token === undefined ? {} : { token };
     const wish = { node, kind, key, notAfter: 0, at: this.#wallTime(), ...by };
-    // A machine whose token is used up takes nobody's turn, and has nothing signed.
+    // Refuse a used-up token before it costs a rate limit slot or a signature.
     const objection = this.#table.copy.objectionTo(wish);
     if (objection !== undefined) throw ClusterError.from(objection.error);
     await this.#turn(turns);
@@ -274,7 +260,7 @@ export class AdmissionDesk {
       table.lifeMs,
     );
     const { certificate, notAfter } = issued;
-    // Nobody gets a certificate that the voters do not know of.
+    // Never hand out a certificate before its record is committed.
     const issue = { ...wish, notAfter, at: now, authority: signer.record.pin };
     await this.#table.propose({ type: "security-issue", issue });
     const trust = table.authorities.map((authority) => authority.certificate);
@@ -282,7 +268,7 @@ export class AdmissionDesk {
     return { cluster, kind, chain: chainOf(certificate, signer.record), trust, removed };
   }
 
-  /** What is known of a token. Guesses of strangers do not each cost the word of a majority. */
+  /** Looks up a token. Misses need a quorum read, so they are rate limited. */
   async #record(token: string): Promise<TokenRecord | undefined> {
     const known = this.#table.copy.tokens.get(token);
     if (known !== undefined) return known;
@@ -294,7 +280,7 @@ export class AdmissionDesk {
     return Math.floor(this.#clock.wallTime());
   }
 
-  /** Each certificate is a signature and a commit: a crowd gets them one after another. */
+  /** Waits for the rate limiter, since each certificate costs a signature and a commit. */
   async #turn(turns: Turns): Promise<void> {
     const waitMs = turns.take(this.#clock.now());
     if (waitMs === undefined) {
@@ -314,11 +300,7 @@ export class AdmissionDesk {
   }
 }
 
-/**
- * Reads what a machine asks that wants to be let in.
- *
- * @throws {ClusterError} `BAD_REQUEST`.
- */
+/** Parses an admission request, or throws `BAD_REQUEST`. */
 export function parseAdmission(
   { token, proof, node, request }: JsonObject | Message,
 ): AdmissionRequest {
@@ -328,11 +310,7 @@ export function parseAdmission(
   throw malformed("token, proof, node and request");
 }
 
-/**
- * Reads what a member asks that needs its next certificate.
- *
- * @throws {ClusterError} `BAD_REQUEST`.
- */
+/** Parses a renewal request, or throws `BAD_REQUEST`. */
 export function parseRenewal(
   { node, request, key, signature }: JsonObject | Message,
 ): RenewalRequest {

@@ -11,22 +11,18 @@ import type { WrongTokens } from "./wrong_tokens.ts";
 const FIND_VOTERS = "find-voters";
 
 /**
- * Asks the master for certificates in the place of machines that cannot: proofs go with what they
- * ask. Anybody may, so that each link has one request under way, and all together few.
+ * Relays certificate requests to the master, for machines without a valid certificate. Anyone may
+ * send them, so each link may have one in flight, and the total is bounded.
  */
 export class AdmissionRequests {
-  /** What machines ask that have no certificate, or none any more. */
+  /** The messages of machines without a valid certificate. */
   readonly messages: Messages;
   readonly #calls: Pick<AdmissionCalls, "leader">;
   readonly #wrong: Pick<WrongTokens, "note">;
   readonly #votersFor: (token: unknown) => Promise<string[]>;
   readonly #asking = new Set<Connection>();
 
-  /**
-   * @param calls ask the master.
-   * @param wrong told of tokens that are worth nothing.
-   * @param votersFor the addresses at which the admin token with that ID may be presented.
-   */
+  /** `votersFor` gives the addresses at which the admin token with that ID may be presented. */
   constructor(
     calls: Pick<AdmissionCalls, "leader">,
     wrong: Pick<WrongTokens, "note">,
@@ -66,15 +62,15 @@ export class AdmissionRequests {
       connection.send(errorMessage(ClusterError.from(error), number));
     } finally {
       asking.delete(connection);
-      // The next question takes another handshake, of which strangers have so many.
+      // Another request needs another handshake, and those are throttled.
       connection.close("request complete");
     }
   }
 }
 
 /**
- * What a member asks whose certificate has ended: it shows that one all the same. Anybody else who
- * names a member would cost the master a look at what it signed.
+ * Requires the member's expired certificate on the link. Otherwise anyone could make the master
+ * verify signatures.
  */
 function renewalOf({ link: { standing } }: Connection, message: Message): RenewalRequest {
   const wish = parseRenewal(message);

@@ -27,29 +27,24 @@ import {
   UNRESOLVED_MS,
 } from "./rules/mod.ts";
 
-/** The message by which a machine asks for its first certificate, and the type of its answer. */
+/** The message type of an admission request and its reply. */
 export const ADMIT = "admit";
-/** Errors of a cluster, or of who is in its place, that may let the machine in soon. */
+/** Errors that are worth a retry. */
 const PASSING: ReadonlySet<string> = new Set([
   ...["OVERLOADED", "AUTHORITY_LOCKED", "NO_QUORUM", "NOT_MASTER", "NOT_READY"],
   ...["UNREACHABLE", "TIMEOUT"],
 ]);
 
-/** The message by which a member asks for its next one. */
+/** The message type of a renewal request and its reply. */
 export const RENEW = "renew";
 
 /**
- * Asks to be let into a secured cluster through any of its members.
+ * Requests admission to a secured cluster through any member. It talks only to peers whose chain
+ * leads to the token's CA, and never sends the token's secret.
  *
- * Nothing is said to who does not lead to the authority that the token names, and the secret of the
- * token is said to nobody.
- *
- * @param node who this machine will be.
- * @param timeoutMs for all of it.
- * @param pair the keys for the certificate. A machine that asks again with them, because the answer
- * was lost, is let in by the use of the token that it had.
- * @throws {ClusterError} what the cluster refused with, `NO_CLUSTER` when nobody answered,
- * `WRONG_AUTHORITY` when who passed the answer on has changed it.
+ * @param pair the certificate's keys. A retry with the same keys costs no further use of the token.
+ * @throws {ClusterError} the cluster's refusal, `NO_CLUSTER` if no member answered, or
+ * `WRONG_AUTHORITY` if the relaying member altered the reply.
  */
 export async function askAdmission(
   ports: Pick<Ports, "clock" | "network">,
@@ -78,9 +73,9 @@ export async function askAdmission(
 }
 
 /**
- * Asks for the next certificate of a member that cannot join, as its last one has ended.
+ * Requests a new certificate for a member whose current one has expired.
  *
- * @param pair the keys for it; the same ones whenever it asks again.
+ * @param pair the new keys, which must be the same on every retry.
  * @throws {ClusterError} as {@linkcode askAdmission}.
  */
 export async function askRenewal(
@@ -101,7 +96,7 @@ export async function askRenewal(
     cryptography.digest(wish.key),
   );
   const { chain, trust } = parseAdmitted(answer);
-  // A member that passes the answer on could add an authority of its own.
+  // The relaying member could have added its own CA.
   const pins = new Set(cryptography.factsOf(certificate.trust).map(({ key }) => key));
   const proven = provenKeys(cryptography.factsOf(chain), pins, ports.clock.wallTime());
   const believed = trust.filter((each) => {
@@ -112,11 +107,8 @@ export async function askRenewal(
 }
 
 /**
- * Asks until there is an answer: for a while where there is no master, and for long where too many
- * ask, since each has its turn.
- *
- * @param timeoutMs without a word of the cluster.
- * @param digits hexadecimal, others for each machine: those that start together part by them.
+ * Retries transient errors for `timeoutMs`, or for `CROWD_MS` if the cluster is overloaded.
+ * `digits` is a per-machine hex string that seeds the jitter.
  */
 async function askInTurn(
   ports: Pick<Ports, "clock" | "network">,
@@ -142,7 +134,7 @@ async function askInTurn(
       const isUnresolved = details?.["unresolved"] === true;
       if (code === "OVERLOADED") giveUpAt = startedAt + CROWD_MS;
       if (isUnresolved) return clock.now() < startedAt + UNRESOLVED_MS;
-      // A member that has too many handshakes under way closes those of strangers without a word.
+      // A member with too many handshakes closes new connections without a reply.
       const mayPass = PASSING.has(code) || details?.["closed"] === true;
       return mayPass && clock.now() < giveUpAt;
     },
@@ -163,9 +155,7 @@ function openLink(
   });
 }
 
-/**
- * A member that answered, and refused us or was refused, says more than those that did not answer.
- */
+/** Prefers a refusal, which is more informative than no answer. */
 function notReached(tried: readonly FailedDial[]): ClusterError {
   const told = tried.find(({ refusal }) => refusal !== undefined);
   const where = (each: FailedDial) => formatAddress(each.address);
@@ -213,11 +203,7 @@ function ask(
   });
 }
 
-/**
- * Reads the answer to either request.
- *
- * @throws {ClusterError} `BAD_MESSAGE`.
- */
+/** Parses the reply to either request, or throws `BAD_MESSAGE`. */
 export function parseAdmitted(
   { cluster, kind, chain, trust, removed }: Message | JsonObject,
 ): Admitted {

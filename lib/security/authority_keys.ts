@@ -2,36 +2,30 @@ import type { Authority } from "../core/mod.ts";
 import type { Cryptography } from "./cryptography.ts";
 import type { AuthorityRecord } from "./rules/mod.ts";
 
-/** Digits of a seal key's digest by which it is known: enough to tell a few apart. */
+/** Hex digits of a seal key's digest that identify it: enough to tell a few apart. */
 const SEAL_DIGITS = 16;
 
 /**
- * The keys that open the authorities' private keys, which every replica holds sealed.
- *
- * Only voters have them, and get them from each other. One that is lost with all voters is lost for
- * good; then the cluster needs a new authority.
+ * The seal keys, which decrypt the CA private keys that every replica stores. Only voters have
+ * them, and share them with each other. If all copies are lost, the cluster needs a new CA.
  */
 export class AuthorityKeys {
   readonly #cryptography: Cryptography;
-  /** Seal keys in hex, by what they are known by. */
+  /** Seal keys in hex, by id. */
   readonly #sealKeys = new Map<string, string>();
 
-  /**
-   * Has what the node had before.
-   *
-   * @param kept as `all` gave them.
-   */
+  /** `kept` is `all` from the previous run. */
   constructor(cryptography: Cryptography, kept: readonly string[] = []) {
     this.#cryptography = cryptography;
     for (const sealKey of kept) this.#sealKeys.set(this.#nameOf(sealKey), sealKey);
   }
 
-  /** The keys that open authorities' keys, in hex: for this node's folder alone. */
+  /** All seal keys, in hex. Only for this node's data directory and for other voters. */
   get all(): readonly string[] {
     return [...this.#sealKeys.values()];
   }
 
-  /** Seals a new authority with a new key, which is kept here. */
+  /** Encrypts a new CA's private key with a new seal key, which it keeps. */
   seal(authority: Authority): AuthorityRecord {
     const sealKey = this.#cryptography.randomHex(32);
     const [facts] = this.#cryptography.factsOf([authority.certificate]);
@@ -42,12 +36,12 @@ export class AuthorityKeys {
     return { pin, certificate, seal, sealedKey: this.#cryptography.seal(sealKey, privateKey, pin) };
   }
 
-  /** Whether this node can sign for that authority. */
+  /** Whether this node can sign with that CA. */
   has({ seal }: AuthorityRecord): boolean {
     return this.#sealKeys.has(seal);
   }
 
-  /** The authority, to sign with; `undefined` while its key is not here. */
+  /** Decrypts a CA for signing; `undefined` without its seal key. */
   open({ pin, certificate, sealedKey, seal }: AuthorityRecord): Authority | undefined {
     const sealKey = this.#sealKeys.get(seal);
     if (sealKey === undefined) return undefined;
@@ -55,16 +49,12 @@ export class AuthorityKeys {
     return privateKey === undefined ? undefined : { certificate, privateKey };
   }
 
-  /** The key itself, for another voter or this node's folder. */
+  /** A CA's seal key, for another voter. */
   keyOf({ seal }: AuthorityRecord): string | undefined {
     return this.#sealKeys.get(seal);
   }
 
-  /**
-   * Takes a key that another voter, or the folder, had.
-   *
-   * @returns whether it opens that authority: no other is kept.
-   */
+  /** Keeps a seal key if it decrypts that CA, and returns whether it does. */
   take(sealKey: string, { pin, sealedKey, seal }: AuthorityRecord): boolean {
     const isSound = /^[0-9a-f]{64}$/.test(sealKey) && this.#nameOf(sealKey) === seal &&
       this.#cryptography.open(sealKey, sealedKey, pin) !== undefined;

@@ -27,29 +27,28 @@ import type { SecuredIdentity } from "./secured_identity.ts";
 import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
 
-/** Whom a change of the authority waits for. */
+/** The members that a CA rotation waits for. */
 export interface RotationMembers {
-  /** The live members, this node too. */
+  /** The live members, including this node. */
   live(): readonly NodeId[];
-  /** Those that died, and may come back with their certificates. */
+  /** Absent members that may return with their certificates. */
   away(): readonly NodeId[];
-  /** What people call a member. */
+  /** A member's name. */
   nameOf(node: NodeId): string;
-  /** Those of them, this node not, that can have an authority's key. */
+  /** The other live members that may hold CA keys. */
   otherVoters(): readonly NodeId[];
-  /** Those whose majority decides, whether they live or not. */
+  /** The current voters, live or not. */
   voters(): readonly NodeId[];
 }
 
 /**
- * Replaces the authority of a cluster while that goes on. Each step is one command, so that the
- * next master goes on where the last one was:
+ * Rotates the CA of a running cluster. Each step is one command, so a new master can resume.
  *
- *     announced ──all live members trust both──► switched ──all are certified by the new──► done
- *         └ the old one signs                        └ the new one signs
+ *     announced ──all live members trust both──► switched ──all have new certificates──► done
+ *         └ the old CA signs                         └ the new CA signs
  *
- * Members that are away are waited for before the old one ceases to be valid, unless its key is in
- * wrong hands. A member that stays away for longer needs a token to come back.
+ * Absent members are waited for, unless the old key is compromised. A member that stays away beyond
+ * the timeout needs a token to return.
  */
 export class AuthorityRotation {
   readonly #clock: Clock;
@@ -62,7 +61,6 @@ export class AuthorityRotation {
   /** Announcements in flight. A step proposed behind one would advance the wrong rotation. */
   #announcing = 0;
 
-  /** Goes on with what is under way, once this node leads. */
   constructor(
     clock: Clock,
     identity: SecuredIdentity,
@@ -82,13 +80,13 @@ export class AuthorityRotation {
   }
 
   /**
-   * Makes a new authority, gives the voters its key, and announces it.
+   * Creates a new CA, gives the voters its key, and announces it.
    *
-   * @param overMs over how long members get their new certificates.
-   * @param isStolen whether the present one's key is in wrong hands: nothing leads from it to the
-   * new one, and the answer has the only token that still counts in the end.
-   * @throws {ClusterError} `NO_QUORUM` when no majority of the voters has taken the key, and
-   * `BAD_REQUEST` during another rotation, unless `isStolen` interrupts a normal one.
+   * @param overMs the period over which members renew their certificates.
+   * @param isStolen the old key is compromised: the new CA is not cross-signed, and the reply has
+   * the only token that survives.
+   * @throws {ClusterError} `NO_QUORUM` if too few voters took the key; `BAD_REQUEST` during another
+   * rotation, unless `isStolen` interrupts a normal one.
    */
   async begin(cluster: ClusterId, overMs: Millis, isStolen: boolean): Promise<JsonObject> {
     const { cryptography, keys } = this.#identity;
@@ -111,7 +109,7 @@ export class AuthorityRotation {
       return await this.#calls.member(node, offer) === undefined ? [] : [node];
     }));
     const lacking = new Set(this.#members.voters()).difference(new Set(taken.flat()));
-    // Whatever majority is left, one of it has to be able to sign; this node, the leader, is.
+    // Every majority must include a voter that can sign. This node, the leader, has the key.
     if (2 * (lacking.size - 1) > this.#members.voters().length) {
       throw new ClusterError("NO_QUORUM", "No majority of the voters has accepted the new key");
     }
@@ -139,7 +137,7 @@ export class AuthorityRotation {
     return { ...this.view(), admin: tokenText(admin.token) };
   }
 
-  /** Takes the next step whenever its time has come, while this node leads. */
+  /** Advances the rotation when a step is complete, while this node leads. */
   async run(isLeader: () => boolean, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const { rotation } = this.#table.copy;
@@ -154,7 +152,7 @@ export class AuthorityRotation {
     }
   }
 
-  /** Which authorities there are, how far a change has come, and who is waited for. */
+  /** The CAs, the current step, and the members that it waits for. */
   view(): JsonObject {
     const { authorities, rotation, signing } = this.#table.copy;
     return {
@@ -177,7 +175,7 @@ export class AuthorityRotation {
     await this.#table.propose({ type: "security-advance", from: "switched", at: this.#now() });
   }
 
-  /** Members that have not done what the present step is about. */
+  /** Members that have not completed the current step. */
   #awaited(): readonly NodeId[] {
     const { rotation, signing, issued } = this.#table.copy;
     if (rotation === undefined) return [];
@@ -187,7 +185,7 @@ export class AuthorityRotation {
         (this.#policy.known.get(node)?.revision ?? 0) < rotation.revision
       );
     }
-    // One that was issued may not have arrived: what a member shows is what counts.
+    // An issued certificate may not have arrived, so go by what live members report.
     const lacking = live.filter((node) => this.#policy.known.get(node)?.signer !== signing?.pin);
     const away = rotation.admin === undefined ? this.#members.away() : [];
     return [...lacking, ...away.filter((node) => issued.get(node)?.authority !== signing?.pin)];
@@ -199,7 +197,7 @@ export class AuthorityRotation {
     return this.#awaited().length === 0 || this.#now() - since > patienceMs;
   }
 
-  /** The old authority certifies the new one, where anybody has its key yet. */
+  /** Cross-signs the new CA with the old one, if this node has the old key. */
   async #withBridge(
     { signing }: SecurityTable,
     record: AuthorityRecord,

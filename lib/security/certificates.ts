@@ -9,21 +9,17 @@ import type {
 import type { Cryptography } from "./cryptography.ts";
 import { AUTHORITY_LIFE_MS, CLOCK_LEEWAY_MS, memberUri } from "./rules/mod.ts";
 
-/** Whom a certificate is for. */
+/** The subject of a member's certificate. */
 export interface CertificateSubject {
   /** The cluster. */
   readonly cluster: ClusterId;
   /** The member. */
   readonly id: NodeId;
-  /** What it may be there. */
+  /** Its kind. */
   readonly kind: MemberKind;
 }
 
-/**
- * Makes the authority of a cluster.
- *
- * @param number which of its authorities it is, from 1.
- */
+/** Creates a cluster's CA. `number`, from 1, makes its name unique. */
 export function newClusterAuthority(
   cryptography: Cryptography,
   cluster: ClusterId,
@@ -33,11 +29,7 @@ export function newClusterAuthority(
   return cryptography.newAuthority(`Muster ${cluster} ${number}`, from(now, AUTHORITY_LIFE_MS));
 }
 
-/**
- * Signs a member's certificate, and tells when that ends.
- *
- * @param lifeMs how long it is to last.
- */
+/** Signs a member's certificate, and returns it with its expiry. */
 export async function issueCertificate(
   cryptography: Cryptography,
   authority: Authority,
@@ -52,7 +44,7 @@ export async function issueCertificate(
   return { certificate, notAfter: times.notAfter };
 }
 
-/** A clock that is slow by less than an hour finds no certificate too young; seconds are whole. */
+/** A validity period in whole seconds, backdated by an hour for slow clocks. */
 function from(now: Millis, lifeMs: Millis): CertificateTimes {
   const second = Math.floor(now / 1_000) * 1_000;
   return { notBefore: second - CLOCK_LEEWAY_MS, notAfter: second + lifeMs };

@@ -21,18 +21,18 @@ import {
 } from "./rules/mod.ts";
 import type { WrongTokens } from "./wrong_tokens.ts";
 
-/** What is known of a token that a program shows, and of the roles that it has. */
+/** A client's token record and its roles. */
 export interface KnownToken {
   /** The token. */
   readonly record: TokenRecord;
-  /** The rules of those of its roles that are not built in, by their names. */
+  /** The rules of its custom roles, by name. */
   readonly roles: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Looks up tokens by their ids; one that is unknown is not among the answers. */
+/** Looks up tokens by id, omitting unknown ones. */
 export type TokenLookup = (ids: readonly string[]) => Promise<ReadonlyMap<string, KnownToken>>;
 
-/** One program that showed a token: what it may do now. */
+/** The current rights of one authenticated client. */
 class ClientSession implements Rights {
   readonly token: string;
   readonly link: Link;
@@ -67,7 +67,7 @@ class ClientSession implements Rights {
     this.#sessions.delete(this);
   }
 
-  /** Goes by what its roles say now. */
+  /** Applies updated rules. */
   follow(rules: readonly string[]): void {
     if (rules.join("\n") === this.#rules.join("\n")) return;
     this.#rules = rules;
@@ -75,7 +75,7 @@ class ClientSession implements Rights {
     this.onChange.emit();
   }
 
-  /** It may do nothing any more: what goes on ends with that, and then the link. */
+  /** Revokes all rights, which ends running operations, and then closes the link. */
   end(fault: ClusterError): void {
     this.leave();
     this.over = fault;
@@ -86,9 +86,8 @@ class ClientSession implements Rights {
 }
 
 /**
- * The programs that use the cluster through this member: each may do what its token's roles allow,
- * as they are now. Within a second, whatever a role no longer allows is ended, and so is the link
- * of a program whose token was revoked or has expired.
+ * This member's authenticated clients. Within a second, it ends operations that their roles no
+ * longer allow, and disconnects clients whose token was revoked or has expired.
  */
 export class ClientSessions {
   readonly #clock: Clock;
@@ -99,11 +98,6 @@ export class ClientSessions {
   #timer: Timer | undefined;
   #isStopped = false;
 
-  /**
-   * Knows nobody yet.
-   *
-   * @param wrong told of those that are worth nothing.
-   */
   constructor(
     clock: Clock,
     cryptography: Pick<Cryptography, "digest" | "isSame">,
@@ -117,10 +111,9 @@ export class ClientSessions {
   }
 
   /**
-   * Says what a program may do.
+   * Authenticates a client. `shown` is its token's id and secret.
    *
-   * @param shown the id and the secret of its token.
-   * @throws {ClusterError} `TOKEN_INVALID`, whatever of it is wrong, or `TOKEN_EXPIRED`.
+   * @throws {ClusterError} `TOKEN_INVALID`, without saying which part is wrong, or `TOKEN_EXPIRED`.
    */
   async begin(shown: string, link: Link): Promise<Rights> {
     const [id = "", secret = ""] = shown.split("-");
@@ -131,18 +124,14 @@ export class ClientSessions {
     return session;
   }
 
-  /**
-   * Checks the text of a token before a link is opened for it.
-   *
-   * @throws {ClusterError} as `begin`.
-   */
+  /** Checks a whole token without a link. Throws as `begin`. */
   async check(text: string): Promise<TokenGrant> {
     const { id = "", secret = "" } = parseToken(text) ?? {};
     const known = await this.#known(id, secret, "this machine");
     return { principal: `client:${id}`, rules: rulesOf(known) };
   }
 
-  /** @param host from where it is shown, as people are told. */
+  /** `host` is the token's origin, for warnings. */
   async #known(id: string, secret: string, host: string): Promise<KnownToken> {
     const known = (await this.#lookup([id])).get(id);
     const isProved = known !== undefined &&
@@ -157,7 +146,6 @@ export class ClientSessions {
     return known;
   }
 
-  /** Stops looking. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -168,10 +156,10 @@ export class ClientSessions {
     this.#timer = this.#clock.setTimer(TOKEN_LOOK_MS, () => void this.#look());
   }
 
-  /** Judges every program again, by what its token is good for now. */
+  /** Rechecks every session against the current tokens and roles. */
   async #look(): Promise<void> {
     const ids = new Set([...this.#sessions].map(({ token }) => token));
-    // Without an answer, what was known last goes on counting.
+    // If the lookup fails, the last known rights remain.
     const known = await this.#lookup([...ids]).catch(() => undefined);
     if (known !== undefined) {
       for (const session of this.#sessions) this.#judge(session, known.get(session.token));
@@ -197,7 +185,7 @@ export class ClientSessions {
 /** What the roles of a token allow together. */
 export function rulesOf({ record, roles }: KnownToken): readonly string[] {
   const rules = record.roles.flatMap((role) => BUILT_IN_ROLES[role] ?? roles[role] ?? []);
-  // Only tokens that are shown to voters alone may operate the cluster.
+  // Only admin tokens, which are sent to voters alone, may operate the cluster.
   const isAdmin = kindOf(record.id) === "admin";
   return isAdmin ? rules : rules.filter((rule) => !isPrivileged(rule));
 }

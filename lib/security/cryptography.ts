@@ -1,62 +1,53 @@
 import type { Authority, CertificateFacts, CertificateTimes, KeyPair } from "../core/mod.ts";
 
-/** What a secured cluster needs of cryptography. Texts are PEM (RFC 7468), digests hexadecimal. */
+/** The cryptography port. Keys and certificates are PEM (RFC 7468); digests are hex. */
 export interface Cryptography {
   /**
-   * Loads what makes certificates, which holds the process up: before a node listens.
+   * Loads the certificate code. This blocks, so a node does it before it listens.
    *
-   * @throws {ClusterError} `NOT_PERMITTED` where TLS would let strangers in.
+   * @throws {ClusterError} `NOT_PERMITTED` if the runtime's TLS accepts untrusted certificates.
    */
   load(): Promise<void>;
-  /** So many random bytes, in hex. */
+  /** Random bytes, in hex. */
   randomHex(bytes: number): string;
-  /** The SHA-256 of a text. */
+  /** The SHA-256 of a string. */
   digest(text: string): string;
-  /**
-   * Proves that the sender of a text knows a secret, without sending that: HMAC-SHA-256 (RFC 2104).
-   *
-   * @param secretHash the SHA-256 of the secret.
-   */
+  /** HMAC-SHA-256 (RFC 2104), keyed with the SHA-256 of a secret. */
   proof(secretHash: string, text: string): string;
-  /** Whether two digests are equal, in a time that does not tell where they differ. */
+  /** Compares two digests in constant time. */
   isSame(a: string, b: string): boolean;
-  /** Signs a text with a private key (ECDSA, SHA-256). */
+  /** Signs a string (ECDSA, SHA-256). */
   sign(privateKey: string, text: string): string;
-  /** Whether a text was signed by who has the private half of that key. */
+  /** Verifies a signature. */
   isSignedBy(publicKey: string, text: string, signature: string): boolean;
   /** The public half of a private key. */
   publicKeyOf(privateKey: string): string;
-  /** Draws a key pair on the curve P-256. */
+  /** Generates a P-256 key pair. */
   newKeyPair(): Promise<KeyPair>;
-  /** Makes an authority of that name, signed by itself. */
+  /** Creates a self-signed CA. */
   newAuthority(name: string, times: CertificateTimes): Promise<Authority>;
-  /** The certificate by which who trusts an older authority believes a newer one. */
+  /** Signs a new CA with the old one, so that peers that trust the old also accept the new. */
   crossSign(older: Authority, newer: Authority, times: CertificateTimes): Promise<string>;
-  /** Signs a member's certificate, which is for that one name. */
+  /** Signs a member's certificate, with `uri` as its only name. */
   signMember(
     authority: Authority,
     uri: string,
     publicKey: string,
     times: CertificateTimes,
   ): Promise<string>;
-  /** Asks for a certificate: shows a public key, and proves that its private half is there. */
+  /** Creates a certificate signing request (CSR). */
   newRequest(pair: KeyPair): Promise<string>;
-  /**
-   * The public key that a request shows; `undefined` when it is no such request, its key is of
-   * another kind than ours, or its maker has not shown the private half.
-   */
+  /** A CSR's public key; `undefined` if it is malformed, not P-256 or badly signed. */
   publicKeyOfRequest(request: string): Promise<string | undefined>;
-  /** What certificates say; each is judged by the next. */
+  /** Parses a chain, checking each certificate's signature against the next. */
   factsOf(chain: readonly string[]): CertificateFacts[];
-  /** The SHA-256 of a public key, as pins and records have it. */
+  /** The SHA-256 of a public key, as in pins and records. */
   keyDigest(publicKey: string): string;
   /**
-   * Seals a text, so that only who has the key reads it: AES-256-GCM (NIST SP 800-38D).
-   *
-   * @param key 32 random bytes, in hex.
-   * @param context what it is for: it opens for nothing else.
+   * Encrypts with AES-256-GCM (NIST SP 800-38D). `key` is 32 bytes in hex; `context` is
+   * authenticated data.
    */
   seal(key: string, text: string, context: string): string;
-  /** Opens what was sealed; `undefined` with another key, for another context, or when damaged. */
+  /** Decrypts; `undefined` if the key or context is wrong, or the data was modified. */
   open(key: string, sealed: string, context: string): string | undefined;
 }

@@ -15,22 +15,19 @@ import {
 } from "./rules/mod.ts";
 import type { SecurityFound } from "./security_commands.ts";
 
-/** A secured cluster that is about to be founded. */
+/** The initial credentials of a secured cluster that is about to be created. */
 export interface FoundedSecurity {
-  /** The founder's own certificate: it shows it before there is a cluster. */
+  /** The first node's certificate. */
   readonly certificate: MemberCertificate;
-  /** The first command of the cluster's security. */
+  /** The first command of the security table. */
   readonly command: SecurityFound;
-  /** With which somebody does everything from now on; it never ends by itself. */
+  /** The first admin token, which never expires. */
   readonly admin: Token;
-  /** With which the next machine comes in, as one that may vote: once, within the hour. */
+  /** A voter token for one use, within an hour. */
   readonly voter: Token;
 }
 
-/**
- * The roles that a backup has, as a new cluster may begin with them: what is malformed, or built
- * in, is left out.
- */
+/** A backup's valid custom roles, as far as they fit the limits. */
 export function soundRoles(roles: Json | undefined): readonly RoleRecord[] {
   const sound: RoleRecord[] = [];
   let bytes = 0;
@@ -43,11 +40,7 @@ export function soundRoles(roles: Json | undefined): readonly RoleRecord[] {
   return sound;
 }
 
-/**
- * Makes the authority of a new cluster, its founder's certificate, and the first tokens.
- *
- * @param lifeMs how long certificates of members are to last.
- */
+/** Creates a cluster's CA, first certificate and first tokens. `lifeMs` is for certificates. */
 export async function foundSecurity(
   cryptography: Cryptography,
   keys: AuthorityKeys,

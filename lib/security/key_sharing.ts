@@ -7,8 +7,8 @@ import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
 
 /**
- * Sees to it that each voter can sign: it asks the others for the authorities' keys until it has
- * them, and gives them its own before it goes.
+ * Makes sure that every voter can sign: it fetches missing seal keys from other voters, and hands
+ * over its own before it leaves.
  */
 export class KeySharing {
   readonly #clock: Clock;
@@ -17,7 +17,7 @@ export class KeySharing {
   readonly #calls: AdmissionCalls;
   readonly #others: () => readonly NodeId[];
 
-  /** @param others the other live members that may have the keys. */
+  /** `others` returns the other live members that may hold the keys. */
   constructor(
     clock: Clock,
     identity: SecuredIdentity,
@@ -32,18 +32,18 @@ export class KeySharing {
     this.#others = others;
   }
 
-  /** The keys that this node has of today's authorities: for other voters alone. */
+  /** This node's seal keys for the current CAs. Only for other voters. */
   get own(): string[] {
     return this.#table.copy.authorities.map((authority) => this.#identity.keys.keyOf(authority))
       .filter((key) => key !== undefined);
   }
 
-  /** Whether this node can sign for all of them. */
+  /** Whether this node can sign with every current CA. */
   get isComplete(): boolean {
     return this.#table.copy.authorities.length > 0 && this.#missing().length === 0;
   }
 
-  /** Asks for what is missing, again and again. */
+  /** Keeps fetching missing keys. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       for (const node of this.#missing().length === 0 ? [] : this.#others()) {
@@ -54,11 +54,7 @@ export class KeySharing {
     }
   }
 
-  /**
-   * Takes keys that another voter gives; only what opens an authority's key is kept.
-   *
-   * @param coming an authority that is to be announced once the voters have its key.
-   */
+  /** Keeps the offered keys that decrypt a CA. `coming` is a CA that is not announced yet. */
   take(offered: unknown, coming?: AuthorityRecord): void {
     const authorities = coming === undefined ? this.#missing() : [coming];
     for (const key of Array.isArray(offered) ? offered : []) {
@@ -68,7 +64,7 @@ export class KeySharing {
     }
   }
 
-  /** Gives the other voters what this node has: it may be the last that can sign. */
+  /** Sends all keys to the other voters, since this node may be their last holder. */
   async give(): Promise<void> {
     const keys = [...this.#identity.keys.all];
     if (keys.length === 0) return;

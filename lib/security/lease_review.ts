@@ -5,19 +5,17 @@ import { LEASE_REVIEW_MS, RuleRights, TOKEN_LOOK_MS } from "./rules/mod.ts";
 import type { TokenBook } from "./token_book.ts";
 
 /**
- * Ends what programs hold and may no longer hold: the leases of a token that is worth nothing, and
- * those with which a lock is held that its roles do not allow now. The master does it, since a
- * program keeps its leases alive through any member.
+ * Revokes the leases of invalid tokens, and those that hold a lock which their roles no longer
+ * allow. The master does it, since a client can keep a lease alive through any member.
  */
 export class LeaseReview {
   readonly #clock: Clock;
   readonly #state: Pick<SharedState, "ownedLeases" | "endLease">;
   readonly #tokens: Pick<TokenBook, "version" | "find">;
   #version: string | undefined;
-  /** Until when it looks, on this node's clock. */
+  /** The end of the current review period. */
   #until: Millis = -Infinity;
 
-  /** Has looked at nothing yet. */
   constructor(
     clock: Clock,
     state: Pick<SharedState, "ownedLeases" | "endLease">,
@@ -28,10 +26,10 @@ export class LeaseReview {
     this.#tokens = tokens;
   }
 
-  /** Looks whenever tokens or roles have changed, while this node leads. */
+  /** Reviews leases after tokens or roles change, while this node leads. */
   async run(isLeader: () => boolean, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      // A node that could not see the leases looks as if all were new to it.
+      // After a failure or a change of leader, review everything again.
       const hasSeen = isLeader() && await this.#look().then(() => true, () => false);
       if (!hasSeen) this.#version = undefined;
       await sleep(this.#clock, TOKEN_LOOK_MS, signal);
@@ -44,7 +42,7 @@ export class LeaseReview {
     const { version } = tokens;
     if (version !== this.#version) {
       this.#version = version;
-      // For a moment members let programs do what they are no longer allowed to.
+      // Keep reviewing for a while, since members briefly go on using the old rights.
       this.#until = now + LEASE_REVIEW_MS;
     }
     if (now >= this.#until) return;
@@ -53,7 +51,7 @@ export class LeaseReview {
       const rights = new RuleRights(known === undefined ? [] : rulesOf(known));
       const isAllowed = known !== undefined &&
         locks.every((name) => rights.allows({ action: "lock", name }));
-      // Where that fails, the next look finds it again.
+      // The next pass retries a failure.
       if (!isAllowed) void this.#state.endLease(lease).catch(() => {});
     }
   }

@@ -12,30 +12,27 @@ import {
 import type { Cryptography } from "./cryptography.ts";
 import { type Beliefs, judge } from "./rules/mod.ts";
 
-/** The certificate by which a member shows who it is, and whom it believes itself. */
+/** A member's certificate, key and trusted CAs. */
 export interface MemberCertificate {
   /** Its cluster. */
   readonly cluster: ClusterId;
-  /** Who it is. */
+  /** Its node id. */
   readonly id: NodeId;
-  /** What it may be in the cluster. */
+  /** Its kind. */
   readonly kind: MemberKind;
-  /** Its own certificate, then each step up to the authority, in PEM. */
+  /** Its chain, leaf first, in PEM. */
   readonly chain: readonly string[];
   /** Its private key, in PEM. */
   readonly privateKey: string;
-  /** The certificates of the authorities that it trusts, in PEM. */
+  /** The trusted CA certificates, in PEM. */
   readonly trust: readonly string[];
-  /** The members that had been removed when it got the certificate. Default: nobody. */
+  /** The members that had been removed when it was issued. Default: none. */
   readonly removed?: readonly NodeId[];
 }
 
 /**
- * Stands at every link of a node or program: says what that shows, and judges who is at the other
- * end.
- *
- * Before it has a certificate it is a stranger to others, and believes a chain that leads to the
- * authority that a token names.
+ * Supplies the TLS credentials of a node or client, and verifies its peers. Until it has a
+ * certificate it connects anonymously, and trusts only the CA that a token pins.
  */
 export class LinkGuard implements LinkSecurity {
   readonly #cryptography: Pick<Cryptography, "factsOf">;
@@ -45,17 +42,12 @@ export class LinkGuard implements LinkSecurity {
   #pins: ReadonlySet<string>;
   /** Members that may not come back. */
   removed: ReadonlySet<NodeId> = new Set();
-  /** Whether only members that may vote are spoken to: an admin's token is shown to no other. */
+  /** Whether to dial voters only, because an admin token must not be sent to others. */
   isForVoters = false;
-  /** Hosts from which members dial: strangers do not take their places. */
+  /** The members' hosts, for which handshake slots are reserved. */
   memberHosts: ReadonlySet<string> = new Set();
 
-  /**
-   * Is a stranger to everybody.
-   *
-   * @param wallTime milliseconds since 1970, by this machine's clock.
-   * @param pin the authority that is believed until there is a certificate.
-   */
+  /** Starts without a certificate, trusting the CA `pin`. `wallTime` gives Unix milliseconds. */
   constructor(
     cryptography: Pick<Cryptography, "factsOf">,
     wallTime: () => Millis,
@@ -66,7 +58,7 @@ export class LinkGuard implements LinkSecurity {
     this.#pins = new Set(pin === undefined ? [] : [pin]);
   }
 
-  /** Who this side is; `undefined` for a stranger. */
+  /** This side's certificate, if it has one. */
   get certificate(): MemberCertificate | undefined {
     return this.#certificate;
   }
@@ -76,11 +68,10 @@ export class LinkGuard implements LinkSecurity {
   }
 
   /**
-   * Shows a certificate from now on, on links that are made from now on.
+   * Uses a certificate for new links. It is verified first, because TLS would accept a bad one and
+   * then fail every handshake.
    *
-   * What is wrong with it is found here: TLS takes anything, and then fails with everybody.
-   *
-   * @throws {ClusterError} what others would refuse it with.
+   * @throws {ClusterError} the error with which peers would refuse it.
    */
   become(certificate: MemberCertificate): void {
     const { cluster, chain, privateKey, trust } = certificate;

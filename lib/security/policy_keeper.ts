@@ -24,33 +24,33 @@ import {
 import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
 
-/** What every member has to know to judge who is at the other end of its links. */
+/** What every member needs to verify its peers. */
 export interface Policy {
-  /** Grows when the cluster was founded anew from what was left: older policies no longer count. */
+  /** Increases after a restore or a forced new cluster, which invalidates older policies. */
   readonly epoch: number;
-  /** How new it is: within an epoch it never goes back. */
+  /** Never decreases within an epoch. */
   readonly revision: number;
-  /** Who may not come back. */
+  /** The removed members. */
   readonly removed: readonly NodeId[];
-  /** The certificates of the authorities that are trusted, in PEM. */
+  /** The trusted CA certificates, in PEM. */
   readonly trust: readonly string[];
-  /** Milliseconds since 1970, by the clock of the master. */
+  /** The master's clock, in Unix milliseconds. */
   readonly time: Millis;
-  /** The pin of the authority that signs, and over how long others' certificates are renewed. */
+  /** The signing CA's pin, and the period over which other CAs' certificates are renewed. */
   readonly signing: { readonly pin: string; readonly overMs: Millis };
 }
 
-/** What a member says when it asks for the policy. */
+/** What a member reports when it polls for the policy. */
 export interface Said {
-  /** How new the policy is that it goes by. */
+  /** The revision of its current policy. */
   readonly revision: number;
-  /** The pin of the authority that has signed the certificate that it shows. */
+  /** The pin of the CA that signed its certificate. */
   readonly signer: string;
 }
 
 /**
- * Brings every member the cluster's policy within moments: each asks the master for a newer one
- * than it has, and is answered when there is one. Without a master the last one goes on counting.
+ * Distributes the policy: each member long-polls the master for a newer one. Without a master, the
+ * last one stays in force.
  */
 export class PolicyKeeper {
   readonly #clock: Clock;
@@ -60,24 +60,24 @@ export class PolicyKeeper {
   readonly #changed: (policy: Policy) => void;
   readonly #skewed: (aheadMs: Millis) => void;
   readonly #signer: () => string;
-  /** When it was last told that clocks differ, on this node's monotonic clock. */
+  /** When clock skew was last reported, on the monotonic clock. */
   #toldAt: Millis = -Infinity;
   /**
-   * What each member said of itself to this node as the master, who asked last the last. At most
-   * `MEMBERS_MAX`: nodes without a folder come as others each time.
+   * On the master, each member's last report, oldest first. Capped at `MEMBERS_MAX`, since a node
+   * without a data directory has a new id at each start.
    */
   readonly known: Map<NodeId, Said> = new Map();
-  /** Ends the waits of members that asked this node. */
+  /** Ends the pending long polls. */
   readonly #waiting = new Set<() => void>();
   #epoch = 0;
   #revision = 0;
-  /** When the master said last what holds, even if it was known, on this node's clock. */
+  /** When the master last replied, even with an unchanged policy. */
   #heardAt: Millis | undefined;
 
   /**
-   * @param changed told each newer policy.
-   * @param skewed told, once an hour, by how much this machine's clock is ahead of the master's.
-   * @param signer the pin of the authority that signed this node's certificate.
+   * @param changed receives each newer policy.
+   * @param skewed receives, at most hourly, how far this clock is ahead of the master's.
+   * @param signer returns the pin of the CA that signed this node's certificate.
    */
   constructor(
     clock: Clock,
@@ -97,17 +97,17 @@ export class PolicyKeeper {
     this.#skewed = skewed;
   }
 
-  /** How new the policy is that this node goes by. */
+  /** The revision of this node's policy. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** How long ago the master said so; `undefined` before it has. */
+  /** The time since the master last confirmed it, if it has. */
   get ageMs(): Millis | undefined {
     return this.#heardAt === undefined ? undefined : this.#clock.now() - this.#heardAt;
   }
 
-  /** Asks for newer policies until it is told to end. */
+  /** Polls for newer policies until aborted. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {
@@ -118,7 +118,7 @@ export class PolicyKeeper {
     }
   }
 
-  /** Tells the master at once that this node shows another certificate. */
+  /** Reports a new certificate to the master at once. */
   tell(): void {
     void this.#ask().catch(() => {});
   }
@@ -129,7 +129,7 @@ export class PolicyKeeper {
     return policy as unknown as Policy;
   }
 
-  /** Answers a member, as the master: at once when there is a newer policy, else after a while. */
+  /** Answers a long poll on the master, when there is a newer policy or after a timeout. */
   async answer(from: NodeId, asked: JsonObject): Promise<JsonObject> {
     const { since } = asked;
     const epoch = Math.floor(this.#consensus.view.term / REGAINED_TERMS);
@@ -151,7 +151,7 @@ export class PolicyKeeper {
     };
   }
 
-  /** Waits until members go by today's policy, as the master; gives those that do not in time. */
+  /** On the master, waits for members to have the current policy, and returns the late ones. */
   async unheard(members: readonly NodeId[]): Promise<readonly NodeId[]> {
     const { revision } = this.#table.copy;
     const giveUpAt = this.#clock.now() + HEARD_MS;
@@ -162,7 +162,7 @@ export class PolicyKeeper {
     }
   }
 
-  /** Answers those that wait for a newer policy: this node ends. */
+  /** Ends the pending long polls. */
   stop(): void {
     for (const end of [...this.#waiting]) end();
   }
@@ -179,7 +179,7 @@ export class PolicyKeeper {
     this.#changed(policy);
   }
 
-  /** Certificates and tokens begin and end by the clocks of all members. */
+  /** Warns about clock skew, since each member checks expiry by its own clock. */
   #compareClocks({ time }: Policy): void {
     const aheadMs = this.#clock.wallTime() - time;
     const now = this.#clock.now();
@@ -206,12 +206,10 @@ export class PolicyKeeper {
 }
 
 /**
- * Takes a member's certificates their worth, as the master: it is over once all live members know
- * that, or after a few seconds.
+ * On the master, revokes a member's certificates, and waits a few seconds for all live members to
+ * learn of it. `at` is in Unix milliseconds.
  *
- * @param at milliseconds since 1970, by the clock of the master.
- * @returns what an operator is told: until when it can deceive members that hear no policy, and
- * which have not heard of it.
+ * @returns for the operator: when its certificate expires, and which members have not confirmed.
  */
 export async function removeMember(
   table: AgreedTable<SecurityTable, SecurityCommand>,
@@ -230,7 +228,7 @@ export async function removeMember(
   };
 }
 
-/** What people are told of a machine's clock that is so far ahead of the master's. */
+/** The warning about clock skew. */
 export function skewText(aheadMs: Millis): string {
   const seconds = Math.round(Math.abs(aheadMs) / 1_000);
   return `This machine's clock is ${seconds} s ${aheadMs > 0 ? "ahead of" : "behind"} the ` +

@@ -26,36 +26,31 @@ import {
   SecuredIdentity,
 } from "./secured_identity.ts";
 
-/** What a secured node needs of the world beside a plain one's ports. */
+/** The additional ports of a secured node or client. */
 export interface SecuredPorts {
   /** Certificates, proofs and seals. */
   readonly cryptography: Cryptography;
-  /**
-   * The network, with every link secured so.
-   *
-   * @param token what a program shows to the members that it uses.
-   */
+  /** Creates a TLS network. `token` is the credential that a client sends to members. */
   network(security: LinkSecurity, token?: string): Network;
 }
 
-/** How a node is to come by its certificate. */
+/** How a node obtains its certificate. */
 export interface SecurityWish {
-  /** Founds a secured cluster. */
+  /** Whether it creates a secured cluster. */
   readonly founds: boolean;
-  /** Lets it into one. */
+  /** A join token. */
   readonly token?: Token | undefined;
-  /** Members through which it asks to be let in. */
+  /** The members through which it requests admission. */
   readonly join: readonly Address[];
-  /** How long certificates of members last, of a cluster that it founds. Default 30 days. */
+  /** The lifetime of member certificates in a new cluster. Default 30 days. */
   readonly certificateLifeMs?: Millis | undefined;
 }
 
 /**
- * Gets a node its certificate, before it listens: the one that it has in its folder, one of the
- * cluster whose token it has, or one of a cluster that it is about to found.
+ * Obtains a node's certificate before it listens: from its data directory, by admission with a
+ * token, or by creating a CA. Returns its identity and secured ports.
  *
- * @returns who it is, and the ports with which it starts.
- * @throws {ClusterError} what the cluster refused with, `NO_CLUSTER` when nobody answered.
+ * @throws {ClusterError} the cluster's refusal, or `NO_CLUSTER` if no member answered.
  */
 export async function prepareSecurity(
   { cryptography, network }: SecuredPorts,
@@ -66,7 +61,7 @@ export async function prepareSecurity(
   const guard = new LinkGuard(cryptography, () => ports.clock.wallTime(), wish.token?.pin);
   const world = { cryptography, guard, ports: { ...ports, network: network(guard) } };
   const kept = readKeptSecurity(ports.store?.identity());
-  // A folder with an identity wins: whatever starts the node may name its first token for ever.
+  // A stored identity wins, since a start script may pass the original token for ever.
   const identity = kept !== undefined
     ? await returningIdentity(world, wish, kept)
     : wish.token !== undefined
@@ -75,7 +70,6 @@ export async function prepareSecurity(
   return { identity, ports: world.ports };
 }
 
-/** What a node gets its certificate with. */
 interface SecuredWorld {
   readonly cryptography: Cryptography;
   readonly guard: LinkGuard;
@@ -83,7 +77,7 @@ interface SecuredWorld {
   readonly ports: Ports;
 }
 
-/** The identity of a member that comes back with its folder. */
+/** The identity of a member that restarts with its data directory. */
 async function returningIdentity(
   { cryptography, guard, ports }: SecuredWorld,
   { token, join }: SecurityWish,
@@ -110,7 +104,7 @@ async function returningIdentity(
   return identity;
 }
 
-/** The identity of a machine that a token lets in. */
+/** The identity of a machine that joins with a token. */
 async function admittedIdentity(
   { cryptography, guard, ports }: SecuredWorld,
   join: readonly Address[],
@@ -120,14 +114,15 @@ async function admittedIdentity(
   const asked = admittingIn(ports.store);
   const id = restored?.id ?? asked?.id ?? ports.ids.next();
   const privateKey = asked?.privateKey ?? (await cryptography.newKeyPair()).privateKey;
-  // What comes now may fail when the token has been used: the next start goes on as the same.
+  // Store it first: after a failure that uses up the token, the next start must retry as the same
+  // node.
   keepIn(ports.store, { admitting: { id, privateKey } });
   const pair = pairOf(cryptography, privateKey);
   const certificate = await askAdmission(ports, cryptography, join, token, id, JOIN_MS, pair);
   return new SecuredIdentity(cryptography, guard, new AuthorityKeys(cryptography), certificate);
 }
 
-/** The identity of a node that founds a secured cluster. */
+/** The identity of a node that creates a secured cluster. */
 async function foundingIdentity(
   { cryptography, guard, ports }: SecuredWorld,
   { founds, certificateLifeMs }: SecurityWish,
@@ -151,9 +146,8 @@ async function foundingIdentity(
 }
 
 /**
- * The identity of a folder that was made from a backup: its node founds with that id.
- *
- * @throws {ClusterError} `NOT_SECURED` when the folder is of a node of a plain cluster.
+ * The identity in a directory restored from a backup. Throws `NOT_SECURED` if the directory belongs
+ * to an unsecured node instead.
  */
 function restoredIdentity(
   store: Store | undefined,
@@ -172,7 +166,7 @@ function restoredIdentity(
   );
 }
 
-/** The identity with which a machine asked to be let in, when it ended before it was a member. */
+/** The identity of an earlier admission attempt that did not finish. */
 function admittingIn(store: Store | undefined): { id: NodeId; privateKey: string } | undefined {
   const kept = store?.identity();
   const admitting = isJsonObject(kept) ? kept["admitting"] : undefined;
@@ -180,17 +174,13 @@ function admittingIn(store: Store | undefined): { id: NodeId; privateKey: string
   return admitting as { id: NodeId; privateKey: string };
 }
 
-/** Keeps more in the folder, beside what it has. */
+/** Merges fields into the stored identity. */
 function keepIn(store: Store | undefined, more: Readonly<Record<string, unknown>>): void {
   const kept = store?.identity();
   store?.saveIdentity({ ...isJsonObject(kept) ? kept : {}, ...more } as Json);
 }
 
-/**
- * The ports of a program that uses a secured cluster with a token.
- *
- * The token is said to nobody who does not lead to the authority that it names.
- */
+/** The ports of a client with a token, which is sent only to peers under the CA that it pins. */
 export function securedClientPorts(
   { cryptography, network }: SecuredPorts,
   ports: Ports,

@@ -14,26 +14,26 @@ import { CLOCK_LEEWAY_MS, RENEW_RETRY_MS, RENEWAL_LOOK_MS } from "./rules/mod.ts
 import type { SecuredIdentity } from "./secured_identity.ts";
 import type { PolicyKeeper } from "./policy_keeper.ts";
 
-/** Gives a member its next certificate long before the last one ends; links stay open meanwhile. */
+/** Renews a member's certificate well before it expires, without closing links. */
 export class Renewal {
-  /** The node shows its next certificate. */
+  /** Fires when the new certificate is in use. */
   readonly onRenewed = new Signal();
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #identity: SecuredIdentity;
   readonly #calls: AdmissionCalls;
   readonly #warn: (message: string) => void;
-  /** Members that were let in together part by chance. */
+  /** Spreads out the renewals of members that joined together. */
   #jitter: number | undefined;
-  /** When it is to be renewed sooner than usual, in milliseconds since 1970. */
+  /** When an early renewal is due, in Unix milliseconds. */
   #dueAt: Millis = Infinity;
-  /** The authority for whose sake that is. */
+  /** The new CA that the early renewal is for. */
   #signer: string | undefined;
   #wake: (() => void) | undefined;
-  /** No renewal comes before this, on the clock of the machine. */
+  /** The earliest next attempt, on the monotonic clock. */
   #notBefore: Millis = -Infinity;
 
-  /** @param warn told when the certificate is about to end, and cannot be renewed. */
+  /** `warn` reports a certificate that cannot be renewed and is expiring or was copied. */
   constructor(
     { clock, random }: { readonly clock: Clock; readonly random: Random },
     identity: SecuredIdentity,
@@ -47,12 +47,12 @@ export class Renewal {
     this.#warn = warn;
   }
 
-  /** Renews the certificate each time that two thirds of its life are over. */
+  /** Renews the certificate after about two thirds of its lifetime. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const { dueAt, lifeMs, endsAt } = this.#times();
       const wallTime = this.#clock.wallTime();
-      // A clock that leaps must not have it renewed again and again.
+      // A wall clock that jumps must not cause repeated renewals.
       if (wallTime < dueAt || this.#clock.now() < this.#notBefore) {
         const waitMs = Math.max(dueAt - wallTime, this.#notBefore - this.#clock.now());
         await this.#pause(Math.min(waitMs, RENEWAL_LOOK_MS), signal);
@@ -61,7 +61,7 @@ export class Renewal {
       const asked = this.#dueAt;
       try {
         await this.renew();
-        // What was heard meanwhile of another authority is still to be done.
+        // Another rotation was announced meanwhile, and needs its own renewal.
         if (this.#dueAt !== asked) continue;
         this.#dueAt = Infinity;
         this.#notBefore = this.#clock.now() + lifeMs / 6;
@@ -71,8 +71,7 @@ export class Renewal {
           const when = new Date(endsAt).toISOString();
           this.#warn(`This node's certificate expires at ${when}, and cannot be renewed: ${error}`);
         }
-        // When another authority signs, many ask at once, and the old certificate is soon worth
-        // nothing.
+        // Retry soon during a rotation: many members renew at once, and the old CA is about to go.
         const isUrgent = asked !== Infinity ||
           (error instanceof ClusterError && error.code === "OVERLOADED");
         const pauseMs = isUrgent ? RENEW_RETRY_MS * this.#random.next() : lifeMs / 120;
@@ -82,10 +81,8 @@ export class Renewal {
   }
 
   /**
-   * Renews it at some moment within that time, as another authority signs from now on. However
-   * often it is told so, that moment stays.
-   *
-   * @param signer the pin of that authority.
+   * Schedules a renewal at a random time within `overMs`, because the CA `signer` now signs.
+   * Repeated calls for the same CA keep that time.
    */
   renewWithin(signer: string, overMs: Millis, now: Millis): void {
     if (signer === this.#signer) return;
@@ -95,7 +92,7 @@ export class Renewal {
     this.#wake?.();
   }
 
-  /** Asks the master for the next certificate, with another key, and shows that from now on. */
+  /** Requests a certificate for a new key from the master, and starts using it. */
   async renew(): Promise<void> {
     const { cryptography, current } = this.#identity;
     const pair = await this.#identity.keyPairToCome();
@@ -105,7 +102,6 @@ export class Renewal {
     this.onRenewed.emit();
   }
 
-  /** When the certificate is to be renewed, and when it ends. */
   #times(): { dueAt: Millis; lifeMs: Millis; endsAt: Millis } {
     const [own] = this.#identity.cryptography.factsOf(this.#identity.current.chain.slice(0, 1));
     const { notBefore = 0, notAfter = 0 } = own ?? {};
@@ -115,7 +111,7 @@ export class Renewal {
     return { dueAt: Math.min(usualAt, this.#dueAt), lifeMs, endsAt: notAfter };
   }
 
-  /** Waits, unless there is news before. */
+  /** Sleeps until the time is up, or `renewWithin` changes the schedule. */
   async #pause(ms: Millis, signal: AbortSignal): Promise<void> {
     const news = new AbortController();
     this.#wake = () => news.abort();
@@ -124,12 +120,12 @@ export class Renewal {
   }
 }
 
-/** When certificates end, and how new it is what the node knows of who may come in. */
+/** Certificate expiry and policy age. */
 export function* securityMetrics(
   { cryptography, current }: Pick<SecuredIdentity, "cryptography" | "current">,
   { ageMs }: Pick<PolicyKeeper, "ageMs">,
 ): Iterable<Metric> {
-  // What comes behind a member's own certificate is that of the authority, or what leads to it.
+  // The second certificate is the CA's, possibly cross-signed.
   const [own, authority] = cryptography.factsOf(current.chain);
   if (own !== undefined) {
     yield ["muster_certificate_expiry_timestamp_seconds", own.notAfter / 1_000];

@@ -27,36 +27,33 @@ import {
 import { type KeptSecurity, pairOf } from "./secured_identity.ts";
 import type { SecurityTable } from "./security_table.ts";
 
-/** What a member that comes back has to get a certificate with, when its last one has ended. */
+/** What a restarting member needs to replace an outdated certificate. */
 export interface ReturningMember {
-  /** Makes and judges certificates. */
   readonly cryptography: Cryptography;
-  /** Stands at its links. */
   readonly guard: LinkGuard;
-  /** With which a voter signs. */
   readonly keys: AuthorityKeys;
   /** The network, secured by the guard. */
   readonly ports: Pick<Ports, "clock" | "network">;
   /** The token that it was started with, if any. */
   readonly token: Token | undefined;
-  /** Where members are, or were. */
+  /** The known member addresses. */
   readonly members: readonly Address[];
-  /** Keeps the private key for a certificate that is about to be asked for. */
+  /** Stores the private key of a certificate that is about to be requested. */
   readonly keepComing: (privateKey: string) => void;
 }
 
 /**
- * The certificate with which a member comes back.
+ * The certificate with which a member restarts.
  *
- * | its last one | it |
+ * | its stored certificate | what it does |
  * |---|---|
- * | still counts | shows that |
- * | has ended, or another authority was to take its place, and it is a voter that can sign | signs the next for itself: a cluster that was off for a year comes back, voters first |
- * | is of no authority that its new token names | is let in again by that token, as who it was: the authority was replaced while it was off |
- * | ended less than 30 days ago | asks a member for the next, by its old key |
- * | ended before | is let in again by a token, as who it was |
+ * | expired or from a replaced CA, and it is a voter with the CA key | signs its own, so a cluster that was off for a year returns, voters first |
+ * | does not lead to the CA of its token | rejoins with the token, under its old id |
+ * | is valid | uses it |
+ * | expired less than 30 days ago | renews it through a member, with its old key |
+ * | expired earlier | rejoins with a token, under its old id |
  *
- * @throws {ClusterError} `CERTIFICATE_EXPIRED` when it takes a token, or what the cluster said.
+ * @throws {ClusterError} `CERTIFICATE_EXPIRED` if it needs a token, or the cluster's refusal.
  */
 export async function presentCertificate(
   returning: ReturningMember,
@@ -69,7 +66,7 @@ export async function presentCertificate(
   const isOver = now >= own.notAfter;
   const record = authorities.at(-1);
   const authority = record === undefined ? undefined : keys.open(record);
-  // After a member was let in again, these are out of date until it has heard of the others.
+  // After a readmission the stored CAs are stale until the next policy arrives.
   const isKnown = authorities.some(({ pin }) => pin === signer?.key);
   const isReplaced = isKnown && record?.pin !== signer?.key;
   const maySign = certificate.kind === "voter" && isKnown && (isOver || isReplaced);
@@ -86,7 +83,7 @@ export async function presentCertificate(
     const pair = pairOf(cryptography, certificate.privateKey);
     const admitted = await askAdmission(ports, cryptography, members, by, id, JOIN_MS, pair);
     if (admitted.cluster === certificate.cluster) return admitted;
-    // With that certificate in its folder nobody of its own cluster would know it any more.
+    // Storing that certificate would lock the node out of its own cluster.
     throw new ClusterError(
       "OTHER_CLUSTER",
       `That token is for cluster ${admitted.cluster}, but this node's data directory belongs to ` +
@@ -95,7 +92,7 @@ export async function presentCertificate(
     );
   };
   if (token !== undefined && !isLedTo(cryptography, certificate, token.pin)) {
-    // It may also be its first token, which names an authority from long ago.
+    // This may also be its original token, which pins a long-replaced CA.
     const admitted = await admitAgain(token).catch((error) => {
       if (error instanceof ClusterError && error.code === "OTHER_CLUSTER") throw error;
     });
@@ -119,10 +116,7 @@ export async function presentCertificate(
   return await admitAgain(token);
 }
 
-/**
- * Whether a certificate leads to an authority. Trusting that authority is not enough to be
- * believed.
- */
+/** Whether the chain leads to that CA. Merely trusting the CA does not get the member accepted. */
 function isLedTo(
   cryptography: Pick<Cryptography, "factsOf">,
   { chain }: MemberCertificate,
@@ -131,7 +125,7 @@ function isLedTo(
   return cryptography.factsOf(chain).slice(1).some(({ key }) => key === pin);
 }
 
-/** The addresses of the members that a node remembers, as it kept them with its identity. */
+/** The member addresses in a node's stored identity. */
 export function knownAddresses(identity: Json | undefined): Address[] {
   const members = isJsonObject(identity) ? identity["members"] : undefined;
   return (Array.isArray(members) ? members : []).map((member) =>
@@ -141,12 +135,10 @@ export function knownAddresses(identity: Json | undefined): Address[] {
 }
 
 /**
- * What is noted of a certificate that a voter has signed for itself.
+ * The record for a certificate that a voter issued to itself. `at` is in Unix milliseconds.
  *
- * @param chain as the voter shows it.
- * @param at milliseconds since 1970, by the clock of the master.
- * @throws {ClusterError} `FORBIDDEN` when no authority that counts has signed it for that voter.
- * When there are two, only the new one counts while the key of the old one is in wrong hands.
+ * @throws {ClusterError} `FORBIDDEN` unless a trusted CA signed it for that voter. While a
+ * compromised CA is being replaced, only the new one counts.
  */
 export function selfIssued(
   cryptography: Pick<Cryptography, "factsOf">,

@@ -13,28 +13,26 @@ import type { FoundedSecurity } from "./found_security.ts";
 import type { LinkGuard, MemberCertificate } from "./link_guard.ts";
 import type { AuthorityRecord } from "./rules/mod.ts";
 
-/** Who a node of a secured cluster is: its certificate, the keys that it has, and its guard. */
+/** A secured node's certificate, keys and link guard. */
 export class SecuredIdentity implements Certified {
-  /** What certificates are made and judged with. */
+  /** The cryptography port. */
   readonly cryptography: Cryptography;
-  /** Stands at every link of the node. */
+  /** Verifies the node's peers. */
   readonly guard: LinkGuard;
-  /** With which it signs, if it may. */
+  /** The seal keys, if it is a voter. */
   readonly keys: AuthorityKeys;
-  /** What the cluster begins with, of a node that founds it, until its tokens are handed out. */
+  /** A new cluster's initial credentials, until its tokens are handed out. */
   founding: FoundedSecurity | undefined;
-  /** Called when there is more to keep; set by the part that keeps it. */
+  /** Called when `keep()` changes; set by the part that stores it. */
   changed: () => void = () => {};
-  /** The authorities as the cluster had them last, their keys sealed: a voter can sign by them. */
+  /** The last known CAs, with sealed keys, so that a voter can sign after long downtime. */
   authorities: readonly AuthorityRecord[] = [];
   #certificate: MemberCertificate;
   #comingKey: string | undefined;
 
   /**
-   * Shows that certificate from now on.
-   *
-   * @param comingKey as `keyPairToCome` had it before.
-   * @throws {ClusterError} what others would refuse it with.
+   * Starts using `certificate`, or throws the error with which peers would refuse it. `comingKey`
+   * is the stored key of a pending renewal.
    */
   constructor(
     cryptography: Cryptography,
@@ -51,7 +49,7 @@ export class SecuredIdentity implements Certified {
     this.founding = founding;
     this.#certificate = certificate;
     guard.become(certificate);
-    // It is let in before it hears a policy, and others may reach it before.
+    // Peers may connect before the first policy arrives.
     guard.removed = new Set(certificate.removed);
   }
 
@@ -67,32 +65,27 @@ export class SecuredIdentity implements Certified {
     return this.#certificate.kind;
   }
 
-  /**
-   * The pins of the authorities that it trusts, and of those that its own certificate leads to: not
-   * of one whose key was in wrong hands.
-   */
+  /** The pins of the trusted CAs and of those in its own chain, which omits a compromised one. */
   get counting(): ReadonlySet<string> {
     const { chain, trust } = this.#certificate;
     const [, ...steps] = this.cryptography.factsOf(chain);
     return new Set([...steps, ...this.cryptography.factsOf(trust)].map(({ key }) => key));
   }
 
-  /** The certificate that it shows now. */
+  /** The current certificate. */
   get current(): MemberCertificate {
     return this.#certificate;
   }
 
-  /** The pin of the authority that signed it. */
+  /** The pin of the CA that signed it. */
   get signer(): string {
-    // What comes behind a member's own certificate is that of the authority, or what leads to it.
+    // The second certificate is the CA's, possibly cross-signed.
     const [, signer] = this.cryptography.factsOf(this.#certificate.chain);
     return signer?.key ?? "";
   }
 
   /**
-   * Shows another certificate from now on, on links that are made from now on.
-   *
-   * @throws {ClusterError} what others would refuse it with.
+   * Uses another certificate for new links, or throws the error with which peers would refuse it.
    */
   replace(certificate: MemberCertificate): void {
     this.guard.become(certificate);
@@ -102,8 +95,8 @@ export class SecuredIdentity implements Certified {
   }
 
   /**
-   * The keys for its next certificate. They stay the same until that has come, also over a restart:
-   * when the answer gets lost, the master gives it to their holder again.
+   * The keys for the next certificate. They persist until it arrives, even across a restart, so
+   * that the request can be retried after a lost reply.
    */
   async keyPairToCome(): Promise<KeyPair> {
     if (this.#comingKey === undefined) {
@@ -113,7 +106,7 @@ export class SecuredIdentity implements Certified {
     return pairOf(this.cryptography, this.#comingKey);
   }
 
-  /** Certificate, keys, and what is still to be founded: for the node's next life. */
+  /** The state to store for the next run; see {@linkcode KeptSecurity}. */
   keep(): Json {
     const { current: certificate, keys, founding, authorities, guard } = this;
     const removed = [...guard.removed];
@@ -123,7 +116,7 @@ export class SecuredIdentity implements Certified {
   }
 }
 
-/** Both halves of a key, of which the private one is kept. */
+/** The key pair of a private key. */
 export function pairOf(
   cryptography: Pick<Cryptography, "publicKeyOf">,
   privateKey: string,
@@ -131,23 +124,23 @@ export function pairOf(
   return { privateKey, publicKey: cryptography.publicKeyOf(privateKey) };
 }
 
-/** What a node of a secured cluster kept, as `SecuredIdentity.keep` gave it. */
+/** A secured node's stored state, from `SecuredIdentity.keep`. */
 export interface KeptSecurity {
   /** Its certificate. */
   readonly certificate: MemberCertificate;
-  /** The keys that open authorities' keys, in hex. */
+  /** The seal keys, in hex. */
   readonly sealKeys: readonly string[];
-  /** What it was about to found. */
+  /** The credentials of a cluster that it has not finished creating. */
   readonly founding?: FoundedSecurity;
-  /** The authorities as it knew them last. */
+  /** The last known CAs. */
   readonly authorities?: readonly AuthorityRecord[];
-  /** Members whose certificates were no longer valid: it may start while no master can say so. */
+  /** The removed members, in case it starts while there is no master. */
   readonly removed?: readonly NodeId[];
-  /** The private key for a certificate that it has asked for, whose answer may be lost. */
+  /** The private key of a pending renewal. */
   readonly comingKey?: string;
 }
 
-/** Reads what a node kept; `undefined` when it is of a plain cluster. */
+/** Reads that state; `undefined` for an unsecured node. */
 export function readKeptSecurity(identity: Json | undefined): KeptSecurity | undefined {
   const kept = isJsonObject(identity) ? identity["certified"] : undefined;
   if (!isJsonObject(kept) || !isJsonObject(kept["certificate"])) return undefined;

@@ -41,43 +41,40 @@ import { SECURITY_TABLE, type SecurityTable } from "./security_table.ts";
 import { TokenBook } from "./token_book.ts";
 import { isSecurityOperation, TokenDesk } from "./token_desk.ts";
 
-/** What operators ask: tokens and roles. */
+/** The service through which operators manage tokens, roles and the CA. */
 export const SECURITY_SERVICE = "muster.security";
 
-/** What is to be done once the node is a member. */
+/** What to do once the node is a member. */
 export interface SecurityStart {
   /** Called when the cluster that this node founds has its authority and tokens. Awaited. */
   readonly founded?: ((first: FoundedSecurity) => unknown) | undefined;
-  /**
-   * Whether the node was forced to go on without the majority: the other voters are lost, and may
-   * not come back with what they know. Default: false.
-   */
+  /** Whether this is a forced new cluster, whose lost voters must be revoked. Default: false. */
   readonly isForced?: boolean | undefined;
 }
 
-/** The parts that security stands on. */
+/** The parts that security depends on. */
 export interface SecurityParts {
-  /** Who is here. */
+  /** Membership and failure detection. */
   readonly membership: MembershipService;
-  /** Who leads, and what is agreed. */
+  /** Leader election and replication. */
   readonly consensus: Leadership;
-  /** The state that the cluster shares. */
+  /** The shared state. */
   readonly state: SharedState;
-  /** Who comes in. */
+  /** Accepts incoming connections. */
   readonly acceptor: Acceptor;
-  /** The open links. */
+  /** All open connections. */
   readonly connections: Connections;
-  /** Calls of given members. */
+  /** Calls to and from specific members. */
   readonly rpc: {
     readonly client: MemberCalls;
     readonly registry: Pick<ServiceRegistry, "allows">;
   };
 }
 
-/** Who comes into a secured cluster, as one of its members sees to it. */
+/** The security part of a member of a secured cluster. */
 export class Security implements Part {
   readonly name = "security";
-  /** What machines ask that have no certificate, or none any more. */
+  /** The messages of machines without a valid certificate. */
   readonly messages: Messages;
   readonly services: SystemServices = {
     [ADMISSION_SERVICE]: {
@@ -153,7 +150,7 @@ export class Security implements Part {
       membership.members().filter(isMeant).map(({ id }) => id);
     this.#members = {
       live: () => idsOf((member) => isLive(member.state)),
-      // Without a folder it comes back as somebody else.
+      // A node without a data directory returns with a new id.
       away: () =>
         idsOf(({ id, state, tags }) => {
           const isStopped = state === "left" && consensus.view.voters.includes(id);
@@ -171,12 +168,12 @@ export class Security implements Part {
     membership.isRemoved = (node) => identity.guard.removed.has(node);
     membership.wasLetIn = (node) => this.#wasLetIn(node);
     consensus.electorate.mayVote = (node) => this.#mayVote(node);
-    // A voter that leaves has its vote taken before; of others it is one member's word.
+    // A leaving voter is demoted first, so a voter's `left` is only one member's claim.
     consensus.electorate.isLeftBelieved = false;
     membership.onChange.subscribe(() => this.#noteHosts());
   }
 
-  /** Founds the security of its cluster, or sees to it that it can sign. */
+  /** Starts the background tasks, and initializes security in a new cluster. */
   joined(): void {
     const { signal } = this.#over;
     this.#noteHosts();
@@ -191,7 +188,7 @@ export class Security implements Part {
     void this.#leases.run(isLeader, signal);
   }
 
-  /** An operator removes a member: its certificates are no longer valid. */
+  /** Revokes the certificates of a member that an operator removes. */
   async removing(node: NodeId): Promise<JsonObject> {
     return await this.#calls.leader({ op: "remove", node });
   }
@@ -228,7 +225,7 @@ export class Security implements Part {
     return securityMetrics(this.#identity, this.#policy);
   }
 
-  /** Goes by a newer policy: on links that are open, too. */
+  /** Applies a newer policy, also to open connections. */
   #heed({ removed, trust, signing }: Policy): void {
     const { guard, current } = this.#identity;
     const { membership, connections } = this.#below;
@@ -257,7 +254,10 @@ export class Security implements Part {
     }
   }
 
-  /** With the authorities in its folder a voter that is away for long signs for itself. */
+  /**
+   * Stores the CAs, so that this voter can sign for itself after long downtime, and reports its
+   * certificate if the table has another.
+   */
   #keepAuthorities(): void {
     const { id } = this.#context;
     const { authorities, issued } = this.#table.copy;
@@ -270,7 +270,7 @@ export class Security implements Part {
     void this.#calls.leader({ op: "self-issued", chain: [...chain] }).catch(() => {});
   }
 
-  /** What is known of tokens that programs show: here, or at the master where there is no copy. */
+  /** Looks up client tokens locally, or on the master if this node has no replica. */
   async #lookup(ids: readonly string[]): Promise<ReadonlyMap<string, KnownToken>> {
     const { hasCopyHere, leader } = this.#below.consensus;
     // A copy without an authority has not been loaded yet, and would deny every token.
@@ -296,7 +296,7 @@ export class Security implements Part {
       .slice(0, REFERRED_VOTERS).map(({ address }) => address);
   }
 
-  /** Strangers past their share of handshakes never take the places of members. */
+  /** Updates the hosts for which handshake slots are reserved. */
   #noteHosts(): void {
     const live = this.#below.membership.members().filter(({ state }) => isLive(state));
     this.#identity.guard.memberHosts = new Set(
@@ -305,15 +305,15 @@ export class Security implements Part {
   }
 
   /**
-   * Whether a member was let in with a vote. The master goes by what is agreed on, never by the
-   * links that it happens to have: every node that gets the log gets the tokens' hashes with it.
+   * Whether a member was admitted as a voter. This uses the committed record, never a link's
+   * certificate, because every node that receives the log also gets the token hashes.
    */
   #mayVote(node: NodeId): boolean {
     const { authorities, issued } = this.#table.copy;
     return authorities.length === 0 || issued.get(node)?.kind === "voter";
   }
 
-  /** Only voters know who was let in: the others believe each other that. */
+  /** Only replicas know who was admitted; other members trust the gossip. */
   #wasLetIn(node: NodeId): boolean {
     const { authorities, issued } = this.#table.copy;
     return !this.#below.consensus.hasCopyHere || authorities.length === 0 || issued.has(node);
@@ -326,7 +326,7 @@ export class Security implements Part {
     ).map(({ id }) => id);
   }
 
-  /** Does what only the leader can, as soon as this node is that. */
+  /** Retries `act` until it succeeds, which needs this node to lead. */
   async #asLeader(act: () => Promise<void>): Promise<void> {
     while (!this.#over.signal.aborted) {
       try {
@@ -337,7 +337,7 @@ export class Security implements Part {
     }
   }
 
-  /** What a crash cuts short is done after the restart. */
+  /** Initializes the security table. It resumes after a crash. */
   async #found(founding: FoundedSecurity): Promise<void> {
     const { authorities: [first], tokens } = await this.#table.read();
     if (first === undefined) {
@@ -353,7 +353,7 @@ export class Security implements Part {
     this.#identity.changed();
   }
 
-  /** The voters that this node went on without: their certificates are no longer valid. */
+  /** Revokes the other voters after a forced new cluster. */
   async #removeLost(): Promise<void> {
     const { issued } = await this.#table.read();
     for (const { node, kind } of [...issued.values()]) {
@@ -380,7 +380,7 @@ export class Security implements Part {
 
   async #serveVoter(body: JsonObject, from: NodeId): Promise<Json> {
     const { op } = body;
-    // Anybody who knew the authority's key can make a voter's certificate for any id.
+    // Anyone who once had the CA key can forge a voter's certificate, so check the record.
     if (!this.#mayVote(from)) {
       throw new ClusterError("FORBIDDEN", "That member did not join with a voter token");
     }
@@ -410,7 +410,7 @@ export class Security implements Part {
     throw unknownOperation(op);
   }
 
-  /** A voter that was away for long has signed its own certificate: the others know of it now. */
+  /** Records a certificate that a voter issued to itself after long downtime. */
   async #noteSelfIssued(id: NodeId, chain: unknown): Promise<Json> {
     const { cryptography, cluster } = this.#identity;
     const subject = { cluster, id, kind: "voter" } as const;
@@ -424,11 +424,11 @@ export class Security implements Part {
   }
 
   /**
-   * Does what an operator asks. A program that runs in a voter's own process could read its keys
-   * anyway.
+   * Serves an operator's request. Code in this process is trusted, since a voter's own process
+   * could read its keys anyway.
    */
   async #operate(body: JsonObject, from: string | undefined): Promise<Json> {
-    // A program's token was judged by what the service needs: `admin`.
+    // A client's token was already checked for `admin`, through `needs`.
     if (from === undefined || from === this.#context.id) {
       return await this.#calls.leader(body) as Json;
     }

@@ -21,96 +21,93 @@ import {
   type TokenRecord,
 } from "./rules/mod.ts";
 
-/** Founds the security of a cluster: once, by who founds the cluster. */
+/** Initializes a new cluster's security, once. */
 export interface SecurityFound {
-  /** Which command it is. */
+  /** The command type. */
   readonly type: "security-found";
-  /** Who signs from now on. */
+  /** The first CA. */
   readonly authority: AuthorityRecord;
-  /** Who founds the cluster. */
+  /** The first node's certificate record. */
   readonly founder: IssueRecord;
-  /** With which others come in, and use it. */
+  /** The initial tokens. */
   readonly tokens: readonly TokenRecord[];
   /** How long certificates of members last. */
   readonly lifeMs: Millis;
-  /** Those of the cluster before, where it is founded from a backup. */
+  /** The roles from a backup, if the cluster is restored. */
   readonly roles: readonly RoleRecord[];
 }
 
-/** Makes a token known. */
+/** Adds a token. */
 export interface SecurityToken {
-  /** Which command it is. */
+  /** The command type. */
   readonly type: "security-token";
-  /** What is known of it. */
+  /** Its record. */
   readonly token: TokenRecord;
 }
 
-/** Makes a token worth nothing. */
+/** Revokes a token. */
 export interface SecurityRevoke {
-  /** Which command it is. */
+  /** The command type. */
   readonly type: "security-revoke";
-  /** Which token. */
+  /** The token's id. */
   readonly id: string;
 }
 
-/** Takes a member's certificates their worth, until the last of them has ended anyway. */
+/** Revokes a member's certificates, until they could no longer be renewed. */
 export interface SecurityRemove {
-  /** Which command it is. */
+  /** The command type. */
   readonly type: "security-remove";
-  /** Who was removed. */
+  /** The removed member. */
   readonly node: NodeId;
-  /** Milliseconds since 1970, by the clock of the master. */
+  /** The master's clock, in Unix milliseconds. */
   readonly at: Millis;
 }
 
-/** Announces an authority that is to take the place of the present one. */
+/** Starts a CA rotation. */
 export interface SecurityAnnounce {
-  /** Which command it is. */
+  /** The command type. */
   readonly type: "security-announce";
-  /** The new one. */
+  /** The new CA. */
   readonly authority: AuthorityRecord;
-  /** Over how long members get certificates of it, once all trust it. */
+  /** The period over which members renew their certificates, once all trust it. */
   readonly overMs: Millis;
-  /**
-   * A new admin's token, where the key of the present one is in wrong hands: all others are worth
-   * nothing in the end.
-   */
+  /** If the old key is compromised, a new admin token; the rotation revokes all others. */
   readonly admin?: TokenRecord;
   /** Whether it may take over from a normal rotation. Needs `INTERRUPTED_ROTATION_GATE`. */
   readonly interrupts?: true;
-  /** Milliseconds since 1970, by the clock of the master. */
+  /** The master's clock, in Unix milliseconds. */
   readonly at: Millis;
 }
 
-/** Takes the next step from one authority to the other. */
+/** Advances a CA rotation by one step. */
 export interface SecurityAdvance {
-  /** Which command it is. */
+  /** The command type. */
   readonly type: "security-advance";
-  /** The step that is over: a repeated command changes nothing. */
+  /** The completed step, so that a repeated command changes nothing. */
   readonly from: Rotation["step"];
-  /** Milliseconds since 1970, by the clock of the master. */
+  /** The master's clock, in Unix milliseconds. */
   readonly at: Millis;
 }
 
-/** Makes a role, changes it, or removes it. */
+/** Creates, changes or deletes a role. */
 export interface SecurityRole {
-  /** Which command it is. */
+  /** The command type. */
   readonly type: "security-role";
-  /** What it is called. */
+  /** The role's name. */
   readonly name: string;
-  /** What it allows; `null`: the role is gone. */
+  /** Its rules; `null` deletes it. */
   readonly rules: readonly string[] | null;
 }
 
-/** Lets a machine in by a token, or gives a member its next certificate. */
+/** Records an admission or a renewal. */
 export interface SecurityIssue {
-  /** Which command it is. */
+  /** The command type. */
   readonly type: "security-issue";
-  /** Who gets a certificate, and by which token. */
+  /** The certificate's record. */
   readonly issue: IssueRecord;
 }
 
-/** What changes who may come in: all of it is proposed by the leader alone. */
+/** The commands of the security table. Only the leader proposes them. */
 export type SecurityCommand =
   | SecurityFound
   | SecurityToken
@@ -121,7 +118,7 @@ export type SecurityCommand =
   | SecurityRemove
   | SecurityIssue;
 
-/** What is wrong with a command, by its type: on every replica the same. */
+/** Validates each command type, identically on every replica. */
 export const COMMAND_FAULTS: Readonly<
   Record<SecurityCommand["type"], (data: JsonObject) => string | undefined>
 > = {

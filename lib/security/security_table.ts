@@ -34,7 +34,7 @@ import {
   type SecurityRole,
 } from "./security_commands.ts";
 
-/** Who may come into the cluster: authorities, tokens, and who was given certificates. */
+/** The replicated table of CAs, tokens, roles and issued certificates. */
 export const SECURITY_TABLE: TableKind = {
   name: "security",
   isSecret: true,
@@ -51,7 +51,7 @@ export const SECURITY_TABLE: TableKind = {
   make: () => new SecurityTable(),
 };
 
-/** The records of who may come in, alike on every replica. */
+/** The state of the security table, identical on every replica. */
 export class SecurityTable implements ReplicatedTable {
   /** The authorities that are trusted: one, two in a rotation, three if it interrupted another. */
   readonly authorities: AuthorityRecord[] = [];
@@ -61,19 +61,19 @@ export class SecurityTable implements ReplicatedTable {
   readonly roles: Map<string, readonly string[]> = new Map();
   /** Who was removed, by their ids: at most `REMOVED_NODES`. */
   readonly removed: Map<NodeId, Removal> = new Map();
-  /** How far the change to the last of the authorities has come; absent when there is none. */
+  /** The CA rotation in progress, if any. */
   rotation: Rotation | undefined;
   /** How long certificates of members last. */
   lifeMs: Millis = CERTIFICATE_LIFE_MS;
   /**
-   * Grows by one with each command but those that issue certificates: what members know is as new
-   * as the revision that they say. A thousand that join do not each tell all others.
+   * The policy revision. Every command increments it except `security-issue`, so that a thousand
+   * joins do not each wake every member.
    */
   revision = 0;
-  /** To whom certificates were issued, by their ids. */
+  /** The latest certificate of each member, by node id. */
   readonly issued: Map<string, IssueRecord> = new Map();
 
-  /** The authority that signs: a new one not before all have heard of it. */
+  /** The signing CA. A new one signs only after the `announced` step. */
   get signing(): AuthorityRecord | undefined {
     return this.authorities.at(this.rotation?.step === "announced" ? -2 : -1);
   }
@@ -144,7 +144,7 @@ export class SecurityTable implements ReplicatedTable {
   }
 
   #addToken(token: TokenRecord): object | CommandError {
-    // An expired one makes room; until then a client that shows it is told that it has expired.
+    // Keep expired tokens for a while, unless full, so that clients get `TOKEN_EXPIRED`.
     const keptMs = this.tokens.size < TOKENS ? EXPIRED_KEPT_MS : 0;
     for (const { id, expiresAt } of this.tokens.values()) {
       if (expiresAt !== null && expiresAt + keptMs <= token.createdAt) this.tokens.delete(id);
@@ -183,13 +183,12 @@ export class SecurityTable implements ReplicatedTable {
       for (const [node, { until }] of this.removed) {
         this.removed.set(node, { until, isOfOlder: true });
       }
-      // Anybody who knows the older key can pass for the cluster to all who have a token that names
-      // it.
+      // With the compromised key, an attacker could pose as the cluster to holders of old tokens.
       for (const id of rotation.admin === undefined ? [] : [...this.tokens.keys()]) {
         if (id !== rotation.admin) this.tokens.delete(id);
       }
     } else {
-      // All certificates of the older authority are worth nothing now.
+      // The old CA's certificates are now invalid, so their revocations can go.
       for (const [node, { isOfOlder }] of this.removed) {
         if (isOfOlder === true) this.removed.delete(node);
       }
@@ -200,13 +199,13 @@ export class SecurityTable implements ReplicatedTable {
   }
 
   #remove({ node, at }: SecurityRemove): object {
-    // A member whose certificates have expired anyway makes room.
+    // Drop revocations whose certificates can no longer be used or renewed.
     for (const [each, { until }] of this.removed) if (until <= at) this.removed.delete(each);
     const known = this.removed.get(node)?.until ?? 0;
     const notAfter = this.issued.get(node)?.notAfter ?? at;
     this.removed.set(node, { until: Math.max(known, notAfter + RENEWAL_GRACE_MS) });
     if (this.removed.size > REMOVED_NODES) {
-      // A full table stops nobody from removing a member: the one that ends next makes room.
+      // A full table must not block a removal, so drop the revocation that ends first.
       const [first] = [...this.removed].sort(([, a], [, b]) => a.until - b.until);
       this.removed.delete(first?.[0] as NodeId);
     }
@@ -243,8 +242,8 @@ export class SecurityTable implements ReplicatedTable {
   }
 
   /**
-   * Why somebody gets no certificate; `undefined` when they do. The leader has checked the proof:
-   * whether there is a use left is decided here, in order.
+   * Why a certificate must not be issued, if there is a reason. The leader has checked the proof;
+   * remaining uses are decided here, in log order.
    */
   objectionTo(issue: IssueRecord): CommandError | undefined {
     if (this.removed.has(issue.node)) {
@@ -270,12 +269,12 @@ export class SecurityTable implements ReplicatedTable {
     if (objection !== undefined) return objection;
     const known = this.issued.get(issue.node);
     if (issue.token === undefined) {
-      // The kind was decided when it was let in, whatever is said now.
+      // A renewal cannot change the kind that was set at admission.
       const kind = known?.kind ?? issue.kind;
       this.issued.set(issue.node, { ...known, ...issue, kind });
       return { type: "security", changed: true };
     }
-    // Nodes without a folder come as others each time. Voters come back after years.
+    // Prune expired non-voters, which often have a new id per start. Voters may return after years.
     for (const [node, { kind, notAfter }] of this.issued) {
       if (kind === "node" && notAfter + RENEWAL_GRACE_MS <= issue.at) this.issued.delete(node);
     }
@@ -292,12 +291,12 @@ export class SecurityTable implements ReplicatedTable {
   }
 }
 
-/** A machine that lost the answer asks again, and that costs no further use of the token. */
+/** Whether this is a retry after a lost reply, which costs no further use of the token. */
 function isRepeated(known: IssueRecord | undefined, { token, at }: IssueRecord): boolean {
   return known !== undefined && known.token === token && at < known.at + ADMIT_AGAIN_MS;
 }
 
-/** Why a token does not let a machine in now. */
+/** Why a token cannot admit this machine, if there is a reason. */
 function checkUse(token: TokenRecord | undefined, issue: IssueRecord): CommandError | undefined {
   const admits = { voter: "voter", join: "node", admin: undefined, client: undefined } as const;
   const kind = kindOf(issue.token ?? "");

@@ -5,15 +5,11 @@ import { kindOf, RuleRights, type TokenRecord } from "./rules/mod.ts";
 import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
 
-/**
- * What the cluster knows of the tokens of programs, as this node's copy has it. Those that machines
- * come in with are nobody's business but the master's.
- */
+/** Looks up client and admin tokens in this node's replica. It never reveals join tokens. */
 export class TokenBook {
   readonly #table: Pick<AgreedTable<SecurityTable, SecurityCommand>, "copy">;
   readonly #wallTime: () => Millis;
 
-  /** @param wallTime milliseconds since 1970, by this machine's clock. */
   constructor(
     table: Pick<AgreedTable<SecurityTable, SecurityCommand>, "copy">,
     wallTime: () => Millis,
@@ -22,14 +18,14 @@ export class TokenBook {
     this.#wallTime = wallTime;
   }
 
-  /** Another text whenever a token or role may have changed, or the time of a token is over. */
+  /** Changes whenever a token or role may have changed, or a token has expired. */
   get version(): string {
     const { tokens, revision } = this.#table.copy;
     const ended = tokens.values().filter((record) => this.#isOver(record));
     return `${revision} ${[...ended].length}`;
   }
 
-  /** Those of these tokens that are known, whether their time is over or not. */
+  /** The known tokens among `ids`, including expired ones. */
   known(ids: unknown): KnownToken[] {
     const { tokens, roles } = this.#table.copy;
     const records = (Array.isArray(ids) ? ids : []).map((id) => tokens.get(String(id)))
@@ -40,7 +36,7 @@ export class TokenBook {
     }));
   }
 
-  /** A token that counts now; `undefined` when it was revoked, or its time is over. */
+  /** A valid token; `undefined` if it is revoked or expired. */
   find(id: string): KnownToken | undefined {
     return this.known([id]).find(({ record }) => !this.#isOver(record));
   }

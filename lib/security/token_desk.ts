@@ -25,26 +25,20 @@ import {
 import { gateActions, type SecurityCommand, type SecurityRole } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
 
-/** What a new token is to be good for. */
+/** Options for a new token. */
 export interface TokenWish {
-  /** What it is good for. */
   readonly kind: TokenKind;
-  /** How many machines it lets in; `null`: any number. */
+  /** How many machines it admits; `null`: any number. */
   readonly uses: number | null;
-  /** How long it lasts; `null`: it never ends. */
+  /** Its lifetime; `null`: it never expires. */
   readonly lifeMs: Millis | null;
-  /** What a client may do with it. Default: nothing. */
+  /** A client's roles. Default: none. */
   readonly roles?: readonly string[];
-  /** What it is for. Default: nothing. */
+  /** A description. */
   readonly note?: string;
 }
 
-/**
- * Draws a token.
- *
- * @param pin of the authority to whom it may be proved.
- * @returns the token itself, and what the cluster keeps of it.
- */
+/** Generates a token for the CA `pin`, and the record that the cluster stores. */
 export function newToken(
   cryptography: Pick<Cryptography, "randomHex" | "digest">,
   pin: string,
@@ -64,7 +58,7 @@ export function newToken(
   return { token, record };
 }
 
-/** Draws a token with which somebody does everything; it never ends by itself. */
+/** Generates an admin token that never expires. */
 export function newAdminToken(
   cryptography: Pick<Cryptography, "randomHex" | "digest">,
   pin: string,
@@ -75,7 +69,6 @@ export function newAdminToken(
   return newToken(cryptography, pin, wish, now);
 }
 
-/** What operators may ask of tokens and roles. */
 const OPERATIONS = ["token-create", "token-revoke", "token-list", "role-put", "role-list"] as const;
 
 /** One of {@linkcode OPERATIONS}. */
@@ -88,14 +81,13 @@ export function isSecurityOperation(op: unknown): op is SecurityOperation {
 
 const KINDS: readonly TokenKind[] = ["voter", "join", "admin", "client"];
 
-/** Makes, lists and revokes tokens, and keeps roles, at the master. */
+/** Manages tokens and roles, on the master. */
 export class TokenDesk {
   readonly #cryptography: Cryptography;
   readonly #table: AgreedTable<SecurityTable, SecurityCommand>;
   readonly #wallTime: () => Millis;
   readonly #log: MasterLog | undefined;
 
-  /** @param wallTime milliseconds since 1970, by this machine's clock. */
   constructor(
     cryptography: Cryptography,
     table: AgreedTable<SecurityTable, SecurityCommand>,
@@ -109,10 +101,9 @@ export class TokenDesk {
   }
 
   /**
-   * Does one operation.
+   * Runs one operation. A new token's secret is returned only this once.
    *
-   * @returns of a new token its text, which is told this once.
-   * @throws {ClusterError} `BAD_REQUEST` naming the field that is wrong, `TOO_MANY`, `NOT_MASTER`.
+   * @throws {ClusterError} `BAD_REQUEST` naming the invalid field, `TOO_MANY`, `NOT_MASTER`.
    */
   async serve(
     op: SecurityOperation,
@@ -191,7 +182,7 @@ export class TokenDesk {
   }
 }
 
-/** What people may see of a token: all but what proves it. */
+/** A token's public fields, without its hash. */
 function shown({ id, usesLeft, expiresAt, roles, note, createdAt }: TokenRecord): JsonObject {
   return { id, kind: kindOf(id) ?? null, usesLeft, expiresAt, roles: [...roles], note, createdAt };
 }

@@ -1,38 +1,34 @@
 import type { Clock, JsonObject, Millis, Timer } from "../core/mod.ts";
 import { WRONG_TOKEN_HOSTS, WRONG_TOKENS_MS } from "./rules/mod.ts";
 
-/** What one host showed lately. */
+/** One host's recent invalid tokens. */
 interface Guesser {
-  /** When the first of its wrong tokens came that are counted. */
+  /** The start of the counting window. */
   readonly since: Millis;
   count: number;
 }
 
 /**
- * Counts wrong tokens, and tells people of them.
- *
- * It keeps nobody waiting: a secret of 160 bits is not guessed, and each try takes a handshake, of
- * which strangers have so many in a second. To make a host wait for its wrong tokens would keep all
- * its other programs from the cluster.
+ * Counts and reports invalid tokens. It adds no delay: 160 bits cannot be guessed, handshakes are
+ * already throttled, and a penalty would lock out the host's other clients.
  */
 export class WrongTokens {
   readonly #clock: Clock;
   readonly #warn: (message: string) => void;
-  /** By host, who showed the last wrong token last. At most `WRONG_TOKEN_HOSTS`. */
+  /** By host, least recent first. At most `WRONG_TOKEN_HOSTS`. */
   readonly #guessers = new Map<string, Guesser>();
-  /** Those that nobody has been told of yet. */
+  /** Invalid tokens not yet reported. */
   #untold = 0;
-  /** Where the last of them came from. */
   #lastHost = "";
   #timer: Timer | undefined;
 
-  /** @param warn told of the first wrong token at once, and of those that follow once a minute. */
+  /** `warn` is called for the first invalid token at once, and then once a minute. */
   constructor(clock: Clock, warn: (message: string) => void) {
     this.#clock = clock;
     this.#warn = warn;
   }
 
-  /** A token that came from there was wrong. */
+  /** Records an invalid token. */
   note(host: string): void {
     const now = this.#clock.now();
     const known = this.#guessers.get(host);
@@ -49,7 +45,7 @@ export class WrongTokens {
     if (this.#timer === undefined) this.#tell();
   }
 
-  /** How many came within a minute, and from where most; nothing when there were none. */
+  /** The last minute's count and most frequent host; empty if there were none. */
   status(): JsonObject {
     const now = this.#clock.now();
     const all = [...this.#guessers].filter(([, { since }]) => now - since < WRONG_TOKENS_MS);
@@ -59,7 +55,6 @@ export class WrongTokens {
     return { wrongTokens: count, wrongTokensFrom: most[0] };
   }
 
-  /** Stops telling. */
   stop(): void {
     this.#timer?.cancel();
   }

@@ -27,28 +27,28 @@ export type PostJson = (
   headers?: Readonly<Record<string, string>>,
 ) => Promise<CollectorResponse>;
 
-/** Answers of a collector that may take the same spans later (OTLP, "Retryable Response Codes"). */
+/** Retryable statuses (OTLP, "Retryable Response Codes"). */
 const PASSING_STATUSES: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 
-/** How a collector is told of spans. */
+/** Options for exporting spans. */
 export interface CollectorOptions {
-  /** Where it listens. */
+  /** The collector's URL. */
   readonly url: string;
   /** HTTP headers of every export. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** Spans as it reads them. */
+  /** Encodes a batch. */
   readonly encode: (spans: readonly Span[]) => string;
-  /** Told why it takes none, whenever that begins. */
+  /** Called with the reason when exports begin to fail. */
   readonly onSilence: (reason: string) => void;
   /** Called when it begins to reject some spans, or to warn about them. */
   readonly onPartial?: (reason: string) => void;
 }
 
-/** Delivers spans to a collector. Nobody waits for it, whatever it does. */
+/** Exports spans to a collector in the background. */
 export class Collector {
-  /** What waits for it, and what was counted. */
+  /** The pending spans and counters. */
   readonly queue: SpanQueue = new SpanQueue();
-  /** Why it took no spans the last time; `undefined`: it did. */
+  /** Why the last export failed, if it did. */
   failure: string | undefined;
   readonly #clock: Clock;
   readonly #post: PostJson;
@@ -59,7 +59,7 @@ export class Collector {
   /** The warning that was given for the current trouble, which is not repeated. */
   #warned: ((reason: string) => void) | undefined;
 
-  /** Sends nothing before there is something to send. */
+  /** Sends nothing until there are spans. */
   constructor(clock: Clock, post: PostJson, options: CollectorOptions) {
     this.#clock = clock;
     this.#post = post;
@@ -76,12 +76,12 @@ export class Collector {
     );
   }
 
-  /** Takes a span. */
+  /** Queues a span. */
   add(span: Span): void {
     this.#runner.input({ type: "span", span });
   }
 
-  /** Sends what waits, if that takes no time that anybody would notice. */
+  /** Flushes the pending spans, for `LAST_SPANS_MS` at most. */
   async stop(): Promise<void> {
     const timer = this.#clock.setTimer(LAST_SPANS_MS, this.#ended.resolve);
     this.#runner.input({ type: "end" });
@@ -123,7 +123,7 @@ export class Collector {
     this.#runner.input({ type: "answered", fate, rejected, pauseMs });
   }
 
-  /** Gives a message up that has no answer in that time, or when the node leaves. */
+  /** Aborts an export on timeout, or when the node stops. */
   async #within(
     timeoutMs: Millis,
     post: (signal: AbortSignal) => Promise<CollectorResponse>,

@@ -1,25 +1,22 @@
 /**
- * Traces: what became of a call at each node that it came by, told to a collector of OpenTelemetry.
- * `README.md` says how to look at them. It is loaded only where `--trace` asks for it.
+ * OpenTelemetry tracing of calls. It is loaded only when tracing is configured.
  *
- *     node.call ──► call greet ─► serve greet                      a call of a program that is a member
- *     a client  ──► pass greet ─► call greet ─► serve greet        … of one that is none
+ *     node.call ──► call greet ─► serve greet                      a member's call
+ *     a client  ──► pass greet ─► call greet ─► serve greet        a client's call
  *                      │             │              │
  *                      └─────────────┴──────────────┴──► Tracer ─► SpanQueue ─► Collector ─► OTLP over HTTP
  *
- * The code that makes and serves calls knows a `CallTracer`, and has none on a node that does not
- * trace: then a call costs a few branches. Where a call begins it is decided whether it is traced;
- * members that get it without a trace do not decide anew. Each try of a call is a span of its own,
- * beside the others.
+ * The call path has an optional `CallTracer`, so without tracing a call costs a few branches.
+ * Sampling is decided once, where a call begins. Each attempt of a call is a sibling span.
  *
- * | owns                                                 | file           |
- * |------------------------------------------------------|----------------|
- * | it as a part of a node, and what `--trace` says      | `tracing.ts`   |
- * | the `OTEL_…` variables                               | `environment.ts` |
- * | spans of calls, and of the shared state              | `tracer.ts`    |
- * | what waits for the collector, and how it reads spans | `spans/`       |
- * | the collector, which may be slow or dead             | `collector.ts` |
- * | bounds                                               | `limits.ts`    |
+ * | owns                                   | file             |
+ * |----------------------------------------|------------------|
+ * | the part; parsing `--trace`            | `tracing.ts`     |
+ * | the `OTEL_…` variables                 | `environment.ts` |
+ * | creating spans                         | `tracer.ts`      |
+ * | batching and encoding spans            | `spans/`         |
+ * | exporting to a slow or dead collector  | `collector.ts`   |
+ * | limits                                 | `limits.ts`      |
  *
  * @module
  */

@@ -18,35 +18,29 @@ import {
 } from "../rpc/mod.ts";
 import { type Span, SPAN_KINDS } from "./spans/mod.ts";
 
-/** The parent of spans that a trace begins with: no real one has this id. */
+/** The placeholder parent of root spans, which is not a valid span id. */
 const NO_PARENT = "0".repeat(16);
 
 /** What a tracer needs of its node. */
 export interface TracingNode {
-  /** Its clock, and the chance by which ids and traces are drawn. */
+  /** The clock, and the randomness for ids and sampling. */
   readonly ports: { readonly clock: Clock; readonly random: Random };
-  /** Its name may change while it finds its place. */
+  /** The node's name, which may change while it joins. */
   readonly self: { readonly name: string };
 }
 
-/** Makes spans of the calls of a node that belong to a trace. */
+/** Creates the spans of a node's sampled calls. */
 export class Tracer implements CallTracer {
-  /** Traces that began here. */
+  /** Traces started on this node. */
   begun = 0;
   readonly #node: TracingNode;
   readonly #ratio: number;
   readonly #nameOf: (member: NodeId) => string;
   readonly #ended: (span: Span) => void;
-  /** What makes a time since 1970 of one of the monotonic clock, which tells microseconds. */
+  /** The offset from the monotonic clock, which has microseconds, to Unix time. */
   #epoch = NaN;
 
-  /**
-   * Records nothing yet.
-   *
-   * @param ratio the part of the calls that begins a trace, of those that are of none.
-   * @param nameOf how people know a member.
-   * @param ended takes each span when it has ended.
-   */
+  /** `ratio` is the fraction of untraced calls that start a trace; `ended` receives each span. */
   constructor(
     node: TracingNode,
     ratio: number,
@@ -77,7 +71,7 @@ export class Tracer implements CallTracer {
   takes(context: ServedCall): boolean {
     const { service, from, traceparent } = context;
     if (traceparent !== undefined) return isSampled(traceparent) && !isClusterService(service);
-    // Whether a member's call is traced was decided where it began.
+    // Sampling of a member's call was decided where it began.
     if (from !== undefined || isClusterService(service)) return false;
     const begun = this.#drawTrace();
     if (begun !== undefined) context.traceparent = begun;
@@ -150,13 +144,13 @@ export class Tracer implements CallTracer {
     return endWith(this.#open("client", "state", operation, traceparent), run(), refusalOf);
   }
 
-  /** The trace of what a program asks for: the one that it names, or a new one now and then. */
+  /** The caller's trace, or a new one if this operation is sampled. `""` opts out. */
   #traceOf(given: string | undefined): string | undefined {
     if (isTraceparent(given)) return given;
     return given === "" ? undefined : this.#drawTrace();
   }
 
-  /** A trace of which there is no span yet; `undefined`: this time none begins. */
+  /** Starts a trace with probability `ratio`. */
   #drawTrace(): string | undefined {
     if (this.#node.ports.random.next() >= this.#ratio) return undefined;
     this.begun++;
@@ -213,22 +207,18 @@ export class Tracer implements CallTracer {
 
   #wallTime(now: Millis): number {
     const wall = this.#node.ports.clock.wallTime();
-    // The wall's clock tells whole milliseconds, and may be set.
+    // The wall clock has whole milliseconds and may jump, so resync only beyond 2 ms.
     if (!(Math.abs(now + this.#epoch - wall) <= 2)) this.#epoch = wall - now;
     return now + this.#epoch;
   }
 }
 
-/** Whether a trace is to be recorded: the lowest bit of its flags says so. */
+/** Reads the `sampled` bit of the trace flags. */
 function isSampled(traceparent: string | undefined): traceparent is string {
   return traceparent !== undefined && (parseInt(traceparent.slice(53), 16) & 1) === 1;
 }
 
-/**
- * Ends a span with the work that it is of.
- *
- * @param refusalOf the code of the error that an answer is, if it is one.
- */
+/** Ends a span when `work` settles. `refusalOf` extracts an error code from its result. */
 function endWith<Answer>(
   span: OpenSpan,
   work: Promise<Answer>,
@@ -243,7 +233,7 @@ function endWith<Answer>(
   });
 }
 
-/** What the shared state refuses is an answer of it. */
+/** The shared state returns refusals as results instead of throwing. */
 function refusalOf(answer: { ok?: boolean; error?: { code: string } }): string | undefined {
   return answer.ok === false ? answer.error?.code : undefined;
 }
@@ -252,28 +242,20 @@ function codeOf(thrown: unknown): string {
   return thrown instanceof ClusterError ? thrown.code : "HANDLER_FAILED";
 }
 
-/** Work that is recorded, until it ends. */
+/** A span in progress. */
 export interface OpenSpan {
-  /** What is told to those that do a part of it. */
+  /** The `traceparent` for child spans. */
   readonly traceparent: string;
-  /**
-   * It has ended.
-   *
-   * @param error the code of what it failed with, if it did.
-   */
+  /** Ends the span, with an error code if it failed. */
   end(error?: string): void;
 }
 
-/** Ends the span of one try of a call, and tells the call's own follower. */
+/** Ends the span of one call attempt, and notifies the call's own follower. */
 export class TracedTry implements CallFollower {
   readonly #request: OutgoingRequest;
   readonly #span: OpenSpan;
 
-  /**
-   * Begins with the try.
-   *
-   * @param request as it was before it had that span: what is made again is not part of it.
-   */
+  /** `request` is the original, so that a retry is not a child of this span. */
   constructor(request: OutgoingRequest, span: OpenSpan) {
     this.#request = request;
     this.#span = span;

@@ -5,19 +5,19 @@ import { Collector, type PostJson } from "./collector.ts";
 import { otlpJson } from "./spans/mod.ts";
 import { Tracer } from "./tracer.ts";
 
-/** Where a tracer is set, and what it needs to know of the parts below. */
+/** The parts that tracing hooks into. */
 export interface TracedParts {
   /** Calls, made and served. */
   readonly rpc: { readonly registry: { tracer: CallTracer | undefined } };
-  /** What programs ask of the shared state. */
+  /** Operations on the shared state. */
   readonly state: { tracer: CallTracer };
-  /** How people know members. */
+  /** Provides member names. */
   readonly membership: {
     readonly directory: { find(text: string): { readonly name: string } };
   };
 }
 
-/** What traces a node that is composed with it. */
+/** A factory for the tracing part. */
 export function tracingBy(
   plan: TracePlan,
   post: PostJson,
@@ -25,7 +25,7 @@ export function tracingBy(
   return (below, node) => new Tracing(node, below, plan, post);
 }
 
-/** The traces of a node: spans of its calls, on their way to a collector. */
+/** The part that traces a node's calls and exports the spans. */
 export class Tracing implements Part {
   readonly name = "tracing";
   readonly #plan: TracePlan;
@@ -62,7 +62,7 @@ export class Tracing implements Part {
       try {
         return below.membership.directory.find(member).name;
       } catch {
-        // It has just gone.
+        // The member was just forgotten.
         return member;
       }
     };
@@ -98,24 +98,19 @@ export class Tracing implements Part {
 
 /** Where a node sends its traces, and how many calls it traces. */
 export interface TracePlan {
-  /** Where the collector takes spans: `http://127.0.0.1:4318/v1/traces`. */
+  /** The export URL, like `http://127.0.0.1:4318/v1/traces`. */
   readonly url: string;
-  /** Of the calls that begin here and are of no trace yet: the part that begins one, 0 to 1. */
+  /** The fraction of untraced calls that start a trace, from 0 to 1. */
   readonly ratio: number;
   /** HTTP headers of every export, such as credentials. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** One call in a hundred shows what is slow, and costs nothing. */
+/** Sampling 1% shows what is slow at negligible cost. */
 const USUAL_RATIO = 0.01;
 const EXAMPLE = "like http://127.0.0.1:4318";
 
-/**
- * Reads `http://HOST:PORT[,RATIO]`.
- *
- * @param source what gave the text, for the error.
- * @throws {TypeError} that says what is wrong with it, and what is meant.
- */
+/** Parses `http://HOST:PORT[,RATIO]`, or throws a `TypeError` that names `source`. */
 export function readTracePlan(text: string, source = "trace"): TracePlan {
   const [, address = text, ratioText] = /^(.*?)(?:,([^,/]*))?$/s.exec(text) ?? [];
   const url = URL.parse(address);
@@ -134,6 +129,6 @@ export function readTracePlan(text: string, source = "trace"): TracePlan {
       `Invalid ratio "${ratioText}" in ${source}: expected a number from 0 to 1, and 1 traces every call`,
     );
   }
-  // The variable of OpenTelemetry has the address without that path, and so has the flag.
+  // Like OpenTelemetry's general endpoint variable, the flag omits this path.
   return { url: `${url.href.replace(/\/+$/, "")}/v1/traces`, ratio };
 }

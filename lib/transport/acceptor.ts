@@ -20,55 +20,33 @@ import { CLIENTS, STRANGER_MS } from "./limits.ts";
 import type { LocalIdentity } from "./local_identity.ts";
 import type { PeerPool } from "./peer_pool.ts";
 
-/**
- * Late links that are refused in one turn of the event loop: that takes a millisecond or two, and
- * as much again when they close.
- */
+/** Timed-out links refused per turn. That takes 1 to 2 ms, and as much again when they close. */
 const REFUSED_AT_ONCE = 8;
-/**
- * Milliseconds until the next late links are refused: 1,600 a second, which leaves most of the time
- * to other work.
- */
+/** Milliseconds between those batches: 1,600 links a second leaves time for other work. */
 const REFUSE_PAUSE_MS = 5;
 
-/**
- * Decides who may come in, where a hello alone does not tell. The part that knows the members
- * implements it.
- */
+/** Admission checks that need more than the hello. Implemented by a part that knows the members. */
 export interface Gatekeeper {
   /** Whether an operator removed the node of that id, so that it may not come back. */
   isRemoved(node: NodeId): boolean;
-  /**
-   * Checks that members may open links to this node now.
-   *
-   * @throws {ClusterError} `NOT_A_MEMBER` or `SHUTTING_DOWN`.
-   */
+  /** Throws `NOT_A_MEMBER` or `SHUTTING_DOWN` unless members may connect now. */
   checkOpen(hello: Hello): void;
 }
 
 /**
- * Makes connections of the links that others open. The first message on a link is a hello; a link
- * that sends none in time, or whose sender may not come in, is refused with the reason and closed.
+ * Turns incoming links into connections. A link that sends no hello in time, or whose sender is not
+ * admitted, is refused with the reason and closed.
  */
 export class Acceptor {
-  /** Its name among the parts. */
+  /** The part's name. */
   readonly name = "acceptor";
-  /** Decides who may come in. Default: everybody. */
+  /** Default: admits everyone. */
   gatekeeper: Gatekeeper = { isRemoved: () => false, checkOpen: () => {} };
-  /**
-   * Tells what a program may do that shows a token; `undefined` in a cluster that is not secured.
-   * The part that knows the tokens sets it. It rejects with why the program is refused.
-   */
+  /** Resolves a client's token to its rights, or rejects. Set only in a secured cluster. */
   authenticate: ((token: string, connection: Link) => Promise<Rights>) | undefined;
-  /**
-   * Checks the whole text of a token that a program of this machine was given: it rejects with why
-   * a link that shows it would be refused. Set with `authenticate`.
-   */
+  /** As `authenticate`, for a local program's whole token, without a link. */
   checkToken: ((text: string) => Promise<TokenGrant>) | undefined;
-  /**
-   * A member of this cluster reached this node at that address; `undefined` when it did not say
-   * which address it dialled, as members of older versions do not.
-   */
+  /** A member reached this node at that address; `undefined` from older members, which omit it. */
   readonly onDialled: Signal<[address: string | undefined]> = new Signal();
   /** A link was refused; `hello` is absent when the first message was not one. */
   readonly onRejected: Signal<[link: Link, error: ClusterError, hello: Hello | undefined]> =
@@ -77,26 +55,21 @@ export class Acceptor {
   readonly #local: LocalIdentity;
   readonly #connections: Connections;
   readonly #peers: PeerPool;
-  /** Links whose first message has not come yet, each with the timer that bounds the wait. */
+  /** Links awaiting their first message, with their timeouts. */
   readonly #waiting = new Map<Link, Timer>();
-  /** Those of them whose time is over: they are refused a few at a time. */
+  /** Timed-out links, which are refused in batches. */
   readonly #late = new Set<Link>();
   /** Links that were refused and have not closed yet. */
   readonly #refused = new Set<Link>();
-  /** Links of programs that were let in and are open. */
+  /** The number of open client connections. */
   #clients = 0;
-  /** How many were refused, by the code of why. */
+  /** Refusal counts by error code. */
   readonly #refusals = new Map<string, number>();
   #lateTimer: Timer | undefined;
   #isStopped = false;
   #whenEmpty: (() => void) | undefined;
 
-  /**
-   * Accepts for one node.
-   *
-   * @param local who answers a hello.
-   * @param peers gets the links that members open.
-   */
+  /** `peers` receives the connections that members open. */
   constructor(clock: Clock, local: LocalIdentity, connections: Connections, peers: PeerPool) {
     this.#clock = clock;
     this.#local = local;
@@ -104,7 +77,7 @@ export class Acceptor {
     this.#peers = peers;
   }
 
-  /** Takes a link that somebody has just opened. */
+  /** Takes a newly accepted link. */
   receive(link: Link): void {
     const timer = this.#clock.setTimer(HANDSHAKE_MS, () => this.#isLate(link));
     this.#waiting.set(link, timer);
@@ -122,7 +95,7 @@ export class Acceptor {
     });
   }
 
-  /** How many links were refused, and why. */
+  /** Refusal counts. */
   *metrics(): Iterable<Metric> {
     for (const [code, count] of this.#refusals) yield ["muster_refused_total", count, { code }];
   }
@@ -140,8 +113,7 @@ export class Acceptor {
   #receiveFirst(link: Link, message: Message, characters: number): void {
     if (link.standing instanceof ClusterError) throw link.standing;
     if (link.mode === "lines" && message.type !== "hello") {
-      // A person or an old program types lines without a hello: the first message is a request like
-      // those that follow.
+      // A person or an old program sends lines without a hello, so the first message is a request.
       const peer = { role: "client", node: undefined, channel: "data" } as const;
       this.#checkRoom(link, peer.role);
       const connection = this.#establish(link, peer);
@@ -165,7 +137,7 @@ export class Acceptor {
     if (token === undefined || link.standing === undefined) {
       return this.#welcome(link, hello, protocol);
     }
-    // What follows the hello waits until it is known who says it.
+    // Hold further messages until the token is checked.
     link.pause();
     const rights = this.authenticate?.(token, link) ?? Promise.reject(notReady());
     rights.then(
@@ -200,7 +172,7 @@ export class Acceptor {
     if (hello.cluster !== undefined) this.onDialled.emit(hello.dialled);
   }
 
-  /** A stranger may ask to be let in, and then makes room for the next. */
+  /** An unauthenticated client may only request admission, so its connection is short-lived. */
   #establish(link: Link, peer: Peer): Connection {
     const connection = this.#connections.establish(link, peer);
     if (peer.role !== "client") return connection;
@@ -215,7 +187,7 @@ export class Acceptor {
     return connection;
   }
 
-  /** A machine that asks a secured cluster to be let in is not a program: there is room for it. */
+  /** A machine that requests admission to a secured cluster does not count as a client. */
   #checkRoom({ standing }: Link, role: Peer["role"], token?: string): void {
     const isProgram = role === "client" && (standing === undefined || token !== undefined);
     if (!isProgram || this.#clients < CLIENTS) return;
@@ -237,10 +209,7 @@ export class Acceptor {
     this.onRejected.emit(link, error, hello);
   }
 
-  /**
-   * Thousands of links that were opened at once are late at once. They are refused a few at a time,
-   * so that other work goes on in between.
-   */
+  /** Thousands of links may time out at once, so refuse them in batches. */
   #isLate(link: Link): void {
     this.#late.add(link);
     this.#lateTimer ??= this.#clock.setTimer(0, () => this.#refuseLate());
@@ -257,14 +226,13 @@ export class Acceptor {
       : this.#clock.setTimer(REFUSE_PAUSE_MS, () => this.#refuseLate());
   }
 
-  /** Waits for the first message of a link no longer. */
+  /** Stops waiting for a link's first message. */
   #forget(link: Link): void {
     this.#waiting.get(link)?.cancel();
     this.#waiting.delete(link);
     this.#late.delete(link);
   }
 
-  /** A link that was refused has closed. */
   #closed(link: Link): void {
     this.#refused.delete(link);
     if (this.#refused.size === 0) this.#whenEmpty?.();

@@ -13,9 +13,9 @@ import {
 } from "../core/mod.ts";
 import type { Channel } from "./handshake.ts";
 
-/** Takes the messages and the end of a connection: the router of a node, or a client. */
+/** Receives a connection's messages and its end: a node's router, or a client. */
 export interface ConnectionHandler {
-  /** A message came; `characters` is its length as text. */
+  /** A message arrived; `characters` is its encoded length. */
   message(connection: Connection, message: Message, characters: number): void;
   /** The connection has closed. */
   closed(connection: Connection, failure: LinkFailure): void;
@@ -23,7 +23,7 @@ export interface ConnectionHandler {
 
 /** The other end of a connection. */
 export interface Peer {
-  /** Whether the other end is a member, or a program that is not. */
+  /** Whether the peer is a member or a client. */
   role: "member" | "client";
   /** The member's id; `undefined` for clients. */
   node: NodeId | undefined;
@@ -33,29 +33,28 @@ export interface Peer {
   channel: Channel;
   /** Whether this node opened the link. Only the side that did sends calls over a data link. */
   isDialled?: boolean;
-  /** What a program may do that showed a token to a secured cluster. */
+  /** The permissions of a client that presented a token. */
   rights?: Rights;
   /** The protocol extensions that it named in the handshake. Default: none. */
   capabilities?: readonly Capability[];
 }
 
-/** What a part keeps for one connection may count the answers that are still to come over it. */
+/** A part's per-connection state, which may count outstanding replies. */
 export interface SlotState {
-  /** Answers that this side waits for. Default: 0. */
+  /** Replies that this side waits for. Default: 0. */
   readonly awaited?: number;
-  /** Answers that the other side waits for, or has not read yet. Default: 0. */
+  /** Replies that the peer waits for, or has not read yet. Default: 0. */
   readonly owed?: number;
 }
 
-/** The class of what a part keeps for each connection. It is the key of the part's slot, too. */
+/** The class of a part's per-connection state, which is also its slot's key. */
 export type SlotClass<T extends object = object> = new (connection: Connection) => T;
 
 /**
- * A link after its handshake: the other end is known, and parts keep their state of it in slots.
+ * A link after its handshake, with a known peer and a slot of state for each part.
  *
- * A connection is closed in two steps, so that no answer is lost. One side sends `bye`
- * ({@linkcode Connection.sendBye}); from then on the other sends no more calls over it, waits for
- * the answers that it is owed, and closes it.
+ * It closes in two steps, so that no reply is lost. One side sends `bye`
+ * ({@linkcode Connection.sendBye}); the other stops calling, waits for its replies, and closes.
  */
 export class Connection implements LinkHandler {
   /** The link that carries its messages. */
@@ -63,9 +62,8 @@ export class Connection implements LinkHandler {
   /** The other end. */
   readonly peer: Readonly<Peer>;
   readonly #handler: ConnectionHandler;
-  /** What each part keeps for this connection. */
   readonly #slots = new Map<SlotClass, SlotState>();
-  /** Whether a message came since this was last set to `false`, as the watch for silence does. */
+  /** Whether a message has arrived since the idle sweep last cleared this. */
   hasReceived = true;
   /** Milliseconds without a message, as of the latest sweep of {@linkcode Connections}. */
   silentMs = 0;
@@ -73,20 +71,17 @@ export class Connection implements LinkHandler {
   sentBytes = 0;
   /** Milliseconds for which that number has not changed. */
   sendIdleMs = 0;
-  /** Whether one side has sent `bye`: the end of the link is no sign of a crash then. */
+  /** Whether either side has sent `bye`, so that a close does not indicate a crash. */
   isClosing = false;
-  /**
-   * Parts call it when they wait for one answer less. It is set once the other side has sent `bye`,
-   * and closes the connection after the last answer.
-   */
+  /** Parts call this after each reply. Once the peer has sent `bye`, it closes after the last. */
   settled: (() => void) | undefined;
-  /** When this side sent `bye`, on the node's clock; `-Infinity` before, or when nobody asks. */
+  /** When this side sent `bye`; `-Infinity` if it has not, or gave no time. */
   byeAt: Millis = -Infinity;
   #hasSentBye = false;
   #isClosedHere = false;
   /** Whether the link has closed. */
   isOver = false;
-  /** Whether the other side understands `bye`: the programs of the tutorial do not. */
+  /** Whether the peer understands `bye`. The tutorial's programs do not. */
   knowsBye = true;
   /** In a client, the name of the member that it talks to. */
   memberName: string | undefined;
@@ -102,11 +97,7 @@ export class Connection implements LinkHandler {
     link.attach(this);
   }
 
-  /**
-   * What a part keeps for this connection. It is made when the part first asks for it.
-   *
-   * @param State the class of that state.
-   */
+  /** A part's state for this connection, created on first use. */
   slot<T extends object>(State: SlotClass<T>): T {
     // Invariant: each slot holds an instance of the class that is its key.
     let state = this.#slots.get(State) as T | undefined;
@@ -114,24 +105,21 @@ export class Connection implements LinkHandler {
     return state;
   }
 
-  /** Answers that this side waits for, over all parts. */
+  /** Replies that this side waits for, over all parts. */
   get awaited(): number {
     let count = 0;
     for (const { awaited } of this.#slots.values()) if (awaited !== undefined) count += awaited;
     return count;
   }
 
-  /** Answers that the other side waits for, over all parts. */
+  /** Replies that the peer waits for, over all parts. */
   get owed(): number {
     let count = 0;
     for (const { owed } of this.#slots.values()) if (owed !== undefined) count += owed;
     return count;
   }
 
-  /**
-   * The id of the member at the other end. Handlers of messages that only members may send can rely
-   * on it.
-   */
+  /** The peer's node id. Only for handlers of messages that are restricted to members. */
   get member(): NodeId {
     const { role, node } = this.peer;
     invariant(role === "member" && node !== undefined, "only members are asked for their id");
@@ -177,12 +165,11 @@ export class Connection implements LinkHandler {
   }
 
   /**
-   * Announces that this side is going to close the connection. Until it closes, what comes is still
-   * read and answered. Only the first call has an effect.
+   * Announces that the connection will close. Until then, requests are still answered. Only the
+   * first call has an effect.
    *
-   * @param isLeaving whether the node leaves its cluster: then no call should come over another
-   * link either, and clients are told, too.
-   * @param now the time on the node's clock, for `byeAt`.
+   * @param isLeaving the node is leaving its cluster, so the peer should not call over another link
+   * either. Clients are notified too.
    */
   sendBye(reason: string, isLeaving = false, now = -Infinity): void {
     if (this.#hasSentBye || this.isOver) return;
@@ -194,10 +181,7 @@ export class Connection implements LinkHandler {
     }
   }
 
-  /**
-   * The other side has sent `bye`. If this side sends calls over the connection, it closes it once
-   * the last of them is answered.
-   */
+  /** Handles the peer's `bye`. The calling side of a data link closes it after the last reply. */
   receiveBye(reason: string): void {
     this.isClosing = true;
     if (this.peer.isDialled !== true || this.peer.channel !== "data") return;

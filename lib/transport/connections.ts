@@ -3,7 +3,7 @@ import { KEEP_ALIVE_MS, LINES_IDLE_MS, LINK_IDLE_MS } from "./limits.ts";
 import type { Messages } from "./router.ts";
 import { Connection, type ConnectionHandler, type Peer } from "./connection.ts";
 
-/** Milliseconds between two looks for silent connections: one timer serves all of them. */
+/** Milliseconds between checks for idle connections, which share one timer. */
 const SWEEP_MS = KEEP_ALIVE_MS / 3;
 
 /**
@@ -11,7 +11,7 @@ const SWEEP_MS = KEEP_ALIVE_MS / 3;
  * closes those that stay silent.
  */
 export class Connections {
-  /** Its name among the parts. */
+  /** The part's name. */
   readonly name = "transport";
   /** Keep-alives: any message breaks the silence, so a `pong` needs no handling. */
   readonly messages: Messages = {
@@ -27,11 +27,7 @@ export class Connections {
   readonly #open = new Set<Connection>();
   #timer: Timer | undefined;
 
-  /**
-   * No connection is open yet.
-   *
-   * @param handler gets the messages and the ends of all connections: the node's router.
-   */
+  /** `handler` is the node's router. */
   constructor(clock: Clock, handler: ConnectionHandler) {
     this.#clock = clock;
     this.#handler = handler;
@@ -47,7 +43,7 @@ export class Connections {
     return this.#open.size;
   }
 
-  /** How many links of each kind are open. */
+  /** Open connections by channel and direction. */
   *metrics(): Iterable<Metric> {
     const counts = new Map<string, number>();
     for (const { peer } of this.#open) {
@@ -60,7 +56,7 @@ export class Connections {
     }
   }
 
-  /** Makes a connection of a link whose handshake is done. */
+  /** Turns a link into a connection after its handshake. */
   establish(link: Link, peer: Peer): Connection {
     const connection = new Connection(link, peer, this.#handler);
     this.#open.add(connection);
@@ -70,11 +66,8 @@ export class Connections {
   }
 
   /**
-   * Sends `bye` over every connection that others use to call this node.
-   *
-   * @param isLeaving whether the node leaves its cluster.
-   * @returns those that are worth waiting for: members close theirs, and clients may still be owed
-   * an answer.
+   * Sends `bye` on every connection over which others call this node. Returns those to wait for:
+   * members close theirs, and clients may still be owed replies.
    */
   sendBye(reason: string, isLeaving: boolean): Connection[] {
     const inbound = [...this.#open].filter(({ peer }) =>

@@ -18,31 +18,30 @@ const UNRESOLVED: Readonly<Record<"unknown" | "failed", LinkFailure>> = {
   failed: { kind: "unreachable", message: "the DNS lookup failed", isNameUnknown: true },
 };
 
-/** Is told what came of opening a link: exactly one of the two methods is called, once. */
+/** The outcome of a dial. Exactly one of `opened` and `failed` is called, once. */
 export interface OpenHandler {
   /** The other side welcomed us. Attach a handler at once: messages may follow in the same turn. */
   opened(link: Link, welcome: Welcome): void;
   /** There is no link. `refusal` is the error that the other side sent, when it sent one. */
   failed(failure: LinkFailure, refusal?: ClusterError): void;
   /**
-   * The other side took the connection in time, and has not answered yet. The attempt goes on for
-   * `LATE_WELCOME_MS`, and then ends as any other. Absent: it has failed.
+   * The peer accepted the connection, but its welcome is late. The attempt continues for
+   * `LATE_WELCOME_MS`. Without this method it fails instead.
    */
   late?(failure: LinkFailure): void;
 }
 
-/** A link that is being opened. `cancel` gives it up, and the handler is not called any more. */
+/** A link being opened. `cancel` aborts it without calling the handler. */
 export interface DialAttempt extends Timer {
-  /** The failure to report when a caller loses patience after `ms` milliseconds. */
+  /** The failure to report if the caller times out after `ms`. */
   timeoutFailure(ms: Millis): LinkFailure;
 }
 
 /**
  * Opens a link: connects, sends the hello and waits for the welcome.
  *
- * @param hello as `helloMessage` writes it.
- * @param timeout milliseconds for connecting and the answer together.
- * @param expected the member that has to be there, where that is known.
+ * @param timeout covers both connecting and the welcome.
+ * @param expected the member that must answer, if known.
  */
 export function dial(
   ports: Pick<Ports, "network" | "clock">,
@@ -60,9 +59,9 @@ class Handshake implements DialAttempt {
   readonly #handler: OpenHandler;
   #timer: Timer;
   readonly #connecting: Timer;
-  /** There once the other side has taken the connection. */
+  /** Set once connected. */
   #link: Link | undefined;
-  /** Whether it is decided what comes of it. */
+  /** Whether the outcome is decided. */
   #isOver = false;
   #isCancelled = false;
 
@@ -137,7 +136,7 @@ class Handshake implements DialAttempt {
     this.#handler.opened(link, welcome);
   }
 
-  /** The other side closes the link, too: the attempt has failed when the link is closed. */
+  /** Reports the failure only once the link has closed. The peer closes it too. */
   #refused(link: Link, refusal: ClusterError): void {
     this.#end();
     const failure: LinkFailure = { kind: "rejected", message: refusal.message };
@@ -167,19 +166,12 @@ class Handshake implements DialAttempt {
   }
 }
 
-/**
- * Checks that a node is who the certificate of its link names.
- *
- * @throws {ClusterError} `IDENTITY_MISMATCH`.
- */
+/** Throws `IDENTITY_MISMATCH` unless the welcome matches the peer's certificate. */
 function checkWelcome({ standing }: Link, { node }: Welcome): void {
   if (standing !== undefined && "identity" in standing) checkIsNamed(standing.identity.id, node.id);
 }
 
-/**
- * Says what a link that ended before its welcome shows of the other side: a node that closes a link
- * sends the reason first.
- */
+/** Explains a link that ended before its welcome. A Muster node would have sent a reason. */
 function withoutWelcome(failure: LinkFailure): LinkFailure {
   const { kind, foreign } = failure;
   if (foreign !== undefined) {
@@ -193,17 +185,17 @@ function withoutWelcome(failure: LinkFailure): LinkFailure {
   return { ...failure, message };
 }
 
-/** Refusals that end a member for good: of a secured cluster only those say so that may vote. */
+/** Refusals that are fatal to a member. In a secured cluster only voters are trusted with them. */
 const FINAL: ReadonlySet<string> = new Set(["REMOVED", "OTHER_CLUSTER"]);
 
-/** A refusal as far as it is believed: one lying member would else put out all that dial it. */
+/** Downgrades a non-voter's fatal refusal, or one lying member could stop all that dial it. */
 function believed(link: Link, refusal: ClusterError): ClusterError {
   if (!FINAL.has(refusal.code) || isOfVoter(link)) return refusal;
   const message = `a member that cannot verify this node rejected it: ${refusal.message}`;
   return new ClusterError("UNREACHABLE", message);
 }
 
-/** The error of an answer that is a message, and yet neither a welcome nor a refusal. */
+/** The error for a reply that is neither a welcome nor a refusal. */
 function strangeAnswer(error: ClusterError): ClusterError {
   return new ClusterError("BAD_MESSAGE", `what listens there is not Muster: ${error.message}`);
 }

@@ -25,22 +25,19 @@ export interface FailedDial {
   readonly refusal: ClusterError | undefined;
 }
 
-/** For how long several addresses are dialled, and which answers will do. */
+/** Options for `openFirstLink`. */
 export interface FirstLinkOptions {
   /** Milliseconds for each address. */
   readonly eachMs: Millis;
   /** Milliseconds for all addresses together. Default: no bound but `eachMs`. */
   readonly withinMs?: Millis | undefined;
-  /** When aborted, all addresses that are still being tried have failed. */
+  /** Fails all remaining attempts when aborted. */
   readonly signal?: AbortSignal | undefined;
-  /**
-   * Looks at each welcome before it counts. An error that it returns makes that address one that
-   * failed, and the next is tried. Default: any member will do.
-   */
+  /** Vets each welcome. Returning an error fails that address. Default: accept any member. */
   readonly objection?: ((welcome: Welcome) => ClusterError | undefined) | undefined;
 }
 
-/** Is told what came of dialling several addresses: exactly one of the two methods is called. */
+/** The outcome of dialling several addresses. Exactly one method is called. */
 export interface FirstLinkHandler {
   /** A node welcomed us. Attach a handler at once: messages may follow in the same turn. */
   opened(link: Link, welcome: Welcome): void;
@@ -67,12 +64,12 @@ export function openFirstLink(
 class Race {
   readonly #ports: Pick<Ports, "network" | "clock">;
   #addresses: readonly Address[];
-  /** Those that are not among the addresses yet, because they are being looked up. */
+  /** Names that are still being looked up. */
   #resolving = new Set<Address>();
   readonly #hello: Message;
   readonly #options: FirstLinkOptions;
   readonly #handler: FirstLinkHandler;
-  /** By the index of their addresses, as all that follows. */
+  /** This and `#underWay` are keyed by address index. */
   readonly #failed = new Map<number, FailedDial>();
   readonly #underWay = new Map<number, { attempt: DialAttempt; since: Millis }>();
   /** The index of the next address. */
@@ -81,7 +78,7 @@ class Race {
   readonly #ended = new AbortController();
   /** Dials the next address. */
   #stagger: Timer | undefined;
-  /** Ends it when the time for all addresses is over. */
+  /** The timer for `withinMs`. */
   #deadline: Timer | undefined;
   #stopListening: (() => void) | undefined;
 
@@ -179,7 +176,7 @@ class Race {
 
   readonly #abort = (): void => this.#giveUp(() => ({ kind: "local", message: "given up" }));
 
-  /** Ends all attempts: each address that has not failed yet has failed now, for its own reason. */
+  /** Ends all attempts, and records a failure for each address that has none yet. */
   #giveUp(failureOf: (at: number) => LinkFailure): void {
     if (this.#isOver) return;
     this.#addresses = [...this.#addresses, ...this.#resolving];
@@ -190,7 +187,7 @@ class Race {
     this.#fail();
   }
 
-  /** A node that is silent is another failure than an address that was not dialled in time. */
+  /** Distinguishes a silent node from an address that was never dialled. */
   #timeoutFailureOf(at: number, withinMs: Millis): LinkFailure {
     const dialled = this.#underWay.get(at);
     return dialled === undefined

@@ -20,7 +20,7 @@ import { checkQueueStore, type QueueStore, queueStoreIn } from "./queue_store.ts
 /** The protocol versions that this program speaks: from the oldest to the newest. */
 export const PROTOCOL: Readonly<{ oldest: number; newest: number }> = { oldest: 1, newest: 1 };
 
-/** Characters of what a client shows of its token: its id and secret have 52. */
+/** The longest credential in a hello. A token's id and secret have 52 characters. */
 const TOKEN_CHARACTERS = 64;
 
 /**
@@ -33,7 +33,7 @@ export type Channel = "control" | "data";
 export interface NodeIdentity {
   /** Its id. */
   id: NodeId;
-  /** The name that people use for it. */
+  /** Its name. */
   name: string;
   /** Where others dial it, as `host:port`. */
   address: string;
@@ -47,7 +47,7 @@ export interface Hello {
   protocol: number;
   /** The oldest protocol that the sender still speaks. */
   oldestProtocol: number;
-  /** The cluster that a member belongs to, or that a client means; `undefined`: none, or any. */
+  /** A member's cluster, or the one that a client expects; `undefined`: none, or any. */
   cluster: ClusterId | undefined;
   /** The node that sends it; never `undefined` from a member. */
   node: NodeIdentity | undefined;
@@ -58,15 +58,15 @@ export interface Hello {
   /** The protocol extensions that it supports. */
   capabilities: readonly Capability[];
   /**
-   * Whether the sender dials this address to find a member that left its cluster in order: a node
-   * that is started there anew need not join that cluster again.
+   * Whether the sender is looking for a member that left gracefully. A new node at that address
+   * need not rejoin the cluster.
    */
   leftInOrder: boolean;
-  /** Where a member dialled, as `host:port`; `undefined`: an earlier version, or no member. */
+  /** The `host:port` that a member dialled; `undefined` from clients and older versions. */
   dialled: string | undefined;
-  /** Of a program that uses a secured cluster: the id and secret of its token. */
+  /** A client's token id and secret, in a secured cluster. */
   token: string | undefined;
-  /** What keeps the state of a member; absent: it and the others do, as in older versions. */
+  /** The member's state backend; absent if embedded. */
   engine?: EngineIdentity | undefined;
   /** The database of its queues; absent with the embedded engine. */
   queues?: QueueStore | undefined;
@@ -86,13 +86,13 @@ export interface Welcome {
   batch: boolean;
   /** The protocol extensions that it supports. */
   capabilities: readonly Capability[];
-  /** What keeps its state: see `Hello`. */
+  /** Its state backend; absent if embedded. */
   engine?: EngineIdentity | undefined;
   /** The database of its queues; absent with the embedded engine. */
   queues?: QueueStore | undefined;
 }
 
-/** Writes a hello, with the protocols and abilities of this version. */
+/** Builds a hello with this version's protocols and capabilities. */
 export function helloMessage(
   hello:
     & Pick<Hello, "role" | "channel">
@@ -213,7 +213,7 @@ export interface HelloContext {
   id: NodeId;
   /** The cluster of this node; `undefined` while it joins one. */
   cluster: ClusterId | undefined;
-  /** What keeps its state; absent: its members do. */
+  /** Its state backend; absent if embedded. */
   engine?: EngineIdentity | undefined;
   /** The database of its queues; absent with the embedded engine. */
   queues?: QueueStore | undefined;
@@ -222,10 +222,10 @@ export interface HelloContext {
 }
 
 /**
- * Decides whether the sender of a hello may open a link. Both ends tell their people the reason, so
- * that none of it is said from one end's view.
+ * Decides whether the sender of a hello may open a link. Both ends show the error to users, so its
+ * wording is neutral.
  *
- * @returns the protocol version to speak on it: the newest that both sides know.
+ * @returns the newest protocol version that both sides support.
  * @throws {ClusterError} `PROTOCOL_MISMATCH`, `SELF`, `OTHER_CLUSTER`, `ENGINE_MISMATCH` or
  * `REMOVED`.
  */
@@ -292,15 +292,15 @@ function refusal(
 /** Characters of the id of a store. */
 const ID_CHARACTERS = 600;
 
-/** What keeps the state of a cluster, where that is not its members. */
+/** Identifies an external state backend. */
 export interface EngineIdentity {
-  /** Which program it is, such as `etcd`. */
+  /** Its kind, such as `etcd`. */
   readonly kind: string;
-  /** Which store of that kind, and which part of it. */
+  /** Identifies the store and the key prefix. */
   readonly id: string;
 }
 
-/** Reads what another node says of it; `undefined`: its members keep the state. */
+/** Parses the `engine` field of a handshake; `undefined` means embedded. */
 export function parseEngine(value: unknown): EngineIdentity | undefined {
   if (!isJsonObject(value)) return undefined;
   const { kind, id } = value;
@@ -310,12 +310,8 @@ export function parseEngine(value: unknown): EngineIdentity | undefined {
 }
 
 /**
- * Checks that a node and a cluster have their state in one place: else half of a cluster would
- * agree on one thing and half on another.
- *
- * @param cluster what keeps the state of the cluster; `undefined`: its members do.
- * @param node what the node that wants to be a member of it was started with.
- * @throws {ClusterError} `ENGINE_MISMATCH`, which says how to start the node.
+ * Throws `ENGINE_MISMATCH` unless a node uses its cluster's state backend, since the cluster would
+ * otherwise split. `undefined` means embedded.
  */
 export function checkEngine(
   cluster: EngineIdentity | undefined,

@@ -10,19 +10,16 @@ import type { Connection } from "./connection.ts";
 import type { Hello } from "./handshake.ts";
 
 /**
- * Who may send a message, or call a service. A peer that says no hello, such as a person who types
- * lines, counts as a client.
+ * Who may send a message or call a service. A peer without a hello counts as a client.
  *
- * In a secured cluster a `voter` is a member of the trusted core, and everybody but a `stranger`
- * has shown who it is. In a plain one a voter is any member, and a stranger any client.
+ * In a secured cluster, `voter` requires a voter's certificate, and all but `stranger` require
+ * authentication. In a plain one, `voter` means any member and `stranger` any client.
  */
 export type Sender = "member" | "voter" | "client" | "stranger" | "anyone";
 
 /**
- * Checks that a link may be opened as a hello says: over a secured link a member is who its
- * certificate names, and the side without one is a client.
- *
- * @throws {ClusterError} why the link is refused before anything else is looked at.
+ * Throws unless a member's hello on a secured link matches a valid certificate. This check comes
+ * before all others.
  */
 export function checkStanding({ standing }: Link, { role, node }: Hello): void {
   if (standing === undefined || role === "client") return;
@@ -34,7 +31,7 @@ export function checkStanding({ standing }: Link, { role, node }: Hello): void {
     );
   }
   if (standing.standing === "may-renew") {
-    // A member renews before it dials: so one of the two clocks is wrong, and others may let it in.
+    // A member renews before it dials, so one clock is wrong, and other members may accept it.
     throw new ClusterError(
       "CERTIFICATE_EXPIRED",
       `Its certificate expired at ${isoTime(standing.identity.notAfter)}, according to this ` +
@@ -45,21 +42,14 @@ export function checkStanding({ standing }: Link, { role, node }: Hello): void {
   checkIsNamed(standing.identity.id, node?.id);
 }
 
-/**
- * Whether the other side can know who leads: in a secured cluster members that may vote, as a
- * certificate shows.
- */
+/** Whether the peer has a voter's certificate. Always true without TLS. */
 export function isOfVoter({ standing }: Pick<Link, "standing">): boolean {
   return standing === undefined ||
     ("identity" in standing && standing.standing === "member" &&
       standing.identity.kind === "voter");
 }
 
-/**
- * Checks that a node is who its certificate names.
- *
- * @throws {ClusterError} `IDENTITY_MISMATCH`.
- */
+/** Throws `IDENTITY_MISMATCH` unless the claimed id is the certified one. */
 export function checkIsNamed(certified: NodeId, said: NodeId | undefined): void {
   if (certified === said) return;
   const reason = `Its certificate belongs to ${certified}, but it claims to be ${said}`;
@@ -67,13 +57,11 @@ export function checkIsNamed(certified: NodeId, said: NodeId | undefined): void 
 }
 
 /**
- * Why the other side of a connection may not say something, when its type is known and its role may
- * send it.
+ * Authorizes a message of a known type that the peer's role may send. Returns the error if it is
+ * denied. Without TLS everything is allowed.
  *
- * Plain links have no standing: there everybody is who they say, and may do everything.
- *
- * @param needs what it takes of a program. Among members it limits only those that may not vote:
- * they do nothing that operates the cluster.
+ * @param needs the permissions that a client needs. Among members they restrict only non-voters,
+ * which may not operate or administer the cluster.
  */
 export function accessFault(
   { link: { standing }, peer }: Pick<Connection, "link" | "peer">,
@@ -88,7 +76,7 @@ export function accessFault(
     const missing = needs.find((need) => !rights.allows(need));
     return missing === undefined ? undefined : forbidden(missing);
   }
-  // A member's certificate makes it a member, and never a program that may do everything.
+  // A member's certificate grants no rights to a client.
   if (standing.standing !== "member" || peer.role === "client") {
     return new ClusterError("UNAUTHENTICATED", TOKEN_REQUIRED);
   }
@@ -96,7 +84,7 @@ export function accessFault(
   if (from === "voter") {
     return new ClusterError("FORBIDDEN", "Only members that may vote can send that message");
   }
-  // The owner of a machine without a vote is not an operator, and no operator shows it a token.
+  // The owner of a non-voter is not an operator, and admin tokens are never sent to it.
   const operated = needs.find(({ action }) => action === "operate" || action === "admin");
   return operated === undefined ? undefined : new ClusterError(
     "FORBIDDEN",
@@ -106,11 +94,8 @@ export function accessFault(
 }
 
 /**
- * Checks that what programs may say or call says what it takes of them. What members do among
- * themselves takes nothing, and of strangers nothing is known.
- *
- * @param what its part and name, for the error.
- * @throws {TypeError} when it does not: a node with such a part does not start.
+ * Throws a `TypeError`, which stops the node from starting, if a message or service is open to
+ * clients but does not declare its `needs`. `what` names it in the error.
  */
 export function checkSaysNeeds(what: string, from: Sender, needs: unknown): void {
   if (needs !== undefined || (from !== "client" && from !== "anyone")) return;

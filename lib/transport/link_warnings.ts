@@ -3,15 +3,14 @@ import type { EventSink } from "../wire/mod.ts";
 import { OUT_OF_FILES_TOLD_MS } from "./limits.ts";
 
 /**
- * Warnings about links that were refused or closed. Strangers connect as often as they like, and
- * each warning costs a line of the log and a message to every watcher: so a second has at most
- * `REJECTED_PER_SECOND` of them, and the next one after that says how many were left out.
+ * Warnings about refused or closed links, at most `REJECTED_PER_SECOND`, since anyone can cause
+ * them. The next warning says how many were suppressed.
  */
 export class RateLimitedWarnings {
   readonly #clock: Pick<Clock, "now">;
   readonly #events: EventSink;
   readonly #limit = new RateLimit(REJECTED_PER_SECOND, 1_000);
-  /** Warnings that were left out since the last one that was not. */
+  /** Warnings suppressed since the last one. */
   #leftOut = 0;
 
   /** Warns through the events of the node. */
@@ -36,10 +35,7 @@ const OUT_OF_FILES =
   "This process has too many open files: new connections wait until others close. Close some, " +
   "or start it with a higher limit (ulimit -n)";
 
-/**
- * Warns that the process has no file left for another connection. The listener finds that out many
- * times a second; people are told once a minute.
- */
+/** Warns, once a minute at most, that the process is out of file descriptors. */
 export class OutOfFiles {
   readonly #clock: Pick<Clock, "now">;
   readonly #events: EventSink;
@@ -52,7 +48,7 @@ export class OutOfFiles {
     this.#events = events;
   }
 
-  /** There was no file for a connection just now. */
+  /** Records that an accept failed for that reason. */
   report(): void {
     this.#lastAt = this.#clock.now();
     if (!this.#limit.take(this.#lastAt)) return;

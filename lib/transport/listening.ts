@@ -5,11 +5,11 @@ import { LISTEN_AGAIN_MS, PORT_FREED_MS } from "./limits.ts";
 import type { OutOfFiles } from "./link_warnings.ts";
 
 /**
- * Listens for connections, and hands them to the acceptor. It is a part of its own since a node
- * that stops takes no new connections long before it closes the open ones.
+ * Listens, and passes links to the acceptor. It is a separate part because a stopping node stops
+ * listening long before it closes its connections.
  */
 export class Listening {
-  /** Its name among the parts. */
+  /** The part's name. */
   readonly name = "listening";
   readonly #local: LocalIdentity;
   readonly #acceptor: Acceptor;
@@ -22,11 +22,7 @@ export class Listening {
     this.#outOfFiles = outOfFiles;
   }
 
-  /**
-   * Begins to listen, and gives the node its address.
-   *
-   * @throws {ClusterError} `NOT_PERMITTED` or `ADDRESS_TAKEN`, saying what to do.
-   */
+  /** Listens and sets the node's address. Throws `NOT_PERMITTED` or `ADDRESS_TAKEN`. */
   start(): void {
     const { ownAddress } = this.#local;
     ownAddress.listen((link) => this.#acceptor.receive(link), () => this.#outOfFiles.report());
@@ -39,23 +35,17 @@ export class Listening {
   }
 }
 
-/**
- * Checks that a node will be able to listen there, before it does.
- *
- * @throws {ClusterError} `ADDRESS_TAKEN` or `NOT_PERMITTED`, saying what to do.
- */
+/** Test-binds an address. Throws `ADDRESS_TAKEN` or `NOT_PERMITTED`. */
 export function checkListens(network: Network, { host, port }: Address): void {
   network.listen({ host, port }, (link) => link.close()).close();
 }
 
 /**
- * Does something that listens, and does it again while another program has the port: for half a
- * second, in which one that is ending gives it back. Its port outlives it for as long as a program
- * that it was just starting still holds copies of its sockets.
+ * Runs `listen`, retrying `ADDRESS_TAKEN` for half a second. An exited process's port stays bound
+ * while a child that it was spawning still holds copies of its sockets. If the first attempt
+ * succeeds, the result is returned synchronously.
  *
- * @param listen changes nothing when it throws `ADDRESS_TAKEN`.
- * @returns what `listen` does, and at once when the port is free.
- * @throws {ClusterError} `ADDRESS_TAKEN` when the port is taken even then, or what `listen` throws.
+ * @param listen must have no effect when it throws `ADDRESS_TAKEN`.
  */
 export function onceFree<T>(
   clock: Pick<Clock, "now" | "setTimer">,

@@ -15,11 +15,11 @@ import type { EngineIdentity, NodeIdentity } from "./handshake.ts";
 import type { QueueStore } from "./queue_store.ts";
 
 /**
- * How this node introduces itself to others. A node that listens on all interfaces learns while it
- * runs by which address others reach it; a node without a name of its own is called by its address.
+ * The identity that this node advertises. A node bound to all interfaces learns its address at run
+ * time, and an unnamed node is named after its address.
  */
 export class LocalIdentity {
-  /** The node's id. With a data folder it outlives the process. */
+  /** The node's id, which a data directory preserves across restarts. */
   readonly id: NodeId;
   /** The id of this process of the node; a later process has a greater one. */
   readonly life: string;
@@ -27,7 +27,7 @@ export class LocalIdentity {
   readonly ownAddress: OwnAddress;
   /** The cluster that the node belongs to; `undefined` while it joins one. */
   cluster: ClusterId | undefined;
-  /** What keeps the state of its cluster; `undefined`: the members do. */
+  /** Its state backend; `undefined` if embedded. */
   engine: EngineIdentity | undefined;
   /** The database of its queues; absent with the embedded engine. */
   queues?: QueueStore;
@@ -37,11 +37,7 @@ export class LocalIdentity {
   readonly onReaddress: Signal = new Signal();
   readonly #givenName: string | undefined;
 
-  /**
-   * An identity without an address yet: see `setAddress`.
-   *
-   * @param name the name that the node was given. Default: its address.
-   */
+  /** The address is empty until `setAddress`. `name` defaults to the address. */
   constructor(id: NodeId, life: string, place: OwnAddress, name: string | undefined) {
     this.id = id;
     this.life = life;
@@ -50,7 +46,7 @@ export class LocalIdentity {
     this.self = { id, name: "", address: "" };
   }
 
-  /** Makes an address the one that others are told. */
+  /** Sets the advertised address. */
   setAddress(address: string): void {
     const name = this.#givenName ?? this.ownAddress.nameAt(address) ?? address;
     this.self = { id: this.id, name, address };
@@ -71,15 +67,13 @@ export interface ListenPlan {
   host: string;
   /** The port to bind; 0 for any free one. */
   port: number;
-  /** The address that others dial; `undefined`: the node finds it out. */
+  /** The address that others dial; `undefined` to infer it. */
   advertise: Address | undefined;
 }
 
 /**
- * The addresses of this node: the one that it is bound to, and the one that it advertises.
- *
- * Nobody can dial a wildcard such as `0.0.0.0`. A node that is bound to one advertises a guess,
- * loopback at first, until a link to another member shows which of its addresses reaches others.
+ * This node's bound and advertised addresses. A node bound to a wildcard such as `0.0.0.0`
+ * advertises loopback, until a link to another member shows which of its addresses is reachable.
  */
 export class OwnAddress {
   readonly #network: Network;
@@ -109,10 +103,7 @@ export class OwnAddress {
     return formatAddress(advertise ?? this.#at(this.isGuess ? "127.0.0.1" : host));
   }
 
-  /**
-   * A name for the node where its advertised address would not do as one: a guessed loopback
-   * address means another node on every machine.
-   */
+  /** A default name if the advertised address is a loopback guess, which is ambiguous. */
   nameAt(advertised: string): string | undefined {
     const isGuess = this.isGuess && isLoopback(parseAddress(advertised).host);
     return isGuess ? this.bound : undefined;
@@ -163,11 +154,8 @@ export class OwnAddress {
   }
 
   /**
-   * The address to advertise from now on, as a link to another member shows it.
-   *
-   * @param advertised the address so far. It stays when it belongs to this machine and is not
-   * loopback: of several such addresses any will do.
-   * @returns `undefined` when the address so far stays.
+   * A better address to advertise, as seen on a link to a member; `undefined` to keep the current
+   * one. Any non-loopback address of this machine is kept.
    */
   betterAddress(link: Link, advertised: string): string | undefined {
     if (!this.isGuess || isLoopback(link.local.host)) return undefined;
@@ -193,10 +181,10 @@ export class OwnAddress {
 }
 
 /**
- * Where a node listens that was not told: on its own machine; and everywhere, if it may, when it
- * has to do with other machines, whose members could not dial it there.
+ * The default host to bind: loopback, or all interfaces if the node is allowed to and has peers on
+ * other machines.
  *
- * @param earlier the host at which others dialled it in its life before this one.
+ * @param earlier the host that it advertised in its previous run.
  */
 export function hostToBind(
   { join = [], insecure, certified }: {

@@ -25,23 +25,17 @@ import {
   DIAL_BACK_OFF_SHORTEST_MS,
 } from "./limits.ts";
 
-/** Is told what came of dialling a member: exactly one of the first two methods is called. */
+/** The outcome of dialling a member. Exactly one of `opened` and `failed` is called. */
 export interface MemberDialHandler {
   /** The member welcomed us. Attach a handler at once: messages may follow in the same turn. */
   opened(link: Link, name: string, capabilities: readonly Capability[]): void;
   /** The member was not reached at that address. */
   failed(found: UnreachableAddress): void;
-  /**
-   * Somebody took the connection and is late to answer: see `OpenHandler`. One of the two methods
-   * above is called later.
-   */
+  /** See `OpenHandler.late`. `opened` or `failed` still follows. */
   late?(found: UnreachableAddress): void;
 }
 
-/**
- * Dials members: makes sure that the member itself answers, and says when one that was not reached
- * may be dialled again.
- */
+/** Dials members, checks that the right one answers, and backs off after failures. */
 export class MemberDialer {
   /** See `PeerPool.onOtherCluster`. */
   readonly onOtherCluster: Signal<
@@ -55,9 +49,9 @@ export class MemberDialer {
   readonly #occupants = new Occupants();
   readonly #watch: OccupantWatch;
   readonly #backOff = new DialBackOff();
-  /** Members to which this program may not connect, and of which it has warned. */
+  /** Members that this process lacks permission to dial, so that it warns only once. */
   readonly #unpermitted = new Set<NodeId>();
-  /** Members that do not believe our certificate, and of which it has warned. */
+  /** Members that reject our CA or backend, so that it warns only once. */
   readonly #unbelieving = new Set<NodeId>();
 
   constructor(ports: Ports, local: LocalIdentity, warnings: RateLimitedWarnings) {
@@ -67,23 +61,19 @@ export class MemberDialer {
     this.#watch = new OccupantWatch(ports, (address) => this.#occupants.forget(address));
   }
 
-  /**
-   * Whether a member may be dialled at an address now.
-   *
-   * @param isReconnect whether the dial is in search of a member that is gone.
-   */
+  /** Whether a member may be dialled now. `isReconnect`: the dial probes a lost member. */
   mayDial(node: NodeId, address: string, isGone: boolean, isReconnect: boolean): boolean {
     const now = this.#ports.clock.now();
     if ((isGone || isReconnect) && !this.#occupants.mayDialGone(address, now)) return false;
     return isReconnect || this.#backOff.mayDial(node, address, now);
   }
 
-  /** What was found at an address lately, if an occupant listens there: a dial would be in vain. */
+  /** The recent failure at an occupied address, which need not be dialled again yet. */
   occupantAt(address: string): UnreachableAddress | undefined {
     return this.#occupants.occupantAt(address, this.#ports.clock.now());
   }
 
-  /** Opens a link to a member. Cancelling it gives it up, and the handler is not called. */
+  /** Opens a link to a member. Cancelling aborts it without calling the handler. */
   dial(node: NodeId, address: string, hello: Message, handler: MemberDialHandler): Timer {
     const late = handler.late === undefined
       ? undefined
@@ -105,7 +95,7 @@ export class MemberDialer {
         const found = { address, kind: unreachableKind(node, failure, refusal), failure };
         this.#note(node, found, refusal?.details?.["cluster"]);
         handler.failed(found);
-        // With `failure.error` it is our own judgement of the other side's certificate.
+        // With `failure.error`, this node refused the peer's certificate, not the reverse.
         const isToldSo = refusal?.code === "REMOVED" && failure.error === undefined;
         if (isToldSo) this.onRefused.emit(refusal);
         if (refusal?.code === "WRONG_AUTHORITY" || refusal?.code === "ENGINE_MISMATCH") {
@@ -115,14 +105,14 @@ export class MemberDialer {
     }, node);
   }
 
-  /** People are told, and the node goes on: while an authority is being replaced this passes. */
+  /** Only warns, since this is temporary during a CA rotation. */
   #noteUnbelieving(node: NodeId, address: string, { code, message }: ClusterError): void {
     if (this.#unbelieving.has(node)) return;
     this.#unbelieving.add(node);
     this.#warnings.warn(code, `${address} rejected this node: ${message}`);
   }
 
-  /** @param cluster that of the node that answered in the member's place, if it said so. */
+  /** `cluster` is that of the node that answered instead, if it named one. */
   #note(node: NodeId, found: UnreachableAddress, cluster: unknown): void {
     const isOccupied = this.#occupants.note(found, this.#ports.clock.now());
     if (!isOccupied || found.kind !== "other-cluster") return;
@@ -130,29 +120,29 @@ export class MemberDialer {
     this.onOtherCluster.emit(node, found.address, isId(cluster) ? cluster : undefined);
   }
 
-  /** Puts the next dial of a member off, since it was not reached where it should be. */
+  /** Delays the next dial of a member after a failure. */
   backOff(node: NodeId, { address, kind, failure }: UnreachableAddress, isGone: boolean): void {
-    // A dial without an answer has taken its time already, and needs no further pause.
+    // A timeout has already taken long enough.
     if (kind !== "timeout") this.#backOff.refused(node, address, this.#ports.clock.now(), isGone);
     if (failure.kind !== "unpermitted" || this.#unpermitted.has(node)) return;
     this.#unpermitted.add(node);
     this.#warnings.warn("NOT_PERMITTED", `Cannot connect to ${address}: ${failure.message}`);
   }
 
-  /** A member has opened a link, and said that it is at that address. */
+  /** A member connected, advertising that address. */
   heardFrom(node: NodeId, address: string): void {
     this.#occupants.forget(address);
     this.#unpermitted.delete(node);
   }
 
-  /** There is a link to a member, which has that address. */
+  /** A link to a member is open. */
   reached(node: NodeId, address: string): void {
     this.#backOff.forget(node);
     this.#occupants.forget(address);
     this.#unbelieving.delete(node);
   }
 
-  /** Lets a member be dialled at once again, since it was declared dead. */
+  /** Clears a member's backoff when it is declared dead. */
   reset(node: NodeId): void {
     this.#backOff.forget(node);
   }
@@ -162,7 +152,7 @@ export class MemberDialer {
     this.#watch.stop();
   }
 
-  /** Forgets a member whose record is forgotten. */
+  /** Drops all state for a member. */
   forget(node: NodeId): void {
     this.#backOff.forget(node);
     this.#unpermitted.delete(node);
@@ -170,23 +160,19 @@ export class MemberDialer {
   }
 }
 
-/** What is kept of a member whose address refused dials. */
 interface Refusals {
-  /** The address that refused. */
   readonly address: string;
-  /** How long the member is not dialled after the latest refusal. */
+  /** The current backoff. */
   readonly waitMs: Millis;
-  /** When the member may be dialled again. */
   readonly mayDialAt: Millis;
 }
 
 /**
- * Spaces the dials of members whose addresses refuse, so that they cost next to nothing.
+ * Exponential backoff for members whose addresses refuse connections.
  *
- * The wait doubles with each refused dial that followed the one before as soon as it was allowed. A
- * dial that comes later than that begins with the shortest wait again, unless the member is gone:
- * whatever is still sent to it can wait. No timer brings the next dial, as it would in a `retry`:
- * the next message to the member does.
+ * The wait doubles if a dial is refused soon after it became allowed. A later dial starts again
+ * from the shortest wait, unless the member is gone. There is no timer: the next message to the
+ * member triggers the next dial.
  */
 export class DialBackOff {
   /** In the order of the latest refusal, the oldest first. At most `DIAL_BACK_OFF_MEMBERS`. */
@@ -198,7 +184,7 @@ export class DialBackOff {
     return refusals === undefined || refusals.address !== address || now >= refusals.mayDialAt;
   }
 
-  /** A member's address refused a dial. */
+  /** Records a refused dial. */
   refused(node: NodeId, address: string, now: Millis, isGone = false): void {
     const before = this.#refusals.get(node);
     const isAgain = before?.address === address &&
@@ -213,7 +199,7 @@ export class DialBackOff {
     this.#refusals.delete(oldest as NodeId);
   }
 
-  /** Lets a member be dialled at once again: there is a link to it, or it was declared dead. */
+  /** Clears a member's backoff. */
   forget(node: NodeId): void {
     this.#refusals.delete(node);
   }

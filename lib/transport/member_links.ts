@@ -4,7 +4,7 @@ import type { Channel } from "./handshake.ts";
 
 /** The links to one member: those that are open or being dialled, and what waits for them. */
 export class MemberLinks {
-  /** Where the member is dialled; `""` as long as nobody has said. */
+  /** The member's address; `""` until it is known. */
   address = "";
   /** Control links, whichever side opened them. */
   readonly control: Set<Connection> = new Set();
@@ -14,14 +14,14 @@ export class MemberLinks {
   readonly dataOut: Set<Connection> = new Set();
   /** Data links that the member opened: its calls come over them. */
   readonly dataIn: Set<Connection> = new Set();
-  /** The attempts that are under way, at most one for each channel. */
+  /** The dials in progress, at most one per channel. */
   readonly dialling: Partial<Record<Channel, Timer>> = {};
   /**
-   * Where the member was dialled for a control link, when its welcome is late; else `undefined`.
-   * Until the link is there, messages to it are lost: they would be old when it comes.
+   * The address of a control dial whose welcome is late. Messages are dropped meanwhile, since they
+   * would be stale.
    */
   lateAt: string | undefined;
-  /** Until when the member counts as leaving; `-Infinity` when it never said that it leaves. */
+  /** Until when the member counts as leaving; `-Infinity` if it never announced that. */
   leavingUntil: Millis = -Infinity;
   /** Messages that wait for a control link: at most `CONTROL_QUEUE_MESSAGES`. */
   waitingMessages: Message[] = [];
@@ -35,12 +35,12 @@ export class MemberLinks {
       dialling.data === undefined;
   }
 
-  /** Whether a call is under way on one of the links, in either direction. */
+  /** Whether a call is in flight in either direction. */
   get isBusy(): boolean {
     return [...this.dataOut, ...this.dataIn].some(({ awaited, owed }) => awaited + owed > 0);
   }
 
-  /** Bytes that came over the control links that are open. */
+  /** Bytes received over the open control links. */
   get receivedBytes(): number {
     let bytes = 0;
     for (const { link } of this.control) bytes += link.traffic?.receivedBytes ?? 0;
@@ -54,7 +54,7 @@ export class MemberLinks {
     return load;
   }
 
-  /** Notes that an attempt is over, whatever came of it. */
+  /** Records that a dial has ended. */
   endDialling(channel: Channel): void {
     delete this.dialling[channel];
     if (channel === "control") this.lateAt = undefined;
@@ -71,7 +71,7 @@ export class MemberLinks {
   }
 }
 
-/** The first of some links on which no side has sent `bye`. */
+/** The first connection on which neither side has sent `bye`. */
 export function firstOpen(links: Set<Connection>): Connection | undefined {
   for (const connection of links) if (!connection.isClosing) return connection;
   return undefined;

@@ -1,55 +1,47 @@
 /**
- * Links to other nodes and to clients: how they are opened, kept and closed, and how a message
- * finds the part that handles it.
+ * Connections to members and clients, and the routing of messages to parts.
  *
- *     a link that arrives ─► Acceptor ─ hello, welcome ─┐
- *                                                       ├─► Connection ─ messages ─► Router ─► parts
- *     PeerPool ─► dial ───────────────── hello, welcome ┘
+ *     incoming link ─► Acceptor ─ hello, welcome ─┐
+ *                                                 ├─► Connection ─ messages ─► Router ─► parts
+ *     PeerPool ─► dial ────────── hello, welcome ─┘
  *
- * **Words.** A *link* carries messages between two programs; `io` makes it of a socket. After its
- * handshake it is a *connection*: now it is known who its *peer* is, a member or a client. In a
- * secured cluster a link has a *standing*, which says what its certificate showed. An *occupant* is
- * a program that listens at a member's address in the member's place.
+ * **Terms.** A *link* carries messages over a socket. After its handshake it is a *connection*,
+ * whose *peer* is a member or a client. A secured link's *standing* is its authentication status.
+ * An *occupant* is another program that listens at a member's address.
  *
- * **How a message comes in.** `io` reads it from the socket and gives it to the `Connection`, which
- * gives it to the `Router`. The router has a table of types for members and one for clients. A part
- * is in them with its `messages`, each with who may send it; whatever is not there is answered with
- * `UNKNOWN_TYPE`.
+ * **Receiving.** The `Router` has one table of message types for members and one for clients,
+ * filled from each part's `messages`. Any other type is answered with `UNKNOWN_TYPE`.
  *
- * **How a message goes out.** To a member by `PeerPool.send`, which dials if need be; as an answer,
- * over the connection that the question came from.
+ * **Sending.** `PeerPool.send` dials a member if needed. A reply uses its request's connection.
  *
- * **Two kinds of links.** Members have *control* links for small urgent messages (membership,
- * consensus) and *data* links for calls and bulk, so that neither holds up the other. A client has
- * one link, which counts as data. Up to `LINKS_TO_ALL` members every node keeps a control link to
- * every other; past that, links are dialled when they are needed, and past `LINKED_MEMBERS` those
- * that were not used for longest are closed. On a data link only the side that opened it sends
- * calls.
+ * **Channels.** Members use *control* links for small urgent messages (membership, consensus) and
+ * *data* links for calls and bulk, so that neither delays the other. A client has one data link.
+ * Only the side that opened a data link calls over it. Up to `LINKS_TO_ALL` members, control links
+ * form a full mesh. Beyond that they open on demand, and beyond `LINKED_MEMBERS` the least recently
+ * used are closed.
  *
- * **What a part keeps for a connection** is in a slot: `connection.slot(MyState)` makes it on first
- * use, and it is gone with the connection. A part that needs to know when a connection closes has a
- * method `disconnected`.
+ * **Per-connection state.** `connection.slot(MyState)` creates a part's state on first use. A
+ * part's `disconnected` method is called when a connection closes.
  *
- * **Upwards** this folder speaks by signals (`PeerPool.onLinkBroken`, `Acceptor.onDialled`, …), to
- * which `compose` (in `lib/node`) subscribes the parts above, and by two interfaces that parts
- * above implement: `Gatekeeper` (who may come in) and `AddressBook` (where a member is dialled).
+ * **Higher parts** subscribe to signals (`PeerPool.onLinkBroken`, `Acceptor.onDialled`, …) and
+ * implement `Gatekeeper` and `AddressBook`.
  *
- * | owns                                                    | file                               |
- * |---------------------------------------------------------|------------------------------------|
- * | listening, as a part of its own                         | `listening.ts`                     |
- * | a link that somebody opens, until it is a connection    | `acceptor.ts`                      |
- * | hello, welcome and refuse: written, read and judged     | `handshake.ts`, `queue_store.ts`                     |
- * | one connection; all of them, and their keep-alives      | `connection.ts`, `connections.ts`  |
- * | a client that has gone silent                           | `client_silence.ts`                |
- * | which part handles a message, and who may send it       | `router.ts`, `link_standing.ts`    |
- * | the links to members                                    | `peer_pool.ts`, `member_links.ts`  |
- * | a link that this node opens: to one address, or to the first of several | `dial.ts`, `first_link.ts`         |
- * | dialling members, and when it is worth another try      | `member_dialer.ts`, `occupants.ts` |
- * | host names, resolved to all of their addresses          | `resolve.ts`                       |
- * | what a failed dial says of a member                     | `unreachable.ts`                   |
- * | this node's id, name and address, as others are told    | `local_identity.ts`                |
- * | warnings about links                                    | `link_warnings.ts`                 |
- * | bounds                                                  | `limits.ts`                        |
+ * | owns                                     | file                               |
+ * |------------------------------------------|------------------------------------|
+ * | the listening socket                     | `listening.ts`                     |
+ * | incoming handshakes                      | `acceptor.ts`                      |
+ * | the hello, welcome and refuse messages   | `handshake.ts`, `queue_store.ts`   |
+ * | connections and keep-alives              | `connection.ts`, `connections.ts`  |
+ * | detecting a silent client                | `client_silence.ts`                |
+ * | routing and authorizing messages         | `router.ts`, `link_standing.ts`    |
+ * | the links to members                     | `peer_pool.ts`, `member_links.ts`  |
+ * | dialling one address, or racing several  | `dial.ts`, `first_link.ts`         |
+ * | dialling members, with backoff           | `member_dialer.ts`, `occupants.ts` |
+ * | resolving host names                     | `resolve.ts`                       |
+ * | classifying a failed dial                | `unreachable.ts`                   |
+ * | this node's advertised identity          | `local_identity.ts`                |
+ * | warnings about links                     | `link_warnings.ts`                 |
+ * | limits                                   | `limits.ts`                        |
  *
  * @module
  */

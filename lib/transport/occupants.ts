@@ -17,48 +17,34 @@ import { helloMessage } from "./handshake.ts";
 /** A member's address at which the member was not reached, and why. */
 export interface UnreachableAddress {
   readonly address: string;
-  /** What the failure says of the member. */
   readonly kind: UnreachableKind;
-  /** What happened to the link. */
   readonly failure: LinkFailure;
 }
 
-/** What is kept of an address where something else than the member listens. */
 interface Occupant {
   readonly found: UnreachableAddress;
   /**
-   * Whether another cluster's node, or no Muster, listens there for certain. Otherwise something
-   * takes connections and says nothing: a member that is about to end, or was stopped, does that,
-   * too.
+   * Whether it is certainly another cluster or another kind of server. Otherwise it only accepts
+   * connections without replying, as an exiting or suspended member does too.
    */
   readonly isCertain: boolean;
-  /** How long the address is left alone. */
+  /** The current backoff. */
   readonly waitMs: Millis;
-  /** Until when it is left alone. */
+  /** When the backoff ends. */
   readonly until: Millis;
 }
 
 /**
- * Remembers the occupants of members' addresses: whatever listens there in the member's place, a
- * node of another cluster or another kind of server. Dialling them often is of no use to anybody,
- * so each dial that finds one doubles the wait for the next. The wait starts low, so that an
- * occupant that was there for a moment is soon known to be gone.
+ * Backs off from members' addresses where something else listens. Each dial that finds an occupant
+ * doubles the wait, which starts low so that a brief occupant is soon known to be gone.
  *
- * Where it is not certain that an occupant listens, only dials of members that are gone are slowed
- * down, and messages to live members are not held up.
+ * An uncertain occupant only slows the dials of members that are gone, never of live ones.
  */
 export class Occupants {
-  /**
-   * By address, since several members may have been at one, the oldest note first. At most
-   * `OCCUPANTS`.
-   */
+  /** By address, which several members may have used; oldest first. At most `OCCUPANTS`. */
   readonly #noted = new Map<string, Occupant>();
 
-  /**
-   * Takes note of a dial that did not reach its member.
-   *
-   * @returns whether an occupant listens there for certain.
-   */
+  /** Records a failed dial. Returns whether an occupant is certain. */
   note(found: UnreachableAddress, now: Millis): boolean {
     const { address, kind, failure } = found;
     const before = this.#noted.get(address);
@@ -85,22 +71,22 @@ export class Occupants {
     return occupant === undefined || occupant.isCertain || occupant.until <= now;
   }
 
-  /** The certain occupant at an address; `undefined` when there is none, or it is time to look. */
+  /** The certain occupant at an address, until its backoff ends. */
   occupantAt(address: string, now: Millis): UnreachableAddress | undefined {
     const occupant = this.#noted.get(address);
     return occupant?.isCertain === true && occupant.until > now ? occupant.found : undefined;
   }
 
-  /** A member was reached at that address, or came from there. */
+  /** A member was reached at that address, or connected from it. */
   forget(address: string): void {
     this.#noted.delete(address);
   }
 }
 
 /**
- * Holds a link, as a client, to nodes of other clusters that listen where members were. Such an
- * address is dialled seldom; when the link ends, the occupant is gone, and a node that starts there
- * next may be looked for at once. A node that founds a cluster does not wait for long.
+ * Keeps a client link to each node of another cluster at a member's address. When the link ends the
+ * backoff is cleared, so that a node that starts there next is found before it creates its own
+ * cluster.
  */
 export class OccupantWatch {
   readonly #ports: Pick<Ports, "clock" | "network">;
@@ -108,7 +94,7 @@ export class OccupantWatch {
   /** By address, the links that are open or being opened. At most `OCCUPANTS_WATCHED`. */
   readonly #watched = new Map<string, { link?: Link; dialling?: Timer }>();
 
-  /** @param gone told the address of an occupant that has ended. */
+  /** `gone` receives the address of an occupant that has exited. */
   constructor(ports: Pick<Ports, "clock" | "network">, gone: (address: string) => void) {
     this.#ports = ports;
     this.#gone = gone;
@@ -133,7 +119,7 @@ export class OccupantWatch {
           },
         });
       },
-      // It lets no clients in, or has ended already: the next dial of the member finds out.
+      // It refuses clients or has exited; the next dial of the member will tell.
       failed: () => this.#watched.delete(address),
     });
   }

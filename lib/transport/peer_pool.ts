@@ -26,31 +26,26 @@ import type { UnreachableAddress } from "./occupants.ts";
 
 /** Looks members up for the pool. The part that knows the members implements it. */
 export interface AddressBook {
-  /** Where a member is dialled; `undefined` for an id that nobody knows. */
+  /** A member's address; `undefined` for an unknown id. */
   addressOf(node: NodeId): string | undefined;
-  /**
-   * Whether a member that is gone left in order. If so, the node at its address may have been
-   * started anew since, on its own, and need not join this cluster again.
-   */
+  /** Whether a member left gracefully, so that a new node at its address need not rejoin. */
   hasLeftInOrder(node: NodeId): boolean;
-  /** Whether a member is dead or has left: then nothing that is sent to it is urgent. */
+  /** Whether a member is dead or has left, so that messages to it are not urgent. */
   isGone(node: NodeId): boolean;
 }
 
 /**
- * The links to the other members, each dialled when it is first needed: one for control, one for
- * data.
+ * The control and data links to other members, dialled on first use.
  *
- * Calls go one way on a data link: each side opens its own. If both called over one link, each side
- * could stop reading until its own replies are read, and neither would ever go on. Control links
- * serve both sides. Two members that dial each other at the same time end up with two of them; both
- * are read, and the first is written to. Past `LINKED_MEMBERS` members the links that were not used
- * for longest are closed in order, unless a call is under way on them.
+ * Each side opens its own data link for its calls. On a shared one, both could stop reading under
+ * back-pressure and deadlock. Control links serve both sides; after a simultaneous dial both are
+ * read and the first is written to. Beyond `LINKED_MEMBERS`, the least recently used links without
+ * calls in flight are closed.
  */
 export class PeerPool {
-  /** Its name among the parts. */
+  /** The part's name. */
   readonly name = "peers";
-  /** A link is going to be closed by the other side. */
+  /** `bye` announces that the peer will close a link. */
   readonly messages: Messages = {
     "bye": {
       from: "anyone",
@@ -61,7 +56,7 @@ export class PeerPool {
       },
     },
   };
-  /** Looks members up. Default: knows nobody. */
+  /** Looks up members. Default: knows none. */
   addressBook: AddressBook = {
     addressOf: () => undefined,
     hasLeftInOrder: () => false,
@@ -69,7 +64,7 @@ export class PeerPool {
   };
   /** There is a control link to a member that had none. */
   readonly onLinkMade: Signal<[node: NodeId]> = new Signal();
-  /** The last control link to a member broke: neither side had said that it closes it. */
+  /** The last control link to a member broke without a `bye`. */
   readonly onLinkBroken: Signal<[node: NodeId, kind: "reset" | "closed"]> = new Signal();
   /** A member was dialled and not reached. */
   readonly onUnreachable: Signal<[node: NodeId, kind: UnreachableKind]> = new Signal();
@@ -77,23 +72,17 @@ export class PeerPool {
   readonly onOtherCluster: Signal<
     [node: NodeId, address: string, cluster: ClusterId | undefined]
   >;
-  /** A member refused this node for good: an operator has removed it from the cluster. */
+  /** A member reported that an operator has removed this node. */
   readonly onRefused: Signal<[error: ClusterError]>;
   readonly #clock: Clock;
   readonly #local: LocalIdentity;
   readonly #connections: Connections;
   readonly #dialer: MemberDialer;
-  /** Past `LINKED_MEMBERS` members in the order of their last use, the oldest first. */
+  /** Beyond `LINKED_MEMBERS`, in least recently used order. */
   readonly #links = new Map<NodeId, MemberLinks>();
   #isStopped = false;
 
-  /**
-   * A pool without links.
-   *
-   * @param local who dials.
-   * @param connections make connections of the links that are opened.
-   * @param warnings tell of members to which this program may not connect.
-   */
+  /** `warnings` reports members that cannot be dialled, or that reject this node. */
   constructor(
     ports: Ports,
     local: LocalIdentity,
@@ -115,19 +104,16 @@ export class PeerPool {
     return count;
   }
 
-  /**
-   * Whether a member said lately, over a link for this node's calls, that it leaves the cluster: it
-   * takes no new calls.
-   */
+  /** Whether a member recently announced that it is leaving, and so takes no new calls. */
   isLeaving(node: NodeId): boolean {
     const until = this.#links.get(node)?.leavingUntil ?? -Infinity;
-    // Every call asks it of every member: the clock is looked at for those alone that said so.
+    // Every call checks every member, so read the clock only for those that announced it.
     return until !== -Infinity && until > this.#clock.now();
   }
 
   #noteLeaving(connection: Connection): void {
     const links = this.#links.get(connection.peer.node as NodeId);
-    // It holds for a while only: a member whose leave failed stays, and takes calls again.
+    // This expires, because a member whose leave failed takes calls again.
     if (links?.dataOut.has(connection) !== true) return;
     links.leavingUntil = this.#clock.now() + DRAIN_MS;
   }
@@ -138,13 +124,12 @@ export class PeerPool {
   }
 
   /**
-   * Sends a message over the control link, which is dialled when there is none. Delivery is best
-   * effort: the message is lost when the dial fails, or may not be tried yet because the address
-   * refused a moment ago.
+   * Sends a message over the control link, dialling if needed. Best effort: it is dropped if the
+   * dial fails or is in backoff.
    *
-   * @param address where to dial the member; `""`: do not dial, the message is worth no new link.
-   * @param isReconnect whether the message is to find out if a member that is gone is back. Its
-   * sender spaces the dials, so they do not wait for the back-off of refused ones.
+   * @param address `""` to send only over an existing link.
+   * @param isReconnect the message probes a lost member. Its sender paces these, so they skip the
+   * backoff.
    */
   send(node: NodeId, address: string, message: Message, isReconnect = false): void {
     if (this.#isStopped || (address === "" && !this.#links.has(node))) return;
@@ -220,10 +205,9 @@ export class PeerPool {
   /**
    * Adds a link that a member has opened.
    *
-   * A member dials for control only when it has no link for that. So an older one has ended there,
-   * and after a cut this side would not hear of it before TCP tries again: another cut's length
-   * later. Two that dial each other at once have each opened one, no further apart than a dial may
-   * take.
+   * A member dials a control link only when it has none, so an older one is dead, although after a
+   * partition TCP takes about as long again to notice. A recent one is kept, since it may come from
+   * a simultaneous dial.
    */
   accept(connection: Connection, address: string): void {
     const node = connection.peer.node as NodeId;
@@ -253,7 +237,7 @@ export class PeerPool {
     this.onLinkBroken.emit(node, failure.kind === "closed" ? "closed" : "reset");
   }
 
-  /** Bytes that came over the control links to a member that are open. */
+  /** Bytes received over the open control links to a member. */
   receivedFrom(node: NodeId): number {
     return this.#links.get(node)?.receivedBytes ?? 0;
   }
@@ -267,9 +251,8 @@ export class PeerPool {
   }
 
   /**
-   * Closes all links to a member that is dead. If it was only cut off, a new link reaches it as
-   * soon as the network is mended. On an old one TCP would retry ever more seldom: after a cut of
-   * 13 s it took another 12 s.
+   * Closes all links to a dead member. After a partition a new link works at once, whereas TCP's
+   * backoff kept an old one silent for 12 s after a 13 s partition.
    */
   disconnect(node: NodeId, reason: string): void {
     this.#dialer.reset(node);
@@ -277,13 +260,13 @@ export class PeerPool {
     if (links === undefined) return;
     this.closeData(node, reason);
     for (const connection of [...links.control]) {
-      // Nothing is sent over it any more, although it may take a while to close.
+      // Stop using it now, although it may take a while to close.
       links.control.delete(connection);
       connection.close(reason);
     }
   }
 
-  /** Closes all links to a member whose record is forgotten, and whatever is kept of it. */
+  /** Closes all links to a member whose record is dropped, and forgets it. */
   forget(node: NodeId, reason: string): void {
     this.#dialer.forget(node);
     const links = this.#links.get(node);
@@ -319,7 +302,7 @@ export class PeerPool {
   #dial(node: NodeId, links: MemberLinks, channel: Channel): void {
     const { address } = links;
     if (channel === "control" && links.lateAt !== undefined && links.lateAt !== address) {
-      // The member has moved: nobody waits for what answers at its old address.
+      // The member has moved, so abandon the dial of its old address.
       links.dialling.control?.cancel();
       links.endDialling("control");
     }
@@ -338,7 +321,7 @@ export class PeerPool {
       },
       failed: (found) => {
         links.endDialling(channel);
-        // If the member has moved meanwhile, it says nothing that it is not at its old address.
+        // If the member has moved meanwhile, a failure at its old address means nothing.
         if (address !== links.address) this.#dial(node, links, channel);
         else this.#failed(node, links, channel, found);
       },

@@ -7,10 +7,7 @@ import type { Connection, ConnectionHandler } from "./connection.ts";
 export interface MessageHandler {
   /** Who may send them. Others are answered with `UNKNOWN_TYPE`, as if there were no such type. */
   readonly from: Sender;
-  /**
-   * What a message takes of a program that uses a secured cluster: has to be said of what programs
-   * may send.
-   */
+  /** The permissions that a client needs in a secured cluster. Required if clients may send it. */
   readonly needs?: readonly Need[];
   /**
    * Handles one message. An answer, if there is one, is sent over the same connection.
@@ -49,9 +46,9 @@ export interface RegisteredMessage {
 }
 
 /**
- * Hands each message to the part that declares its type, if the sender may send it. A type may be
- * declared twice, once from members and once from clients: `leave` is a member's farewell in one
- * case, and an operator's request in the other.
+ * Dispatches each message to the part that declares its type, if the sender may send it. A type may
+ * have separate handlers for members and clients: `leave` is a member's announcement, but an
+ * operator's request.
  */
 export class Router implements ConnectionHandler {
   readonly #ofMembers = new Map<string, MessageHandler>();
@@ -60,10 +57,9 @@ export class Router implements ConnectionHandler {
   readonly #parts: MessageReceiver[] = [];
 
   /**
-   * Takes up the messages that a part declares.
+   * Registers a part's messages.
    *
-   * @throws {TypeError} when another part has declared one of them from the same senders, or when a
-   * message of programs does not say what it takes.
+   * @throws {TypeError} if a type is already declared for the same senders, or lacks `needs`.
    */
   register(part: MessageReceiver): void {
     this.#parts.push(part);
@@ -106,7 +102,7 @@ export class Router implements ConnectionHandler {
     } else handler?.receive(connection, message, characters);
   }
 
-  /** Tells every part that a connection has closed. */
+  /** Notifies every part that a connection has closed. */
   closed(connection: Connection, failure: LinkFailure): void {
     for (const part of this.#parts) part.disconnected?.(connection, failure);
   }

@@ -9,18 +9,14 @@ import {
 } from "../core/mod.ts";
 import type { Welcome } from "./handshake.ts";
 
-/** What a member has against our certificate does not pass in a moment. */
+/** Certificate refusals, which are not transient. */
 const JUDGED: ReadonlySet<string> = new Set([
   "WRONG_AUTHORITY",
   "CERTIFICATE_EXPIRED",
   "CERTIFICATE_NOT_YET_VALID",
 ]);
 
-/**
- * What a failed dial says of the member that was dialled.
- *
- * @param refusal the error that the other side sent, when it sent one.
- */
+/** Classifies a failed dial of a member. `refusal` is the peer's error, if it sent one. */
 export function unreachableKind(
   node: NodeId,
   failure: LinkFailure,
@@ -39,12 +35,7 @@ export function unreachableKind(
   return failure.kind === "timeout" ? "timeout" : "unreachable";
 }
 
-/**
- * What the welcome of another node than the member that was dialled says of that member.
- *
- * @param cluster the cluster that the member belongs to.
- * @returns `undefined` when the member itself answered.
- */
+/** Classifies a welcome from the wrong node or cluster; `undefined` if the member answered. */
 export function replacedBy(
   { cluster: answering, node: { id, name } }: Welcome,
   node: NodeId,

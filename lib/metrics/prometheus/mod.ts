@@ -1,17 +1,17 @@
 /**
- * The numbers of a node for Prometheus, and what each of them means. Only who prints them, or makes
- * dashboards of them, loads this.
+ * Metric definitions and the Prometheus text format. Loaded only to print metrics or to generate
+ * dashboards.
  *
- * @example What `GET /metrics` answers
+ * @example Answering `GET /metrics`
  * ```ts ignore
  * const answer = await node.call(METRICS_SERVICE, null, { node: node.id });
  * return new Response(prometheusText(answer), { headers: { "content-type": PROMETHEUS_TYPE } });
  * ```
  *
- * | owns                         | file       |
- * |------------------------------|------------|
- * | the one table of all metrics | `table.ts` |
- * | the text format 0.0.4        | `text.ts`  |
+ * | owns                     | file       |
+ * |--------------------------|------------|
+ * | the table of all metrics | `table.ts` |
+ * | the text format 0.0.4    | `text.ts`  |
  *
  * @module
  */

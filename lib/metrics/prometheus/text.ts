@@ -2,12 +2,12 @@ import { LatencyHistogram } from "../../core/mod.ts";
 import { type MetricSample, readMemberMetrics, type TimesCounted } from "../../wire/mod.ts";
 import { METRICS } from "./table.ts";
 
-/** What the text is, as the header `content-type` says it. */
+/** The `content-type` of the text format. */
 export const PROMETHEUS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
 /**
- * The upper bounds of histograms, in seconds. Durations are counted more finely and told to within
- * an eighth, so that one near a bound may be on its other side.
+ * Histogram bucket bounds, in seconds. The underlying buckets are accurate to an eighth, so a
+ * duration near a bound may be counted on its other side.
  */
 export const HISTOGRAM_BOUNDS: readonly number[] = [
   ...[0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05],
@@ -16,7 +16,7 @@ export const HISTOGRAM_BOUNDS: readonly number[] = [
 
 const NAME = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 const LABEL = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
-/** What stands before the series of each metric: the same at every scrape. */
+/** Each metric's precomputed `HELP` and `TYPE` lines. */
 const HEADS: ReadonlyMap<string, string> = new Map(
   METRICS.map((
     { name, type, help },
@@ -24,8 +24,8 @@ const HEADS: ReadonlyMap<string, string> = new Map(
 );
 
 /**
- * Prints an answer of `muster.metrics` in the text format 0.0.4 of Prometheus. What the table does
- * not know is of another version, and is printed without help.
+ * Formats a `muster.metrics` reply as Prometheus text 0.0.4. Unknown metrics, from another version,
+ * are printed without help.
  */
 export function prometheusText(answer: unknown): string {
   const byName = new Map<string, MetricSample[]>(METRICS.map(({ name }) => [name, []]));
@@ -39,7 +39,7 @@ export function prometheusText(answer: unknown): string {
   for (const [name, samples] of byName) {
     const head = HEADS.get(name) ?? `# TYPE ${name} untyped`;
     const isHistogram = head.endsWith(" histogram");
-    // A later version may count what this one measures, or measure what it counts.
+    // Skip samples whose type another version has changed.
     const fitting = samples.filter(({ value }) => (typeof value !== "number") === isHistogram);
     if (fitting.length === 0) continue;
     lines.push(head);
@@ -65,7 +65,7 @@ function histogramLines(name: string, { sumMs, counts }: TimesCounted, pairs: st
   ];
 }
 
-/** The labels of a sample; `le` is what histograms say themselves. */
+/** Formats a sample's labels, except `le`, which histograms reserve. */
 function labelPairs(labels: MetricSample["labels"]): string {
   return Object.entries(labels).filter(([label]) => label !== "le" && LABEL.test(label))
     .map(([label, text]) => `${label}="${escaped(text).replaceAll('"', '\\"')}"`).join(",");

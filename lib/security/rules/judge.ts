@@ -12,13 +12,13 @@ import {
 } from "../../core/mod.ts";
 import { CERTIFICATE_BYTES, CERTIFICATES_SHOWN, RENEWAL_GRACE_MS } from "./limits.ts";
 
-/** What a side believes when it judges another. */
+/** The trust settings against which a peer is verified. */
 export interface Beliefs {
-  /** The pins of the authorities that it trusts: SHA-256 of their public keys, in hex. */
+  /** The trusted CAs' pins: the SHA-256 of their public keys, in hex. */
   readonly pins: ReadonlySet<string>;
-  /** Whether it has the authorities' certificates, so that TLS has judged by them as well. */
+  /** Whether it has the CA certificates, so that TLS has verified the chain too. */
   readonly hasTrust: boolean;
-  /** The cluster that it is for; `undefined` while it knows but a pin. */
+  /** Its cluster; `undefined` while only a pin is known. */
   readonly cluster: ClusterId | undefined;
   /** Whether a member was removed. */
   isRemoved(node: NodeId): boolean;
@@ -30,16 +30,12 @@ export function memberUri(cluster: ClusterId, kind: string, id: NodeId): string 
 }
 
 /**
- * Judges who is at the other end of a link, by what it showed.
+ * Verifies a peer's certificates. TLS has proved possession of the leaf's key; this checks the
+ * chain, the dates and the identity.
  *
- * TLS has proved that the other side has the private key of its first certificate. Everything else
- * is decided here: that the certificates lead to an authority that is trusted, whose dates hold,
- * and whom the certificate names.
- *
- * @param wallTime milliseconds since 1970, by this machine's clock.
- * @param dialled of a link that this side made: whom it is to lead to, where one is expected. A
- * dialled node has to be a member now: one whose certificate has expired renews it by dialling
- * others.
+ * @param wallTime this machine's clock, in Unix milliseconds.
+ * @param dialled set for an outgoing link. A dialled peer's certificate must be unexpired, since a
+ * member renews by dialling others.
  */
 export function judge(
   shown: ShownCertificates,
@@ -84,7 +80,7 @@ export function judge(
   });
 }
 
-/** What the dates of the member's own certificate make of it. */
+/** Checks the leaf certificate's dates. */
 function judgeDates(
   own: CertificateFacts,
   identity: LinkIdentity,
@@ -103,14 +99,14 @@ function judgeDates(
       `Its certificate expired at ${isoTime(own.notAfter)}, and ${clock}: ${advice}`,
     );
   }
-  // Where TLS had the same authorities to judge by, both have to agree.
+  // If TLS had the same CAs, it must agree.
   return isBelieved ? { standing: "member", identity } : wrongAuthority(pins, isDialled);
 }
 
 /**
- * The pin of the trusted authority that a chain leads to: each step signed by the next, with its
- * dates right, and the last known by its key, never by its name. An error where it does lead there,
- * but by a clock that is slow.
+ * The pin of the trusted CA that a chain leads to. Each step must be signed by the next and
+ * unexpired, and the CA is matched by key, never by name. Returns an error if a step is not valid
+ * yet.
  */
 function authorityOf(
   chain: readonly CertificateFacts[],
@@ -118,7 +114,7 @@ function authorityOf(
   wallTime: Millis,
 ): string | ClusterError | undefined {
   let young: CertificateFacts | undefined;
-  // The member's own certificate is no authority's, even if its key is the pinned one.
+  // Skip the leaf: it is never a CA, even if its key is the pinned one.
   for (let at = 1; at < chain.length; at++) {
     const below = chain[at - 1] as CertificateFacts;
     const step = chain[at] as CertificateFacts;
@@ -129,10 +125,7 @@ function authorityOf(
   return undefined;
 }
 
-/**
- * The keys of the authorities that a chain proves to who trusts some already: each step up to the
- * first of those. Of a chain that leads to none there are none.
- */
+/** The CA keys in a chain up to the first trusted one; empty if it leads to none. */
 export function provenKeys(
   chain: readonly CertificateFacts[],
   pins: ReadonlySet<string>,
@@ -143,7 +136,7 @@ export function provenKeys(
   return new Set(typeof trusted !== "string" ? [] : steps.slice(0, steps.indexOf(trusted) + 1));
 }
 
-/** Whom a certificate names: one member, and nothing else. */
+/** Parses a leaf's identity. It must name exactly one member. */
 function identityOf(own: CertificateFacts, authority: string): LinkIdentity | ClusterError {
   const { names, serial, notAfter } = own;
   const [, cluster, kind, id] = /^URI:muster:\/\/([^/,]+)\/(voter|node)\/([^/,]+)$/.exec(names) ??

@@ -1,15 +1,14 @@
 /**
- * The rules of a secured cluster, without cryptography, clock or chance: facts come in, verdicts go
- * out.
+ * The pure rules of a secured cluster, without cryptography, clocks or randomness.
  *
- * | owns                                                    | file               |
- * |---------------------------------------------------------|--------------------|
- * | who is at the other end of a link, by the certificates that it showed | `judge.ts`         |
- * | what a token says, and what it is good for              | `token.ts`         |
- * | what the cluster knows of authorities, tokens and who was let in | `table_records.ts` |
- * | roles, and what their rules allow                       | `permissions.ts`   |
- * | how many are let in within a second                     | `turns.ts`         |
- * | how much of each there may be                           | `limits.ts`        |
+ * | owns                                    | file               |
+ * |-----------------------------------------|--------------------|
+ * | verifying a peer's certificates         | `judge.ts`         |
+ * | the token format                        | `token.ts`         |
+ * | records of CAs, tokens and certificates | `table_records.ts` |
+ * | roles and their rules                   | `permissions.ts`   |
+ * | rate limiting certificate requests      | `turns.ts`         |
+ * | limits                                  | `limits.ts`        |
  *
  * @module
  */

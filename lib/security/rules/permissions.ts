@@ -27,10 +27,7 @@ const UNNAMED_ACTIONS: ReadonlySet<string> = new Set<Action>([
 /** Which actions a rule may have: this version's, those of 0.1.0, or any. */
 export type ActionScope = "known" | "first" | "any";
 
-/**
- * The roles that every cluster has. A rule is an action, or an action and the names that it is for:
- * one name, or with a star at its end all that begin so.
- */
+/** The built-in roles. A rule is `ACTION`, `ACTION:NAME` or `ACTION:PREFIX*`. */
 export const BUILT_IN_ROLES: Readonly<Record<string, readonly string[]>> = {
   admin: ["admin"],
   operator: ["see", "operate"],
@@ -51,7 +48,7 @@ export function isRoleName(name: unknown): name is string {
   return isNonEmptyString(name, ROLE_NAME_CHARACTERS) && /^[a-z][a-z0-9-]*$/.test(name);
 }
 
-/** What is wrong with the rules of a role; `undefined` when they are sound. */
+/** Why a role's rules are invalid; `undefined` if they are valid. */
 export function ruleFault(rules: unknown, scope: ActionScope = "known"): string | undefined {
   const actions = scope === "first" ? FIRST_ACTIONS : ACTIONS;
   if (!Array.isArray(rules) || rules.length > ROLE_RULES) {
@@ -99,7 +96,7 @@ export function lacksName(rule: string): boolean {
 /** A role that is not built in: its name, and its rules. */
 export type RoleRecord = readonly [name: string, rules: readonly string[]];
 
-/** What is wrong with a role; `undefined` when it is sound, and not built in. */
+/** Why a custom role is invalid; `undefined` if it is valid. */
 export function roleFault(role: unknown, scope: ActionScope = "known"): string | undefined {
   const [name, rules] = Array.isArray(role) ? role : [];
   if (!isRoleName(name)) return "a role name must consist of letters, digits and dashes";
@@ -108,7 +105,7 @@ export function roleFault(role: unknown, scope: ActionScope = "known"): string |
     : ruleFault(rules, scope);
 }
 
-/** What rules allow together; there are no denials, so that their order means nothing. */
+/** The union of some rules. There are no deny rules, so their order does not matter. */
 export class RuleRights implements Pick<Rights, "allows"> {
   readonly #rules: readonly (readonly [action: string, pattern: string | undefined])[];
 
@@ -132,8 +129,8 @@ export class RuleRights implements Pick<Rights, "allows"> {
 }
 
 /**
- * Whether a pattern covers a name, or all names that begin with it. What the program keeps for
- * itself begins with `$`, and only a pattern that does so covers it.
+ * Whether a pattern covers a name or a whole prefix. Names that begin with `$` are reserved, and
+ * only patterns that begin with `$` cover them.
  */
 function covers(pattern: string, name: string, isPrefix: boolean): boolean {
   if (name.startsWith("$") && !pattern.startsWith("$")) return false;

@@ -15,88 +15,87 @@ import {
 } from "./limits.ts";
 import { kindOf } from "./token.ts";
 
-/** An authority that signs, or signed, the members' certificates. */
+/** A CA that signs, or signed, member certificates. */
 export interface AuthorityRecord {
   /** The SHA-256 of its public key, in hex. */
   readonly pin: string;
-  /** Its certificate, in PEM, signed by itself. */
+  /** Its self-signed certificate, in PEM. */
   readonly certificate: string;
-  /** Its private key, sealed: only who has the seal key can sign with it. */
+  /** Its private key, encrypted with the seal key. */
   readonly sealedKey: string;
-  /** Which seal key opens that: the first digits of its SHA-256. */
+  /** The seal key's id: the first digits of its SHA-256. */
   readonly seal: string;
   /**
-   * What leads from the authority before it: its certificate signed by that, and that one's own.
-   * Absent for the first, and for one that replaces a key that nobody has any more.
+   * Its cross-signed certificate, followed by the chain of the earlier CAs. Absent for the first
+   * CA, and if the previous key was lost or compromised.
    */
   readonly bridge?: readonly string[];
 }
 
-/** How far the change from one authority to the next has come. */
+/** The progress of a CA rotation. */
 export interface Rotation {
   /**
-   * - `announced`: all are to trust the new one, and the old one signs;
-   * - `switched`: the new one signs, and all are to get its certificates.
+   * - `announced`: members start to trust the new CA, and the old one signs;
+   * - `switched`: the new CA signs, and members renew their certificates.
    */
   readonly step: "announced" | "switched";
-  /** The policy that says so: members that have it, or a newer one, know. */
+  /** The policy revision at which this step began. */
   readonly revision: number;
-  /** When the step began, in milliseconds since 1970. */
+  /** When this step began, in Unix milliseconds. */
   readonly since: Millis;
-  /** Over how long members get their new certificates. */
+  /** The period over which members renew their certificates. */
   readonly overMs: Millis;
-  /** Where the key of the present one is in wrong hands: the one token that counts on. */
+  /** If the old key is compromised, the id of the only token that survives. */
   readonly admin?: string;
 }
 
 /** A member that was removed. */
 export interface Removal {
-  /** Milliseconds since 1970 until which its certificates would count. */
+  /** Until when its certificates could be used or renewed, in Unix milliseconds. */
   readonly until: Millis;
-  /** Whether none of them is of the authority that is about to be the only one. */
+  /** Whether all its certificates are from the CA that is being replaced. */
   readonly isOfOlder?: true;
 }
 
-/** What the cluster knows of a token: never its secret. */
+/** A token's stored record, which never has its secret. */
 export interface TokenRecord {
-  /** By which it is known; its first letter says what it is good for. */
+  /** Its id, whose first letter gives its kind. */
   readonly id: string;
-  /** The SHA-256 of its secret, in hex: 160 random bits need no slower one. */
+  /** The SHA-256 of its secret, in hex: 160 random bits need no slow hash. */
   readonly hash: string;
-  /** How many machines it may still let in; `null`: any number. */
+  /** How many more machines it admits; `null`: any number. */
   readonly usesLeft: number | null;
-  /** Milliseconds since 1970 from which on it is worth nothing; `null`: it never ends. */
+  /** Its expiry, in Unix milliseconds; `null`: never. */
   readonly expiresAt: Millis | null;
-  /** What a client may do with it. */
+  /** A client's roles. */
   readonly roles: readonly string[];
-  /** What it is for, in the words of who made it. */
+  /** Its creator's description. */
   readonly note: string;
-  /** Milliseconds since 1970 when it was made. */
+  /** Its creation time, in Unix milliseconds. */
   readonly createdAt: Millis;
 }
 
-/** To whom certificates were issued. */
+/** The record of a member's latest certificate. */
 export interface IssueRecord {
-  /** Who it is. */
+  /** The member. */
   readonly node: NodeId;
-  /** What it may be in the cluster; the same for good. */
+  /** Its kind, which never changes. */
   readonly kind: MemberKind;
   /** The SHA-256 of its public key (SPKI, DER), in hex. */
   readonly key: string;
-  /** Milliseconds since 1970 at which the last certificate that it was given ends. */
+  /** The certificate's expiry, in Unix milliseconds. */
   readonly notAfter: Millis;
-  /** When it was let in, or last given a certificate. */
+  /** When it was admitted, or last renewed. */
   readonly at: Millis;
-  /** The authority that signed that certificate, by its pin. */
+  /** The pin of the signing CA. */
   readonly authority?: string;
-  /** The token that let it in; absent for who founded the cluster. */
+  /** The token that admitted it; absent for the cluster's first node. */
   readonly token?: string;
 }
 
 /**
- * What a member shows that an authority signed for: its own certificate, and each step up to the
- * authority. One that has replaced another shows how that one leads to it, so that holders of older
- * tokens still believe it.
+ * The chain that a member presents. It includes the cross-signed CAs, so that holders of older
+ * tokens still trust it.
  */
 export function chainOf(
   certificate: string,
@@ -105,7 +104,7 @@ export function chainOf(
   return [certificate, ...(bridge ?? [own])];
 }
 
-/** What is wrong with an authority's record. */
+/** Why a CA's record is invalid, if it is. */
 export function checkAuthority(value: unknown): string | undefined {
   if (!isJsonObject(value)) return "a CA must be an object";
   const { pin, certificate, sealedKey, seal } = value;
@@ -122,7 +121,7 @@ export function checkAuthority(value: unknown): string | undefined {
   return isBridge ? undefined : "a CA chain must be a short array of at least two certificates";
 }
 
-/** What is wrong with a token's record. */
+/** Why a token's record is invalid, if it is. */
 export function checkToken(value: unknown): string | undefined {
   if (!isJsonObject(value)) return "a token must be an object";
   const { id, hash, usesLeft, expiresAt, roles, note, createdAt } = value;

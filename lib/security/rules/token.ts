@@ -1,10 +1,10 @@
 /**
- * What a token is good for: `voter` and `join` let a machine in, with and without a vote;
- * `admin` and `client` let a program use the cluster, a client's within its roles.
+ * `voter` and `join` tokens admit a machine, with and without a vote. `admin` and `client` tokens
+ * authenticate a client, the latter within its roles.
  */
 export type TokenKind = "voter" | "join" | "admin" | "client";
 
-/** The letter with which the id of a token of that kind begins. */
+/** The first letter of a token's id, by kind. */
 const LETTERS: Readonly<Record<TokenKind, string>> = {
   voter: "v",
   join: "j",
@@ -14,15 +14,15 @@ const LETTERS: Readonly<Record<TokenKind, string>> = {
 
 const SHAPE = /^muster-1-([0-9a-f]{64})-([vjac][0-9a-f]{10})-([0-9a-f]{40})$/;
 
-/** A token, as its parts. */
+/** A parsed token. */
 export interface Token {
-  /** What it is good for. */
+  /** Its kind. */
   readonly kind: TokenKind;
-  /** The SHA-256 of the key of the cluster's authority, in hex: whom it may be proved to. */
+  /** The SHA-256 of the cluster CA's public key, in hex. It authenticates the cluster. */
   readonly pin: string;
-  /** By which the cluster knows it; no secret. */
+  /** Its id, which is not secret. */
   readonly id: string;
-  /** 20 random bytes, in hex: who has them has the token. */
+  /** 20 random bytes, in hex. */
   readonly secret: string;
 }
 
@@ -36,19 +36,14 @@ export function tokenOf(kind: TokenKind, pin: string, number: string, secret: st
   return { kind, pin, id: `${LETTERS[kind]}${number}`, secret };
 }
 
-/**
- * Writes a token as people pass it on: lower-case letters, digits and dashes, which no shell takes
- * for anything else, behind a beginning by which scanners find secrets that were published.
- */
+/** Formats a token with shell-safe characters, and a prefix for secret scanners. */
 export function tokenText({ pin, id, secret }: Token): string {
   return `muster-1-${pin}-${id}-${secret}`;
 }
 
 /**
- * Reads a token; white space around it does not count, as files end with a line break.
- *
- * @returns `undefined` when it is not one: what is wrong with it is not said, for it may be a
- * secret.
+ * Parses a token, ignoring surrounding white space. Returns `undefined` without a reason if it is
+ * invalid, since the input may be a secret.
  */
 export function parseToken(text: string): Token | undefined {
   const found = SHAPE.exec(text.trim());
@@ -57,7 +52,7 @@ export function parseToken(text: string): Token | undefined {
   return { kind: kindOf(id) as TokenKind, pin, id, secret };
 }
 
-/** What a token is good for, by its id; `undefined` when that is not an id. */
+/** A token's kind, from its id; `undefined` if the id is invalid. */
 export function kindOf(id: string): TokenKind | undefined {
   const found = Object.entries(LETTERS).find(([, letter]) => id.startsWith(letter));
   return found?.[0] as TokenKind | undefined;

@@ -1,30 +1,21 @@
 import type { Millis } from "../../core/mod.ts";
 
-/** Gives turns at a steady pace, as many as a second takes at once. */
+/** A token bucket rate limiter with a bounded queue, and a burst of one second's worth. */
 export class Turns {
   readonly #everyMs: Millis;
   readonly #burst: number;
   readonly #waiting: number;
-  /** When the next turn is, if nobody had come before. */
+  /** The time of the next free slot. */
   #nextAt: Millis = -Infinity;
 
-  /**
-   * Nobody had a turn yet.
-   *
-   * @param perSecond how many there are in a second.
-   * @param waiting how many may wait for theirs.
-   */
+  /** Allows `perSecond` requests a second, with at most `waiting` queued. */
   constructor(perSecond: number, waiting: number) {
     this.#everyMs = 1_000 / perSecond;
     this.#burst = perSecond;
     this.#waiting = waiting;
   }
 
-  /**
-   * Gives the next turn.
-   *
-   * @returns milliseconds until then; `undefined` when too many wait already, and there is none.
-   */
+  /** Reserves a slot, and returns the delay until it; `undefined` if the queue is full. */
   take(now: Millis): Millis | undefined {
     const at = Math.max(this.#nextAt, now - (this.#burst - 1) * this.#everyMs);
     if (at - now > this.#waiting * this.#everyMs) return undefined;

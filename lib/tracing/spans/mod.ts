@@ -1,12 +1,12 @@
 /**
- * Spans, and how they wait for a collector. Pure: the shell around it sends what it says.
+ * Spans and their export queue. Pure: `Collector` does the sending.
  *
- * | owns                                          | file            |
- * |-----------------------------------------------|-----------------|
- * | what is known of a piece of work              | `span.ts`       |
- * | what waits, and when it is sent               | `span_queue.ts` |
- * | spans as OpenTelemetry's collectors read them | `otlp_json.ts`  |
- * | bounds                                        | `limits.ts`     |
+ * | owns                   | file            |
+ * |------------------------|-----------------|
+ * | the span type          | `span.ts`       |
+ * | batching and retries   | `span_queue.ts` |
+ * | the OTLP JSON encoding | `otlp_json.ts`  |
+ * | limits                 | `limits.ts`     |
  *
  * @module
  */

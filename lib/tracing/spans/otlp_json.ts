@@ -1,12 +1,11 @@
 import type { Span } from "./span.ts";
 
-/** Who tells of spans: OpenTelemetry's resource. */
+/** The attributes of an OpenTelemetry resource: the source of the spans. */
 export type Resource = Readonly<Record<string, string>>;
 
-/** The status of a span that failed, as OpenTelemetry numbers it. */
 const STATUS_ERROR = 2;
 
-/** Spans as a collector takes them: OTLP over HTTP, as JSON (its specification, 1.x). */
+/** Encodes spans as an OTLP/HTTP 1.x JSON request. */
 export function otlpJson(resource: Resource, version: string, spans: readonly Span[]): string {
   return JSON.stringify({
     resourceSpans: [{
@@ -58,7 +57,7 @@ function spanOf(span: Span): object {
   };
 }
 
-/** As text, since no JSON number has so many digits; microseconds are what clocks tell. */
+/** A string, since the value exceeds 2^53. The precision is microseconds. */
 function nanoseconds(ms: number): string {
   return `${Math.round(ms * 1_000)}000`;
 }

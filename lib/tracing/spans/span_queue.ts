@@ -2,45 +2,41 @@ import type { Machine, Millis } from "../../core/mod.ts";
 import { BATCH_MS, SPANS_PER_BATCH, SPANS_WAITING } from "./limits.ts";
 import type { Span } from "./span.ts";
 
-/**
- * What became of a message to the collector: it took it, it will never take it, or it may take it
- * later.
- */
+/** An export's outcome: accepted, permanently refused, or to be retried. */
 export type BatchFate = "taken" | "refused" | "unanswered";
 
-/** What the queue is told. */
+/** The queue's inputs. */
 export type SpanInput =
   /** The time of `nextDeadline()` has come (harmless at any other time). */
   | { type: "tick" }
   /** A span has ended. */
   | { type: "span"; span: Span }
-  /** The message that was sent last has had its answer, or will have none. */
+  /** The last export has finished or failed. */
   | { type: "answered"; fate: BatchFate; rejected?: number; pauseMs?: Millis }
-  /** The node goes: what waits is sent without a pause, until something is not taken. */
+  /** The node is stopping: export without pauses, until one export fails. */
   | { type: "end" };
 
-/** What the queue wants done. */
+/** The queue's effects. */
 export type SpanEffect =
-  /** Send these to the collector, and tell what became of them. */
+  /** Export these spans, and report the outcome with `answered`. */
   | { type: "send"; spans: readonly Span[] }
   /** After `end`: nothing will be sent any more. */
   | { type: "ended" };
 
 /**
- * Spans on their way to a collector: one message at a time, once a second at most. Those that a
- * silent collector has not taken stay for the next message; when there is no room left, the newest
- * are dropped and counted.
+ * Batches spans for export: one request at a time, at most one a second. Unanswered spans are
+ * retried. When the queue is full, new spans are dropped and counted.
  */
 export class SpanQueue implements Machine<SpanInput, SpanEffect> {
-  /** Spans that the collector has taken. */
+  /** Spans that the collector has accepted. */
   sent = 0;
   /** Spans that were lost: there was no room, or the collector refused them. */
   dropped = 0;
-  /** The oldest first; those of the message that is under way, too. */
+  /** Oldest first, including the batch in flight. */
   readonly #waiting: Span[] = [];
-  /** How many of the first are in the message that is under way; 0: there is none. */
+  /** The size of the batch in flight; 0 if there is none. */
   #underWay = 0;
-  /** When the next message may go. */
+  /** When the next export may start. */
   #dueAt: Millis = -Infinity;
   /** The collector asked for no export before this time. */
   #pausedUntil: Millis = -Infinity;
@@ -77,7 +73,7 @@ export class SpanQueue implements Machine<SpanInput, SpanEffect> {
       this.dropped++;
       return;
     }
-    // What ends with it, or soon after, goes with it.
+    // Wait, so that related spans share the batch.
     if (this.#waiting.length === 0) this.#dueAt = Math.max(this.#dueAt, now + BATCH_MS);
     this.#waiting.push(span);
   }
