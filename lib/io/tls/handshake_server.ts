@@ -71,22 +71,20 @@ export class HandshakeServers {
     }
     const serving = server;
     serving.begin(duplex, (socket) => {
-      // One that failed may still have something to say of that: it serves no other.
+      // A failed handshake may still emit events, so its server is not reused.
       if (socket !== undefined) this.#idle.push(serving);
       done(socket);
     });
   }
 }
 
-/** What TLS calls the protocol that is spoken inside (RFC 7301). */
+/** The ALPN protocol id (RFC 7301). */
 const ALPN = "muster/1";
 
 /**
- * What both sides of a link say and ask in the handshake.
- *
- * A certificate is asked for and not demanded: who is refused by TLS itself sees the connection
- * close without a reason, and strangers could not ask to be let in. So the gate is our own judge,
- * whom nobody gets past.
+ * The TLS options of both sides. A certificate is requested but not required: TLS itself would
+ * refuse a peer without a reason, and new machines could not request admission. `judge` checks
+ * every peer instead.
  */
 export function tlsOptions(credentials: LinkCredentials): TlsOptions & ConnectionOptions {
   const { trust, chain, key } = credentials;
@@ -95,7 +93,7 @@ export function tlsOptions(credentials: LinkCredentials): TlsOptions & Connectio
     ALPNProtocols: [ALPN],
     requestCert: true,
     rejectUnauthorized: false,
-    // An empty list means no authority at all; without one the machine's own would count.
+    // An empty list trusts no CA; omitting it would trust the system's.
     ca: [...trust],
     ...(chain === undefined || key === undefined ? {} : { cert: chain, key }),
     allowHalfOpen: true,

@@ -11,10 +11,8 @@ import {
 } from "./limits.ts";
 
 /**
- * The handshakes that are under way with those that dialled us, and whether there may be one more.
- *
- * Accepting never stops, for members wait in the same queue: strangers past their share are closed
- * before anything is reckoned for them.
+ * Limits the incoming handshakes in progress. Accepting never pauses, since members share the
+ * backlog; excess connections from others are closed before any cryptography.
  */
 export class Handshakes {
   readonly #ofHost = new Map<string, number>();

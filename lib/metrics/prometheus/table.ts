@@ -1,12 +1,12 @@
-/** What a metric means. */
+/** A metric's definition. */
 export interface MetricKind {
-  /** As programs ask for it. */
+  /** Its name. */
   readonly name: string;
-  /** Whether it only grows, may fall again, or counts how long something took. */
+  /** Its Prometheus type. */
   readonly type: "counter" | "gauge" | "histogram";
   /** What it means, in a sentence. */
   readonly help: string;
-  /** Which labels tell its series apart. Default: none. */
+  /** Its label names. Default: none. */
   readonly labels?: readonly string[];
 }
 
