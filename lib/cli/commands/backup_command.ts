@@ -10,7 +10,7 @@ import { outputSink } from "../output/output_sink.ts";
 import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import { withClient } from "../access/with_client.ts";
 
-/** `muster backup FILE`: the whole shared state as of one moment. */
+/** `muster backup FILE`: a consistent snapshot of the shared state. */
 export const backupCommand: Command = {
   name: "backup",
   summary: "save a consistent snapshot of the state to a file",
@@ -31,7 +31,7 @@ export const backupCommand: Command = {
   arguments: [1, 1],
   async run(args, context) {
     const [path = ""] = args.positionals;
-    // A signal ends the backup in order: nothing half written is left.
+    // A signal cancels the backup cleanly, leaving no partial file.
     using end = shutdownSignal(context, undefined);
     const { signal } = end;
     const { output } = context;
@@ -55,7 +55,7 @@ export const backupCommand: Command = {
       }, progress);
     });
     await file.finish();
-    // What goes into a pipe is the backup, and nothing beside it.
+    // When piping, stdout carries only the backup.
     const tell = isPiped ? output.err : output.out;
     tell(
       args.isOn("json")
@@ -94,7 +94,7 @@ async function copyState(
   }
 }
 
-/** What a person is told of a backup that failed: that there is none, and another way to it. */
+/** Adds advice to a failed backup's error, and drops `outcome`: a failure writes nothing. */
 function notWritten(error: unknown): never {
   if (!(error instanceof ClusterError)) throw error;
   const { code, message, retryable } = error;

@@ -10,16 +10,16 @@ import { withClient } from "../access/with_client.ts";
 import { openStream, type Stream } from "../../streams/mod.ts";
 import { idleOf, printStream } from "./call_stream.ts";
 
-/** What a person wants called. */
+/** The positional arguments of `muster call`. */
 export interface CallRequest {
-  /** The member that is to serve it; `undefined`: any that offers the service. */
+  /** The member to call; `undefined` means any that offers the service. */
   readonly node: string | undefined;
   readonly service: string;
-  /** The body as text; `undefined`: none was given; `-`: it is on the standard input. */
+  /** The unparsed body, if given; `-` means stdin. */
   readonly body: string | undefined;
 }
 
-/** `muster call`: a service, wherever it runs. */
+/** `muster call`: calls a service. */
 export const callCommand: Command = {
   name: "call",
   summary: "call a service",
@@ -69,7 +69,7 @@ export const callCommand: Command = {
       throw new UsageError("--key chooses the member, so it cannot be combined with NODE");
     }
     const idempotent = args.isOn("idempotent") ? true : undefined;
-    // Without the flag the service's policy may say how long a call takes.
+    // Without --timeout, the service's policy may set the timeout.
     const isLimited = args.text("timeout") !== undefined;
     const reply = await withClient(args, context, async (access) => {
       const timeoutMs = isLimited ? access.timeoutMs : undefined;
@@ -95,11 +95,7 @@ export const callCommand: Command = {
   },
 };
 
-/**
- * Which of the arguments is what; the command's own help tells the rule.
- *
- * @throws {UsageError} when there is one too many for `--any`.
- */
+/** Assigns the positionals by the rule in the help. Throws `UsageError` for NODE with `--any`. */
 export function readCallRequest(positionals: readonly string[], isAny: boolean): CallRequest {
   const [first, second, third] = positionals as [string, string?, string?];
   if (isAny && third !== undefined) {
@@ -112,7 +108,7 @@ export function readCallRequest(positionals: readonly string[], isAny: boolean):
     : { node: first, service: second, body: undefined };
 }
 
-/** A shell takes the quotes of `"Ada"` away: what is left is taken for a service of a member. */
+/** The shell strips the quotes from `call greet "Ada"`, which then parses as NODE SERVICE. */
 function withoutMember(
   { code, message, retryable }: ClusterError,
   node: string,

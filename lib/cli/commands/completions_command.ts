@@ -2,7 +2,7 @@ import type { Catalog, Command } from "../command.ts";
 import { type Shell, SHELLS, shellScript } from "../completion/mod.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 
-/** `muster completions SHELL`: a script that makes a shell complete these commands. */
+/** `muster completions SHELL`: prints a completion script. */
 export function completionsCommandOf(catalog: Catalog): Command {
   return {
     name: "completions",

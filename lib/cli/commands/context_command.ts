@@ -4,7 +4,7 @@ import { EXIT, UsageError } from "../exit_code.ts";
 import { JSON_FLAG } from "../arguments/flag_values.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 
-/** `muster context [NAME]`: the clusters that a person logged in to, and which one is meant. */
+/** `muster context [NAME]`: lists, selects or deletes saved logins. */
 export const contextCommand: Command = {
   name: "context",
   summary: "list, select or delete saved logins",

@@ -19,7 +19,7 @@ const HEADER = ["GROUP", "MEMBER", "TOKEN", "SINCE", "PROGRAMS", "WAITING"];
 const RIGHT_ALIGNED = [2, 3];
 const NOTHING = "-";
 
-/** A group at one member. */
+/** One member's view of a group. */
 export interface MemberGroup extends GroupView {
   readonly member: AskedMember;
 }
@@ -68,7 +68,7 @@ export const groupsCommand: Command = {
   },
 };
 
-/** A row for each group, with who runs it and who waits. */
+/** A row for each group, with its active and waiting members. */
 export function groupsTable(groups: readonly MemberGroup[], paint: Paint): string {
   if (groups.length === 0) return "There are no groups";
   const names = [...new Set(groups.map(({ group }) => group))].toSorted();
@@ -90,7 +90,7 @@ export function groupsTable(groups: readonly MemberGroup[], paint: Paint): strin
   return formatTable([HEADER.map((title) => paint("heading", title)), ...rows], RIGHT_ALIGNED, fit);
 }
 
-/** The groups of an answer, as far as they are some. */
+/** The well-formed groups in a reply. */
 function groupsIn({ groups }: JsonObject): GroupView[] {
   if (!Array.isArray(groups)) return [];
   return groups.filter((group): group is GroupView =>

@@ -28,24 +28,22 @@ import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { withAccess } from "../access/cluster_access.ts";
 import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
-/** How the asked node is: what `--json` prints. */
+/** A node's health, as `--json` prints it. */
 interface Health extends JsonObject {
   readonly healthy: boolean;
   readonly name: string;
   readonly address: string;
   /** Whether it is a member of a cluster: neither joining nor leaving. */
   readonly member: boolean;
-  /** The master that it knows of. */
   readonly master: string | null;
   /** Whether a majority of the voters has just answered. */
   readonly quorum: boolean;
-  /** What keeps the state, where that is not its members. */
+  /** The state backend, unless it is the embedded one. */
   readonly engine?: string;
-  /** Why it is not healthy. */
   readonly reasons: string[];
 }
 
-/** `muster health`: an exit code for service managers, deployments and balancers. */
+/** `muster health`: an exit code for service managers, deployments and load balancers. */
 export const healthCommand: Command = {
   name: "health",
   summary: "check a node's health and report it as an exit code",
@@ -94,12 +92,12 @@ export const healthCommand: Command = {
   },
 };
 
-/** One look of many may not have all the time: the node that hangs now may answer the next. */
+/** Caps one attempt's timeout, because a node that hangs now may answer the next attempt. */
 function tryMs(leftMs: Millis): Millis {
   return Math.min(leftMs, CALL_TIMEOUT_MS);
 }
 
-/** Looks once; the error is returned when no node answers, or it stops answering. */
+/** Checks once. A retryable error, such as no answer, is returned instead of thrown. */
 async function examine(
   args: ParsedArguments,
   context: CommandContext,
@@ -136,7 +134,7 @@ async function ask(
   if (isMember && hasMaster) {
     const leftMs = Math.max(1, Math.round(giveUpAt - clock.now()));
     const timeoutMs = Math.min(leftMs, quorumReadMs(profile));
-    // Any key will do: a read that is not stale needs a majority that has answered since.
+    // Any key will do: a linearizable read needs a fresh response from a majority.
     const body: Json = { op: "get", key: "health" };
     const relayed = id === client.node.id ? {} : { node: id };
     const error = await client.call({ service: KEY_VALUE_SERVICE, body, timeoutMs, ...relayed })
@@ -163,10 +161,8 @@ async function ask(
 }
 
 /**
- * What a node that works does not do yet, and did before it was stopped: it votes again a second or
- * two after it came back, and its programs take as long as they take.
- *
- * @param wallTime the time of day.
+ * What a restarted node still lacks: its vote, which returns after a second or two, and ready
+ * programs.
  */
 async function stillMissing(
   access: ClusterAccess,
@@ -182,7 +178,7 @@ async function stillMissing(
     if (mayFail < wanted) missing.push(sentence);
   }
   if (!args.isOn("wait")) return missing;
-  // A token may not be allowed to ask that, and an older node may not know it.
+  // The token may lack the right to ask, and an older node may not support the request.
   const programs = await programsOf(access, node, timeoutMs).catch(() => []);
   for (const { program, state, workers } of programs) {
     const isMeantToServe = state !== "stopped" && state !== "waiting" && workers.length > 0;

@@ -3,7 +3,7 @@ import { EXIT } from "../exit_code.ts";
 import { findCommand } from "../arguments/find_command.ts";
 import { helpOf } from "../output/help_text.ts";
 
-/** `muster help [COMMAND]`, of these commands. */
+/** `muster help [COMMAND]`. */
 export function helpCommandOf(catalog: Catalog): Command {
   return {
     name: "help",

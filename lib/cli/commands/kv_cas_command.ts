@@ -15,7 +15,7 @@ import {
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";
 
-/** `muster kv cas KEY EXPECTED NEW`: writes a key if it is as expected. */
+/** `muster kv cas KEY EXPECTED NEW`: compare-and-set. */
 export const kvCasCommand: Command = {
   name: "kv cas",
   summary: "compare-and-set a key",

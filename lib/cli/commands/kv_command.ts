@@ -1,7 +1,7 @@
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
 
-/** `muster kv …`: the small consistent state that the members share. */
+/** `muster kv …`: the key-value store. */
 export const kvCommand: Command = {
   name: "kv",
   summary: "read, write and watch the key-value store",

@@ -42,7 +42,7 @@ export const kvGetCommand: Command = {
       const { output } = context;
       output.out(valueText(entry.value, output.isTerminal));
     } else {
-      // Not one of the cluster's conditions: it answered, and there is nothing.
+      // A missing key is not a `ClusterError`: the read itself succeeded.
       context.output.err(`muster: No key "${sanitize(key)}"`);
       return EXIT.failed;
     }

@@ -9,12 +9,12 @@ import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 
-/** Keys of one transaction: within etcd's limit of 128 operations, with the backend's own. */
+/** Keys per transaction: below etcd's limit of 128 operations, leaving room for the backend's. */
 const BATCH_KEYS = 100;
-/** Bytes of one transaction, unless a single key is larger: other writers get their turns. */
+/** Bytes per transaction, unless one key is larger, so that other writers are not starved. */
 const BATCH_BYTES = 262_144;
 
-/** `muster kv import FILE`: writes what `muster kv export` has read. */
+/** `muster kv import FILE`: loads the output of `muster kv export`. */
 export const kvImportCommand: Command = {
   name: "kv import",
   summary: "write the keys and values of a JSON Lines file",

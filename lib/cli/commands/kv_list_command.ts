@@ -18,7 +18,7 @@ import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
 const HEADER = ["KEY", "VALUE", "REVISION", "VERSION", "LEASE"];
 const RIGHT_ALIGNED = [2, 3, 4];
-/** Columns of a value in the table: the rest is a matter for `kv get`. */
+/** The width at which the table truncates a value; `kv get` shows all of it. */
 const VALUE_COLUMNS = 60;
 
 /** `muster kv list [PREFIX]`: keys in order. */
@@ -83,14 +83,14 @@ async function listAll(
       ...fields,
     });
     entries.push(...page.result.entries);
-    // The pages that follow are of the same moment as the first.
+    // Read later pages at the first page's revision.
     revision ??= fields.revision ?? page.revision;
     fields = { ...fields, revision };
     if (!page.result.more || entries.length >= wanted) return { revision, entries };
   }
 }
 
-/** The keys as a table for a person. */
+/** Formats entries as a table. */
 export function entriesTable(entries: readonly KeyValue[], paint: Paint): string {
   const header = HEADER.map((title) => paint("heading", title));
   const rows = entries.map(({ key, value, modRevision, version, lease }) => [

@@ -17,7 +17,7 @@ const OPERATION_FIELDS: ReadonlyMap<unknown, readonly string[]> = new Map([
   ["list", ["type", "prefix", "limit"]],
 ]);
 
-/** `muster kv txn JSON`: one of two lists of operations, all or nothing. */
+/** `muster kv txn JSON`: an atomic if/then/else transaction. */
 export const kvTxnCommand: Command = {
   name: "kv txn",
   summary: "run an atomic if/then/else transaction",
@@ -81,7 +81,7 @@ function checkFields(part: string, items: unknown): void {
   }
 }
 
-/** Entries look as those of every other command. */
+/** Formats entries as the other commands do. */
 function resultView(result: OperationResult): JsonObject {
   if (result.type === "get") {
     return { ...result, entry: result.entry === null ? null : entryView(result.entry) };

@@ -22,14 +22,11 @@ import { jsonLine, type Paint, paletteFor, sanitize } from "../terminal/mod.ts";
 import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import { membersOf } from "../access/with_client.ts";
 
-/** Milliseconds that one question waits for news; a member that died silently costs so long. */
+/** The length of one long poll, which bounds the time to notice a silently dead member. */
 const POLL_MS: Millis = 5_000;
-/** Milliseconds that no member may answer at all before the watch fails. */
+/** The watch fails if no member answers for this long. */
 const PATIENCE_MS: Millis = 20_000;
-/**
- * Milliseconds after which a member that should have said that there is no news is given up for
- * another.
- */
+/** The timeout of one poll, after which another member is tried. */
 const TRY_MS: Millis = POLL_MS + 2_000;
 
 /** `muster kv watch`: changes as they happen. */
@@ -76,7 +73,7 @@ export const kvWatchCommand: Command = {
   },
 };
 
-/** Once the watch has begun, it waits for a majority however long that takes. */
+/** Once the watch has started, it waits indefinitely for a quorum. */
 class PatientEngine extends ClientEngine {
   constructor(clock: Clock, client: FailoverClient) {
     super(clock, client, () => ({ timeoutMs: PATIENCE_MS, tryMs: TRY_MS }));

@@ -24,7 +24,7 @@ import {
 } from "../../core/mod.ts";
 import type { CommandContext } from "../context.ts";
 
-/** `muster leave`: the asked node leaves its cluster. */
+/** `muster leave`: makes the contacted node leave its cluster. */
 export const leaveCommand: Command = {
   name: "leave",
   summary: "make a node finish its calls, leave the cluster and exit",
@@ -99,8 +99,8 @@ export const leaveCommand: Command = {
 };
 
 /**
- * A node answers as it begins to leave, follows that with an error if it has to stay after all, and
- * closes the connection when it has stopped.
+ * The node replies when it starts leaving, sends an error if it must stay after all, and closes the
+ * connection once it has stopped.
  */
 async function leaveDirectly(client: Client, request: Message, begun: () => void): Promise<void> {
   const answers = client.stream(request);
@@ -113,7 +113,7 @@ async function leaveDirectly(client: Client, request: Message, begun: () => void
   }
 }
 
-/** Behind a relay there is no such connection, so the node's port has to show that it stopped. */
+/** Through a relay there is no direct connection, so poll until the node's port refuses. */
 async function untilRefused(
   context: CommandContext,
   node: readonly Address[],
@@ -131,15 +131,13 @@ async function untilRefused(
   }
 }
 
-/**
- * Waits for an answer; when it does not come soon, says what the asked node has to say of itself.
- */
+/** Awaits `answer`. If that is slow, prints the node's status notes, which explain the delay. */
 export async function sayingWhy<T>(
   context: Pick<CommandContext, "output" | "ports">,
   ask: (message: Message) => Promise<JsonObject>,
   answer: Promise<T>,
 ): Promise<T> {
-  // The node finds out itself for whom it waits, a little before it is asked.
+  // Ask a little after the node has noted which members it is waiting for.
   const timer = context.ports().clock.setTimer(
     LEAVING_SAY_MS + LEAVING_SAY_MS / 2,
     () => void say(),
@@ -151,7 +149,7 @@ export async function sayingWhy<T>(
         context.output.err(sanitize(String(note)));
       }
     } catch {
-      // The answer itself says what is wrong.
+      // `answer` will report the failure.
     }
   };
   try {

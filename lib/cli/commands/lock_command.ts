@@ -20,9 +20,9 @@ import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import { UsageError } from "../exit_code.ts";
 import { membersOf } from "../access/with_client.ts";
 
-/** Milliseconds of waiting after which a person is told what for. */
+/** The wait after which the user is told what the command is waiting for. */
 const NOTICE_MS: Millis = 1_000;
-/** A member that is silent for so long is not waited for, however long the lock lives. */
+/** The minimum timeout of one attempt, however short the lock's TTL. */
 const SHORTEST_TRY_MS: Millis = 500;
 
 /** `muster lock NAME -- CMD…`: runs a program while holding a lock. */
@@ -62,8 +62,7 @@ export const lockCommand: Command = {
     const ttlMs = ttlOf(args);
     const supervising = await checkProgram(context, command, args.isOn("json"));
     const ports = context.ports();
-    // Signals are heard from first to last: between two listeners one would end us, and leave CMD
-    // behind.
+    // One listener covers the whole command: a signal between two would kill us and orphan CMD.
     using heard = shutdownSignal(context, undefined, "every");
     const { signal } = heard;
     const timeoutMs = timeoutOf(args);
@@ -79,7 +78,7 @@ export const lockCommand: Command = {
     const wait = !args.isOn("try");
     await using lock = await acquireLock(engine, name, { ttlMs, wait, signal, timeoutMs: leftMs })
       .finally(() => notice.end());
-    // The signal may have come with the lock.
+    // The signal may have arrived just as the lock was acquired.
     if (signal.aborted) throw givenUp(name);
     const code = await supervise(
       supervising,
@@ -102,7 +101,7 @@ export const lockCommand: Command = {
   },
 };
 
-/** The shared state for a lock: no try is so long that the lock could be lost over it. */
+/** A state engine whose attempts are short enough that one timeout cannot lose the lock. */
 function engineThrough(
   client: FailoverClient,
   context: CommandContext,
@@ -117,7 +116,7 @@ function engineThrough(
       const tryMs = typeof waitMs === "number"
         ? waitMs + SHORTEST_TRY_MS
         : Math.max(SHORTEST_TRY_MS, Math.min(longestTryMs, withinMs / 3));
-      // However long the lock lives: nobody waits for members that are all silent.
+      // However long the TTL, give up when all members are silent.
       const timeoutMs = typeof waitMs === "number" ? tryMs : Math.min(withinMs, MEMBERS_SILENT_MS);
       const onFailure = (error: ClusterError) => notice.failed(error);
       return { timeoutMs, tryMs, onFailure };
@@ -125,14 +124,13 @@ function engineThrough(
   );
 }
 
-/** Says what a person waits for, whenever that is something else. */
+/** Prints what the command is waiting for, whenever that changes. */
 class LockNotice {
-  /** Whether the waiting is over. */
   isOver = false;
   readonly #context: CommandContext;
   readonly #waiting: string;
   readonly #timer: Timer;
-  /** What is said; `undefined` before `NOTICE_MS`: most locks are free. */
+  /** The last reason printed; `undefined` before `NOTICE_MS`, since most locks are free. */
   #said: string | undefined;
   #trouble: string | undefined;
 
@@ -145,7 +143,7 @@ class LockNotice {
     });
   }
 
-  /** A try failed: without a majority nobody gets a lock. */
+  /** Records a failed attempt. Only a missing quorum is worth reporting. */
   failed({ code, message }: ClusterError): void {
     this.#trouble = code === "NO_QUORUM" ? `: ${sanitize(message)}` : undefined;
     if (this.#said !== undefined) this.#say(this.#trouble ?? this.#said);

@@ -7,7 +7,7 @@ import { withClient } from "../access/with_client.ts";
 import type { LeaseView, LeaseWithKeys, LockView } from "../../wire/mod.ts";
 import { formatAge } from "../../core/mod.ts";
 
-/** `muster locks [PREFIX]`: who holds what. */
+/** `muster locks [PREFIX]`: lists locks with their holders and waiters. */
 export const locksCommand: Command = {
   name: "locks",
   summary: "list locks with their holders and waiters",
@@ -33,7 +33,7 @@ export const locksCommand: Command = {
   },
 };
 
-/** `muster leases`: what lives only while somebody keeps it alive. */
+/** `muster leases`: lists leases and their keys. */
 export const leasesCommand: Command = {
   name: "leases",
   summary: "list leases and their keys",
@@ -57,7 +57,7 @@ const LOCKS_HEADER = ["LOCK", "STATE", "LEASE", "TOKEN", "TTL", "LEFT", "OWNER"]
 const LEASES_HEADER = ["LEASE", "TTL", "LEFT", "OWNER", "KEYS", "NAMES"];
 const NOTHING = "-";
 
-/** Each lock with its holder, and below it those that wait, in the order in which they get it. */
+/** A row for each lock's holder, followed by its waiters in queue order. */
 export function locksTable(locks: readonly LockView[], paint: Paint): string {
   if (locks.length === 0) return "No lock is held";
   const rows = locks.flatMap(({ name, token, holder, waiters }) => [
@@ -69,7 +69,7 @@ export function locksTable(locks: readonly LockView[], paint: Paint): string {
   return formatTable([header, ...rows], [2, 3, 4, 5], fit);
 }
 
-/** Each lease, with some of the keys that end with it. */
+/** A row for each lease, with some of its keys. */
 export function leasesTable(leases: readonly LeaseWithKeys[], paint: Paint): string {
   if (leases.length === 0) return "There are no leases";
   const rows = leases.map((lease) => [

@@ -10,7 +10,7 @@ import { tokenText } from "../../security/rules/mod.ts";
 import { voterAddresses } from "../access/voter_addresses.ts";
 import { membersOf, withClient } from "../access/with_client.ts";
 
-/** `muster login`: remembers how to use a secured cluster. */
+/** `muster login`: saves a secured cluster's addresses and token. */
 export const loginCommand: Command = {
   name: "login",
   summary: "save a secured cluster's address and token for later commands",

@@ -21,10 +21,10 @@ import {
   type Tone,
 } from "../terminal/mod.ts";
 
-/** Lines that are shown unless another number is asked for: a screen. */
+/** The default number of lines: about one screen. */
 const LINES = 20;
 
-/** `muster logs NAME`: what the workers of a program write. */
+/** `muster logs NAME`: shows the output of a program's workers. */
 export const logsCommand: Command = {
   name: "logs",
   summary: "show a program's logs",
@@ -78,7 +78,7 @@ async function show(
   new LinePrinter(output, args.isOn("json")).print(lines.slice(-wanted.lines), found.length > 1);
 }
 
-/** Follows the workers of all members; one that is started anew comes back under another id. */
+/** Follows the workers of all members. A restarted member reappears under a new ID. */
 async function follow(
   args: ParsedArguments,
   context: CommandContext,
@@ -109,36 +109,29 @@ async function follow(
   }, { eachMs: CALL_TIMEOUT_MS });
 }
 
-/** Lines in one answer, at most. */
+/** The maximum number of lines per reply. */
 const PAGE_LINES = 1_000;
 const TONES: Readonly<Record<string, Tone>> = { error: "bad", warning: "doubtful", info: "gone" };
 
-/** Which lines are wanted. */
 interface WantedLines {
   readonly program: string;
-  /** The number of a worker; `undefined`: of all. */
+  /** The worker's number; `undefined` means all. */
   readonly worker: number | undefined;
-  /** So many at most. */
+  /** The maximum number of lines. */
   readonly lines: number;
 }
 
-/** A line, and whose worker wrote it. */
 interface MemberLine extends LogLine {
   readonly member: AskedMember;
 }
 
-/** What a member has of the lines, and the `after` with which to read on. */
+/** A page of lines, and the cursor to pass as `after`. */
 interface ReadLines {
   readonly lines: readonly MemberLine[];
   readonly next: number;
 }
 
-/**
- * Reads lines of one member's workers.
- *
- * @param after reads on behind that one, and waits for news.
- * @throws {ClusterError} when the member does not answer.
- */
+/** Reads log lines from one member. With `after`, it long-polls for lines past that cursor. */
 async function readLines(
   access: ClusterAccess,
   member: AskedMember,
@@ -157,7 +150,7 @@ async function readLines(
   };
 }
 
-/** Tells of a member's lines as they come, until it is gone or nobody wants them any more. */
+/** Streams a member's lines until a request fails or `signal` aborts. */
 async function followLines(
   access: ClusterAccess,
   member: AskedMember,
@@ -173,13 +166,13 @@ async function followLines(
       if (!signal.aborted) await told(read.lines);
       after = read.next;
     } catch {
-      // It went away, with its workers: others are looked for.
+      // The member is probably gone. `follow` will find any replacement.
       return;
     }
   }
 }
 
-/** Prints lines as a node's log has them, or as JSON. */
+/** Prints lines in the format of a node's log, or as JSON. */
 class LinePrinter {
   readonly #output: Output;
   readonly #asJson: boolean;
@@ -194,7 +187,7 @@ class LinePrinter {
     this.#times = new LineTimes({ wallTime: () => this.#wallTime }, output.isTerminal, this.#paint);
   }
 
-  /** @param hasMembers whether a person has to know whose workers they are. */
+  /** With `hasMembers`, each line also names its member. */
   print(lines: readonly MemberLine[], hasMembers: boolean): void {
     for (const line of lines) {
       const { at, program, worker, member, text, level } = line;

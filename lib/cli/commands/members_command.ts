@@ -28,7 +28,7 @@ import { jsonLine, LineTimes, type Paint, paletteFor, sanitize } from "../termin
 import { watchMember } from "../access/member_watch.ts";
 import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
-/** `muster members`: who is here. */
+/** `muster members`: lists the members. */
 export const membersCommand: Command = {
   name: "members",
   summary: "list the members and the master",
@@ -63,13 +63,13 @@ export const membersCommand: Command = {
   },
 };
 
-/** What was last heard of the members. */
+/** The latest member list. */
 interface Heard {
-  /** Those that were asked for. */
+  /** The members that match the filter. */
   readonly view: MembersView;
-  /** Of all. */
+  /** Computed from all members. */
   readonly health: (now: number) => ClusterHealth;
-  /** What a person should know while there is no master. */
+  /** Why there is no master, if so. */
   readonly notes: readonly string[];
 }
 
@@ -98,7 +98,7 @@ async function show(
   );
 }
 
-/** A person reads at first how the cluster is; what programs read begins with the members. */
+/** The health summary comes first on a terminal; piped output omits it. */
 function linesOf(
   { view, health, notes }: Heard,
   now: number,
@@ -110,7 +110,7 @@ function linesOf(
   return [...above, ...notes.map((note) => paint("bad", note)), ...table.split("\n")];
 }
 
-/** That there is no master, and why: the node's notes say so at more length. */
+/** The node's notes on why there is no master, or a generic message. */
 async function noMaster({ ask }: ClusterAccess): Promise<string[]> {
   const { notes } = await ask({ type: "status" });
   return Array.isArray(notes) && notes.length > 0

@@ -1,13 +1,12 @@
 /**
- * The commands: what a person types after `muster`. Each has a file; those that are of no use
- * without each other share one.
+ * The commands, one per file, except that closely related ones share a file.
  *
  *     program ──► COMMANDS[name] (loaded when used) ──► run(given, context) ──► exit code
  *                    kv ──► its own subcommands, the same way
  *
- * A command says what it takes (flags, arguments, examples: its help is made of them), asks a
- * member through a client, and prints a table for a person or one JSON document for a program. What
- * several share stands one folder up.
+ * A command declares its flags, arguments and examples, from which its help is generated. It
+ * queries a member through a client, and prints a table or one JSON document. Shared code is in the
+ * sibling directories.
  *
  * @module
  */
@@ -87,10 +86,7 @@ const TOPICS: Catalog["topics"] = {
 /** Every command, in the order of the help. */
 export const COMMANDS: Catalog["commands"] = Object.assign({}, ...Object.values(TOPICS));
 
-/**
- * What people type who are used to other programs, and what they mean; the longest that fits
- * counts.
- */
+/** Aliases familiar from other tools, with their commands. The longest match wins. */
 export const ALIASES: Readonly<Record<string, string>> = {
   "ls": "members",
   "member": "members",
@@ -119,12 +115,12 @@ export const ALIASES: Readonly<Record<string, string>> = {
   "kv set": "kv put",
 };
 
-/** The command of a node, which has no name. */
+/** Loads the unnamed command that runs a node. */
 export async function nodeCommand(): Promise<Command> {
   return (await import("./node_command.ts")).nodeCommand;
 }
 
-/** All that can be typed after `muster`. */
+/** All commands. */
 export const CATALOG: Catalog = {
   commands: COMMANDS,
   topics: TOPICS,

@@ -5,7 +5,7 @@ import { NODE_FLAG } from "./ps_command.ts";
 import { workerRange, WORKERS_RULE } from "../../workers/configuration/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
-/** `muster start NAME`: of a program that serves. */
+/** `muster start NAME`: starts a stopped program. */
 export const startCommand: Command = {
   name: "start",
   summary: "start a stopped program",
@@ -20,7 +20,7 @@ export const startCommand: Command = {
   run: (args, context) => orderPrograms(args, context, "start", "started"),
 };
 
-/** `muster stop NAME`: of a program that serves. */
+/** `muster stop NAME`: stops a program. */
 export const stopCommand: Command = {
   name: "stop",
   summary: "stop a program gracefully",
@@ -36,7 +36,7 @@ export const stopCommand: Command = {
   run: (args, context) => orderPrograms(args, context, "stop", "stopped"),
 };
 
-/** `muster restart NAME`: of a program that serves. */
+/** `muster restart NAME`: restarts a program. */
 export const restartCommand: Command = {
   name: "restart",
   summary: "stop a program's workers gracefully and start them again",
@@ -53,7 +53,7 @@ export const restartCommand: Command = {
   run: (args, context) => orderPrograms(args, context, "restart", "restarted"),
 };
 
-/** `muster scale NAME N`: another number of workers. */
+/** `muster scale NAME N`: changes a program's number of workers. */
 export const scaleCommand: Command = {
   name: "scale",
   summary: "change a program's number of workers",

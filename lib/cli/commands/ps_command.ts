@@ -29,7 +29,7 @@ export const NODE_FLAG = {
   summary: "only this member: a name, an address or an id (all that run programs)",
 } as const;
 
-/** `muster ps`: the programs that serve. */
+/** `muster ps`: lists supervised programs. */
 export const psCommand: Command = {
   name: "ps",
   summary: "list supervised programs and their workers",
@@ -104,13 +104,13 @@ const TONES: Readonly<Record<string, Tone>> = {
   stopped: "gone",
 };
 
-/** The programs as a table, a row for each worker, and below it who did not answer. */
+/** A table with a row for each worker, followed by the members that did not answer. */
 export function programsTable({ programs, silent }: ClusterPrograms, paint: Paint): string {
   const hasVersions = programs.some(({ workers }) => workers.some(({ version }) => version));
   const rows = programs.flatMap((program) => rowsOf(program, paint, hasVersions));
   const titles = hasVersions ? [...HEADER, "VERSION"] : HEADER;
   const header = titles.map((title) => paint("heading", title));
-  // Whether members that do not answer run any is unknown.
+  // Members that did not answer may still be running programs.
   const nothing = silent.length === 0
     ? "No programs are running"
     : "No programs are running on the members that answered";
@@ -128,7 +128,7 @@ function rowsOf(view: MemberProgram, paint: Paint, hasVersions: boolean): string
   const name = sanitize(program);
   const who = sanitize(member.name);
   const state = (text: string) => paint(TONES[text], sanitize(text));
-  // Calls wait for all of a program's workers.
+  // All of a program's workers share one call queue.
   const queue = String(Number(waiting));
   if (workers.length === 0) {
     const nothing = (count: number) => Array.from({ length: count }, () => NOTHING);

@@ -16,7 +16,7 @@ import { planOf, REHEARSAL_FLAGS } from "../arguments/rehearsal_flags.ts";
 import { checkMemory, MemoryWatch, ownHeap } from "../arguments/rehearsal_memory.ts";
 import type { Millis } from "../../core/mod.ts";
 
-/** `muster rehearse`: what would happen, before it does. */
+/** `muster rehearse`: simulates failure detection under faults. */
 export const rehearseCommand: Command = {
   name: "rehearse",
   summary: "simulate failure detection under faults",
@@ -37,7 +37,7 @@ export const rehearseCommand: Command = {
     checkMemory(plan, heap.limitBytes);
     const memory = new MemoryWatch(heap);
     const file = args.text("svg");
-    // Before the work, not after it.
+    // Open the file first, so that a bad path fails before the simulation runs.
     await using svg = file === undefined ? undefined : await replaceFile(file);
     using progress = begin("rehearse");
     let from: number | undefined;
@@ -79,10 +79,10 @@ export const rehearseCommand: Command = {
   },
 };
 
-/** Beliefs of one kind that are further apart than this are told apart. */
+/** Matching beliefs further apart than this get separate lines. */
 const GAP_MS = 1_000;
 
-/** The lines of a rehearsal's timeline: what was done, and what came to be believed by how many. */
+/** Formats a timeline: the injected faults, and how many members saw each state change. */
 export function timelineLines(timeline: Timeline, paint: Paint): string[] {
   const lines: { at: Millis; text: string }[] = timeline.marks.map(({ at, member, text }) => ({
     at,
@@ -91,7 +91,7 @@ export function timelineLines(timeline: Timeline, paint: Paint): string[] {
   for (const group of groupsOf(timeline.beliefs)) {
     const [first] = group as [Belief];
     const last = group.at(-1) as Belief;
-    // On a poor network one comes to believe a thing, doubts it, and believes it again.
+    // On a lossy network, one observer may reach the same belief more than once.
     const observers = new Set(group.map(({ observer }) => observer)).size;
     const whom = observers === 1
       ? `member ${first.observer}`
@@ -108,7 +108,7 @@ export function timelineLines(timeline: Timeline, paint: Paint): string[] {
   );
 }
 
-/** What came of it, in sentences. */
+/** Formats a rehearsal's summary. */
 export function summaryLines(summary: Summary, paint: Paint): string[] {
   const lines = summary.detections.map((each) => {
     const { member, endedAt, suspectedMs, firstDeadMs, allDeadMs } = each;
@@ -149,9 +149,7 @@ function groupsOf(beliefs: readonly Belief[]): Belief[][] {
   return groups;
 }
 
-/**
- * A cause names the members as their nodes do, n1 and on: here they are called by their numbers.
- */
+/** Replaces node names like `n1` with `member 1`. */
 function causeText(cause: string): string {
   return cause.replace(/\bn(\d+)\b/g, "member $1");
 }

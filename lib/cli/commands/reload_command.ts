@@ -9,7 +9,7 @@ import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { askedNodeOf, withClient } from "../access/with_client.ts";
 import { NODE_FLAG } from "./ps_command.ts";
 
-/** What may become of a program by its file, and how a person is told. */
+/** The word printed for each kind of configuration change. */
 const CHANGES: Readonly<Record<string, string>> = {
   added: "started",
   replaced: "replaced",
@@ -17,7 +17,7 @@ const CHANGES: Readonly<Record<string, string>> = {
   removed: "ended",
 };
 
-/** `muster reload NAME`, of a program that serves; `muster reload --config`, of all of a file. */
+/** `muster reload`: reloads one program, or with `--config`, the services file. */
 export const reloadCommand: Command = {
   name: "reload",
   summary: "replace a program's workers without dropping calls",

@@ -20,7 +20,7 @@ import {
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
-/** `muster remove NODE`: a member is forced out. */
+/** `muster remove NODE`: removes a member permanently. */
 export const removeCommand: Command = {
   name: "remove",
   summary: "remove a member permanently",
@@ -71,8 +71,8 @@ export const removeCommand: Command = {
 };
 
 /**
- * Whom to ask when the asked node itself is meant: it may end before it has answered. Nobody when
- * another is meant, or there is no other.
+ * The other members to ask if the contacted node is the one being removed, since it may exit before
+ * replying. Otherwise empty.
  */
 async function othersThan(node: string, { client, ask }: ClusterAccess): Promise<Address[]> {
   const { id, name, address } = client.node;
@@ -82,7 +82,7 @@ async function othersThan(node: string, { client, ask }: ClusterAccess): Promise
     .map((member) => parseAddress(member.address));
 }
 
-/** What a member that was removed from a secured cluster can still do: only members know of it. */
+/** Warns that a removed member's certificate is still valid: only members know of the removal. */
 function adviceAfter({ certificateEndsAt, knewAuthority }: JsonObject): string | undefined {
   if (typeof certificateEndsAt !== "number") return undefined;
   const until = isoTime(certificateEndsAt);

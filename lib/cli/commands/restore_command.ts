@@ -6,10 +6,10 @@ import { EXIT, UsageError } from "../exit_code.ts";
 import { JSON_FLAG } from "../arguments/flag_values.ts";
 import { formatBytes, jsonLine } from "../terminal/mod.ts";
 
-/** What a file of gzip begins with. */
+/** The first byte of a gzip file. */
 const COMPRESSED = 0x1f;
 
-/** `muster restore FILE --data DIR`: a folder from which a new cluster begins. */
+/** `muster restore FILE --data DIR`: creates a new cluster's data directory from a backup. */
 export const restoreCommand: Command = {
   name: "restore",
   summary: "restore a backup into the data directory of a new cluster",

@@ -4,7 +4,7 @@ import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { withClient } from "../access/with_client.ts";
 
-/** `muster rtt [FROM] TO`: how far apart two members are. */
+/** `muster rtt [FROM] TO`: the round-trip time between two members. */
 export const rttCommand: Command = {
   name: "rtt",
   summary: "show the round-trip time between two members",
@@ -31,7 +31,7 @@ export const rttCommand: Command = {
       const time = typeof roundTripMs === "number"
         ? formatRoundTrip(roundTripMs)
         : "not measured yet";
-      // What was measured last says little of a member that does not answer.
+      // The last measurement may be stale if the member is not alive.
       const doubt = isThere ? "" : ` (it is ${sanitize(String(state))})`;
       output.out(`${sanitize(String(from))} to ${sanitize(String(to))}: ${time}${doubt}`);
     }

@@ -23,7 +23,7 @@ import { type ShutdownSignal, shutdownSignal } from "../programs/shutdown_signal
 import { unreadFlags, variableHint } from "../arguments/unread_variables.ts";
 import { membersOf } from "../access/with_client.ts";
 
-/** `muster run --on-master -- CMD…`: a program that runs where the master is. */
+/** `muster run --on-master -- CMD…`: runs a program while the local node is the master. */
 export const runCommand: Command = {
   name: "run",
   summary: "run a program only while the local node is the master",
@@ -62,8 +62,7 @@ export const runCommand: Command = {
     const cluster = new PinnedCluster(context.ports());
     onAbort(end.signal, () => singleton.end());
     let hasSaid = false;
-    // A connection that worked is followed by the next just as one that failed: this is not a
-    // `retry`.
+    // Not `retry`, because this also reconnects after a connection that worked.
     const follow = async () => {
       while (!singleton.isOver) {
         try {
@@ -92,7 +91,7 @@ export const runCommand: Command = {
   },
 };
 
-/** Tells the singleton what its node says, until the node is gone or silent. */
+/** Passes the node's leadership changes to the singleton, until the node is gone or silent. */
 async function beside(
   client: Client,
   singleton: LeaderOnlyProcess,
@@ -114,7 +113,7 @@ async function beside(
   const { clock } = context.ports();
   const over = new AbortController();
   const polling = async () => {
-    // A node that was stopped says nothing of it: its link stays.
+    // A paused node keeps its connection open, so only a ping detects it.
     while (!singleton.isOver && !over.signal.aborted) {
       await client.call({ service: "echo", body: null, node: id, timeoutMs: SINGLETON_SILENCE_MS });
       await sleep(clock, SINGLETON_POLL_MS, over.signal);
@@ -127,12 +126,12 @@ async function beside(
     await Promise.race([watched, polled, singleton.exit]);
   } finally {
     over.abort();
-    // At once: closing the link to a silent node takes its time.
+    // Stop the program now: closing the connection to a silent node is slow.
     void singleton.onLeaderLost();
   }
 }
 
-/** Waits before the node is tried again, unless there is nothing to wait for any more. */
+/** Waits before reconnecting, unless the singleton exits first. */
 async function pause(context: CommandContext, singleton: LeaderOnlyProcess): Promise<void> {
   const over = new AbortController();
   const waited = sleep(context.ports().clock, REDIAL_MS, over.signal);
@@ -140,31 +139,27 @@ async function pause(context: CommandContext, singleton: LeaderOnlyProcess): Pro
   over.abort();
 }
 
-/** One tenure of the master, and the program's run in it. */
+/** A term in which the node is the master. Aborting `over` stops the program. */
 interface LeaderTerm {
   readonly term: number;
   readonly over: AbortController;
 }
 
-/** A program that runs while the node beside it is the master, and in each term anew. */
+/** A program that runs while the local node is the master, and restarts in each new term. */
 class LeaderOnlyProcess {
-  /** Resolves to the exit code when the program has ended by itself, or was told to for good. */
+  /** Resolves to the exit code when the program exits on its own, or after `end`. */
   readonly exit: Promise<number>;
   readonly #context: SupervisingContext;
   readonly #command: readonly string[];
   readonly #heard: Pick<ShutdownSignal, "passTo">;
   readonly #exit = Promise.withResolvers<number>();
   #tenure: LeaderTerm | undefined;
-  /** The runs so far: the next begins when the last has ended. */
+  /** Serializes the runs: each starts after the previous one has exited. */
   #runs: Promise<void> = Promise.resolve();
   #isRunning = false;
   #isOver = false;
   #isEnding = false;
 
-  /**
-   * @param command the program and its arguments.
-   * @param heard what listens for signals, from first to last.
-   */
   constructor(
     context: SupervisingContext,
     command: readonly string[],
@@ -182,7 +177,7 @@ class LeaderOnlyProcess {
     return this.#isOver;
   }
 
-  /** The node is the master of a term: the program runs, once an earlier run has ended. */
+  /** The node is master in `term`: starts the program once any earlier run has exited. */
   master(term: number, node: string): void {
     if (this.#tenure?.term === term || this.#isOver || this.#isEnding) return;
     this.#tenure?.over.abort();
@@ -191,14 +186,14 @@ class LeaderOnlyProcess {
     this.#runs = this.#runs.then(() => this.#run(tenure, node));
   }
 
-  /** The node is not the master, or nobody knows; resolves when the program has ended. */
+  /** The node is not known to be master: stops the program, and resolves when it has exited. */
   onLeaderLost(): Promise<void> {
     this.#tenure?.over.abort();
     this.#tenure = undefined;
     return this.#runs;
   }
 
-  /** We are told to end: the program is told, too, and decides over the exit code. */
+  /** Handles a termination signal. A running program gets it too, and decides the exit code. */
   end(): void {
     this.#isEnding = true;
     if (!this.#isRunning) this.#exit.resolve(EXIT.done);

@@ -14,7 +14,7 @@ import { servicesTable, servingTable } from "../output/services_table.ts";
 import { jsonLine, type Paint, paletteFor, sanitize } from "../terminal/mod.ts";
 import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
-/** `muster services [NAME]`: what the cluster does. */
+/** `muster services [NAME]`: lists the services, or describes one. */
 export const servicesCommand: Command = {
   name: "services",
   summary: "list services with their call rates and latency",

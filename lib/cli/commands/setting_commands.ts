@@ -140,13 +140,12 @@ function delCommand({ noun }: SettingWords): Command {
   };
 }
 
-/** A policy with the service that it is of. */
 interface PolicyOfService {
   readonly service: string;
   readonly policy: Json;
 }
 
-/** All policies, by the names of their services. */
+/** All policies, sorted by service name. */
 async function allPolicies(access: ClusterAccess, prefix: string): Promise<PolicyOfService[]> {
   const policies: PolicyOfService[] = [];
   for (let after = prefix, isMore = true; isMore;) {
@@ -165,7 +164,7 @@ async function allPolicies(access: ClusterAccess, prefix: string): Promise<Polic
   return policies;
 }
 
-/** Changes a policy; whether anything changed. */
+/** Changes a policy, and returns whether anything changed. */
 async function changePolicy(
   { client, timeoutMs }: ClusterAccess,
   noun: string,

@@ -9,7 +9,7 @@ import { jsonLine, paletteFor } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";
 import { NODE_FLAG } from "./ps_command.ts";
 
-/** `muster stats`: what members counted of their calls. */
+/** `muster stats`: call counts and latency per member. */
 export const statsCommand: Command = {
   name: "stats",
   summary: "show call counts and latency per member",

@@ -27,7 +27,7 @@ import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { withClient } from "../access/with_client.ts";
 
-/** `muster status`: how the asked node is. */
+/** `muster status`: the contacted node's status. */
 export const statusCommand: Command = {
   name: "status",
   summary: "show a node's status and counters",
@@ -60,7 +60,7 @@ export const statusCommand: Command = {
     });
     if (args.isOn("json")) output.out(jsonLine(status));
     else {
-      // The node's own id stands there as it is; other fields name the members that they mean.
+      // Show member IDs as names, except in the node's own `id` field.
       const nameOf = (text: string, key: string) => key === "id" ? text : names.get(text) ?? text;
       output.out(
         keyValueTable(forPeople(status), paletteFor(output.isTerminal, output.columns), nameOf),
@@ -70,7 +70,7 @@ export const statusCommand: Command = {
   },
 };
 
-/** One row a member. */
+/** `--cluster`: one row per member. */
 async function showCluster(args: ParsedArguments, context: CommandContext): Promise<number> {
   const { output } = context;
   const { clock } = context.ports();
@@ -80,7 +80,7 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
     const relay = "refer" in context.ports() ? access.client : undefined;
     const [statuses, numbers] = await Promise.all([
       clusterStatus(context.ports(), view, access.timeoutMs, relay),
-      // The asked member may reach fewer than we do: what it cannot tell is left out.
+      // The contacted member may reach fewer members than we do; their statistics are omitted.
       new ClusterNumbers(clock).look(access).then(({ members }) => members, () => []),
     ]);
     const byId = new Map(numbers.map((each) => [each.member.id, each.numbers]));
@@ -107,8 +107,8 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
 }
 
 /**
- * The same in a person's words, what agreement comes to beside what it is about; odd fields stay as
- * they are.
+ * Makes a status readable, and lifts `lag` and `state` out of `consensus`. Unknown fields are
+ * unchanged.
  */
 function forPeople(status: JsonObject): JsonObject {
   const shown: JsonObject = {};
@@ -132,7 +132,7 @@ function forPeople(status: JsonObject): JsonObject {
   return shown;
 }
 
-/** An endpoint of what keeps the state, with what it said last when it does not answer. */
+/** Formats an etcd endpoint, with its last error if it does not answer. */
 function endpointOf(endpoint: unknown): string {
   const { address, state, lastError, member } = isJsonObject(endpoint) ? endpoint : {};
   const leads = isJsonObject(member) && member["isLeader"] === true ? ", leads etcd" : "";
@@ -158,13 +158,13 @@ const HEADER = [
 const RIGHT_ALIGNED = [5, 6, 7, 8, 9, 10, 11];
 const NOTHING = "-";
 
-/** A member as it sees itself, with what it counts. */
+/** A member's own status, with its statistics. */
 export interface CountedStatus extends MemberStatus {
-  /** `null` when the asked member cannot tell. */
+  /** `null` if the contacted member could not fetch them. */
   readonly numbers: MemberNumbers | null;
 }
 
-/** The members as a table for a person, a row each. */
+/** Formats the members' statuses as a table. */
 export function clusterStatusTable(rows: readonly CountedStatus[], paint: Paint): string {
   const header = HEADER.map((title) => paint("heading", title));
   return formatTable([header, ...rows.map((row) => cellsOf(row, paint))], RIGHT_ALIGNED, {

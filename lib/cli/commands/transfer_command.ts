@@ -7,7 +7,7 @@ import { readMembersView } from "../output/members_table.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";
 
-/** `muster transfer [NODE]`: hands the master's part over. */
+/** `muster transfer [NODE]`: transfers leadership. */
 export const transferCommand: Command = {
   name: "transfer",
   summary: "transfer leadership to another voter",
@@ -38,7 +38,7 @@ export const transferCommand: Command = {
         checkVotes(heir, view);
         const request = {
           service: "muster.transfer",
-          // Only the master can.
+          // Only the master can transfer leadership.
           node: view.master,
           body: (heir === undefined ? {} : { to: heir.id }) as Json,
           timeoutMs: access.timeoutMs,
@@ -59,11 +59,11 @@ export const transferCommand: Command = {
   },
 };
 
-/** Says by name, before anybody is asked, who could take over instead. */
+/** Rejects an ineligible successor early, naming the voters that could take over. */
 function checkVotes(heir: MemberView | undefined, { members, stateIn }: MembersView): void {
   if (heir === undefined) return;
   const isHere = heir.state === "alive" || heir.state === "suspect";
-  // Where the members do not vote, the master knows who can.
+  // With the etcd backend there are no voters, so the master checks eligibility.
   if (isHere && stateIn !== undefined) return;
   if (isHere && heir.role === "voter") return;
   const voters = members.filter(({ role, state }) => role === "voter" && state === "alive");

@@ -9,7 +9,7 @@ import { watchMember } from "../access/member_watch.ts";
 import { readMembersView } from "../output/members_table.ts";
 import { withClient } from "../access/with_client.ts";
 
-/** `muster watch`: what happens, as it happens. */
+/** `muster watch`: streams membership and leadership events. */
 export const watchCommand: Command = {
   name: "watch",
   summary: "stream membership and leadership events",
@@ -38,7 +38,7 @@ export const watchCommand: Command = {
         begun(answer) {
           const view = readMembersView(answer);
           for (const member of view.members) names.learn(member);
-          // A person would wonder whether it works; a program wants what happens alone.
+          // Show a user that the watch has started; scripts get only the events.
           if (output.isTerminal && !args.isOn("json")) output.out(paint("gone", beginning(view)));
         },
         happened(event) {
@@ -55,7 +55,7 @@ export const watchCommand: Command = {
   },
 };
 
-/** What a watch begins with. */
+/** The first line of a watch. */
 function beginning({ members, master, term }: MembersView): string {
   const count = members.filter(({ state }) => state === "alive" || state === "suspect").length;
   const { name } = members.find(({ id }) => id === master) ?? {};

@@ -7,7 +7,7 @@ import { jsonLine, paletteFor } from "../terminal/mod.ts";
 import { historyText, leaderText } from "../output/why_text.ts";
 import { withClient } from "../access/with_client.ts";
 
-/** `muster why NODE|master`: what led to a member's present state, or to the present master. */
+/** `muster why NODE|master`: explains a member's state or the last election. */
 export const whyCommand: Command = {
   name: "why",
   summary: "explain a member's state or the last election",

@@ -51,7 +51,7 @@ export function periodOf(
   throw invalidFlag(args, name, `${periodText(least)} to ${periodText(most)}`);
 }
 
-/** How a type of value is typed and shown. */
+/** How a type of value is parsed and formatted. */
 interface Format {
   readonly value?: string;
   read(args: ParsedArguments, name: string): unknown;

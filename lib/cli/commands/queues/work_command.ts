@@ -154,7 +154,7 @@ async function settle(job: HeldJob, { code, signal, stdout, stderr }: Run): Prom
   return `${signal !== null ? "crashed" : code === EXIT_DEAD ? "dead" : "failed"} (${end})`;
 }
 
-/** No output may fail a job whose program succeeded. */
+/** Converts stdout to a result. No output may fail a job whose program succeeded. */
 function resultOf(stdout: string): Json {
   let result: Json = stdout === "" ? null : stdout;
   try {
