@@ -29,10 +29,9 @@ export function dialectFault(cron: string): string | undefined {
     return "Jenkins's H is not supported; choose a value";
   }
   if (text.includes("~")) return "OpenBSD's ~ is not supported; choose a value";
-  if (
-    fields.some((field, at) => field.includes("?") && (field !== "?" || (at !== 3 && at !== 5)))
-  ) {
-    return '"?" can only stand for the day of the month or of the week';
+  // In a time field, some dialects read it as the time at which they started.
+  if (fields.some((field, at) => field.includes("?") && (field !== "?" || at < 3))) {
+    return '"?" can only stand for a whole field of the date; write *';
   }
   return daysFault(fields[3] as string, fields[5] as string, hasSeconds);
 }
@@ -42,14 +41,21 @@ function daysFault(day: string, weekday: string, hasSeconds: boolean): string | 
   if (weekday === "L") return "Quartz's L as a weekday is not supported; write SAT";
   if (/(^\+?|,)\w+\//.test(weekday)) return "a step over weekdays needs a range, like MON-FRI/2";
   const numbers = weekday.replace(/[#/]\d+/g, "").match(/\d+/g)?.map(Number) ?? [];
-  if (hasSeconds && day === "?" && numbers.length > 0 && !numbers.includes(0)) {
+  // Quartz has no weekday 0, and writes the working week as 2-6.
+  const mayBeQuartz = numbers.length > 0 && !numbers.includes(0) && !/^1-[57]$/.test(weekday);
+  if (hasSeconds && day === "?" && mayBeQuartz) {
     return "weekday 1 is Sunday in Quartz but Monday in Spring and cron; use names, like MON";
   }
   if ([day, weekday].some((field) => field === "*" || field === "?") || weekday.startsWith("+")) {
     return undefined;
   }
-  const isVixie = day.startsWith("*") || weekday.startsWith("*");
-  if (!hasSeconds && !isVixie) return undefined;
+  if (/^(\*\/1|1-31)$/.test(day) && /^(\*\/1|0-[67]|1-7)$/.test(weekday)) return undefined;
+  // With seconds, most dialects take either day too. But 1-7 with MON means the first Monday.
+  const [, first, last] = /^(\d+)-(\d+)$/.exec(day) ?? [];
+  const meansBoth = hasSeconds
+    ? Number(last) - Number(first) === 6
+    : day.startsWith("*") || weekday.startsWith("*");
+  if (!meansBoth) return undefined;
   return `${hasSeconds ? "Spring" : "Vixie cron"} needs both day fields to match here, and ` +
     `others either; write +${weekday} for both, or set two schedules for either`;
 }

@@ -96,6 +96,13 @@ Deno.test("other cron dialects are read correctly or refused by name", async () 
     "0 9 ? * 7": "01-03T09:00 01-10T09:00",
     "0 9 2 * THU": "01-02T09:00 01-07T09:00",
     "0 0 9 1-7 * +MON": "01-04T09:00 02-01T09:00",
+    // Version 0.2.0 read these as their authors meant them.
+    "0 0 9 2,15 * THU": "01-02T09:00 01-07T09:00",
+    "0 0 9 ? * 1-5": "01-01T09:00 01-04T09:00",
+    "0 0 9 ? * 1-7": "01-01T09:00 01-02T09:00",
+    "0 9 */1 * */1": "01-01T09:00 01-02T09:00",
+    "0 9 1 ? *": "01-01T09:00 02-01T09:00",
+    "0 0 9 * * ? ?": "01-01T09:00 01-02T09:00",
     "@weekly": "01-03T00:00 01-10T00:00",
   };
   const from = Date.parse("2100-01-01");
@@ -117,7 +124,9 @@ Deno.test("other cron dialects are read correctly or refused by name", async () 
     "cron(0 12 * * ? *)": "AWS",
     "rate(5 minutes)": "--every",
     "0 0 9 1-7 * MON": "Spring",
+    "0 0 9 15-21 * FRI": "Spring",
     "0 9 */2 * MON": "Vixie",
+    "0 9 */1 * MON": "Vixie",
     "0 9 * * 1/2": "weekdays",
     "H/15 * * * *": "Jenkins",
     "0 H(0-7) * * THU": "Jenkins",
