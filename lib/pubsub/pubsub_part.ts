@@ -189,7 +189,16 @@ export class PubSub implements Part {
     const events = expand(runs).map(({ topic, body }) => encoder.encode(topic, body));
     const timeoutMs = Math.max(1, (deadline - this.#node.ports.clock.now()) * PASSED_TIME);
     const publication = { events, isAwaited, timeoutMs, traceparent, principal };
-    return this.#publish(publication, isAwaited ? call.signal : undefined);
+    if (!isAwaited) return this.#publish(publication);
+    return this.#publish(publication, call.signal).catch((thrown) => {
+      const error = ClusterError.from(thrown);
+      if (error.code !== "QUEUE_FULL" || call.rights?.allows({ action: "see" }) !== false) {
+        throw thrown;
+      }
+      // The queue's name needs `see`.
+      const message = "A queue that is bound to the topic is full; try again later";
+      throw ClusterError.from({ ...error.toJSON(), message });
+    });
   }
 
   /** `signal` ends the wait for room, of a publisher that has gone. */

@@ -101,3 +101,15 @@ Deno.test("a transaction tells a token without see no queue names", async () => 
     for (const text of told) assert(/no queue/.test(text) && !text.includes("payroll"), text);
   });
 });
+
+Deno.test("a full queue is not named to a publisher without see", async () => {
+  await inFolder(async (folder) => {
+    await using node = await SecuredNode.start(folder);
+    await node.out("queue create payroll --topics pay --max-jobs 1");
+    await node.out("role blind publish:pay");
+    await node.out("publish pay 1 --wait");
+    assertStringIncludes((await node.run("publish pay 2 --wait")).err, "payroll");
+    const { err } = await node.run("publish pay 2 --wait", await node.token("blind"));
+    assert(/is full/.test(err) && !err.includes("payroll"), err);
+  });
+});
