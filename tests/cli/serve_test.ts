@@ -86,3 +86,16 @@ Deno.test("what cannot be run is said before anything is joined", async () => {
   ]);
   await Deno.remove(file);
 });
+
+Deno.test("serve --http serves the HTTP API", async () => {
+  await using ada = await found({ name: "ada" });
+  const at = ["--clusterip", ada.address, "--profile", "local"];
+  const serving = startProgram(["serve", "odd", ...at, "--http", "0", "--", ...COMMAND]);
+  try {
+    const [url] = /http:\/\/[\w.:]+/.exec(await serving.line(/http:\/\//)) ?? [];
+    assertStringIncludes(await (await fetch(`${url}/api/v1/members`)).text(), '"ada"');
+  } finally {
+    serving.signal();
+    await serving.done;
+  }
+});

@@ -238,7 +238,10 @@ export async function queuesOf(
 }
 
 /** What speaks HTTP; loaded only where it is wanted. */
-async function httpParts(args: ParsedArguments, context: CommandContext): Promise<FurtherPart[]> {
+export async function httpParts(
+  args: ParsedArguments,
+  context: CommandContext,
+): Promise<FurtherPart[]> {
   if (args.text("http") === undefined && args.texts("http-name").length === 0) return [];
   const { httpOf } = await import("../startup/http_part.ts");
   return await httpOf(args, context);

@@ -15,6 +15,7 @@ import { UsageError } from "../exit_code.ts";
 import {
   checkOptions,
   engineOf,
+  httpParts,
   NODE_FLAGS,
   nodeOptionsOf,
   queuesOf,
@@ -134,6 +135,7 @@ export const serveCommand: Command = {
         ...await queuesOf(args, context),
         ...await resourceParts(args, context),
         programs,
+        ...await httpParts(args, context),
       ],
       security,
       folder,
