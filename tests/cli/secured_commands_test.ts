@@ -29,7 +29,7 @@ Deno.test("an admin sees and changes roles, tokens and the authority by commands
       [[], "one of --voter, --join and --role"],
       [["--voter", "--join"], "one of --voter, --join and --role"],
       [["--role", "shop", "--uses", "2"], "--uses applies only to join tokens"],
-      [["--join", "--expires", "2h"], "at most 1h"],
+      [["--join", "--expires", "367d"], "to 366d"],
     ];
     for (const [args, words] of table) {
       const { code, err } = await ask("token", "create", ...args);

@@ -101,3 +101,13 @@ Deno.test("a role that cannot do what it says is refused or explained", async ()
     assertStringIncludes(err, "last admin token");
   });
 });
+
+Deno.test("a token may last longer than an hour", async () => {
+  await inFolder(async (folder) => {
+    await using node = await SecuredNode.start(folder);
+    for (const kind of ["--role client", "--join"]) {
+      const token = JSON.parse(await node.out(`token create ${kind} --expires 90d --json`));
+      assertEquals(token.expiresAt - token.createdAt, 90 * 86_400_000);
+    }
+  });
+});

@@ -1,12 +1,13 @@
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { CLIENT_FLAGS, durationOf, integerOf } from "../arguments/flag_values.ts";
+import { CLIENT_FLAGS, integerOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { askSecurity } from "../access/security_request.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 import { isInteger, isJsonObject, type JsonObject, readListing } from "../../core/mod.ts";
 import { isPrivileged, scopeFault } from "../../security/rules/mod.ts";
+import { periodOf } from "./queues/mod.ts";
 
 /** `muster token …`: who may come into a secured cluster, and use it. */
 export const tokenCommand: Command = {
@@ -86,7 +87,7 @@ async function wishOf(args: ParsedArguments, context: CommandContext): Promise<J
   if (wishes.length !== 1) {
     throw new UsageError("Specify exactly one of --voter, --join and --role ROLE");
   }
-  const lifeMs = durationOf(args, "expires");
+  const lifeMs = periodOf(args, "expires", 1);
   const uses = integerOf(args, "uses");
   if (roles.length === 0) {
     const kind = args.isOn("voter") ? "voter" : "join";
