@@ -7,6 +7,7 @@
  * | the IO interfaces                           | `ports.ts`, `processes.ts`, `link_security.ts` |
  * | pure state machines, and their runner       | `machine.ts`, `machine_runner.ts` |
  * | sleep, retry, yielding to the event loop    | `retry.ts`                        |
+ * | limiting concurrent tasks                   | `semaphore.ts`                    |
  * | abort and end signals                       | `on_abort.ts`, `ending.ts`        |
  * | preloading lazy modules                     | `load_soon.ts`                    |
  * | synchronous event emitter                   | `signal.ts`                       |
@@ -67,6 +68,7 @@ export * from "./renewed_map.ts";
 export * from "./retry.ts";
 export * from "./rolling_counts.ts";
 export * from "./secrets.ts";
+export * from "./semaphore.ts";
 export * from "./signal.ts";
 export * from "./text.ts";
 export * from "./time_text.ts";

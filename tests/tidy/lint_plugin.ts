@@ -48,6 +48,7 @@ const WAITING_FILES: ReadonlySet<string> = new Set([
   "lib/core/ending.ts",
   "lib/core/listing.ts",
   "lib/core/retry.ts",
+  "lib/core/semaphore.ts",
   "lib/core/sql.ts",
 ]);
 const WAITING: ReadonlySet<string> = new Set(["async", "await", "Promise"]);

@@ -4,6 +4,7 @@ import {
   type JsonObject,
   type Message,
   type Millis,
+  Semaphore,
 } from "../../core/mod.ts";
 import { type MemberView, readMembersView } from "../../wire/mod.ts";
 import { ASKED_MS, MEMBERS_ASKED } from "./limits.ts";
@@ -57,21 +58,19 @@ export async function askEach<Answer>(
   members: readonly MemberView[],
   ask: (member: MemberView, timeoutMs: Millis) => Promise<Answer>,
 ): Promise<MemberAnswers<Answer>> {
-  const waiting = [...members];
+  const slots = new Semaphore(MEMBERS_ASKED);
   const answers: { member: AskedMember; answer: Answer }[] = [];
   const silent: SilentMember[] = [];
-  const askNext = async () => {
-    for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-      const member = { id: next.id, name: next.name };
-      try {
-        answers.push({ member, answer: await ask(next, Math.min(access.timeoutMs, ASKED_MS)) });
-      } catch (thrown) {
-        const error = ClusterError.from(thrown);
-        if (error.code !== "UNKNOWN_SERVICE") silent.push({ member, error });
-      }
+  const askOne = async (next: MemberView) => {
+    const member = { id: next.id, name: next.name };
+    try {
+      answers.push({ member, answer: await ask(next, Math.min(access.timeoutMs, ASKED_MS)) });
+    } catch (thrown) {
+      const error = ClusterError.from(thrown);
+      if (error.code !== "UNKNOWN_SERVICE") silent.push({ member, error });
     }
   };
-  await Promise.all(Array.from({ length: MEMBERS_ASKED }, askNext));
+  await Promise.all(members.map((member) => slots.run(() => askOne(member))));
   answers.sort((a, b) => a.member.name.localeCompare(b.member.name));
   return { answers, silent };
 }

@@ -7,6 +7,7 @@ import {
   type Millis,
   parseAddress,
   type Ports,
+  Semaphore,
 } from "../../core/mod.ts";
 import type { MembersView, MemberView } from "../../wire/mod.ts";
 import { Client } from "../client.ts";
@@ -56,18 +57,17 @@ export async function clusterStatus(
   const giveUpAt = ports.clock.now() + timeoutMs;
   const members = view.members.filter(({ state }) => state !== "left" && state !== "guest");
   const answers = new Map<string, JsonObject | ClusterError>();
-  const waiting = members.filter(({ state }) => state !== "dead");
-  const askNext = async (): Promise<void> => {
-    for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-      const leftMs = () => Math.round(giveUpAt - ports.clock.now());
-      const relayed = next.role === "observer" && leftMs() > 1
-        ? await relay?.requestOf(next.id, { type: "status" }, Math.ceil(leftMs() / 2))
-          .catch(() => undefined)
-        : undefined;
-      answers.set(next.id, relayed ?? await statusOf(ports, next, leftMs()));
-    }
+  const asked = members.filter(({ state }) => state !== "dead");
+  const slots = new Semaphore(MEMBERS_ASKED);
+  const askOne = async (next: MemberView): Promise<void> => {
+    const leftMs = () => Math.round(giveUpAt - ports.clock.now());
+    const relayed = next.role === "observer" && leftMs() > 1
+      ? await relay?.requestOf(next.id, { type: "status" }, Math.ceil(leftMs() / 2))
+        .catch(() => undefined)
+      : undefined;
+    answers.set(next.id, relayed ?? await statusOf(ports, next, leftMs()));
   };
-  await Promise.all(Array.from({ length: MEMBERS_ASKED }, askNext));
+  await Promise.all(asked.map((member) => slots.run(() => askOne(member))));
   const master = view.master === null ? undefined : answers.get(view.master);
   const lags = master === undefined || master instanceof ClusterError ? {} : lagsOf(master);
   return members.map((member) => memberStatus(member, answers.get(member.id), lags));

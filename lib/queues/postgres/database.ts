@@ -7,6 +7,7 @@ import {
   onAbort,
   type OpenSqlPool,
   OUTCOME_UNKNOWN,
+  Semaphore,
   Signal,
   sleep,
 } from "../../core/mod.ts";
@@ -39,29 +40,6 @@ export interface CallOptions {
   readonly isRelayed?: boolean;
 }
 
-/** Admits a bounded number of operations at once, in order. */
-class Slots {
-  readonly #waiting: (() => void)[] = [];
-  #free: number;
-
-  constructor(count: number) {
-    this.#free = count;
-  }
-
-  async run<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#free > 0) this.#free--;
-    else if (this.#waiting.length >= MAX_WAITING) {
-      throw new ClusterError("OVERLOADED", "too many requests are waiting");
-    } else await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
-      return await work();
-    } finally {
-      if (this.#waiting.length === 0) this.#free++;
-      else this.#waiting.shift()?.();
-    }
-  }
-}
-
 /** Executes operations on whichever server is the primary. */
 export class Database {
   /** Its address without credentials. */
@@ -75,8 +53,8 @@ export class Database {
   readonly #address: DatabaseAddress;
   readonly #open: OpenSqlPool;
   readonly #clock: Clock;
-  readonly #puts = new Slots(PUT_CONNECTIONS);
-  readonly #others = new Slots(OTHER_CONNECTIONS);
+  readonly #puts = new Semaphore(PUT_CONNECTIONS);
+  readonly #others = new Semaphore(OTHER_CONNECTIONS);
   readonly #closed = new AbortController();
   readonly #pending = new Set<Promise<void>>();
   #connecting: Promise<void> | undefined;
@@ -114,7 +92,11 @@ export class Database {
       // Two members must not wait for each other's slots.
       if (isRelayed && this.#primary === undefined) throw this.#unavailable(this.#failure);
     }
-    return await (ENQUEUES.test(op) ? this.#puts : this.#others).run(async () => {
+    const slots = ENQUEUES.test(op) ? this.#puts : this.#others;
+    if (slots.waiting >= MAX_WAITING) {
+      throw new ClusterError("OVERLOADED", "too many requests are waiting");
+    }
+    return await slots.run(async () => {
       const session = this.#primary?.session;
       if (session === undefined) {
         const failure = this.#unavailable(this.#failure);

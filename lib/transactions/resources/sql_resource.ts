@@ -3,6 +3,7 @@ import {
   ClusterError,
   messageOf,
   type Millis,
+  Semaphore,
   type SqlConnection,
   type SqlPool,
 } from "../../core/mod.ts";
@@ -37,8 +38,7 @@ export abstract class SqlResource implements Resource {
   readonly #name: string;
   readonly #own: SqlPool;
   readonly #handlers: SqlPool;
-  readonly #waiting: (() => void)[] = [];
-  #free = CONNECTIONS;
+  readonly #slots = new Semaphore(CONNECTIONS);
   /** The latest failure to reach the server, which also fails the statements that were waiting. */
   #outage: { error: unknown } | undefined;
 
@@ -138,10 +138,9 @@ export abstract class SqlResource implements Resource {
 
   /** Runs statements on one connection, and returns the rows of the last. */
   protected async query<Row>(...statements: string[]): Promise<Row[]> {
-    if (this.#waiting.length >= TX_BATCH) throw this.#named("too many statements are waiting");
+    if (this.#slots.waiting >= TX_BATCH) throw this.#named("too many statements are waiting");
     const outage = this.#outage;
-    if (this.#free-- <= 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
+    return await this.#slots.run(async () => {
       if (this.#outage !== outage) throw this.#outage?.error;
       const connection = await this.#take(this.#own, this.setup).catch((error) => {
         this.#outage = { error };
@@ -150,12 +149,7 @@ export abstract class SqlResource implements Resource {
       const rows = await this.#run<Row>(connection, statements);
       connection.release(false);
       return rows;
-    } catch (error) {
-      throw this.#named(error);
-    } finally {
-      this.#free++;
-      this.#waiting.shift()?.();
-    }
+    }).catch((error) => Promise.reject(this.#named(error)));
   }
 
   /** No connection to a replica enters a pool: there it would outlast the failover. */
