@@ -26,8 +26,8 @@
  * | `end`       | when the answer came, or when the client gave up                                         |
  * | `error`     | why it is not `true`, for people                                                         |
  *
- * `tests/linearizability/checker.ts` judges such a file, too; `scripts/dev/maelstrom/README.md` says
- * how Jepsen's checkers and Porcupine do.
+ * `tests/linearizability/checker.ts` judges such a file, too; `scripts/dev/maelstrom/README.md`
+ * says how Jepsen's checkers and Porcupine do.
  */
 import { parseAddress, randomBelow, randomBetween, SeededRandom } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
