@@ -5,9 +5,16 @@ import { CLIENT_FLAGS, integerOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { askSecurity } from "../access/security_request.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
-import { isInteger, isJsonObject, type JsonObject, readListing } from "../../core/mod.ts";
+import {
+  isInteger,
+  isJsonObject,
+  type JsonObject,
+  messageOf,
+  type Millis,
+  parsePeriod,
+  readListing,
+} from "../../core/mod.ts";
 import { isPrivileged, scopeFault } from "../../security/rules/mod.ts";
-import { periodOf } from "./queues/mod.ts";
 
 /** `muster token …`: who may come into a secured cluster, and use it. */
 export const tokenCommand: Command = {
@@ -34,6 +41,8 @@ export const tokenCommand: Command = {
 
 /** Milliseconds that a token for a machine lasts unless told otherwise: an hour, to start it. */
 const JOIN_LIFE_MS = 3_600_000;
+/** The longest `--expires` in milliseconds: enough for a yearly rotation. */
+const LONGEST_LIFE_MS = 366 * 86_400_000;
 
 /** `muster token create`: a new token, which is printed this once. */
 const tokenCreateCommand: Command = {
@@ -81,13 +90,26 @@ const tokenCreateCommand: Command = {
   },
 };
 
+function lifetimeOf(args: ParsedArguments): Millis | undefined {
+  const text = args.text("expires");
+  if (text === undefined) return undefined;
+  let lifeMs: Millis;
+  try {
+    lifeMs = parsePeriod(text);
+  } catch (error) {
+    throw new UsageError(messageOf(error));
+  }
+  if (lifeMs > 0 && lifeMs <= LONGEST_LIFE_MS) return lifeMs;
+  throw new UsageError(`Invalid ${args.sourceOf("expires")} "${text}": expected 1ms to 366d`);
+}
+
 async function wishOf(args: ParsedArguments, context: CommandContext): Promise<JsonObject> {
   const roles = args.texts("role");
   const wishes = [args.isOn("voter"), args.isOn("join"), roles.length > 0].filter((each) => each);
   if (wishes.length !== 1) {
     throw new UsageError("Specify exactly one of --voter, --join and --role ROLE");
   }
-  const lifeMs = periodOf(args, "expires", 1);
+  const lifeMs = lifetimeOf(args);
   const uses = integerOf(args, "uses");
   if (roles.length === 0) {
     const kind = args.isOn("voter") ? "voter" : "join";
