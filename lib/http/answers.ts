@@ -1,12 +1,9 @@
 import { type ClusterError, type ErrorCode, isInDoubt, type Json } from "../core/mod.ts";
 
-/** Statuses after which the same request may do better, soon. */
+/** Statuses that invite a retry. */
 const PASSING: ReadonlySet<number> = new Set([429, 503]);
 
-/**
- * What every answer says to a browser: take nothing from elsewhere, stand in no frame, guess no
- * types, keep nothing.
- */
+/** Security headers for every response: no foreign resources, framing, sniffing or caching. */
 const SAFETY: Readonly<Record<string, string>> = {
   "Content-Security-Policy":
     "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -16,7 +13,7 @@ const SAFETY: Readonly<Record<string, string>> = {
   "Cache-Control": "no-store",
 };
 
-/** An answer with a body of that type. */
+/** A response with the security headers. */
 export function answer(
   body: BodyInit | null,
   type: string,
@@ -29,7 +26,7 @@ export function answer(
   });
 }
 
-/** A document: one line of JSON. */
+/** A response with one line of JSON. */
 export function jsonAnswer(
   document: unknown,
   status = 200,
@@ -39,10 +36,8 @@ export function jsonAnswer(
 }
 
 /**
- * An error, as `{"code","message","retryable"}`, and `details` if there are any.
- *
- * What may have been done is no refusal: clients and proxies make a request again by themselves
- * that is answered with 503 and `Retry-After`.
+ * An error response: `{"code","message","retryable"}`, plus any `details`. An in-doubt request gets
+ * 504 instead of 429 or 503, which clients and proxies retry automatically.
  */
 export function errorAnswer(error: ClusterError): Response {
   const usual = statusOf(error);
@@ -53,7 +48,7 @@ export function errorAnswer(error: ClusterError): Response {
   });
 }
 
-/** The status that a condition of the cluster is answered with (RFC 9110, 15). */
+/** The HTTP status of each error code (RFC 9110, 15). */
 const STATUS: Readonly<Record<ErrorCode, number>> = {
   BAD_MESSAGE: 400,
   BAD_REQUEST: 400,
@@ -127,7 +122,7 @@ const STATUS: Readonly<Record<ErrorCode, number>> = {
   TX_UNKNOWN: 504,
 };
 
-/** The status of an error; a code of a program's own, or of a later version, is a failure of it. */
+/** Unknown codes, from an application or a newer version, map to 500. */
 function statusOf({ code }: ClusterError): number {
   return Object.hasOwn(STATUS, code) ? STATUS[code as ErrorCode] : 500;
 }

@@ -24,7 +24,7 @@ export async function streamAnswer(
   const startTimer = (): void => {
     if (!isAnswered) timer = clock.setTimer(STREAM_QUIET_MS, () => overdue.resolve(true));
   };
-  // nginx stops passing a request's body on once the response has begun.
+  // nginx stops forwarding a request's body once the response has started.
   const chunks = readFed(stream, input === undefined ? [] : followedBy(input, startTimer));
   if (input === undefined) startTimer();
   const stopListening = onAbort(signal, stream.cancel);

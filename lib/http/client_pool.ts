@@ -3,39 +3,35 @@ import { CALL_TIMEOUT_MS, type Clock, ClusterError, type Millis, type Timer } fr
 import { HTTP_SPARE_TOKENS, HTTP_TOKENS, TOKEN_IDLE_MS } from "./limits.ts";
 import type { SurveyAccess } from "../client/surveys/mod.ts";
 
-/** Connects to the node itself, with that token; `undefined`: without one. */
+/** Connects to this node, with a token or without. */
 export type ConnectAs = (token: string | undefined) => Promise<Client>;
 
 interface PooledClient {
   readonly client: Promise<Client>;
-  /** Once it is connected. */
   connected: Client | undefined;
-  /** Requests that it is used for now. */
+  /** Requests in flight. */
   requests: number;
-  /** When the last of them ended. */
+  /** When the last request ended. */
   usedAt: Millis;
 }
 
 /**
- * Links to the node itself, one for each token that requests show. A request so is a program's like
- * any other: the node judges what its token may do, and there is no other way in from here.
+ * Connections to this node, one per token. Every HTTP request uses one, so the node authorizes it
+ * exactly like any other client's.
  */
 export class ClientPool {
   readonly #clock: Clock;
   readonly #connect: ConnectAs;
   readonly #isWatched: (client: Client) => boolean;
   readonly #check: (token: string) => Promise<void>;
-  /** By token; the one that was used last is the last. */
+  /** By token, least recently used first. */
   readonly #clients = new Map<string | undefined, PooledClient>();
   #timer: Timer | undefined;
   #isStopped = false;
 
   /**
-   * Connects when the first request comes.
-   *
-   * @param isWatched whether streams go over a link: it is not idle then.
-   * @param check rejects with why a token is worth nothing: such a one opens no link, and takes the
-   * place of none.
+   * @param isWatched whether a connection feeds event streams, and so is not idle.
+   * @param check rejects an invalid token before it can open or evict a connection.
    */
   constructor(
     clock: Clock,
@@ -50,11 +46,10 @@ export class ClientPool {
   }
 
   /**
-   * Does something with the link of a token. The link stays open until that has ended.
+   * Runs `work` on a token's connection, which stays open meanwhile.
    *
-   * @param mayWait whether the work may keep the link busy for long: it gets no spare link then.
-   * @throws {ClusterError} why the node does not take the token; `OVERLOADED` when too many others
-   * are in use.
+   * @param mayWait whether `work` may take long; if so, it cannot use the spare connections.
+   * @throws {ClusterError} if the token is refused, or `OVERLOADED` if too many are in use.
    */
   async use<Result>(
     token: string | undefined,
@@ -76,15 +71,12 @@ export class ClientPool {
     }
   }
 
-  /**
-   * The link of a token, if it is open: for what needs no answer of the node. That does not count
-   * as use, which would keep it open.
-   */
+  /** A token's connection, if it is open. This does not reset its idle time. */
   linked(token: string | undefined): Client | undefined {
     return this.#clients.get(token)?.connected;
   }
 
-  /** Closes all links, and opens no more. */
+  /** Closes all connections, permanently. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -106,7 +98,7 @@ export class ClientPool {
     return pooled;
   }
 
-  /** Lets a token become busy. A new one replaces the link that was idle for longest, if any. */
+  /** Checks the limit on busy tokens. A new token evicts the least recently used idle one. */
   #makeRoom(token: string | undefined, mostBusy: number): void {
     if (this.#clients.size < HTTP_TOKENS) return;
     const own = this.#clients.get(token);
@@ -140,15 +132,15 @@ export class ClientPool {
   }
 }
 
-/** Who sent a request, as the node knows it by the token that was shown. */
+/** A request's sender, identified by its token. */
 export interface Caller extends SurveyAccess {
-  /** A link to the node that may do what the token may. */
+  /** A connection with the token's rights. */
   readonly client: Client;
-  /** The trace that the request belongs to, as it says itself. */
+  /** The request's trace context. */
   readonly traceparent?: string | undefined;
 }
 
-/** A caller whose questions may take so long each. */
+/** Creates a caller. `timeoutMs` applies to each request. */
 export function callerOf(
   client: Client,
   timeoutMs: Millis = CALL_TIMEOUT_MS,

@@ -1,21 +1,21 @@
 import type { JsonObject } from "../core/mod.ts";
 import { EVENTS_KEPT } from "./limits.ts";
 
-/** An event, by an id that a reader resumes from. */
+/** An event, with an ID that a reader can resume from. */
 export interface KeptEvent {
-  /** `RUN.NUMBER`: which run of the node, and how many events it had so far. */
+  /** `RUN.NUMBER`: the node's run, and the event's sequence number in it. */
   readonly id: string;
   /** As `muster watch --json` prints it. */
   readonly event: JsonObject;
 }
 
-/** The latest events of a node, for those who come late or lost their link. */
+/** A node's recent events, for readers that connect late or reconnect. */
 export class EventLog {
   readonly #run: string;
   readonly #events: KeptEvent[] = [];
   #count = 0;
 
-  /** @param run what tells this run of the node from another: numbers begin anew in each. */
+  /** `run` identifies this run of the node, since sequence numbers restart in each. */
   constructor(run: string) {
     this.#run = run;
   }
@@ -25,7 +25,7 @@ export class EventLog {
     return `${this.#run}.${this.#count}`;
   }
 
-  /** Keeps an event, and forgets the oldest one when there are too many. */
+  /** Appends an event, evicting the oldest if the log is full. */
   add(event: JsonObject): KeptEvent {
     this.#count++;
     const kept = { id: this.last, event };
@@ -35,11 +35,8 @@ export class EventLog {
   }
 
   /**
-   * The events behind one.
-   *
-   * @param id of the last that the reader had; `undefined`: it had none.
-   * @returns all that there are for an id of another run, or one that is forgotten; `isWhole` says
-   * whether none is missing between.
+   * The events after `id`, or all of them if `id` is absent, evicted or from another run. `isWhole`
+   * is false if some may be missing.
    */
   since(id: string | undefined): { events: readonly KeptEvent[]; isWhole: boolean } {
     const [, run, number] = /^(.+)\.(\d{1,15})$/.exec(id ?? "") ?? [];

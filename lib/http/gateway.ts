@@ -24,39 +24,34 @@ import { openStream, type Stream } from "../streams/mod.ts";
 import { streamAnswer } from "./call_stream.ts";
 import { addTopicRoutes } from "./topic_routes.ts";
 
-/** What the gateway answers from. */
+/** The gateway's dependencies. */
 export interface GatewaySources extends ViewSources {
-  /** Time. */
   readonly clock: Clock;
-  /** Which requests are of other sites. */
   readonly guard: RequestGuard;
-  /** Links to the node, with the token of each request. */
   readonly clients: ClientPool;
-  /** Whether the node can be used. */
   readonly readiness: Readiness;
-  /** Whether requests have to show a token. */
+  /** Whether requests need a token. */
   readonly isSecured: boolean;
   /** Where operator actions are logged. */
   readonly events: EventSink;
   /** What a token may do, in a secured cluster. */
   grantOf(token: string): Promise<TokenGrant> | undefined;
-  /** How late the event loop has been lately, in milliseconds. */
+  /** The recent event loop lag. */
   lagMs(): number;
-  /** The node's numbers as Prometheus reads them. */
+  /** Formats a member's metrics for Prometheus. */
   metricsOf(answer: unknown): string;
 }
 
-/** What `/metrics` is asked by. */
+/** The query parameters of `/metrics`. */
 const METRICS_FIELDS = ["node"];
 
-/** Answers HTTP requests to a node: see the door of this folder for what there is. */
+/** Handles a node's HTTP requests. `mod.ts` lists the routes. */
 export class Gateway {
   readonly #sources: GatewaySources;
   readonly #app: Hono<WithCaller> = new Hono();
   readonly #pages: MetricsPages;
   readonly #lanes = new RequestLanes();
 
-  /** Lays the routes. */
   constructor(sources: GatewaySources) {
     this.#sources = sources;
     const app = this.#app;
@@ -69,7 +64,7 @@ export class Gateway {
     app.use("/metrics", (context, next) => this.#identify(context, next));
     this.#pages = new MetricsPages(sources.clock, sources.metricsOf);
     app.get("/metrics", taking(...METRICS_FIELDS), async ({ req, var: { caller: { client } } }) => {
-      // One member tells the numbers of all: nobody has to open a port of each.
+      // One member can serve every member's metrics, so only it needs an HTTP port.
       return await this.#pages.of(client, req.query("node") ?? client.node.id);
     });
     const grantOf = async ({ headers }: Request) =>
@@ -95,10 +90,10 @@ export class Gateway {
     );
   }
 
-  /** Answers a request; at once, when nothing has to be asked for it. */
+  /** Handles a request, synchronously if the node need not be called. */
   handle(request: Request): Response | Promise<Response> {
     const url = URL.parse(request.url);
-    // A request line may have anything for a URL.
+    // The request line may hold an invalid URL.
     if (url === null) {
       return errorAnswer(new ClusterError("BAD_REQUEST", "The request has no valid URL"));
     }
@@ -109,8 +104,8 @@ export class Gateway {
   }
 
   /**
-   * The page of metrics that another scrape with this token has just had. Where many scrape a node,
-   * most of them end here, at half of what the way over the routes costs.
+   * The fast path for `/metrics`: a page cached for this token. With many scrapers, most requests
+   * end here, at half the cost of the router.
    */
   #keptPage(request: Request, { searchParams }: URL): Response | undefined {
     const { guard, clients, isSecured } = this.#sources;
@@ -122,7 +117,7 @@ export class Gateway {
     return client && this.#pages.kept(client, searchParams.get("node") ?? client.node.id);
   }
 
-  /** Admits a request to its lane, and finds out who sent it. The node checks its rights. */
+  /** Admits a request to its lane and authenticates it. The node checks its rights. */
   async #identify(
     context: Context<WithCaller>,
     next: Next,
@@ -140,7 +135,7 @@ export class Gateway {
     await this.#lanes.run(lane, () => clients.use(token, serve, lane.mayWait));
   }
 
-  /** The members, where everybody may see them and the node knows them. */
+  /** The members for the initial HTML, on an unsecured cluster only. */
   async #membersForAnybody(): Promise<MembersDocument | undefined> {
     const { clients, isSecured, now } = this.#sources;
     if (isSecured) return undefined;
@@ -151,7 +146,7 @@ export class Gateway {
         (client) => membersDocument(callerOf(client), filter, now()),
       );
     } catch {
-      // It is joining: the page says so as soon as its script runs.
+      // The node is still joining, which the page's script will report.
       return undefined;
     }
   }
@@ -163,7 +158,7 @@ export class Gateway {
     return answer(status === 200 ? "ok\n" : "late\n", "text/plain; charset=utf-8", status);
   }
 
-  /** Whether a request shows a token that the node takes. */
+  /** Whether the request has a valid token. */
   async #isGood(headers: Headers): Promise<boolean> {
     try {
       return await this.#sources.clients.use(tokenOf(headers), () => true, false);
@@ -172,7 +167,7 @@ export class Gateway {
     }
   }
 
-  /** A client that has not identified itself gets codes alone: messages name members. */
+  /** An unauthenticated client gets only the codes, because the messages name members. */
   async #ready({ headers }: Request): Promise<Response> {
     const { readiness, isSecured } = this.#sources;
     const reasons = await readiness.reasons();
@@ -199,11 +194,7 @@ function tokenIn(headers: Headers): string | undefined {
   return /^Bearer +(\S+)$/i.exec(headers.get("authorization") ?? "")?.[1];
 }
 
-/**
- * The token of a request.
- *
- * @throws {ClusterError} `UNAUTHENTICATED` when it has none.
- */
+/** The token of a request. Throws `UNAUTHENTICATED` if it has none. */
 function tokenOf(headers: Headers): string {
   const token = tokenIn(headers);
   if (token !== undefined) return token;
@@ -215,7 +206,7 @@ function tokenOf(headers: Headers): string {
 
 const CALL = "/api/v1/call";
 
-/** `POST /api/v1/call/SERVICE`: the body goes in, and the reply's comes out. */
+/** `POST /api/v1/call/SERVICE`: calls a service with the request's body. */
 function addCallRoute(app: Hono<WithCaller>, clock: Clock): void {
   const fields = taking("node", "key", "timeout", "idempotent", "stream", "input", "idle");
   app.post(`${CALL}/*`, fields, async ({ req, var: { caller } }) => {
@@ -233,7 +224,7 @@ function addCallRoute(app: Hono<WithCaller>, clock: Clock): void {
       idempotent: booleanField("idempotent", idempotent) || undefined,
       traceparent: caller.traceparent,
       tracestate: req.header("tracestate"),
-      // Without it the service's policy may say how long a call takes.
+      // Without ?timeout, the service's policy may set the timeout.
       timeoutMs: timeout === undefined ? undefined : durationIn("timeout", timeout),
     };
     const { client } = caller;

@@ -15,7 +15,7 @@ interface Sample {
   readonly queues: ReadonlyMap<string, QueueCounts>;
 }
 
-/** Samples the cluster's metrics even while nobody watches, so that charts open with a past. */
+/** Samples the cluster's metrics continuously, so that charts open with recent history. */
 export class History {
   readonly #clock: Clock;
   readonly #access: SurveyAccess;

@@ -28,9 +28,9 @@ import { LiveFeeds } from "./live_feeds.ts";
 import { Readiness, type ReadyParts } from "./readiness.ts";
 import { RequestGuard } from "./request_guard.ts";
 
-/** The parts of a node that its gateway stands on. */
+/** The node's parts that the gateway uses. */
 interface HttpParts extends ReadyParts {
-  /** Who comes in. */
+  /** Validates tokens. */
   readonly acceptor: Pick<Acceptor, "checkToken">;
   /** The members whose metrics the history samples. */
   readonly members: { all(): MembersView };
@@ -38,30 +38,26 @@ interface HttpParts extends ReadyParts {
   readonly rpc: { readonly client: MemberCalls };
 }
 
-/** Something that listens for HTTP. */
+/** A listening HTTP server. */
 export interface HttpListener {
-  /** Where, with the port that was given for port 0. */
+  /** The bound address, with port 0 resolved. */
   readonly address: Address;
-  /** Takes no more requests, and ends those that are under way. */
+  /** Stops accepting requests, and ends those in flight. */
   close(): Promise<void>;
 }
 
-/** What the part needs of its machine beside what every node has. */
+/** The I/O that this part needs beyond a node's usual ports. */
 export interface HttpWorld {
-  /**
-   * Listens for HTTP.
-   *
-   * @throws {ClusterError} `ADDRESS_TAKEN` or `NOT_PERMITTED`, saying what to do.
-   */
+  /** Starts an HTTP server. Throws `ADDRESS_TAKEN` or `NOT_PERMITTED`. */
   listen(
     address: Address,
     handle: (request: Request) => Response | Promise<Response>,
   ): HttpListener;
-  /** Connects to the node itself, with that token. */
+  /** Connects to this node with the token. */
   connect(node: Address, token: string | undefined): Promise<Client>;
 }
 
-/** The status page of a node, and its interface for programs over HTTP. */
+/** The part that serves the web console and the HTTP API. */
 export class HttpPart implements Part {
   readonly name = "http";
   readonly #node: HostNode;
@@ -79,7 +75,7 @@ export class HttpPart implements Part {
   #listener: HttpListener | undefined;
   #gateway: Gateway | undefined;
 
-  /** Keeps what happens from now on, and listens after `start`. */
+  /** Starts recording events. It listens only after `start`. */
   constructor(node: HostNode, parts: HttpParts, plan: HttpPlan, world: HttpWorld) {
     const { clock, ids } = node.ports;
     this.#node = node;
@@ -105,7 +101,7 @@ export class HttpPart implements Part {
     this.#stopListening = node.events.listen((event) => this.#happened(event));
   }
 
-  /** Where the page is; `undefined` before it listens. */
+  /** The console's URL; `undefined` before `start`. */
   get url(): string | undefined {
     const address = this.#listener?.address;
     return address === undefined ? undefined : `http://${formatAddress(address)}/`;
@@ -125,7 +121,7 @@ export class HttpPart implements Part {
     }
     const listener = this.#world.listen(
       address,
-      // No request is heard before this turn ends, and with it there is a gateway.
+      // No request can arrive before this tick ends, and by then the gateway exists.
       (request) => (this.#gateway as Gateway).handle(request),
     );
     this.#listener = listener;
@@ -169,7 +165,7 @@ export class HttpPart implements Part {
   }
 
   #happened(event: NodeEvent): void {
-    // Programs write as much as they like: `muster logs` has that.
+    // Program output is unbounded, and available through `muster logs`.
     if (event.event === "line") return;
     // Anyone with `see` reads these events.
     if (quotesApplication(event)) {
@@ -184,33 +180,29 @@ export class HttpPart implements Part {
   }
 }
 
-/** Where a node reaches itself. */
+/** The address at which a node can dial itself. */
 function reachedAt({ local }: HostNode): Address {
   const { host, port } = parseAddress(local.ownAddress.bound);
   return { host: isWildcard(host) ? "127.0.0.1" : host, port };
 }
 
-/** The port of an address without one. */
+/** The default port. */
 const HTTP_PORT = 8080;
 
-/** Where HTTP is spoken, and under which names. */
+/** Where to serve HTTP, and under which host names. */
 export interface HttpPlan {
-  /** The address to listen at; port 0: any free one. */
+  /** The listen address; port 0 means any free port. */
   readonly address: Address;
-  /**
-   * Names other than loopback addresses by which it may be asked for, as `HOST[:PORT]`: those of a
-   * proxy.
-   */
+  /** Allowed `HOST[:PORT]` names besides loopback, such as a proxy's. */
   readonly names: readonly string[];
 }
 
 /**
- * Reads where a node is to speak HTTP.
+ * Parses the HTTP settings.
  *
  * @param text `PORT`, `HOST` or `HOST:PORT`.
- * @param names by which a proxy asks for it.
- * @param sources what errors call the two.
- * @throws {TypeError} when it makes no sense, or others could read tokens on their way.
+ * @param sources the two settings' names, for error messages.
+ * @throws {TypeError} if they are invalid or would expose tokens on the network.
  */
 export function readHttpPlan(
   text: string,
@@ -230,7 +222,7 @@ export function readHttpPlan(
   return { address, names };
 }
 
-/** Port 0 is any free one, which nobody could dial: an address of the cluster never has it. */
+/** Also accepts port 0, which `parseTypedAddress` rejects because it cannot be dialled. */
 function addressIn(text: string, source: string): Address {
   const [, host = "", port] = /^(?:(.*):)?(\d{1,5})$/.exec(text) ?? [];
   const isAnyPort = port !== undefined && Number(port) === 0;

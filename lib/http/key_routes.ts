@@ -24,15 +24,14 @@ import type { Caller } from "./client_pool.ts";
 import { booleanField, integerField, taking } from "./query_fields.ts";
 import { jsonOf, restOf } from "./request_body.ts";
 
-/** Whose a request is: a route finds it in its context. */
+/** The Hono environment that gives routes the request's caller. */
 export interface WithCaller {
   Variables: { caller: Caller };
 }
 
-/** Where keys are read and written. */
 const KEYS = "/api/v1/kv";
 
-/** The shared state: `GET`, `PUT` and `DELETE` of keys, as `muster kv` does it. */
+/** Adds the key-value routes, which mirror `muster kv`. */
 export function addKeyRoutes(app: Hono<WithCaller>, clock: Clock): void {
   app.get(
     KEYS,
@@ -73,7 +72,7 @@ export function addKeyRoutes(app: Hono<WithCaller>, clock: Clock): void {
       await changeOf(caller, key, revision + 1, waitMs, req.raw.signal);
       ({ result: { entry } } = await read());
     }
-    // As with the command, that there is no such key is an answer.
+    // As in `muster kv get --json`, a missing key is `null` and not an error document.
     if (entry === null) return jsonAnswer(null, 404);
     const headers = { ETag: `"${entry.modRevision}"` };
     return known === entry.modRevision
@@ -161,10 +160,7 @@ function readingOf({ revision, stale }: Readonly<Record<string, string | undefin
   };
 }
 
-/**
- * The revision that `If-Match` names, or that `If-None-Match: *` wants no key to be there (RFC
- * 9110, 13.1).
- */
+/** The precondition of `If-Match: REVISION` or `If-None-Match: *` (RFC 9110, 13.1). */
 function expectedBy(headers: Headers): { revision: number } | { absent: true } | undefined {
   const match = headers.get("if-match");
   const noneMatch = headers.get("if-none-match");
@@ -175,13 +171,13 @@ function expectedBy(headers: Headers): { revision: number } | { absent: true } |
   throw new ClusterError("BAD_REQUEST", "Use If-Match: REVISION, or If-None-Match: *");
 }
 
-/** The revision of an `ETag`; a proxy that compresses answers has made a weak one of it. */
+/** The revision in an `ETag`. A compressing proxy may have made the tag weak. */
 function revisionIn(tag: string | null | undefined): number | undefined {
   const [, revision] = /^(?:W\/)?"?(\d{1,16})"?$/.exec(tag ?? "") ?? [];
   return revision === undefined ? undefined : integerField("revision", revision);
 }
 
-/** How long `?wait=` says that a change may take to come; 0: nobody waits. */
+/** The long-poll duration of `?wait=`; 0 if absent. */
 function waitIn(text: string | undefined): Millis {
   if (text === undefined) return 0;
   try {
@@ -191,7 +187,7 @@ function waitIn(text: string | undefined): Millis {
   }
 }
 
-/** Resolves when a key has changed since a revision, or has not for so long. */
+/** Resolves when the key changes at or after `fromRevision`, or after `waitMs`. */
 async function changeOf(
   { client, timeoutMs }: Caller,
   key: string,

@@ -3,17 +3,14 @@ import { nearestOf } from "../core/mod.ts";
 import { answer, jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
 
-/** Characters of a path that an error quotes, and that are compared with the known ones. */
+/** Characters of a path that an error quotes and compares with known paths. */
 const QUOTED = 100;
 
-/**
- * Answers what no route takes (RFC 9110, 9.3.7 and 15.5.6): which methods a path knows, or that it
- * is none.
- */
+/** Answers an unmatched request with 404, or the path's methods (RFC 9110, 9.3.7 and 15.5.6). */
 export function unroutedAnswer({ routes }: Hono<WithCaller>, request: Request): Response {
   const { method } = request;
   const path = new URL(request.url).pathname;
-  // What looks at requests before a route does takes all methods.
+  // Skip middleware, which is registered for all methods.
   const taken = routes.filter((route) => route.method !== "ALL");
   const methods = new Set(
     taken.filter((route) => isAt(route.path, path)).map((route) => route.method),

@@ -6,40 +6,38 @@ import type { EventLog, KeptEvent } from "./event_log.ts";
 import { HTTP_STREAMS, MEMBERS_PAUSE_MS, NUMBERS_MS, STREAM_WAITING_BYTES } from "./limits.ts";
 import { SSE_KEEP_ALIVE, sseEvent } from "./streamed_answer.ts";
 
-/** All streams of events, by the link to the node that their token has. */
+/** All event streams, grouped by their token's connection to the node. */
 export class LiveFeeds {
   readonly #clock: Clock;
   readonly #log: EventLog;
   readonly #feeds = new Map<Client, LiveFeed>();
   #streams = 0;
 
-  /** @param log what happened so far, for those that resume. */
   constructor(clock: Clock, log: EventLog) {
     this.#clock = clock;
     this.#log = log;
   }
 
-  /** How many streams there are. */
+  /** The number of open streams. */
   get streams(): number {
     return this.#streams;
   }
 
-  /** Whether streams go over that link to the node. */
+  /** Whether any stream uses this connection. */
   isWatched(client: Client): boolean {
     return (this.#feeds.get(client)?.size ?? 0) > 0;
   }
 
-  /** Something happened: it is kept, and told to all. */
+  /** Records an event and sends it to all streams. */
   happened(event: JsonObject): void {
     const kept = this.#log.add(event);
     for (const feed of this.#feeds.values()) feed.happened(kept);
   }
 
   /**
-   * Begins a stream: the members as they are, what the reader missed, then what happens.
+   * Opens a stream: the current members, the events after `lastId`, then live events.
    *
-   * @param lastId of the last event that the reader had.
-   * @throws {ClusterError} `OVERLOADED`, or why the members may not be seen.
+   * @throws {ClusterError} `OVERLOADED`, or the error from listing the members.
    */
   async open(
     caller: Caller,
@@ -59,9 +57,9 @@ export class LiveFeeds {
         feed.remove(ended);
       });
       feed.add(stream);
-      // What happened while the node was asked for the members belongs to a new stream, too.
+      // A new stream also gets the events that occurred while the members were fetched.
       const { events } = this.#log.since(lastId ?? lastBefore);
-      // A reader that has an id never asks for what is before it: the last one has to come last.
+      // A reader resumes after the last ID it saw, so the newest ID must be sent last.
       const id = events.length === 0 ? this.#log.last : undefined;
       stream.send(encodedEvent("members", members, id));
       for (const { id, event } of events) stream.send(encodedEvent("event", event, id));
@@ -89,12 +87,12 @@ export class LiveFeeds {
   }
 }
 
-/** Events after which the members are others, or look otherwise. */
+/** Events that change the member list. */
 const OF_MEMBERS: ReadonlySet<unknown> = new Set(["member", "master", "voters", "guest"]);
 
 /**
- * What all streams of one token are told: the members as they change, what happens, and numbers
- * each second. It ends when the token may not see that any more: its watch at the node ends then.
+ * Feeds one token's streams with member lists, events and statistics. It ends when its watch on the
+ * node ends, as happens when the token loses its rights.
  */
 class LiveFeed {
   readonly #clock: Clock;
@@ -104,7 +102,6 @@ class LiveFeed {
   #nextNumbers: Timer | undefined;
   #nextMembers: Timer | undefined;
 
-  /** Asks for nothing before the first stream. */
   constructor(clock: Clock, caller: Caller, numbers: ClusterNumbers) {
     this.#clock = clock;
     this.#caller = caller;
@@ -112,35 +109,32 @@ class LiveFeed {
     void this.#watch();
   }
 
-  /** How many streams there are. */
   get size(): number {
     return this.#streams.size;
   }
 
-  /** Tells a stream from now on. */
   add(stream: EventStream): void {
     this.#streams.add(stream);
     if (this.#streams.size === 1) void this.#tellNumbers();
   }
 
-  /** A stream has ended; without any there is nothing to ask for. */
+  /** Polling stops with the last stream. */
   remove(stream: EventStream): void {
     this.#streams.delete(stream);
     if (this.#streams.size === 0) this.#rest();
   }
 
-  /** Something happened. */
   happened({ id, event }: KeptEvent): void {
     this.#tell("event", event, id);
     if (this.size > 0 && OF_MEMBERS.has(event["event"])) this.changed();
   }
 
-  /** The members may be others than those that streams were told: they are told soon. */
+  /** Schedules resending the member list. */
   changed(): void {
     this.#nextMembers ??= this.#clock.setTimer(MEMBERS_PAUSE_MS, () => void this.#tellMembers());
   }
 
-  /** Ends all streams, saying why. */
+  /** Ends all streams with an error event. */
   end(error: ClusterError): void {
     this.#tell("error", error.toJSON());
     for (const stream of [...this.#streams]) stream.close();
@@ -158,12 +152,12 @@ class LiveFeed {
     this.#nextMembers = undefined;
     const filter = { state: undefined, tags: {} };
     const members = await membersDocument(this.#caller, filter, this.#clock.wallTime())
-      // The link has ended, or the token may not ask any more: the watch sees that, too.
+      // The connection closed or the token lost its rights; `#watch` handles both.
       .catch(() => undefined);
     if (members !== undefined) this.#tell("members", members);
   }
 
-  /** Each look begins so long after the last has ended: a slow cluster is not asked more often. */
+  /** The interval starts when a poll ends, so polls never pile up on a slow cluster. */
   async #tellNumbers(): Promise<void> {
     this.#nextNumbers = undefined;
     const numbers = await this.#numbers.look(this.#caller).catch(() => undefined);
@@ -173,7 +167,7 @@ class LiveFeed {
     this.#nextNumbers = this.#clock.setTimer(NUMBERS_MS, () => void this.#tellNumbers());
   }
 
-  /** Watches as the token's owner may, for as long as the link lives. */
+  /** Holds a watch only to detect a closed connection or lost rights. */
   async #watch(): Promise<void> {
     try {
       for await (const _ of this.#caller.client.stream({ type: "watch" }));
@@ -191,23 +185,18 @@ class LiveFeed {
 
 const ENCODER = new TextEncoder();
 
-/**
- * An event as it is sent: made once for all readers.
- *
- * @param id what a reader resumes from; `undefined`: from where it was.
- */
+/** Encodes an event once for all readers. Without `id`, their resume position is unchanged. */
 export function encodedEvent(event: string, data: object, id?: string): Uint8Array<ArrayBuffer> {
   return ENCODER.encode(sseEvent(event, data, id));
 }
 
 /** One reader of server-sent events (WHATWG HTML, 9.2). */
 export class EventStream {
-  /** What goes to the reader. */
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   readonly #closed: (stream: EventStream) => void;
   #reader: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>> | undefined;
 
-  /** @param closed told once, when the reader has gone or was too slow, or `close` was called. */
+  /** `closed` is called once, when the reader disconnects or is too slow, or on `close`. */
   constructor(closed: (stream: EventStream) => void) {
     this.#closed = closed;
     this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
@@ -219,8 +208,8 @@ export class EventStream {
   }
 
   /**
-   * Sends what `encodedEvent` made. A reader that leaves too much unread is closed: it comes again,
-   * and resumes. One that has read all before may get any event, however many members it tells of.
+   * Sends an encoded event. A reader that falls too far behind is disconnected, and can resume. One
+   * that has caught up accepts an event of any size, such as a large member list.
    */
   send(event: Uint8Array<ArrayBuffer>): void {
     const hasReadAll = this.#reader?.desiredSize === STREAM_WAITING_BYTES;
@@ -228,7 +217,7 @@ export class EventStream {
     if (!hasReadAll && (this.#reader?.desiredSize ?? 1) <= 0) this.close();
   }
 
-  /** Ends it; what was sent before is read all the same. */
+  /** Closes the stream. The reader still gets what is buffered. */
   close(): void {
     const reader = this.#reader;
     this.#end();

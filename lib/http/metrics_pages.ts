@@ -6,42 +6,40 @@ import { answer } from "./answers.ts";
 import { METRICS_KEPT_MS } from "./limits.ts";
 
 interface KeptPage {
-  /** When the member was asked: the numbers are no older. */
+  /** When the member was queried, which bounds the data's age. */
   readonly askedAt: Millis;
   readonly coming: Promise<Response>;
-  /** Once it has come. It is never sent itself, so that there can always be another copy of it. */
+  /** Set once received. Only clones are sent, since a body can be read only once. */
   page?: Response;
 }
 
 const ENCODER = new TextEncoder();
 
 /**
- * The numbers of members as Prometheus reads them. Scrapes that come soon after another share its
- * page: a member is asked, its numbers are printed, and the answer is made once for all of them.
+ * Members' metrics in the Prometheus format. Scrapes that are close in time share one page, which
+ * is fetched and formatted once.
  */
 export class MetricsPages {
   readonly #clock: Clock;
   readonly #print: (answer: unknown) => string;
-  /** By the link of a token, since each sees what its token may see, then by the member. */
+  /** By connection, since tokens have different rights, and then by member. */
   readonly #pages = new WeakMap<Client, Map<string, KeptPage>>();
 
-  /** @param print makes the text of what a member answers. */
   constructor(clock: Clock, print: (answer: unknown) => string) {
     this.#clock = clock;
     this.#print = print;
   }
 
-  /** The page of a member, if another scrape has just had it. */
+  /** A member's cached page, if it is fresh. */
   kept(client: Client, node: string): Response | undefined {
     const kept = this.#pages.get(client)?.get(node);
     return kept === undefined || this.#isOld(kept) ? undefined : kept.page?.clone();
   }
 
   /**
-   * The page of a member. Its numbers are at most `METRICS_KEPT_MS` older than the request.
+   * The page of a member, given by name, address or ID. It is at most `METRICS_KEPT_MS` old.
    *
-   * @param node its name, address or id.
-   * @throws {ClusterError} when the member does not answer, or the token may not see it.
+   * @throws {ClusterError} if the member does not answer, or the token lacks the right.
    */
   async of(client: Client, node: string): Promise<Response> {
     const pages = this.#pages.get(client) ?? new Map<string, KeptPage>();
@@ -56,7 +54,7 @@ export class MetricsPages {
       kept.page = await kept.coming;
       return kept.page.clone();
     } catch (error) {
-      // The next one asks again.
+      // Do not cache a failure.
       if (pages.get(node) === kept) pages.delete(node);
       throw error;
     }

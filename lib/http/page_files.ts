@@ -12,9 +12,8 @@ const MEDIA_TYPES: Readonly<Record<string, string>> = {
 };
 
 /**
- * The page itself, with the members as they are: so much is there without scripts, too.
- *
- * @param members `undefined`: nobody may see them who has not shown a token.
+ * The console's HTML, with the members prerendered so that they show without JavaScript. `members`
+ * is `undefined` if listing them needs a token or failed.
  */
 export function pageAnswer(members: MembersDocument | undefined): Response {
   const rows = members?.members.filter(isShown).map(({ name, state, role, address }) =>
@@ -42,7 +41,7 @@ function isShown({ state, role, superseded, removed }: MemberView): boolean {
   return (state !== "left" || role === "voter") && superseded !== true && removed !== true;
 }
 
-/** A file of the page. */
+/** Serves a file under `/assets/`. */
 export function pageFile(path: string): Response {
   const name = path.slice("/assets/".length);
   const file = Object.hasOwn(ASSETS, name) ? ASSETS[name] : undefined;

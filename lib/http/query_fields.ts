@@ -13,8 +13,8 @@ import { quoted } from "./request_guard.ts";
 const COMPARED = 100;
 
 /**
- * Refuses requests to a route whose query has other fields than these, or one of them twice: a
- * `?timout=5s` that is passed over would be a call without the bound that somebody relies on.
+ * Rejects unknown or repeated query parameters. Ignoring a typo like `?timout=5s` would silently
+ * drop a limit that the caller relies on.
  */
 export function taking(...known: readonly string[]): MiddlewareHandler {
   return async ({ req }, next) => {
@@ -38,22 +38,14 @@ function checkEncoding(url: string): void {
   }
 }
 
-/**
- * Reads a boolean query field: `?stale` alone is true.
- *
- * @throws {ClusterError} `BAD_REQUEST` when the value is not a boolean.
- */
+/** Reads a boolean parameter, or throws `BAD_REQUEST`. `?stale` alone is true. */
 export function booleanField(name: string, value: string | undefined): boolean {
   if (value === undefined || /^(?:false|0|no|off)$/i.test(value)) return false;
   if (/^(?:true|1|yes|on|)$/i.test(value)) return true;
   throw new ClusterError("BAD_REQUEST", `?${name} is true or false, not ${quoted(value)}`);
 }
 
-/**
- * Reads an integer that is not negative.
- *
- * @throws {ClusterError} `BAD_REQUEST` for anything else.
- */
+/** Reads a non-negative integer, or throws `BAD_REQUEST`. */
 export function integerField(name: string, text: string): number {
   const number = /^\d{1,16}$/.test(text) ? Number(text) : NaN;
   if (isInteger(number, 0)) return number;
@@ -63,7 +55,7 @@ export function integerField(name: string, text: string): number {
   );
 }
 
-/** What is wrong with the fields of a query, where those are known. */
+/** The error for an unknown or repeated query parameter, if any. */
 export function fieldsFault(
   query: URLSearchParams,
   known: readonly string[],
@@ -71,7 +63,7 @@ export function fieldsFault(
   const names = [...query.keys()];
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) {
-    // There are few known ones, so that it is found soon: anybody may send thousands.
+    // Not quadratic even for thousands of parameters: all are among the few known names.
     const twice = names.find((name, at) => names.indexOf(name) !== at);
     return twice === undefined
       ? undefined

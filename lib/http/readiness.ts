@@ -5,38 +5,37 @@ import type { HostNode } from "../part/mod.ts";
 import type { SharedState } from "../state/mod.ts";
 import { READY_KEPT_MS } from "./limits.ts";
 
-/** The parts of a node that say whether it can be used. */
+/** The node's parts that the readiness check uses. */
 export interface ReadyParts {
-  /** Who leads. */
+  /** Knows the master. */
   readonly consensus: Pick<Leadership, "leader">;
-  /** What needs a majority. */
+  /** Serves the quorum read. */
   readonly state: Pick<SharedState, "kv">;
 }
 
-/** What keeps a node from being of use: `code` and `message` of an error. */
+/** Why a node is not ready. */
 export interface UnreadyReason {
-  /** Stable: programs match on it. */
+  /** A stable error code. */
   readonly code: string;
-  /** For people. */
+  /** A human-readable explanation. */
   readonly message: string;
 }
 
 /**
- * Whether a node can be used: it is a member, knows a master, and a majority of the voters answers.
- * The last is seen by a read that needs one, as `muster health` does it.
+ * A node is ready if it is a member, knows the master and reaches a quorum. As in `muster health`,
+ * a linearizable read tests the quorum.
  */
 export class Readiness {
   readonly #node: HostNode;
   readonly #parts: ReadyParts;
   #found: { readonly at: Millis; readonly reasons: Promise<UnreadyReason[]> } | undefined;
 
-  /** Looks when it is asked. */
   constructor(node: HostNode, parts: ReadyParts) {
     this.#node = node;
     this.#parts = parts;
   }
 
-  /** Why the node is of no use now, if it is not. What was found just before is told again. */
+  /** Why the node is not ready; empty if it is. The result is cached briefly. */
   reasons(): Promise<UnreadyReason[]> {
     const now = this.#node.ports.clock.now();
     if (this.#found === undefined || now >= this.#found.at + READY_KEPT_MS) {

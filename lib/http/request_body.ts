@@ -2,10 +2,9 @@ import { type Clock, ClusterError, type Json, lossIn, messageOf } from "../core/
 import { HTTP_BODY_BYTES, HTTP_BODY_MS } from "./limits.ts";
 
 /**
- * The JSON of a request; `undefined` when it has no body.
+ * Parses a request's JSON body; `undefined` if it is empty.
  *
- * @throws {ClusterError} `TOO_LARGE`, `TIMEOUT` when it comes too slowly, or `BAD_REQUEST` when it
- * is not JSON, or something of it would be lost.
+ * @throws {ClusterError} `TOO_LARGE`, `TIMEOUT`, or `BAD_REQUEST` if invalid or lossy to parse.
  */
 export async function jsonOf(request: Request, clock: Clock): Promise<Json | undefined> {
   const text = await textOf(request, clock);
@@ -65,7 +64,7 @@ function parse(text: string, what: string): Json {
 }
 
 async function textOf({ headers, body }: Request, clock: Clock): Promise<string> {
-  // What is announced as too large is not read at all.
+  // Refuse a body declared as too large without reading it.
   if (Number(headers.get("content-length")) > HTTP_BODY_BYTES) throw tooLarge();
   if (body === null) return "";
   const bytes = await bytesOf(body, clock);
@@ -76,7 +75,7 @@ async function textOf({ headers, body }: Request, clock: Clock): Promise<string>
   }
 }
 
-/** All bytes of a body. One that never ends would keep its place among the requests for ever. */
+/** Reads a whole body, with a deadline so that a stalled one cannot hold its slot forever. */
 async function bytesOf(
   body: ReadableStream<Uint8Array<ArrayBuffer>>,
   clock: Clock,
@@ -85,7 +84,7 @@ async function bytesOf(
   let isLate = false;
   const timer = clock.setTimer(HTTP_BODY_MS, () => {
     isLate = true;
-    // The read that waits ends with this.
+    // This ends the pending read.
     void reader.cancel().catch(() => {});
   });
   const chunks: Uint8Array<ArrayBuffer>[] = [];
@@ -109,9 +108,8 @@ function tooLarge(): ClusterError {
 }
 
 /**
- * What a path has behind a prefix, as text: a key, a member or a service, with any characters.
- *
- * @throws {ClusterError} `BAD_REQUEST` when it is not text in UTF-8.
+ * The decoded path after `prefix`: a key, member or service name with any characters. Throws
+ * `BAD_REQUEST` if it is not percent-encoded UTF-8.
  */
 export function restOf(url: string, prefix: string): string {
   // `URL` would resolve `..` and turn `\` into `/`, and so name another key. Segments are counted

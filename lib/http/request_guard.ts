@@ -1,39 +1,36 @@
 import { ClusterError } from "../core/mod.ts";
 
-/** Characters of what was sent that an error quotes. */
+/** Characters of input that an error quotes. */
 const QUOTED = 100;
-/** What browsers say of requests that no other site made (Fetch Metadata). */
+/** The `Sec-Fetch-Site` values of requests that no other site made (Fetch Metadata). */
 const OWN_SITES: ReadonlySet<string> = new Set(["same-origin", "none"]);
 
 /**
- * Keeps other web sites from using the gateway by the browser of somebody who may.
+ * Protects the gateway from CSRF and DNS rebinding.
  *
- * A browser sends any site's requests to loopback. What a site cannot change are `Host`, in HTTP/2
- * `:authority`, which name the site that a rebound name belongs to, `Origin`, and `Sec-Fetch-Site`;
- * and a form cannot send `application/json`. Of what changes something a page may send a `POST`
- * alone without being asked whether it may (WHATWG Fetch, CORS-preflight), and that is refused.
+ * A browser lets any site send requests to loopback. A site cannot forge `Host` (`:authority` in
+ * HTTP/2), which exposes a rebound name, nor `Origin` or `Sec-Fetch-Site`. The only write that
+ * needs no CORS preflight (WHATWG Fetch) is a `POST` with a form's content type, so `POST` requires
+ * JSON.
  */
 export class RequestGuard {
   readonly #hosts: ReadonlySet<string>;
 
-  /**
-   * @param port where the gateway listens.
-   * @param names by which a proxy asks for it, as `HOST[:PORT]`.
-   */
+  /** `port` is the gateway's own, and `names` are further allowed `HOST[:PORT]` values. */
   constructor(port: number, names: readonly string[]) {
     const loopback = ["127.0.0.1", "localhost", "[::1]"].flatMap((host) =>
       port === 80 ? [host, `${host}:80`] : [`${host}:${port}`]
     );
-    // A URL never has the usual port.
+    // `URL` omits the default port.
     const inUrls = names.map((name) => new URL(`http://${name}`).host);
     this.#hosts = new Set([...loopback, ...names, ...inUrls].map((name) => name.toLowerCase()));
   }
 
   /**
-   * Why a request is refused, wherever it goes: it asks for another host.
+   * Refuses a request for another host, on any route.
    *
-   * @param asked the host of its URL: `:authority`, which stands in the place of `Host` in HTTP/2
-   * (RFC 9113, 8.3.1), or what `Host` says. Where there are both, both have to be ours.
+   * @param asked the URL's host, from `Host` or HTTP/2's `:authority` (RFC 9113, 8.3.1). If a
+   * request has both, both must be allowed.
    */
   hostFault(asked: string, headers: Headers): ClusterError | undefined {
     const names = [headers.get("host") ?? asked, asked];
@@ -46,7 +43,7 @@ export class RequestGuard {
     );
   }
 
-  /** Why a request to the interface for programs is refused. */
+  /** Refuses a cross-site API request, or a `POST` that is not JSON. */
   siteFault({ method, headers, url }: Request): ClusterError | undefined {
     const origin = headers.get("origin");
     if (origin !== null && hostOf(origin) !== hostOf(url)) {
@@ -70,7 +67,7 @@ function hostOf(url: string): string | undefined {
   return URL.parse(url)?.host;
 }
 
-/** What was sent, as an error quotes it. */
+/** Quotes and truncates input for an error message. */
 export function quoted(text: string): string {
   return JSON.stringify(text.length > QUOTED ? `${text.slice(0, QUOTED)}…` : text);
 }

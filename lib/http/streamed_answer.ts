@@ -39,7 +39,7 @@ export function streamedAnswer(clock: Clock, isSse: boolean, source: RecordSourc
   const encoder = new TextEncoder();
   const keepAlive = isSse ? SSE_KEEP_ALIVE : NDJSON_KEEP_ALIVE;
   let timer: Timer | undefined;
-  /** Since when a record is awaited; `undefined` while the client is the one that holds up. */
+  /** Since when a record has been awaited; `undefined` while waiting for the client to read. */
   let quietSince: Millis | undefined;
   let isCancelled = false;
   // One timer serves many records, and none is left behind for a body that nobody reads.

@@ -20,11 +20,9 @@ import type { LiveFeeds } from "./live_feeds.ts";
 import { booleanField, taking } from "./query_fields.ts";
 import { restOf } from "./request_body.ts";
 
-/** What views are made of beside what the node is asked. */
+/** The views' local data sources. */
 export interface ViewSources {
-  /** What happened. */
   readonly log: EventLog;
-  /** Who is told what happens. */
   readonly feeds: LiveFeeds;
   /** Recent metrics, for charts. */
   readonly history: History;
@@ -32,7 +30,7 @@ export interface ViewSources {
   now(): number;
 }
 
-/** What a person wants to see: the documents that the commands print with `--json`. */
+/** Adds the read-only routes, which return what the commands print with `--json`. */
 export function addViewRoutes(
   app: Hono<WithCaller>,
   { log, feeds, history, now }: ViewSources,
@@ -101,7 +99,7 @@ export function addViewRoutes(
   });
 
   app.get("/api/v1/events", taking("since"), async ({ req, var: { caller } }) => {
-    // What happened is of the members: a client that may not see those is told so.
+    // The event log is local, so check that the caller has `see`.
     await caller.ask({ type: "status" });
     const { events, isWhole } = log.since(req.query("since"));
     const shown = events.map(({ id, event }): JsonObject => ({ id, ...event }));
@@ -113,7 +111,7 @@ export function addViewRoutes(
     const events = await feeds.open(caller, since);
     return answer(events, "text/event-stream", 200, {
       "Muster-Version": VERSION,
-      // nginx would keep events until it has a few kilobytes of them.
+      // Otherwise nginx buffers events until it has a few kilobytes.
       "X-Accel-Buffering": "no",
     });
   });
