@@ -16,7 +16,7 @@ import { STRANGER_FRAME_BYTES, STRANGER_QUEUE_BYTES } from "./limits.ts";
 import { errorMessage, FrameDecoder, FrameEncoder, WireError } from "../wire/mod.ts";
 import { isStranger, type TcpConnection } from "./securing.ts";
 import { TimedParser } from "./timed_parser.ts";
-import { ReadingSlice, ReadingTurns } from "./reading_turns.ts";
+import { ReadingSlice, ReadScheduler } from "./read_scheduler.ts";
 import {
   FLOOD_SLICES,
   FRAMES_A_LOOK,
@@ -37,7 +37,7 @@ export class TcpLink implements Link {
   readonly #limits: typeof TCP_LIMITS;
   readonly #decoder = new FrameDecoder();
   readonly #encoder = new FrameEncoder();
-  readonly #turns: ReadingTurns;
+  readonly #scheduler: ReadScheduler;
   readonly #parser: TimedParser;
   readonly #ended: (link: TcpLink) => void;
   #handler: LinkHandler | undefined;
@@ -75,13 +75,13 @@ export class TcpLink implements Link {
    * Takes over a connection. Reading starts once a handler is attached.
    *
    * @param ended called once, when the connection is fully closed.
-   * @param turns shared by the links of one network.
+   * @param scheduler shared by the links of one network.
    */
   constructor(
     conn: TcpConnection,
     ended: (link: TcpLink) => void,
     limits = TCP_LIMITS,
-    turns = new ReadingTurns(),
+    scheduler = new ReadScheduler(),
     standing?: Standing | ClusterError,
   ) {
     this.standing = standing;
@@ -89,8 +89,8 @@ export class TcpLink implements Link {
     this.#conn = conn;
     if (this.isStranger) this.#decoder.frameBytes = STRANGER_FRAME_BYTES;
     else conn.trust?.();
-    this.#turns = turns;
-    this.#parser = new TimedParser(turns);
+    this.#scheduler = scheduler;
+    this.#parser = new TimedParser(scheduler);
     this.#limits = limits;
     this.#ended = ended;
     this.remote = { host: conn.remoteAddr.hostname, port: conn.remoteAddr.port };
@@ -296,7 +296,7 @@ export class TcpLink implements Link {
   #received(bytes: number, room: number): void {
     const { waitsWhenDrained } = this.#limits;
     const hasWaited = waitsWhenDrained ? this.#isDrained : this.#slice.isLongAgo;
-    if (hasWaited) this.#turns.loop.looked();
+    if (hasWaited) this.#scheduler.loop.looked();
     this.#isDrained = waitsWhenDrained && bytes < room && this.#conn.isDrained !== false;
     this.#slice.received(bytes, hasWaited && this.#isDrained);
     this.#decoder.filled(bytes);
@@ -345,7 +345,7 @@ export class TcpLink implements Link {
 
   /** Whether it is busy and must wait for its turn. */
   get #mustWait(): boolean {
-    return this.#decoder.pendingBytes >= MUCH_BYTES && !this.#turns.isFree;
+    return this.#decoder.pendingBytes >= MUCH_BYTES && !this.#scheduler.isFree;
   }
 
   /**
@@ -357,9 +357,11 @@ export class TcpLink implements Link {
     if (this.#state === "open" && this.#parser.isUnfinished) {
       await this.#pause((goOn) => this.#parser.waitForPiece(goOn));
     } else if (this.#state === "open" && (++this.#slice.spent >= FLOOD_SLICES || this.#mustWait)) {
-      await this.#pause((goOn) => this.#turns.wait(goOn));
+      await this.#pause((goOn) => this.#scheduler.wait(goOn));
       this.#hasTurn = true;
-    } else if (this.#state !== "closed") await this.#pause((goOn) => this.#turns.loop.next(goOn));
+    } else if (this.#state !== "closed") {
+      await this.#pause((goOn) => this.#scheduler.loop.next(goOn));
+    }
     this.#slice.begin();
   }
 

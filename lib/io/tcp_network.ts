@@ -18,8 +18,8 @@ import {
 import { errorMessage } from "../wire/mod.ts";
 import { isOutOfFiles } from "./accept_loop.ts";
 import { missingNetFlag } from "./net_access.ts";
-import { ReadingTurns } from "./reading_turns.ts";
-import { SelfPipe } from "./loop_turns.ts";
+import { ReadScheduler } from "./read_scheduler.ts";
+import { SelfPipe } from "./loop_yielder.ts";
 import { SystemClock } from "./clock_and_entropy.ts";
 import { TCP_LIMITS, type TcpLimits } from "./tcp_limits.ts";
 import type { Securing, TcpConnection } from "./securing.ts";
@@ -54,7 +54,7 @@ export class TcpNetwork implements Network {
   readonly #strangers = new Set<TcpLink>();
   /** Opened when a link floods, and closed with the last link. */
   readonly #pipe = new SelfPipe();
-  readonly #turns = new ReadingTurns(this.#pipe);
+  readonly #scheduler = new ReadScheduler(this.#pipe);
   readonly #securing: Securing | undefined;
   readonly #clock: Pick<Clock, "setTimer">;
   readonly #sockets: Sockets;
@@ -209,7 +209,7 @@ export class TcpNetwork implements Network {
 
   #own(conn: TcpConnection, standing?: Standing | ClusterError): TcpLink {
     const ended = (link: TcpLink) => this.#disown(link);
-    const link = new TcpLink(conn, ended, this.#limits, this.#turns, standing);
+    const link = new TcpLink(conn, ended, this.#limits, this.#scheduler, standing);
     link.statusPage = this.statusPage;
     this.#links.add(link);
     const sweepMs = Math.min(SWEEP_MS, this.#limits.writeStallMs);

@@ -1,13 +1,13 @@
 import type { Millis } from "../core/mod.ts";
 import { type FrameDecoder, isCostlyJson, parseMessages, PiecewiseMessages } from "../wire/mod.ts";
-import { type ReadingTurns, TimeBudget } from "./reading_turns.ts";
+import { type ReadScheduler, TimeBudget } from "./read_scheduler.ts";
 import { FRAMES_A_LOOK, PARSE_BURST_MS, PARSE_SHARE, TIMED_CHARACTERS } from "./tcp_limits.ts";
 
 type Parsed = ReturnType<typeof parseMessages>;
 
 /** Parses one link's frames, and charges the time to its budget and to the current turn. */
 export class TimedParser {
-  readonly #turns: ReadingTurns;
+  readonly #scheduler: ReadScheduler;
   readonly #budget = new TimeBudget(PARSE_SHARE, PARSE_BURST_MS);
   /** Counts short frames, for sampling. */
   #frames = 0;
@@ -20,8 +20,8 @@ export class TimedParser {
   /** Whether messages with numbers that a double cannot hold are refused. */
   checksNumbers = true;
 
-  constructor(turns: ReadingTurns) {
-    this.#turns = turns;
+  constructor(scheduler: ReadScheduler) {
+    this.#scheduler = scheduler;
   }
 
   /** Whether a costly frame is partly parsed; see `waitForPiece`. */
@@ -55,7 +55,7 @@ export class TimedParser {
 
   /** Calls back when the next piece may be parsed. The returned function drops the frame. */
   waitForPiece(goOn: () => void): () => void {
-    this.#turns.costly.wait(this, goOn);
+    this.#scheduler.costly.wait(this, goOn);
     return () => this.drop();
   }
 
@@ -67,7 +67,7 @@ export class TimedParser {
     const begunAt = performance.now();
     this.#parsed = this.#pieces?.step();
     const now = this.#spent(begunAt, 1);
-    this.#turns.costly.spent(now - begunAt, now);
+    this.#scheduler.costly.spent(now - begunAt, now);
     if (this.#parsed !== undefined) this.drop();
     return false;
   }
@@ -75,7 +75,7 @@ export class TimedParser {
   /** Drops an unfinished frame. */
   drop(): void {
     this.#pieces = undefined;
-    this.#turns.costly.leave(this);
+    this.#scheduler.costly.leave(this);
   }
 
   /** How long the link must pause to stay within its budget. */
@@ -94,7 +94,7 @@ export class TimedParser {
     const now = performance.now();
     const ms = (now - begunAt) * times;
     this.#budget.spent(ms, now);
-    this.#turns.spent(ms);
+    this.#scheduler.spent(ms);
     return now;
   }
 }

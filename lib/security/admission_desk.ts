@@ -23,13 +23,13 @@ import {
   ADMISSIONS_WAITING,
   chainOf,
   kindOf,
+  QueuedRateLimit,
   RENEWAL_GRACE_MS,
   RENEWALS_PER_SECOND,
   RENEWALS_WAITING,
   REQUEST_CHARACTERS,
   SKEW_AGAIN_MS,
   type TokenRecord,
-  Turns,
   UNKNOWN_TOKENS_PER_SECOND,
 } from "./rules/mod.ts";
 import type { SecurityCommand } from "./security_commands.ts";
@@ -122,8 +122,8 @@ export class AdmissionDesk {
   readonly #table: AgreedTable<SecurityTable, SecurityCommand>;
   readonly #warn: (message: string) => void;
   readonly #clock: Clock;
-  readonly #admissions = new Turns(ADMISSIONS_PER_SECOND, ADMISSIONS_WAITING);
-  readonly #renewals = new Turns(RENEWALS_PER_SECOND, RENEWALS_WAITING);
+  readonly #admissions = new QueuedRateLimit(ADMISSIONS_PER_SECOND, ADMISSIONS_WAITING);
+  readonly #renewals = new QueuedRateLimit(RENEWALS_PER_SECOND, RENEWALS_WAITING);
   /** Members with a renewal in progress. */
   readonly #renewing = new Set<NodeId>();
   /** Limits the quorum reads for tokens that this replica does not know. */
@@ -237,7 +237,7 @@ export class AdmissionDesk {
   async #issue(
     subject: CertificateSubject,
     publicKey: string,
-    turns: Turns,
+    limit: QueuedRateLimit,
     token?: string,
   ): Promise<Admitted> {
     const { id: node, kind, cluster } = subject;
@@ -247,7 +247,7 @@ export class AdmissionDesk {
     // Refuse a used-up token before it costs a rate limit slot or a signature.
     const objection = this.#table.copy.objectionTo(wish);
     if (objection !== undefined) throw ClusterError.from(objection.error);
-    await this.#turn(turns);
+    await this.#waitFor(limit);
     const table = this.#table.copy;
     const signer = this.#signer(table);
     const now = this.#wallTime();
@@ -281,8 +281,8 @@ export class AdmissionDesk {
   }
 
   /** Waits for the rate limiter, since each certificate costs a signature and a commit. */
-  async #turn(turns: Turns): Promise<void> {
-    const waitMs = turns.take(this.#clock.now());
+  async #waitFor(limit: QueuedRateLimit): Promise<void> {
+    const waitMs = limit.take(this.#clock.now());
     if (waitMs === undefined) {
       throw new ClusterError("OVERLOADED", "Too many certificate requests; try again soon");
     }

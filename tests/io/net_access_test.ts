@@ -1,6 +1,6 @@
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { ClusterError, type LinkFailure } from "../../lib/core/mod.ts";
-import { SelfPipe } from "../../lib/io/loop_turns.ts";
+import { SelfPipe } from "../../lib/io/loop_yielder.ts";
 import { TcpNetwork } from "../../lib/io/mod.ts";
 import { listenError } from "../../lib/io/net_access.ts";
 import { played } from "../support/played_runtime.ts";

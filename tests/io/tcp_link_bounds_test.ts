@@ -3,7 +3,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { FRAME_BYTES, type Standing, WRITE_CHUNK_BYTES } from "../../lib/core/mod.ts";
 import { STRANGER_FRAME_BYTES, STRANGER_QUEUE_BYTES } from "../../lib/io/limits.ts";
 import { TCP_LIMITS, type TcpLimits, TcpLink } from "../../lib/io/mod.ts";
-import { ReadingTurns } from "../../lib/io/reading_turns.ts";
+import { ReadScheduler } from "../../lib/io/read_scheduler.ts";
 import { MUCH_BYTES } from "../../lib/io/tcp_limits.ts";
 import { HeldTime } from "../support/held_time.ts";
 import { frames } from "./flood.ts";
@@ -21,7 +21,7 @@ function open(limits: Partial<TcpLimits> = {}, standing?: Standing) {
   const conn = new PlayedConn();
   let ends = 0;
   const all = { ...TCP_LIMITS, ...limits };
-  const link = new TcpLink(conn, () => ends++, all, new ReadingTurns(), standing);
+  const link = new TcpLink(conn, () => ends++, all, new ReadScheduler(), standing);
   const recorder = new Recorder(link);
   return { conn, link, recorder, ends: () => ends };
 }
@@ -152,7 +152,7 @@ Deno.test("a peer that waits for room is called back when there is some, not whe
 
 Deno.test("a link that ends while it waits for its turn leaves the turn to others", async () => {
   using time = new HeldTime();
-  const turns = new ReadingTurns();
+  const turns = new ReadScheduler();
   let [begun, ended] = [0, 0];
   turns.wait = () => {
     begun++;

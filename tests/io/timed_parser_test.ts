@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import type { ReadingTurns } from "../../lib/io/reading_turns.ts";
+import type { ReadScheduler } from "../../lib/io/read_scheduler.ts";
 import { FRAMES_A_LOOK, TIMED_CHARACTERS } from "../../lib/io/tcp_limits.ts";
 import { TimedParser } from "../../lib/io/timed_parser.ts";
 import type { FrameDecoder } from "../../lib/wire/mod.ts";
@@ -16,7 +16,7 @@ function timed() {
       leave: (who: unknown) => void left.push(who),
     },
   };
-  const parser = new TimedParser(turns as unknown as ReadingTurns);
+  const parser = new TimedParser(turns as unknown as ReadScheduler);
   const frames: string[] = [];
   const decoder = { next: () => frames.shift() } as FrameDecoder;
   const withLooks = <T>(work: () => T): T => {

@@ -1,6 +1,6 @@
 import { cpuUsage } from "node:process";
 import type { Millis } from "../../core/mod.ts";
-import { TimeBudget } from "../reading_turns.ts";
+import { TimeBudget } from "../read_scheduler.ts";
 import {
   HANDSHAKE_BURST_MS,
   HANDSHAKE_PERCENT,
@@ -66,7 +66,7 @@ export class Handshakes {
  *
  * Excess handshakes wait instead of failing, since many clients may share one address.
  */
-export class StrangerTurns {
+export class HandshakeThrottle {
   /** Waiters by host, in round-robin order. */
   readonly #waiting = new Map<string, (() => void)[]>();
   readonly #budget = new TimeBudget(HANDSHAKE_PERCENT / 100, HANDSHAKE_BURST_MS);

@@ -12,7 +12,7 @@ import {
 import type { JudgedConnection, Securing, SecuringHandler, TcpConnection } from "../securing.ts";
 import { ConnDuplex, type RawConnection } from "./conn_duplex.ts";
 import { HandshakeServers, tlsOptions } from "./handshake_server.ts";
-import { Handshakes, StrangerTurns } from "./handshakes.ts";
+import { Handshakes, HandshakeThrottle } from "./handshakes.ts";
 import { TLS_FIRST_BYTE_MS } from "./limits.ts";
 import { shownCertificates } from "./shown_certificates.ts";
 import { StreamConnection } from "../stream_connection.ts";
@@ -34,7 +34,7 @@ export class TlsSecuring implements Securing {
   readonly #security: LinkSecurity;
   readonly #servers = new HandshakeServers();
   readonly #underWay = new Handshakes();
-  readonly #turns = new StrangerTurns();
+  readonly #throttle = new HandshakeThrottle();
 
   /** `security` supplies the credentials and verifies peers. */
   constructor(security: LinkSecurity) {
@@ -78,7 +78,7 @@ export class TlsSecuring implements Securing {
       return await read.finally(() => this.#underWay.heard(giveUp));
     };
     const turn = async () => {
-      if (!isMember && !isOver) await this.#turns.wait(host);
+      if (!isMember && !isOver) await this.#throttle.wait(host);
     };
     // A non-member's reads are throttled during the handshake only.
     const raw: RawConnection = {

@@ -7,7 +7,7 @@
  * | the token format                        | `token.ts`         |
  * | records of CAs, tokens and certificates | `table_records.ts` |
  * | roles and their rules                   | `permissions.ts`   |
- * | rate limiting certificate requests      | `turns.ts`         |
+ * | rate limiting certificate requests      | `queued_rate_limit.ts` |
  * | limits                                  | `limits.ts`        |
  *
  * @module
@@ -17,4 +17,4 @@ export * from "./limits.ts";
 export * from "./permissions.ts";
 export * from "./table_records.ts";
 export * from "./token.ts";
-export * from "./turns.ts";
+export * from "./queued_rate_limit.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { Handshakes, StrangerTurns } from "../../../lib/io/tls/handshakes.ts";
+import { Handshakes, HandshakeThrottle } from "../../../lib/io/tls/handshakes.ts";
 import {
   HANDSHAKE_BURST_MS,
   HANDSHAKE_PERCENT,
@@ -33,7 +33,7 @@ Deno.test("a stranger has so many at once, and another when one of them is over"
 });
 
 Deno.test("strangers' handshakes go on one in a turn of the event loop, and each host in its turn", async () => {
-  const turns = new StrangerTurns();
+  const turns = new HandshakeThrottle();
   const gone: string[] = [];
   const all = ["a", "a", "a", "b"].map((host) => turns.wait(host).then(() => gone.push(host)));
   for (let at = 0; at < 9; at++) await null;
@@ -44,7 +44,7 @@ Deno.test("strangers' handshakes go on one in a turn of the event loop, and each
 
 Deno.test("strangers that come fast wait, and none of them is turned away", async () => {
   const handshakes = new Handshakes();
-  const turns = new StrangerTurns();
+  const turns = new HandshakeThrottle();
   const begunAt = performance.now();
   let done = 0;
   const one = async () => {

@@ -16,7 +16,7 @@ const LOOK_MS = IS_DENO ? 8 : Infinity;
  * a socket or timer. A timer takes about 2 ms, which would cost a flooding link a tenth of its
  * time.
  */
-export class LoopTurns {
+export class LoopYielder {
   readonly #pipe: SelfPipe | undefined;
   readonly #waiting = new Set<() => void>();
   /** Cancels the pending forced poll. */

@@ -2,7 +2,7 @@ import { setImmediate } from "node:timers";
 import { assert, assertEquals } from "@std/assert";
 import { FRAME_BYTES } from "../../lib/core/mod.ts";
 import { READ_SLICE_MS } from "../../lib/io/limits.ts";
-import { ReadingSlice, ReadingTurns, TimeBudget } from "../../lib/io/reading_turns.ts";
+import { ReadingSlice, ReadScheduler, TimeBudget } from "../../lib/io/read_scheduler.ts";
 import { TCP_LIMITS, TcpLink } from "../../lib/io/mod.ts";
 import { Flood, frames } from "./flood.ts";
 import { until } from "./until.ts";
@@ -19,7 +19,7 @@ function costly(): string {
 }
 
 Deno.test("flooding links are read one at a time, with a quiet one between any two", async () => {
-  const turns = new ReadingTurns();
+  const turns = new ReadScheduler();
   const order: string[] = [];
   const open = (name: string, bytes: Uint8Array) => {
     const link = new TcpLink(new Flood(bytes), () => {}, TCP_LIMITS, turns);
@@ -38,7 +38,7 @@ Deno.test("flooding links are read one at a time, with a quiet one between any t
 Deno.test("a link that waits between its messages floods nowhere, also where only time tells", async () => {
   using time = new HeldTime();
   for (const waitsWhenDrained of [true, false]) {
-    const turns = new ReadingTurns();
+    const turns = new ReadScheduler();
     let asked = 0;
     turns.wait = turns.loop.next = (goOn) => {
       asked++;
@@ -64,7 +64,7 @@ Deno.test("a link that waits between its messages floods nowhere, also where onl
 });
 
 Deno.test("work that waits for a turn goes on in its order, one a turn of the event loop", async () => {
-  const turns = new ReadingTurns();
+  const turns = new ReadScheduler();
   const order: string[] = [];
   for (const name of ["a", "b", "c"]) {
     turns.wait(() => {
@@ -81,7 +81,7 @@ Deno.test("work that waits for a turn goes on in its order, one a turn of the ev
 });
 
 Deno.test("the last that gives its wait up leaves no turn behind that nobody takes", () => {
-  const turns = new ReadingTurns();
+  const turns = new ReadScheduler();
   let begun = 0;
   let ended = 0;
   turns.loop.next = () => {
@@ -100,7 +100,7 @@ Deno.test("the last that gives its wait up leaves no turn behind that nobody tak
 });
 
 Deno.test("after a long turn three times as long passes before much is read again", async () => {
-  const turns = new ReadingTurns();
+  const turns = new ReadScheduler();
   let wentOnAt = 0;
   turns.spent(30);
   const spentAt = performance.now();

@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers";
 import { assertEquals } from "@std/assert";
-import { CostlyTurns, ReadingTurns } from "../../lib/io/reading_turns.ts";
-import { LoopTurns } from "../../lib/io/loop_turns.ts";
+import { ParseScheduler, ReadScheduler } from "../../lib/io/read_scheduler.ts";
+import { LoopYielder } from "../../lib/io/loop_yielder.ts";
 import { SystemClock } from "../../lib/io/clock_and_entropy.ts";
 import { COSTLY_BURST_MS, COSTLY_SHARE } from "../../lib/io/tcp_limits.ts";
 import { HeldTime } from "../support/held_time.ts";
@@ -16,7 +16,7 @@ async function turn(): Promise<void> {
 
 Deno.test("turns follow each other at once for so long, and then wait until all sockets were looked at", async () => {
   using time = new HeldTime();
-  const turns = new LoopTurns();
+  const turns = new LoopYielder();
   const taken: string[] = [];
   turns.next(() => taken.push("first"));
   time.pass(LOOK_MS - 0.1);
@@ -44,7 +44,7 @@ Deno.test("turns follow each other at once for so long, and then wait until all 
 
 Deno.test("a turn that is given up is never taken, and the last that gives up ends the look", async () => {
   using time = new HeldTime();
-  const turns = new LoopTurns();
+  const turns = new LoopYielder();
   const taken: string[] = [];
   turns.next(() => taken.push("at once"))();
   time.pass(LOOK_MS);
@@ -62,7 +62,7 @@ Deno.test("a turn that is given up is never taken, and the last that gives up en
 
 Deno.test("much is read as long as little was parsed in a turn, and after a long one others come first", async () => {
   using time = new HeldTime();
-  const turns = new ReadingTurns();
+  const turns = new ReadScheduler();
   const isFreeAfter = async (ms: number) => {
     turns.spent(ms);
     const isFree = turns.isFree;
@@ -84,7 +84,7 @@ Deno.test("much is read as long as little was parsed in a turn, and after a long
 
 Deno.test("work that waits behind a long turn goes on when three times as much has passed, in order", async () => {
   using time = new HeldTime();
-  const turns = new ReadingTurns();
+  const turns = new ReadScheduler();
   const order: string[] = [];
   turns.spent(20);
   for (const name of ["a", "b"]) turns.wait(() => order.push(name));
@@ -98,7 +98,7 @@ Deno.test("work that waits behind a long turn goes on when three times as much h
 
 Deno.test("pieces of costly frames wait exactly for what was spent past the burst", async () => {
   using time = new HeldTime();
-  const turns = new CostlyTurns(new LoopTurns());
+  const turns = new ParseScheduler(new LoopYielder());
   const order: string[] = [];
   const [first, second] = [{}, {}];
   turns.spent(COSTLY_BURST_MS, time.now);

@@ -1,8 +1,8 @@
 import { setImmediate } from "node:timers";
 import { assert, assertEquals } from "@std/assert";
 import { FRAME_BYTES } from "../../lib/core/mod.ts";
-import { CostlyTurns, ReadingTurns } from "../../lib/io/reading_turns.ts";
-import { LoopTurns } from "../../lib/io/loop_turns.ts";
+import { ParseScheduler, ReadScheduler } from "../../lib/io/read_scheduler.ts";
+import { LoopYielder } from "../../lib/io/loop_yielder.ts";
 import { COSTLY_BURST_MS, COSTLY_SHARE } from "../../lib/io/tcp_limits.ts";
 import { TCP_LIMITS, TcpLink } from "../../lib/io/mod.ts";
 import { Flood, frames } from "./flood.ts";
@@ -14,7 +14,7 @@ function costly(type: string): string {
   return `{"type":"${type}","b":[${lists}0]}`;
 }
 
-function open(order: string[], turns: ReadingTurns, ...texts: string[]): TcpLink {
+function open(order: string[], turns: ReadScheduler, ...texts: string[]): TcpLink {
   const link = new TcpLink(new Flood(frames(...texts)), () => {}, TCP_LIMITS, turns);
   link.attach({ message: ({ type }) => order.push(type), closed: () => {} });
   return link;
@@ -28,7 +28,7 @@ Deno.test("a costly frame leaves others dozens of turns, and what follows it com
   const order: string[] = [];
   const texts = ['{"type":"before"}', costly("costly"), '{"type":"after"}'];
   const flood = new Flood(frames(...texts));
-  const link = new TcpLink(flood, () => {}, TCP_LIMITS, new ReadingTurns());
+  const link = new TcpLink(flood, () => {}, TCP_LIMITS, new ReadScheduler());
   link.attach({ message: ({ type }) => order.push(type), closed: () => {} });
   let turns = 0;
   while (order.length < 2) {
@@ -42,7 +42,7 @@ Deno.test("a costly frame leaves others dozens of turns, and what follows it com
 });
 
 Deno.test("one costly frame is under way at a time, and one whose link ends holds up nobody", async () => {
-  const turns = new ReadingTurns();
+  const turns = new ReadScheduler();
   const order: string[] = [];
   const links = ["first", "second", "third"].map((name) => open(order, turns, costly(name)));
   const quiet = open(order, turns, '{"type":"quiet"}');
@@ -55,7 +55,7 @@ Deno.test("one costly frame is under way at a time, and one whose link ends hold
 });
 
 Deno.test("a link that ends in the moment of its turn leaves the next one to others", async () => {
-  const turns = new ReadingTurns();
+  const turns = new ReadScheduler();
   const order: string[] = [];
   const wait = turns.costly.wait.bind(turns.costly);
   turns.costly.wait = (who, goOn) =>
@@ -72,7 +72,7 @@ Deno.test("a link that ends in the moment of its turn leaves the next one to oth
 });
 
 Deno.test("a link that is paused finishes a costly frame, and gives it when it goes on", async () => {
-  const turns = new ReadingTurns();
+  const turns = new ReadScheduler();
   const order: string[] = [];
   const paused = open(order, turns, costly("paused"), '{"type":"last"}');
   for (let turn = 0; turn < 10; turn++) await new Promise((resolve) => setImmediate(resolve));
@@ -88,7 +88,7 @@ Deno.test("a link that is paused finishes a costly frame, and gives it when it g
 
 Deno.test("costly frames that are not messages end their link with the reason", async () => {
   const order: string[] = [];
-  const turns = new ReadingTurns();
+  const turns = new ReadScheduler();
   const link = new TcpLink(new Flood(frames(costly("").slice(0, -1))), () => {}, TCP_LIMITS, turns);
   link.attach({
     message: () => {},
@@ -102,7 +102,7 @@ Deno.test("costly frames that are not messages end their link with the reason", 
 });
 
 Deno.test("pieces have their share of the time together, past a burst", async () => {
-  const turns = new CostlyTurns(new LoopTurns());
+  const turns = new ParseScheduler(new LoopYielder());
   const [first, second] = [{}, {}];
   const order: string[] = [];
   const begunAt = performance.now();
@@ -118,7 +118,7 @@ Deno.test("pieces have their share of the time together, past a burst", async ()
 });
 
 Deno.test("a piece has one turn for each time that it waits, whatever else waits meanwhile", async () => {
-  const turns = new CostlyTurns(new LoopTurns());
+  const turns = new ParseScheduler(new LoopYielder());
   const [first, second] = [{}, {}];
   const order: string[] = [];
   const loop = async () => {

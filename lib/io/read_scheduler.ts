@@ -1,5 +1,5 @@
 import type { Millis } from "../core/mod.ts";
-import { LoopTurns, type SelfPipe } from "./loop_turns.ts";
+import { LoopYielder, type SelfPipe } from "./loop_yielder.ts";
 import { COSTLY_BURST_MS, COSTLY_SHARE, QUIET_BYTES, WAITED_MS } from "./tcp_limits.ts";
 import { READ_SLICE_MS } from "./limits.ts";
 
@@ -15,10 +15,10 @@ const GAP = 3;
  * many links flood, quiet ones run between any two of them, and slow parsing leaves three quarters
  * of the time to other work.
  */
-export class ReadingTurns {
-  readonly loop: LoopTurns;
+export class ReadScheduler {
+  readonly loop: LoopYielder;
   /** Schedules the frames that take several turns to parse. */
-  readonly costly: CostlyTurns;
+  readonly costly: ParseScheduler;
   readonly #waiting = new Set<() => void>();
   /** Time spent parsing in this turn. */
   #spentMs: Millis = 0;
@@ -29,8 +29,8 @@ export class ReadingTurns {
   #cancel: (() => void) | undefined;
 
   constructor(pipe?: SelfPipe) {
-    this.loop = new LoopTurns(pipe);
-    this.costly = new CostlyTurns(this.loop);
+    this.loop = new LoopYielder(pipe);
+    this.costly = new ParseScheduler(this.loop);
   }
 
   /** Whether a busy link may read now. */
@@ -92,8 +92,8 @@ export class ReadingTurns {
  * Schedules a network's costly frames. They are parsed one at a time, since parsed JSON takes many
  * times the memory of its text, and one piece per event loop turn. All links share one time budget.
  */
-export class CostlyTurns {
-  readonly #loop: LoopTurns;
+export class ParseScheduler {
+  readonly #loop: LoopYielder;
   readonly #budget = new TimeBudget(COSTLY_SHARE, COSTLY_BURST_MS);
   /** Parsers with unfinished frames, the active one first, each with its pending callback. */
   readonly #queue = new Map<object, (() => void) | undefined>();
@@ -101,7 +101,7 @@ export class CostlyTurns {
   /** Cancels the wait for the next piece. */
   #cancel: (() => void) | undefined;
 
-  constructor(loop: LoopTurns) {
+  constructor(loop: LoopYielder) {
     this.#loop = loop;
   }
 

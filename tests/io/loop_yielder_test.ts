@@ -1,20 +1,20 @@
 import { assert, assertEquals } from "@std/assert";
-import { LoopTurns, SelfPipe } from "../../lib/io/loop_turns.ts";
+import { LoopYielder, SelfPipe } from "../../lib/io/loop_yielder.ts";
 
 const TURN_MS = 1;
 /** Turns of that length within which a message of others is read: half of the runtime's own. */
 const MOST_TURNS = 30;
 
 Deno.test("a peer that takes one turn after the other holds up no message of others for long", async (test) => {
-  await test.step("with a timer", () => holdsUpNobody(new LoopTurns()));
+  await test.step("with a timer", () => holdsUpNobody(new LoopYielder()));
   const pipe = new SelfPipe();
   await pipe.open();
-  await test.step("with a pipe", () => holdsUpNobody(new LoopTurns(pipe)));
+  await test.step("with a pipe", () => holdsUpNobody(new LoopYielder(pipe)));
   pipe.close();
 });
 
 /** Takes one turn of the event loop after the other, while another sends messages. */
-async function holdsUpNobody(turns: LoopTurns): Promise<void> {
+async function holdsUpNobody(turns: LoopYielder): Promise<void> {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   using other = await Deno.connect({ hostname: "127.0.0.1", port: listener.addr.port });
   using conn = await listener.accept();

@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
-import { Turns } from "../../../lib/security/rules/mod.ts";
+import { QueuedRateLimit } from "../../../lib/security/rules/mod.ts";
 
 Deno.test("a second's turns are given at once, the next at their pace, and then none", () => {
-  const turns = new Turns(4, 3);
+  const turns = new QueuedRateLimit(4, 3);
   const given = Array.from({ length: 9 }, () => turns.take(0));
   assertEquals(given, [0, 0, 0, 0, 250, 500, 750, undefined, undefined]);
   // Who was sent away takes nobody's turn.
@@ -11,7 +11,7 @@ Deno.test("a second's turns are given at once, the next at their pace, and then 
 });
 
 Deno.test("however many ask, a second has no more turns than it may", () => {
-  const turns = new Turns(10, 32);
+  const turns = new QueuedRateLimit(10, 32);
   const at: number[] = [];
   for (let now = 0; now < 10_000; now += 7) {
     for (let asked = 0; asked < 5; asked++) {

@@ -1,7 +1,7 @@
 import type { Millis } from "../../core/mod.ts";
 
 /** A token bucket rate limiter with a bounded queue, and a burst of one second's worth. */
-export class Turns {
+export class QueuedRateLimit {
   readonly #everyMs: Millis;
   readonly #burst: number;
   readonly #waiting: number;
