@@ -12,7 +12,7 @@ import {
   type Ports,
   RateLimit,
   REJECTED_PER_SECOND,
-  SharedTurns,
+  RequestYielder,
 } from "../core/mod.ts";
 import { type MembersView, type NodeEvent, readMembersView } from "../wire/mod.ts";
 import {
@@ -194,7 +194,7 @@ class MemberlessClient implements ClusterClient {
   readonly #leases: HeldLeases;
   readonly #queues: QueueClient;
   readonly #initiator: Initiator;
-  readonly #turns: SharedTurns;
+  readonly #yielder: RequestYielder;
   readonly #ports: Ports;
   readonly #offers = new Set<Offer>();
   readonly #closing = new AbortController();
@@ -223,7 +223,7 @@ class MemberlessClient implements ClusterClient {
     this.#events = new EventClient(remoteEvents(ports, client), (_code, message) => {
       if (warnings.take(ports.clock.now())) console.error(`muster: ${message}`);
     });
-    this.#turns = new SharedTurns(ports.clock);
+    this.#yielder = new RequestYielder(ports.clock);
   }
 
   get member(): string | undefined {
@@ -243,7 +243,7 @@ class MemberlessClient implements ClusterClient {
   async #call<Reply>(service: string, body: unknown, options: CallOptions): Promise<Reply> {
     checkCall(service, options);
     const request = { service, body: body as Json, inbox: this.#inbox, ...options };
-    return await this.#turns.take(() => this.#client.call(request)) as Reply;
+    return await this.#yielder.take(() => this.#client.call(request)) as Reply;
   }
 
   stream<Output = Json, Result = Json>(
@@ -347,7 +347,7 @@ class MemberlessClient implements ClusterClient {
     const { timeoutMs = this.#client.defaultTimeoutMs ?? CALL_TIMEOUT_MS, signal } = options;
     const patience = { timeoutMs, tryMs: TRY_MS, signal };
     const ask = () => this.#client.request({ type: "members" }, patience);
-    return readMembersView(await this.#turns.take(ask));
+    return readMembersView(await this.#yielder.take(ask));
   }
 
   async *watch(

@@ -86,7 +86,7 @@ const LONGEST_TURN_MS: Millis = 8;
  * node.kv.get("ready") === undefined);` would starve all IO, including the message that it waits
  * for.
  */
-export class SharedTurns {
+export class RequestYielder {
   readonly #clock: Pick<Clock, "now" | "setTimer">;
   #answers = 0;
   /** Since when the event loop is known to be blocked, if it is. */

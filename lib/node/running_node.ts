@@ -8,7 +8,7 @@ import {
   type NodeId,
   onAbort,
   type Ports,
-  SharedTurns,
+  RequestYielder,
   type Timer,
 } from "../core/mod.ts";
 import { checkDrainTimeout, removeMember, statusOf } from "../admin/mod.ts";
@@ -121,7 +121,7 @@ export class RunningNode implements Node {
   readonly life: Lifecycle;
   /** The parts. */
   readonly parts: NodeParts;
-  readonly #turns: SharedTurns;
+  readonly #yielder: RequestYielder;
 
   /** Composes the parts; `startNode` runs them. */
   constructor(ports: Ports, options: NodeOptions, further: Omit<Composition, "target">) {
@@ -134,7 +134,7 @@ export class RunningNode implements Node {
       throw error;
     }
     this.id = this.life.id;
-    this.#turns = new SharedTurns(ports.clock);
+    this.#yielder = new RequestYielder(ports.clock);
     this.stopped = this.life.stopped;
   }
 
@@ -262,7 +262,7 @@ export class RunningNode implements Node {
   }
 
   transfer(member?: string): Promise<NodeId> {
-    return this.#turns.take(async () => {
+    return this.#yielder.take(async () => {
       const { membership, state } = this.parts;
       membership.checkMember();
       const to = member === undefined ? undefined : membership.directory.find(member).id;

@@ -1,11 +1,15 @@
-import { EncodedJson, type Json, type SharedTurns } from "../core/mod.ts";
+import { EncodedJson, type Json, type RequestYielder } from "../core/mod.ts";
 import { chunkOf, MIN_CHUNK_BYTES, type Pipe } from "../streams/mod.ts";
 import type { Feed } from "./client/mod.ts";
 import { Batch } from "./fanout/mod.ts";
 import type { Subscriber } from "./subscribers.ts";
 
 /** Feeds a subscriber in this process, until `signal` is aborted. */
-export function localFeed(subscriber: Subscriber, turns: SharedTurns, signal: AbortSignal): Feed {
+export function localFeed(
+  subscriber: Subscriber,
+  yielder: RequestYielder,
+  signal: AbortSignal,
+): Feed {
   const { backlog } = subscriber;
   let taken = 0;
   const next: Feed["next"] = async () => {
@@ -23,7 +27,7 @@ export function localFeed(subscriber: Subscriber, turns: SharedTurns, signal: Ab
     }
   };
   // Handlers that publish to each other would otherwise starve the event loop.
-  return { pattern: subscriber.interest[1], next: () => turns.take(next) };
+  return { pattern: subscriber.interest[1], next: () => yielder.take(next) };
 }
 
 /** Feeds a client or a worker over its stream, as far as that has credit. */

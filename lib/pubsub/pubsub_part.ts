@@ -6,7 +6,7 @@ import {
   type Metric,
   type Need,
   OUTCOME_UNKNOWN,
-  SharedTurns,
+  RequestYielder,
 } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext, Part } from "../part/mod.ts";
@@ -109,15 +109,15 @@ export class PubSub implements Part {
 
   /** Sets no timer and sends nothing until events are used. */
   constructor(node: NodeContext, membership: MembershipService, rpc: Rpc) {
-    const turns = new SharedTurns(node.ports.clock);
+    const yielder = new RequestYielder(node.ports.clock);
     const warnings = new RateLimitedWarnings(node.ports.clock, node.events);
     this.#node = node;
     this.#rpc = rpc;
     this.#mesh = new Mesh(node, membership, rpc.client);
     this.client = new EventClient({
-      send: (publication) => turns.take(() => this.#publish(publication)),
+      send: (publication) => yielder.take(() => this.#publish(publication)),
       open: async (request, signal) => ({
-        ...localFeed(await this.#subscribe(request, "in process", signal), turns, signal),
+        ...localFeed(await this.#subscribe(request, "in process", signal), yielder, signal),
         clock: node.ports.clock,
       }),
       around: (handler) => this.#traced(handler),

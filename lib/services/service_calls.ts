@@ -1,4 +1,10 @@
-import { CALL_TIMEOUT_MS, ClusterError, type Json, type Millis, SharedTurns } from "../core/mod.ts";
+import {
+  CALL_TIMEOUT_MS,
+  ClusterError,
+  type Json,
+  type Millis,
+  RequestYielder,
+} from "../core/mod.ts";
 import {
   type CallContext,
   type CallFailure,
@@ -52,7 +58,7 @@ export class ServiceCalls implements ServiceChooser {
   readonly #rpc: Rpc;
   readonly #members: MemberChooser;
   readonly #sender: CallSender;
-  readonly #turns: SharedTurns;
+  readonly #yielder: RequestYielder;
   /** The services that were called; the one that was looked at last is the last. */
   readonly #called = new Map<string, CalledService>();
   #policies: PoliciesByService = new Map();
@@ -74,7 +80,7 @@ export class ServiceCalls implements ServiceChooser {
     this.#rpc = rpc;
     this.#members = new MemberChooser(node, membership, peers, rpc.registry);
     this.#sender = new CallSender(node, peers, rpc);
-    this.#turns = new SharedTurns(node.ports.clock);
+    this.#yielder = new RequestYielder(node.ports.clock);
     rpc.followForwards((...forwarded) => this.#forward(...forwarded));
     membership.onChange.subscribe(({ member: { id, state } }) => {
       if (state === "alive" || state === "suspect") return;
@@ -143,7 +149,7 @@ export class ServiceCalls implements ServiceChooser {
     const { tracer } = this.#rpc.registry;
     const given = options.traceparent;
     const traceparent = tracer === undefined ? given || undefined : tracer.begin(service, given);
-    return this.#turns.take(() => this.#begin(service, body, options, traceparent));
+    return this.#yielder.take(() => this.#begin(service, body, options, traceparent));
   }
 
   #begin(
@@ -282,7 +288,7 @@ export class ServiceCalls implements ServiceChooser {
       signal: signal === undefined ? context.signal : AbortSignal.any([signal, context.signal]),
     };
     // A call that is not traced begins no trace on its way.
-    return this.#turns.take(() =>
+    return this.#yielder.take(() =>
       this.#begin(
         service,
         body,

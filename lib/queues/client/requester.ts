@@ -6,7 +6,7 @@ import {
   isInteger,
   type Millis,
   type Ports,
-  SharedTurns,
+  RequestYielder,
 } from "../../core/mod.ts";
 import type { AskOptions } from "../../state/access/mod.ts";
 import { PutBatcher } from "./put_batcher.ts";
@@ -37,7 +37,7 @@ export class Requester {
   readonly #ids: Ports["ids"];
   readonly #engine: QueueEngine;
   readonly #timeoutMs: Millis;
-  readonly #turns: SharedTurns;
+  readonly #yielder: RequestYielder;
   readonly #puts: PutBatcher;
   #prefix: string | undefined;
   #requests = 0;
@@ -52,7 +52,7 @@ export class Requester {
     this.#ids = ids;
     this.#engine = engine;
     this.#timeoutMs = timeoutMs;
-    this.#turns = new SharedTurns(clock);
+    this.#yielder = new RequestYielder(clock);
     this.#puts = new PutBatcher({
       clock,
       timeoutMs,
@@ -101,6 +101,6 @@ export class Requester {
       throw new ClusterError("CANCELLED", "The request was cancelled", { cause: signal.reason });
     }
     const caller = { timeoutMs: Math.min(timeoutMs, REQUEST_WINDOW_MS / 2), signal, traceparent };
-    return await this.#turns.take(() => this.#engine.execute(request, caller));
+    return await this.#yielder.take(() => this.#engine.execute(request, caller));
   }
 }

@@ -4,7 +4,7 @@ import {
   LEADER_WAIT_MS,
   LEASE_TTL_MS,
   type Millis,
-  SharedTurns,
+  RequestYielder,
 } from "../../core/mod.ts";
 import type { StateEngine } from "./engine.ts";
 import { HeldLease, type Lease } from "./lease.ts";
@@ -17,14 +17,14 @@ export class HeldLeases {
   /** The ids of leases that wait for a lock. */
   readonly #waiting = new Set<number>();
   readonly #whyEnded: string;
-  readonly #turns: SharedTurns;
+  readonly #yielder: RequestYielder;
   #ending = new AbortController();
 
   /** `whyEnded` is the error message for leases that end because their holder stops. */
   constructor(engine: StateEngine, whyEnded = "This node is leaving the cluster") {
     this.#engine = engine;
     this.#whyEnded = whyEnded;
-    this.#turns = new SharedTurns(engine.clock);
+    this.#yielder = new RequestYielder(engine.clock);
   }
 
   /** The ids of the leases that are held, or wait for a lock. */
@@ -83,7 +83,7 @@ export class HeldLeases {
    * must yield to the event loop: otherwise a retry loop would keep the node from leaving.
    */
   #ask<T>(signal: AbortSignal | undefined, ask: (until: AbortSignal) => Promise<T>): Promise<T> {
-    return this.#turns.take(async () => {
+    return this.#yielder.take(async () => {
       checkSignal(signal);
       const { signal: ending } = this.#ending;
       try {

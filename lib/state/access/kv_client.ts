@@ -1,4 +1,4 @@
-import { copyToSend, type Json, SharedTurns, WATCH_POLL_MS } from "../../core/mod.ts";
+import { copyToSend, type Json, RequestYielder, WATCH_POLL_MS } from "../../core/mod.ts";
 import type { AskOptions, StateEngine, WatchBatch, WatchOutcome, WatchRequest } from "./engine.ts";
 import { errorOf, resultOf } from "./outcomes.ts";
 import type {
@@ -109,13 +109,13 @@ export function kvClientOf(engine: StateEngine, defaultTimeoutMs?: number): KvCl
  */
 class EngineKvClient implements KvClient {
   readonly #engine: StateEngine;
-  readonly #turns: SharedTurns;
+  readonly #yielder: RequestYielder;
   readonly #timeoutMs: number | undefined;
 
   constructor(engine: StateEngine, defaultTimeoutMs: number | undefined) {
     this.#timeoutMs = defaultTimeoutMs;
     this.#engine = engine;
-    this.#turns = new SharedTurns(engine.clock);
+    this.#yielder = new RequestYielder(engine.clock);
   }
 
   #timed(options: AskOptions): AskOptions {
@@ -124,7 +124,7 @@ class EngineKvClient implements KvClient {
   }
 
   #ask<T>(ask: (engine: StateEngine) => Promise<T>): Promise<T> {
-    return this.#turns.take(() => ask(this.#engine));
+    return this.#yielder.take(() => ask(this.#engine));
   }
 
   async get<Value = Json>(

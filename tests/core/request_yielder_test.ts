@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { SharedTurns } from "../../lib/core/mod.ts";
+import { RequestYielder } from "../../lib/core/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 
 /** Enough for several looks. */
@@ -7,7 +7,7 @@ const MANY = 1_000;
 
 Deno.test("a caller that asks in a loop waits for a turn once it has kept the others waiting for long", async () => {
   const clock = new ManualClock();
-  const turns = new SharedTurns(clock);
+  const turns = new RequestYielder(clock);
   let answers = 0;
   const ask = () => turns.take(() => Promise.resolve(++answers));
   for (let count = 0; count < MANY; count++) await ask();
@@ -25,7 +25,7 @@ Deno.test("a caller that asks in a loop waits for a turn once it has kept the ot
 
 Deno.test("a caller that leaves the others their turns never waits", async () => {
   const clock = new ManualClock();
-  const turns = new SharedTurns(clock);
+  const turns = new RequestYielder(clock);
   for (let count = 0; count < MANY; count++) {
     let isAnswered = false;
     void turns.take(() => Promise.resolve(isAnswered = true));
@@ -37,7 +37,7 @@ Deno.test("a caller that leaves the others their turns never waits", async () =>
 
 Deno.test("a caller that waits for a turn is not overtaken", async () => {
   const clock = new ManualClock();
-  const turns = new SharedTurns(clock);
+  const turns = new RequestYielder(clock);
   const begun: number[] = [];
   const take = (number: number) => turns.take(() => Promise.resolve(void begun.push(number)));
   for (let count = 0; count < MANY; count++) await take(count);
