@@ -1,21 +1,21 @@
 /**
- * Programs that serve: any program on this machine is a supervised, balanced service.
+ * Runs any local program as a supervised, load-balanced service.
  *
- *     a call ─ rpc: ServiceRegistry ──► programs: ProgramCalls ─► supervision: Program ─ which worker? ─┐
- *                                                 ▲                                                   ▼
- *                                                 └─ answered ─ Speech ◄─ lines ─ the worker ◄─ lines ─ Speech
+ *     call ─► ServiceRegistry ─► ProgramCalls ─► Program picks a worker ─► Speech ─► stdin
+ *                                     ▲
+ *                                     └────────────── reply ────────────── Speech ◄─ stdout
  *
- * A node starts with `workers.ts` alone; the rest is loaded with its first program.
+ * Only `workers.ts` is loaded at startup; the rest loads lazily.
  *
- * | owns                                         | file                                      |
- * |----------------------------------------------|-------------------------------------------|
- * | the part of a node                           | `workers.ts`                              |
- * | how a program is run, and what is held of it | `program_options.ts`                      |
- * | what operators see of it, and the bounds     | `views.ts`, `limits.ts`                   |
- * | what a person writes, checked                | `configuration/mod.ts`                    |
- * | what keeps workers running: a pure machine   | `supervision/mod.ts`                      |
- * | what does what that decides                  | `programs/mod.ts`                         |
- * | services that clients offer themselves       | `offers/mod.ts`                           |
+ * | owns                                  | file                    |
+ * |---------------------------------------|-------------------------|
+ * | the node component                    | `workers.ts`            |
+ * | program options and the public handle | `program_options.ts`    |
+ * | types for operator requests; limits   | `views.ts`, `limits.ts` |
+ * | validation of configuration           | `configuration/mod.ts`  |
+ * | the pure supervision state machine    | `supervision/mod.ts`    |
+ * | processes and worker protocols        | `programs/mod.ts`       |
+ * | services that clients offer           | `offers/mod.ts`         |
  *
  * @module
  */

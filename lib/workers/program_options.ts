@@ -3,89 +3,94 @@ import type { SupervisionOptions, WorkerProtocol } from "./supervision/mod.ts";
 import type { ProgramView } from "../wire/mod.ts";
 import type { ServiceFeatures } from "../rpc/mod.ts";
 
-/** How a program is run so that it serves, as a person says it; the names are those of a file. */
+/** How to run a program as a service. `services.json` uses the same field names. */
 export interface ProgramOptions extends ServiceFeatures {
-  /** The program, and what it is given. */
+  /** The executable and its arguments. */
   command: readonly string[];
-  /** What it offers. Default: a service of its own name; of the protocol `none` nothing. */
+  /** The services that it offers. Default: the program's name; none with the protocol `none`. */
   services?: readonly string[];
   /** The `schema`, `cache` and `subscribe` of each service, if it has several. */
   perService?: Readonly<Record<string, ServiceFeatures>>;
-  /** Processes: so many, or `MIN..MAX`, of which more run while calls wait. Default 1. */
+  /** The number of processes, or `"MIN..MAX"` to scale up while calls are queued. Default: 1. */
   workers?: number | string;
-  /** Calls at once in one worker. Default 1; with the protocol `plain` no more. */
+  /** Concurrent calls per worker. Default: 1. Not allowed with the protocol `plain`. */
   concurrency?: number;
-  /** Calls that wait for a worker; past it they are refused with `OVERLOADED`. Default 256. */
+  /** The most queued calls; further calls fail with `OVERLOADED`. Default: 256. */
   queue?: number;
   /**
-   * What it speaks: `messages`, as in the section "Workers" of the protocol's document; `plain`, a
-   * line of JSON out for each line in; or `none`: it is only kept running. Default `messages`.
+   * `messages`: the worker protocol; `plain`: one JSON line out for each line in; `none`: a daemon
+   * that serves no calls. Default: `messages`.
    */
   protocol?: WorkerProtocol;
-  /** Where it runs. Default: where the node does. */
+  /** The working directory. Default: the node's. */
   cwd?: string;
-  /** What it finds in its environment beside the node's. */
+  /** Environment variables, added to the node's. */
   env?: Readonly<Record<string, string>>;
-  /** Memory of a worker and all that it started past which it is replaced, as `300M`. */
-  maxMemory?: number | string;
-  /** Milliseconds until a worker has to be ready. Default 10,000. */
-  startTimeoutMs?: Millis;
-  /** Milliseconds that calls have which are under way in a worker that ends. Default 30,000. */
-  drainTimeoutMs?: Millis;
-  /** Milliseconds between asking a worker to end and killing it. Default 5,000; a daemon 15,000. */
-  stopTimeoutMs?: Millis;
-  /** Milliseconds behind a call's deadline after which its worker is hung. Default 30,000. */
-  hungAfterMs?: Millis;
-  /** Programs of this node that have to be ready before it is started. Default none. */
-  after?: readonly string[];
   /**
-   * The group that it belongs to. All programs of a group run on one member of the cluster at a
-   * time: the one that holds its lock.
+   * Replaces a worker whose process group uses more memory, in bytes or as `"300M"`. Default: no
+   * limit.
    */
+  maxMemory?: number | string;
+  /** Milliseconds for a worker to become ready. Default: 10,000. */
+  startTimeoutMs?: Millis;
+  /** Milliseconds for a stopping worker to finish its calls. Default: 30,000. */
+  drainTimeoutMs?: Millis;
+  /** Milliseconds from SIGTERM to SIGKILL. Default: 5,000, or 15,000 for a daemon. */
+  stopTimeoutMs?: Millis;
+  /**
+   * Milliseconds past an unanswered call's deadline until its worker counts as hung. Default:
+   * 30,000.
+   */
+  hungAfterMs?: Millis;
+  /** Programs on this node that must be ready before it starts. Default: none. */
+  after?: readonly string[];
+  /** Its singleton group. A group's programs run only on the member that holds the group's lock. */
   group?: string;
   /**
-   * Whether the program itself refuses to work under an old token of its group. One of the protocol
-   * `none` has to, since it may outlive its node. Default false.
+   * Declares that the program refuses to work with a stale `MUSTER_GROUP_TOKEN`. Required in a
+   * group with the protocol `none`, since a daemon may outlive its node. Default: false.
    */
   fenced?: boolean;
 }
 
-/** A program that is run, with every default in its place. */
+/** A program's validated options, with the defaults filled in. */
 export interface ProgramPlan {
-  /** What it is called. */
+  /** The program's name. */
   readonly name: string;
-  /** The program, and what it is given. */
+  /** The executable and its arguments. */
   readonly command: readonly string[];
-  /** What it offers. */
+  /** The services that it offers. */
   readonly services: readonly string[];
   /** The features of those services that have any. */
   readonly features?: Readonly<Record<string, ServiceFeatures>>;
-  /** Where it runs; `undefined`: where the node does. */
+  /** The working directory; `undefined` for the node's. */
   readonly cwd: string | undefined;
-  /** What it finds in its environment beside the node's. */
+  /** Environment variables, added to the node's. */
   readonly env: Readonly<Record<string, string>>;
-  /** Programs that have to be ready before it. */
+  /** Programs that must be ready before it starts. */
   readonly after: readonly string[];
-  /** The group that says where it runs; `undefined`: here. */
+  /** Its singleton group, if any. */
   readonly group: string | undefined;
-  /** How its workers are kept. */
+  /** How its workers are supervised. */
   readonly supervision: SupervisionOptions;
 }
 
-/** A program that a node keeps running, as its starter sees it. */
+/** A handle to a program that a node supervises. */
 export interface ServedProgram {
-  /** How it and its workers are. */
+  /** The state of the program and its workers. */
   status(): ProgramView;
   /**
-   * Replaces each worker by a new one that is ready before the old one ends: no call is lost.
+   * Replaces the workers one by one without losing calls: each new one is ready before the old one
+   * stops. A daemon's old process stops first.
    *
-   * @throws {ClusterError} `RELOAD_FAILED` when a new one is no good: the old ones go on.
+   * @throws {ClusterError} `RELOAD_FAILED` if a new worker fails; the remaining old ones keep
+   * running.
    */
   reload(): Promise<void>;
-  /** Ends each worker in order, and starts it anew; what was counted of crashes is forgotten. */
+  /** Stops all workers gracefully, starts new ones, and resets the crash counts. */
   restart(): Promise<void>;
-  /** Ends it in order: calls that are under way are answered, those that wait are refused. */
+  /** Stops it gracefully: running calls finish, and queued calls are rejected. */
   stop(): Promise<void>;
-  /** Runs so many workers from now on, or `"MIN..MAX"`. */
+  /** Sets the number of workers, or a range `"MIN..MAX"`. */
   scale(workers: number | string): void;
 }

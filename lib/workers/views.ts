@@ -1,42 +1,42 @@
 import type { Millis } from "../core/mod.ts";
 
-/** A group of programs at one member, as `groups` shows it. */
+/** A singleton group on one member, as `groups` shows it. */
 export interface GroupView {
-  /** What it is called. */
+  /** The group's name. */
   readonly group: string;
-  /** Its fencing token, while it runs here; `null`: another member runs it, or none. */
+  /** Its fencing token; `null` unless this member runs it. */
   readonly token: number | null;
-  /** Milliseconds for which it has run here; `null` likewise. */
+  /** Milliseconds for which it has run here, or `null`. */
   readonly sinceMs: Millis | null;
-  /** Its programs that are to run here, when it does. */
+  /** The programs that run while this member holds it. */
   readonly programs: readonly string[];
 }
 
 /** One line that a worker wrote, as `logs` shows it. */
 export interface LogLine {
-  /** Grows by one from line to line of the node's programs: where to read on. */
+  /** A sequence number over all of the node's programs, for use as `after`. */
   readonly seq: number;
-  /** Milliseconds since 1970 at which it was read. */
+  /** When it was read, in Unix milliseconds. */
   readonly at: Millis;
-  /** Whose it is. */
+  /** The program's name. */
   readonly program: string;
-  /** Its worker's number for people. */
+  /** The worker's number. */
   readonly worker: number;
-  /** Of a `log` message of the worker; absent for what it just wrote. */
+  /** The level of a `log` message or a note by the node; absent for raw output. */
   readonly level?: string;
   /** The line. */
   readonly text: string;
-  /** The id of the trace that the call belongs to about which it is, if the worker said which. */
+  /** The trace id of the call that it concerns, if the worker named that call. */
   readonly trace?: string;
 }
 
-/** What the system service `muster.serving` is asked. */
+/** A request to the system service `muster.serving`. */
 export type ServingRequest =
   /** Answered with `{ programs: ProgramView[], groups: GroupView[] }`; in pages with `after`. */
   | { op: "ps"; after?: string }
   /**
-   * Lines behind `after`, or the last `lines` (default 20); waits for one for up to `waitMs`.
-   * Answered with `{ lines: LogLine[], next: number }`: `next` is the `after` to go on with.
+   * The lines after `after`, or the last `lines` (default 20), waiting up to `waitMs` for one.
+   * Answered with `{ lines: LogLine[], next: number }`, where `next` is the next `after`.
    */
   | {
     op: "logs";
@@ -50,5 +50,5 @@ export type ServingRequest =
   | { op: "start" | "stop" | "restart" | "reload"; program: string }
   /** All programs of a group, in their order; answered with `{ programs: ProgramView[] }`. */
   | { op: "start" | "stop" | "restart"; group: string }
-  /** As one program is. */
+  /** Answered with `{ program: ProgramView }`. */
   | { op: "scale"; program: string; workers: readonly [fewest: number, most: number] };

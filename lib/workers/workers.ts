@@ -32,35 +32,32 @@ export interface LockingPart {
   lock(name: string, options: LockOptions): Promise<Lock>;
 }
 
-/** The calls of a node, as those who serve need them. */
+/** What `Workers` needs from the RPC layer. */
 export interface ServingRpc {
   /** Where services are offered. */
   readonly registry: ServiceRegistry;
-  /** Calls over links. */
+  /** Outgoing calls on connections. */
   readonly calls: ConnectionCalls;
 }
 
 /**
- * The programs that a node runs so that they serve. What runs them is loaded behind the start, or
- * with the first: most nodes have none.
+ * The node component that runs programs. Most nodes have none, so the implementation loads after
+ * startup, or with the first program.
  */
 export class Workers implements Part {
-  /** Its name among the parts. */
+  /** The component's name. */
   readonly name = "workers";
-  /** What operators ask. */
+  /** Serves operator requests. */
   readonly services: SystemServices = {
     "muster.serving": {
       from: "anyone",
-      // What a program writes to its log may be anything.
+      // Logs may contain anything, so only `ps` is open to viewers.
       needs: (request) =>
         isJsonObject(request) && request["op"] === "ps" ? SEE_NEEDS : OPERATE_NEEDS,
       serve: (request) => this.#answer(request),
     },
   };
-  /**
-   * What clients offer themselves (what it takes of them is looked at by the services' names), and
-   * that the programs are to be what their file says now.
-   */
+  /** Offers from clients, whose rights are checked later per service, and configuration reloads. */
   readonly messages: Messages = {
     "offer": {
       from: "client",
@@ -78,7 +75,7 @@ export class Workers implements Part {
       receive: (from, message) => void this.#reloadConfig(from, message),
     },
   };
-  /** Reads anew which programs are to run here; set where a file names them. */
+  /** Rereads the configuration file; set if the node has one. */
   readPlans: ReadPlans | undefined;
   /** Whether another member offers a service; set by the node. */
   isOfferedElsewhere: (service: string) => boolean = () => false;
@@ -91,7 +88,7 @@ export class Workers implements Part {
   #programs: Programs | undefined;
   #offers: ClientOffers | undefined;
 
-  /** Runs none yet. */
+  /** Starts without programs. */
   constructor(node: NodeContext, rpc: ServingRpc, calls: CallingPart, leases: LockingPart) {
     this.#node = node;
     this.#rpc = rpc;
@@ -99,7 +96,7 @@ export class Workers implements Part {
     this.#leases = leases;
   }
 
-  /** It is a member: soon others may ask for programs. */
+  /** Preloads the implementation once the node has joined. */
   joined(): void {
     const { ports } = this.#node;
     this.#loading = loadSoon(ports.clock, async () => {
@@ -115,12 +112,10 @@ export class Workers implements Part {
   }
 
   /**
-   * Runs a program from now on.
+   * Starts a program: see `Programs.run`.
    *
-   * @returns it, when its first worker takes calls or has failed: then it is tried on.
-   * @throws {TypeError} when its name, or that of one of its services, is taken on this node.
-   * @throws {ClusterError} `NOT_PERMITTED` when it cannot be started, `SHUTTING_DOWN` when the node
-   * leaves: nobody would end the program.
+   * @throws {ClusterError} also `SHUTTING_DOWN` if the node is leaving, since nothing would stop
+   * it.
    */
   async run(plan: ProgramPlan): Promise<ServedProgram> {
     const programs = await this.#load();
@@ -131,17 +126,17 @@ export class Workers implements Part {
     return await programs.run(plan);
   }
 
-  /** The node leaves, and its calls are answered: the programs end in order. */
+  /** Stops the programs gracefully, after the leaving node has drained its calls. */
   drain(): Promise<void> | undefined {
     return this.#programs?.leave();
   }
 
-  /** The node has to stay: what ran runs again. */
+  /** Starts the programs again after a cancelled leave. */
   resume(): void {
     this.#programs?.resume();
   }
 
-  /** The node is no longer a member: what is left of them ends. */
+  /** Kills the remaining programs. */
   stop(): Promise<void> | undefined {
     this.#loading?.cancel();
     return this.#programs?.kill(LAST_GRACE_MS);
@@ -176,7 +171,7 @@ export class Workers implements Part {
     const processes = await this.#loadProcesses();
     const { registry } = this.#rpc;
     const call: CallForWorker = (service, body, options) => {
-      // As a client: what members ask each other is not for programs.
+      // Workers are treated as clients, and may not call members-only services.
       registry.checkClient(service);
       return this.#calls.call(service, body, options);
     };

@@ -3,28 +3,23 @@ import { isInteger, isJsonObject, type JsonObject, nearestOf } from "../../core/
 /** Characters of a value that are shown in an error. */
 const SHOWN_CHARACTERS = 60;
 
-/** What a person calls a field; of an empty one: all of them together. */
+/** A field's name in error messages. The empty field stands for the whole object. */
 export type PlaceOf = (field: string) => string;
 
-/** Fields of an object that stands in another, as `programs.greet`. */
+/** Names the fields of a nested object, such as `programs.greet`. */
 export function within(place: string): PlaceOf {
   return (field) => field === "" ? place : `${place}.${field}`;
 }
 
 /**
- * Reads the fields of one object that a person wrote. What is wrong is told with its place, its
- * value and the rule; a field that nobody knows with the nearest that there is.
+ * Reads and validates one configuration object. Errors give the field's path, its value and the
+ * rule; an unknown field gets a suggestion.
  */
 export class FieldReader {
-  /** How a person finds a field, as `programs.greet.workers`. */
   readonly placeOf: PlaceOf;
   readonly #fields: JsonObject;
 
-  /**
-   * Makes sure that the value is an object of known fields.
-   *
-   * @throws {TypeError} when it is not one.
-   */
+  /** Throws a `TypeError` unless `value` is an object with only `known` fields. */
   constructor(placeOf: PlaceOf, value: unknown, known: readonly string[]) {
     this.placeOf = placeOf;
     if (!isJsonObject(value)) {
@@ -40,19 +35,18 @@ export class FieldReader {
     );
   }
 
-  /** What stands there; `undefined` when nothing does. */
   value(field: string): unknown {
     return this.#fields[field];
   }
 
-  /** Says that a field's value breaks a rule. */
+  /** The error for a field that breaks a rule. */
   wrong(field: string, rule: string): TypeError {
     const value = this.value(field);
     const what = value === undefined ? "missing" : shownValue(value);
     return new TypeError(`${this.placeOf(field)} is ${what}: ${rule}`);
   }
 
-  /** A whole number from `low` to `high`. */
+  /** An integer from `low` to `high`; `absent` is the default. */
   integer(field: string, low: number, high: number, unit: string, absent: number): number {
     const value = this.value(field);
     if (value === undefined) return absent;
@@ -60,21 +54,21 @@ export class FieldReader {
     throw this.wrong(field, `expected an integer from ${low} to ${high}, ${unit}`);
   }
 
-  /** A text that is not empty. */
+  /** A non-empty string. */
   text(field: string, what: string): string | undefined {
     const value = this.value(field);
     if (value === undefined || (typeof value === "string" && value !== "")) return value;
     throw this.wrong(field, `it is ${what}`);
   }
 
-  /** True or false. */
+  /** A boolean, false by default. */
   truth(field: string): boolean {
     const value = this.value(field) ?? false;
     if (typeof value === "boolean") return value;
     throw this.wrong(field, "expected true or false");
   }
 
-  /** A list of texts that are not empty. */
+  /** An array of non-empty strings. */
   texts(field: string, what: string): string[] | undefined {
     const value = this.value(field);
     if (value === undefined) return undefined;

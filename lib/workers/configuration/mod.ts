@@ -1,8 +1,8 @@
 /**
- * How programs are run, as a person writes it: checked whole, with a word on each field.
+ * Validates program configuration, and fills in the defaults.
  *
- *     services.json ─ readServices ─► ProgramPlan, each behind those that it comes after
- *     the options of one ─ readProgram ─► ProgramPlan, with every default in its place
+ *     services.json ─ readServices ─► ProgramPlan[], in dependency order
+ *     ProgramOptions ─ readProgram ─► ProgramPlan
  *
  * @module
  */

@@ -22,7 +22,7 @@ import { FieldReader, type PlaceOf, within } from "./field_reader.ts";
 import { readFeatures } from "../../middleware/mod.ts";
 
 const FEATURES = ["schema", "cache", "subscribe"] as const;
-/** In the order in which a person reads them. */
+/** In the order in which error messages list them. */
 const FIELDS: readonly (keyof ProgramOptions)[] = [
   ...["command", "services", "workers", "concurrency", "queue", "protocol", "cwd", "env"] as const,
   ...["maxMemory", "startTimeoutMs", "drainTimeoutMs", "stopTimeoutMs", "hungAfterMs"] as const,
@@ -30,13 +30,12 @@ const FIELDS: readonly (keyof ProgramOptions)[] = [
 ];
 
 const PROTOCOLS: readonly WorkerProtocol[] = ["messages", "plain", "none"];
-/** Bytes that the letter behind a size stands for. */
+/** Bytes per size suffix. */
 const UNITS: Readonly<Record<string, number>> = { "": 1, K: 2 ** 10, M: 2 ** 20, G: 2 ** 30 };
 
 /**
- * Reads how a program is run, and puts every default in its place.
+ * Validates a program's options, and fills in the defaults.
  *
- * @param placeOf what a person calls a field. Default: its name.
  * @throws {TypeError} naming the field, its value and the rule that it breaks.
  */
 export function readProgram(
@@ -118,11 +117,11 @@ function readWorkers(fields: FieldReader): readonly [fewest: number, most: numbe
   throw fields.wrong("workers", WORKERS_RULE);
 }
 
-/** What {@linkcode workerRange} understands. */
+/** The rule for {@linkcode workerRange}, for error messages. */
 export const WORKERS_RULE =
   `expected a number of processes from 1 to ${WORKERS_PER_PROGRAM}, or a range like "1..4"`;
 
-/** The processes that `4`, `"4"` or `"1..4"` stands for: at least, and at most. */
+/** Parses `4`, `"4"` or `"1..4"` as a minimum and a maximum number of workers. */
 export function workerRange(given: unknown): readonly [number, number] | undefined {
   const [, low = "", high = low] = /^(\d{1,3})(?:\.\.(\d{1,3}))?$/.exec(String(given)) ?? [];
   const fewest = Number(low);

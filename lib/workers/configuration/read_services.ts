@@ -4,8 +4,7 @@ import { FieldReader, within } from "./field_reader.ts";
 import { readProgram } from "./read_program.ts";
 
 /**
- * Reads what `services.json` holds: the programs that a node runs, each behind those that it comes
- * after. All of it is checked before anything is started.
+ * Validates the whole of `services.json`, and returns its programs in dependency order.
  *
  * @throws {TypeError} naming the field, its value and the rule that it breaks.
  */
@@ -36,7 +35,7 @@ function objectAt(place: string, value: unknown): object {
   throw new TypeError(`${place} is ${JSON.stringify(value)}: not an object`);
 }
 
-/** The names of the groups, each of which runs on one member of the cluster at a time. */
+/** Returns the names of the groups, which must all be singletons. */
 function readGroups(given: unknown): ReadonlySet<string> {
   const groups = Object.entries(objectAt("groups", given));
   for (const [name, options] of groups) {
@@ -50,7 +49,7 @@ function readGroups(given: unknown): ReadonlySet<string> {
   return new Set(groups.map(([name]) => name));
 }
 
-/** A service has one program: two that offer it would take each other's calls. */
+/** Rejects two programs that offer the same service. */
 function checkServices(programs: readonly ProgramPlan[]): void {
   const offered = new Map<string, string>();
   for (const { name, services } of programs) {
@@ -65,7 +64,7 @@ function checkServices(programs: readonly ProgramPlan[]): void {
   }
 }
 
-/** Each program behind all that it comes after. */
+/** Sorts programs topologically by `after`. */
 function inOrder(programs: ReadonlyMap<string, ProgramPlan>): ProgramPlan[] {
   const ordered = new Set<ProgramPlan>();
   const add = (program: ProgramPlan, behind: readonly string[]) => {

@@ -20,18 +20,20 @@ class Offered {
   readonly services = new Set<string>();
 }
 
-/** Services that programs offer over the connection that they have as clients. */
+/** The services that clients offer over their connections to this node. */
 export class ClientOffers {
   readonly #clock: Clock;
   readonly #registry: Pick<ServiceRegistry, "handle" | "transactions">;
   readonly #calls: ConnectionCalls;
   readonly #isOfferedElsewhere: (service: string) => boolean;
-  /** By the service. */
+  /** By service name. */
   readonly #pools = new Map<string, OfferPool>();
-  /** What withdraws each of those that the registry has: all but those of silent clients. */
+  /**
+   * Unregisters each registered pool. A pool whose clients are all passed over is not registered.
+   */
   readonly #withdrawals = new Map<OfferPool, () => void>();
 
-  /** Nobody offers anything yet. */
+  /** Starts without offers. */
   constructor(
     clock: Clock,
     registry: Pick<ServiceRegistry, "handle" | "transactions">,
@@ -44,7 +46,7 @@ export class ClientOffers {
     this.#calls = calls;
   }
 
-  /** A client offers services: `{"type":"offer","id":1,"services":["x"],"concurrency":8}`. */
+  /** Handles `{"type":"offer","id":1,"services":["x"],"concurrency":8}`. */
   offer(connection: Connection, message: Message): void {
     if (connection.isOver) return;
     try {
@@ -57,7 +59,7 @@ export class ClientOffers {
       const channel = this.#poolOf(services[0] as string).channelTo(offerer);
       this.#registry.transactions?.recover(channel, services, message["prepared"]);
       connection.send({ type: "offer", ...numberOf(message) });
-      // Calls that have waited follow the answer.
+      // Dispatch queued calls only after the response.
       for (const settled of offerer.settled) settled();
     } catch (error) {
       refuse(connection, message, error);
@@ -65,8 +67,8 @@ export class ClientOffers {
   }
 
   /**
-   * A client withdraws services, or all that it offers: no calls follow, and it is answered when it
-   * has answered those that it has.
+   * Handles `withdraw`, for the named services or all. The client gets no new calls for them, and
+   * the response follows once it has no calls in flight.
    */
   withdraw(connection: Connection, message: Message): void {
     const offered = connection.slot(Offered);
@@ -143,7 +145,7 @@ export class ClientOffers {
     });
   }
 
-  /** What a program may no longer offer is withdrawn, and the program is told. */
+  /** Withdraws the services that a client's changed rights no longer allow, and notifies it. */
   #judgeAgain(connection: Connection, offered: Offered): void {
     for (const service of [...offered.services]) {
       const fault = offerFault(connection, [service]);
@@ -153,7 +155,7 @@ export class ClientOffers {
     }
   }
 
-  /** All of them, or none. */
+  /** Adds all of the services, or none. */
   #add(offered: Offered, offerer: Offerer, services: readonly string[]): void {
     const added: string[] = [];
     try {
@@ -176,7 +178,7 @@ export class ClientOffers {
     return pool;
   }
 
-  /** Has a service in the registry exactly while a client serves it. */
+  /** Keeps a service registered exactly while a client serves it. */
   #register(pool: OfferPool): void {
     const withdraw = this.#withdrawals.get(pool);
     if (!pool.isServed()) {
@@ -188,7 +190,7 @@ export class ClientOffers {
     try {
       this.#withdrawals.set(pool, this.#registry.handle(pool.service, pool.serve, pool.options));
     } catch (error) {
-      // The name is taken by this node's own handlers or programs, or is not a name.
+      // The name is invalid, or taken by this node's own handlers or programs.
       throw bad(messageOf(error));
     }
   }
@@ -202,7 +204,7 @@ export class ClientOffers {
   }
 }
 
-/** Why a program may not offer some of those services. */
+/** The error if a client may not offer one of these services. */
 function offerFault(
   connection: Connection,
   services: readonly string[],

@@ -1,11 +1,12 @@
 /**
- * Services that programs offer over the connection that they have as clients: calls come over it as
- * to a worker, and its end is a lost worker.
+ * Services that clients offer over their connections. Such a client acts as a worker, and a closed
+ * connection counts as a lost worker.
  *
- * | owns                                               | file               |
- * |----------------------------------------------------|--------------------|
- * | who offers what, over which connection             | `client_offers.ts` |
- * | the clients that offer one service, and what waits | `offer_pool.ts`    |
+ * | owns                                 | file               |
+ * |--------------------------------------|--------------------|
+ * | `offer` and `withdraw` messages      | `client_offers.ts` |
+ * | one service's clients and call queue | `offer_pool.ts`    |
+ * | detecting unresponsive clients       | `offer_watch.ts`   |
  *
  * @module
  */

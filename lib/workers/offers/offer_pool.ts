@@ -24,23 +24,22 @@ import type { Pipe } from "../../streams/mod.ts";
 
 /** A client that serves calls over its connection. */
 export interface Offerer {
-  /** Where calls go. */
   readonly connection: Connection;
   /** If it takes part in transactions: the services that it offers. */
   readonly transactional?: ReadonlySet<string> | undefined;
-  /** Calls that it takes at once, of all services that it offered together. */
+  /** Its limit of concurrent calls, over all its services. */
   readonly concurrency: number;
-  /** Calls that it has, of all services. */
+  /** Its calls in flight, over all its services. */
   running: number;
   /** Whether it is silent, and others take its calls. */
   isPassedOver: boolean;
   /** Whether it is silent, so that calls stay queued and can still go elsewhere. */
   isHeld: boolean;
-  /** Told when it may have time for another call. */
+  /** Called when it may have a free slot. */
   readonly settled: Set<() => void>;
 }
 
-/** A call that waits for a client to have time. */
+/** A call that waits for a free client. */
 interface WaitingCall {
   readonly deadline: Millis;
   start(offerer: Offerer): void;
@@ -48,11 +47,10 @@ interface WaitingCall {
 }
 
 /**
- * The clients that offer one service through this member: they share its calls, and one queue of
- * those that wait. A call goes to the one that has the fewest.
+ * The clients that offer one service through this member, with one shared queue. A call goes to the
+ * client with the fewest calls in flight.
  */
 export class OfferPool implements Swept {
-  /** The service that they offer. */
   readonly service: string;
   readonly #clock: Clock;
   readonly #calls: ConnectionCalls;
@@ -61,7 +59,6 @@ export class OfferPool implements Swept {
   readonly #streams = new Map<Pipe, Offerer>();
   readonly #sweep: DeadlineSweep<OfferPool>;
 
-  /** Nobody offers it yet. */
   constructor(service: string, clock: Clock, calls: ConnectionCalls) {
     this.service = service;
     this.#clock = clock;
@@ -69,12 +66,11 @@ export class OfferPool implements Swept {
     this.#sweep = new DeadlineSweep(clock, (_pool, now) => this.#expire(now));
   }
 
-  /** How many calls wait. */
+  /** The number of queued calls. */
   get size(): number {
     return this.#waiting.size;
   }
 
-  /** Whether nobody offers it any more. */
   get isEmpty(): boolean {
     return this.#offerers.size === 0;
   }
@@ -84,7 +80,6 @@ export class OfferPool implements Swept {
     return [...this.#offerers].some((each) => each !== except && !each.isPassedOver);
   }
 
-  /** What the registry is told of it. */
   get options(): QueueingOptions {
     const offerers = this.#offerers;
     return {
@@ -107,26 +102,25 @@ export class OfferPool implements Swept {
     };
   }
 
-  /** A client serves it from now on; what waits it gets when it is `settled` next. */
+  /** Adds a client. It gets queued calls when its `settled` callbacks next run. */
   add(offerer: Offerer): void {
     this.#offerers.add(offerer);
     offerer.settled.add(this.#next);
   }
 
-  /** A client gets no more of its calls. */
   remove(offerer: Offerer): void {
     this.#offerers.delete(offerer);
     offerer.settled.delete(this.#next);
     for (const [pipe, servedBy] of this.#streams) if (servedBy === offerer) this.#drain(pipe);
   }
 
-  /** Nobody serves it here for now: what waits may be tried elsewhere. */
+  /** Fails the queued calls as unstarted, so that they can be retried elsewhere. */
   refuseWaiting(): void {
     if (this.isEmpty) this.#sweep.stop();
     this.#refuseAll("UNAVAILABLE", `Nobody offers "${this.service}" here any more`);
   }
 
-  /** A client that withdraws waits for its calls, and a stream may never end by itself. */
+  /** Limits a stream's remaining time, since it could otherwise block a withdrawal forever. */
   #drain(pipe: Pipe): void {
     const offerer = this.#streams.get(pipe);
     const timer = this.#clock.setTimer(WITHDRAWN_STREAM_MS, () => {
@@ -137,11 +131,11 @@ export class OfferPool implements Swept {
     pipe.onClose(() => timer.cancel());
   }
 
-  /** Serves a call by one of them, as soon as one has time. */
+  /** Serves a call as soon as a client is free. */
   readonly serve: QueueingHandler = (body, context, fate) =>
     this.#inTurn(context, (offerer) => this.#send(offerer, body, context, fate));
 
-  /** Reaches one client, past the queue. */
+  /** Reaches one client, bypassing the queue. */
   channelTo(offerer: Offerer): ParticipantChannel {
     return { call: (body, context, fate) => this.#send(offerer, body, context, fate, 0) };
   }
@@ -161,7 +155,7 @@ export class OfferPool implements Swept {
   }
 
   #inTurn<T>(context: ServedCall, run: (offerer: Offerer) => Promise<T>): Promise<T> {
-    // While any call waits nobody is free: what has waited goes first.
+    // No client is free while calls are queued, so this cannot overtake them.
     const free = this.#free();
     if (free !== undefined) return run(free);
     if (this.#waiting.size >= OFFERED_CALLS_WAITING) {
@@ -193,7 +187,7 @@ export class OfferPool implements Swept {
       throw unsupported("streams", `The client that offers "${service}"`);
     }
     const timeoutMs = Math.max(1, Math.ceil(deadline - this.#clock.now()));
-    // What a client says of it is dropped: it may have begun.
+    // A client's claim that a call never started is not trusted.
     fate.isUnstarted = false;
     offerer.running += slots;
     if (pipe !== undefined) this.#streams.set(pipe, offerer);
@@ -224,7 +218,7 @@ export class OfferPool implements Swept {
     }
   }
 
-  /** The client with the fewest calls that takes another; `undefined`: none does. */
+  /** The least loaded client that has a free slot. */
   #free(): Offerer | undefined {
     let free: Offerer | undefined;
     for (const offerer of this.#offerers) {
@@ -236,7 +230,7 @@ export class OfferPool implements Swept {
     return free;
   }
 
-  /** Hands out what waits, as far as somebody has time. */
+  /** Dispatches queued calls while clients are free. */
   readonly #next = (): void => {
     for (const call of this.#waiting) {
       const free = this.#free();
@@ -244,7 +238,7 @@ export class OfferPool implements Swept {
       this.#waiting.delete(call);
       call.start(free);
     }
-    // A node that leaves has said good-bye to them: they get no more calls.
+    // A leaving node has sent them `bye`, so they get no more calls.
     const isLeaving = [...this.#offerers].every(({ connection }) => connection.isClosing);
     if (isLeaving) this.#refuseAll("SHUTTING_DOWN", "The node is leaving the cluster");
   };

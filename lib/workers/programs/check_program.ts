@@ -9,9 +9,9 @@ import type { NodeContext } from "../../part/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
 
 /**
- * Makes sure, before anything is started, that a program can be run as it is meant to be.
+ * Checks, before anything starts, that a program can be run as configured.
  *
- * @returns what a person should know: what signals will not reach.
+ * @returns a warning if signals will not reach all of its processes.
  * @throws {ClusterError} `NOT_PERMITTED`, saying what is missing.
  */
 export async function checkProgram(
@@ -31,11 +31,7 @@ export async function checkProgram(
   );
 }
 
-/**
- * How a worker of a program is started.
- *
- * @param token that of its group, if it has one.
- */
+/** The spawn options for a program's worker. `token` is its group's fencing token. */
 export function startOf(
   { command, cwd, env, supervision }: ProgramPlan,
   token?: number,
@@ -52,11 +48,7 @@ export function startOf(
   };
 }
 
-/**
- * What runs programs here.
- *
- * @throws {ClusterError} `NOT_PERMITTED` where there is nothing that does.
- */
+/** Loads the process interface. Throws `NOT_PERMITTED` if this runtime has none. */
 export function processesOf(ports: Ports): Promise<Processes> {
   return new Promise((resolve, reject) => {
     if (ports.loadProcesses !== undefined) return ports.loadProcesses(resolve);
@@ -64,7 +56,9 @@ export function processesOf(ports: Ports): Promise<Processes> {
   });
 }
 
-/** What runs a node's programs, once those that its previous run left behind have ended. */
+/**
+ * Loads the process interface, and waits until the previous run's leftover processes have ended.
+ */
 export async function recoveredProcesses({ ports, events }: NodeContext): Promise<Processes> {
   const processes = await processesOf(ports);
   const directory = ports.store?.directory;

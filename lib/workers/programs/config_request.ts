@@ -4,20 +4,18 @@ import { errorMessage, numberOf } from "../../wire/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import type { ProgramChanges } from "./program_succession.ts";
 
-/** Reads the programs that a file names, and checks all of them. */
+/** Reads and validates the configuration file. */
 export type ReadPlans = () => Promise<readonly ProgramPlan[]>;
 
-/** Programs that may become others. */
+/** A set of programs that can be reconfigured. */
 export interface ChangingPrograms {
-  /** Runs these from now on, and no others. */
+  /** Switches to exactly these programs. */
   become(plans: readonly ProgramPlan[]): Promise<ProgramChanges>;
 }
 
 /**
- * Makes a node run what its file says now: `{"type":"reload-config","id":1}`. Only a client of the
- * same machine may ask for it, since it makes the node read a file of that.
- *
- * @param read reads the file that the node was started with; `undefined`: it was given none.
+ * Handles `{"type":"reload-config","id":1}`. Only a client on the same machine may send it, since
+ * it makes the node read a local file. `read` is `undefined` if the node has no such file.
  */
 export async function reloadConfig(
   connection: Connection,

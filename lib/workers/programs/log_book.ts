@@ -16,27 +16,25 @@ import type { LogLine } from "../views.ts";
 
 const SECOND_MS = 1_000;
 
-/** Which lines are wanted. */
+/** Selects log lines. */
 export interface LinesWanted {
-  /** Of that program alone. */
   readonly program?: string | undefined;
-  /** Of that worker alone. */
   readonly worker?: number | undefined;
-  /** Behind that one. */
+  /** Only lines with a greater `seq`. */
   readonly after?: number | undefined;
-  /** So many at most, the last; behind `after` the next. */
+  /** The most lines to return: the last ones, or the first ones if `after` is set. */
   readonly lines: number;
 }
 
-/** Lines, and where to read on. */
+/** A page of log lines. */
 export interface LinesRead {
-  /** In the order in which they came. */
+  /** Oldest first. */
   readonly lines: LogLine[];
-  /** The `after` of who goes on. */
+  /** The `after` for the next page. */
   readonly next: number;
 }
 
-/** What one worker wrote, and what the one before it in its slot did. */
+/** The lines of one slot's current process (`now`) and its previous one (`before`). */
 interface Pages {
   readonly program: string;
   readonly worker: number;
@@ -46,11 +44,11 @@ interface Pages {
   dropped: number;
   /** Whether its pipes are read at a bounded rate, so that no line needs to be dropped. */
   isPaced?: boolean;
-  /** The `seq` of the latest line that had to make room. */
+  /** The `seq` of the latest evicted line. */
   evicted?: number;
 }
 
-/** The last lines that the workers of a node wrote. */
+/** The recent log lines of a node's workers. */
 export class LogBook {
   readonly #clock: Clock;
   readonly #told: (line: LogLine) => void;
@@ -58,31 +56,27 @@ export class LogBook {
   readonly #waiting = new Set<() => void>();
   #last = 0;
 
-  /**
-   * Empty.
-   *
-   * @param told told of each line as it is taken.
-   */
+  /** `told` is called with each new line. */
   constructor(clock: Clock, told: (line: LogLine) => void) {
     this.#clock = clock;
     this.#told = told;
   }
 
-  /** Another process begins as that worker: of the lines there are those of the last one stay. */
+  /** Rotates a slot's lines for a new process, keeping those of the previous one. */
   begin(program: string, worker: number, isPaced = false): void {
     const pages = this.#pagesOf(program, worker);
     pages.isPaced = isPaced;
     if (pages.now.length > 0) [pages.before, pages.now] = [pages.now, []];
   }
 
-  /** Forgets the lines of all other programs: this node no longer runs them. */
+  /** Forgets the lines of all but these programs. */
   keep(programs: ReadonlySet<string>): void {
     for (const [key, { program }] of this.#pages) {
       if (!programs.has(program)) this.#pages.delete(key);
     }
   }
 
-  /** Takes a line; past a bound a second they are counted instead. */
+  /** Adds a line. Lines over the rate limit are dropped and counted. */
   add(program: string, worker: number, text: string, level?: string, trace?: string): void {
     const pages = this.#pagesOf(program, worker);
     if (!pages.isPaced && !pages.limit.take(this.#clock.now())) {
@@ -99,12 +93,12 @@ export class LogBook {
     }
   }
 
-  /** Writes down what became of a worker; those that are told of lines have heard that already. */
+  /** Adds a supervision note. `told` is not called, because the note has its own event. */
   note(program: string, worker: number, text: string): void {
     this.#write(this.#pagesOf(program, worker), { level: "info", text }, false);
   }
 
-  /** The reader has to know what is missing, also when nothing follows it. */
+  /** Logs how many lines were dropped. Also called on reads, since no further line may follow. */
   #tellDropped(pages: Pages): void {
     if (pages.dropped === 0) return;
     const what = pages.dropped === 1 ? "1 line was" : `${pages.dropped} lines were`;
@@ -113,7 +107,7 @@ export class LogBook {
     this.#write(pages, { level: "warning", text });
   }
 
-  /** Reads lines; no more than an answer takes. */
+  /** Reads as many lines as fit one reply. */
   read({ program, worker, after, lines }: LinesWanted): LinesRead {
     for (const pages of this.#pages.values()) this.#tellDropped(pages);
     const found = [...this.#pages.values()].flatMap((
@@ -140,7 +134,7 @@ export class LogBook {
       .map(({ text }) => text.slice(0, LAST_WORDS_CHARACTERS));
   }
 
-  /** Resolves when there may be a line behind that one, or the time has passed. */
+  /** Resolves when there may be a line after `after`, or after `waitMs`. */
   async news(after: number, waitMs: Millis): Promise<void> {
     if (this.#last > after) return;
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -151,7 +145,7 @@ export class LogBook {
     timer.cancel();
   }
 
-  /** Nobody waits any more. */
+  /** Wakes all long polls. */
   close(): void {
     for (const wake of this.#waiting) wake();
   }
@@ -190,7 +184,7 @@ function gapIn({ program, worker, now, before, evicted }: Pages): LogLine[] {
   return [{ seq: evicted, at: first.at, program, worker, level: "warning", text }];
 }
 
-/** The first of these lines that fit an answer: no line is so long that none does. */
+/** The leading lines that fit one reply. A single line always fits. */
 function fitting(lines: readonly LogLine[]): LogLine[] {
   let characters = 0;
   const end = lines.findIndex(({ text }) => (characters += text.length) > LOG_PAGE_CHARACTERS);

@@ -2,17 +2,17 @@ import { type Clock, ClusterError, type Processes, type Timer } from "../../core
 import { MEMORY_LOOK_MS } from "../limits.ts";
 import type { ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 
-/** A program that bounds the memory of its workers. */
+/** A program with a memory limit. */
 export interface BoundedProgram {
   /** The process ids of its workers. */
   readonly pids: ReadonlyMap<WorkerNumber, number>;
-  /** Tells the machine of the program. */
+  /** Feeds its supervision state machine. */
   input(input: ProgramInput): void;
 }
 
 /**
- * Tells programs what memory their workers have, for as long as they have any. One look is for all
- * programs: it starts a program of its own.
+ * Periodically reports workers' memory use to their programs. One check covers all programs,
+ * because it spawns a process.
  */
 export class MemoryWatch {
   readonly #clock: Clock;
@@ -21,19 +21,17 @@ export class MemoryWatch {
   #timer: Timer | undefined;
   #isStopped = false;
 
-  /** Looks at nothing yet. */
   constructor(clock: Clock, processes: Processes) {
     this.#clock = clock;
     this.#processes = processes;
   }
 
-  /** Watches a program from now on, until it has no workers. */
+  /** Watches a program until it has no workers. */
   add(program: BoundedProgram): void {
     this.#programs.add(program);
     this.#timer ??= this.#clock.setTimer(MEMORY_LOOK_MS, () => this.#look());
   }
 
-  /** Stops looking. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -49,7 +47,7 @@ export class MemoryWatch {
     this.#processes.usage(leaders, (usage) => {
       if (this.#isStopped) return;
       for (const program of this.#programs) {
-        // What cannot be told now may be at the next look.
+        // After a failed check, wait for the next one.
         if (!(usage instanceof ClusterError)) this.#tell(program, usage);
         this.add(program);
       }

@@ -24,31 +24,28 @@ import { isNestedDeeper } from "../../wire/mod.ts";
 
 /** The version of the protocol between a node and its workers. */
 const PROTOCOL = 1;
-/** Levels of a `log` message that people know. */
+/** The accepted levels of a `log` message. */
 const LEVELS: ReadonlySet<unknown> = new Set(["debug", "info", "warning", "error"]);
 
 /** How the libraries begin a message: if it agrees with what was parsed, no field was repeated. */
 const USUAL_BEGINNING = /^\{"type": ?"(\w+)", ?"id": ?(\d+)/;
 
-/** What a worker is told as it is started. */
+/** The fields of the `hello` that a worker gets when it starts. */
 export interface Greeting {
-  /** Its program. */
   readonly program: string;
-  /** What that offers. */
   readonly services: readonly string[];
-  /** Its number for people. */
+  /** Its slot number. */
   readonly worker: number;
-  /** Calls that it may take at once. */
+  /** Its limit of concurrent calls. */
   readonly concurrency: number;
-  /** The node that runs it. */
   readonly node: { readonly id: string; readonly name: string; readonly address: string };
-  /** The group that lets it run, with the fencing token of that. */
+  /** Its group, with the fencing token. */
   readonly group?: { readonly name: string; readonly token: number };
 }
 
 /**
- * The worker protocol: JSON lines, as a client's connection has them. Fields and types that one
- * side does not know it ignores.
+ * The worker protocol: JSON lines, as on a client connection. Both sides ignore unknown fields and
+ * types.
  */
 export class MessageSpeech implements Speech {
   capabilities: readonly Capability[] = [];
@@ -61,15 +58,11 @@ export class MessageSpeech implements Speech {
   readonly #listener: Listener;
   readonly #own: WorkerCalls;
   readonly #clock: Clock;
-  /** The calls that it has not answered, with a timer if their reply seems to have been garbled. */
+  /** Unanswered calls, with a timer if the reply seems to have been garbled. */
   readonly #open = new Map<CallNumber, Timer | undefined>();
   #isReady = false;
 
-  /**
-   * Speaks to a worker through `write`, which sends a line.
-   *
-   * @param own the calls that the worker makes itself.
-   */
+  /** `write` sends a line to the worker. `own` handles the calls that the worker makes. */
   constructor(
     greeting: Greeting,
     write: (line: string) => void,
@@ -140,7 +133,7 @@ export class MessageSpeech implements Speech {
       case "ready":
         return this.#ready(message);
       case "log":
-        // As it was written: its fields would be logged with other digits.
+        // Log the raw line, because reformatting could change its numbers.
         if (fault !== undefined) this.#listener.log(text);
         else this.#log(message);
         break;
@@ -226,7 +219,9 @@ export class MessageSpeech implements Speech {
     this.#open.set(call, this.#clock.setTimer(STRAY_REPLY_MS, () => fail(call)));
   }
 
-  /** A program with a handler `greet` can run unchanged as `greet@v2`. */
+  /**
+   * Maps announced names to variants, so that a handler `greet` can run unchanged as `greet@v2`.
+   */
   #asVariants(announced: unknown): unknown {
     const { services: offered } = this.#greeting;
     if (!Array.isArray(announced)) return announced;
@@ -279,14 +274,13 @@ export class MessageSpeech implements Speech {
   }
 }
 
-/** A text for people, as far as it is one. */
+/** A truncated string for display, or `null` for any other value. */
 function textOf(value: unknown): string | null {
   return typeof value === "string" && value !== "" ? value.slice(0, ABOUT_CHARACTERS) : null;
 }
 
-/** The message that a line is; `undefined` when it is not one. */
 function messageIn(line: string): JsonObject | undefined {
-  // Most of what is not a message shows by its first character.
+  // Skips parsing for most lines that are not messages.
   if (!line.startsWith("{")) return undefined;
   try {
     const message: unknown = JSON.parse(line);
@@ -296,7 +290,6 @@ function messageIn(line: string): JsonObject | undefined {
   }
 }
 
-/** What keeps a text from being JSON. */
 function syntaxFaultOf(text: string): string {
   try {
     JSON.parse(text);
@@ -306,7 +299,7 @@ function syntaxFaultOf(text: string): string {
   }
 }
 
-/** What a worker says of a call that failed. Whether it was started only a node knows. */
+/** A worker's error. Its `started` field is ignored, since only a node may set that. */
 function errorOf({ code, message, retryable, details }: JsonObject): ClusterError {
   return ClusterError.from({
     code: isNonEmptyString(code, SERVICE_NAME_CHARACTERS) ? code : "HANDLER_FAILED",

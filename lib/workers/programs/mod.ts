@@ -1,21 +1,20 @@
 /**
- * What runs the programs of a node; loaded with the first of them.
+ * Runs a node's programs by performing the effects of `supervision`. Loaded lazily.
  *
- * | owns                                            | file                                      |
- * |-------------------------------------------------|-------------------------------------------|
- * | all programs of a node, and what they need      | `programs.ts`, `check_program.ts`         |
- * | one program: what its machine decides, done     | `running_program.ts`, `program_view.ts`   |
- * | its calls, each answered once                   | `program_calls.ts`                        |
- * | one process, and what it says                   | `worker.ts`, `speech.ts`                  |
- * | the protocols                                   | `message_speech.ts`, `plain_speech.ts`    |
- * | which call an unreadable line was meant for     | `envelope.ts`                             |
- * | calls that a worker makes                       | `worker_calls.ts`                         |
- * | what workers wrote, and what became of them     | `log_book.ts`, `program_view.ts`          |
- * | programs that run on one member at a time       | `program_group.ts`                        |
- * | the memory of workers, where it is bounded      | `memory_watch.ts`                         |
- * | what operators ask                              | `serving_requests.ts`                     |
- * | other programs than before, by their file       | `config_request.ts`, `program_succession.ts` |
- * | how they take the place of those that there are | `program_succession.ts`                   |
+ * | owns                                 | file                                         |
+ * |--------------------------------------|----------------------------------------------|
+ * | a node's programs; preflight checks  | `programs.ts`, `check_program.ts`            |
+ * | one program and its status           | `running_program.ts`, `program_view.ts`      |
+ * | a program's incoming calls           | `program_calls.ts`                           |
+ * | one process; the protocol interface  | `worker.ts`, `speech.ts`                     |
+ * | the protocols                        | `message_speech.ts`, `plain_speech.ts`       |
+ * | matching a garbled line to its call  | `envelope.ts`                                |
+ * | calls that a worker makes            | `worker_calls.ts`                            |
+ * | worker logs                          | `log_book.ts`                                |
+ * | singleton groups                     | `program_group.ts`                           |
+ * | memory checks                        | `memory_watch.ts`                            |
+ * | operator requests                    | `serving_requests.ts`                        |
+ * | reloading the configuration          | `config_request.ts`, `program_succession.ts` |
  *
  * @module
  */

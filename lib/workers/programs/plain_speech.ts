@@ -6,19 +6,19 @@ import { type Listener, type Speech, valueFaultIn, type WorkerCall } from "./spe
 const SHOWN_CHARACTERS = 200;
 const BUFFERS = "is its output buffered? Try jq --unbuffered, sed -u, grep --line-buffered, " +
   "python3 -u, mawk -W interactive, stdbuf -oL";
-/** How jq reports that it goes on without output for an input line, with that line's number. */
+/** jq's report that it skipped an input line, with that line's number. */
 const JQ_ERROR = /^jq: error \(at <stdin>:(\d+)\)/;
 
 /**
- * A filter that knows nothing of messages: a line of JSON in, a line of JSON out, one at a time.
+ * The `plain` protocol for filters: one JSON line in, one JSON line out, one call at a time.
  *
- * The n-th line out answers the n-th line in. A worker that writes more or less is out of step, and
- * would answer one caller with what is another's: it is started anew.
+ * The n-th output line answers the n-th input line. A worker that writes more or fewer lines would
+ * give one caller another's reply, so it is restarted.
  */
 export class PlainSpeech implements Speech {
   readonly #write: (line: string) => void;
   readonly #listener: Listener;
-  /** The call that has no answer yet, even if nobody waits for it any more. */
+  /** The unanswered call, even if it was abandoned. */
   #call: CallNumber | undefined;
   /** Whether that call has not left this process yet: no line can answer it. */
   #isUnsent = false;
@@ -27,14 +27,13 @@ export class PlainSpeech implements Speech {
   #hasAnswered = false;
   #hasWarned = false;
 
-  /** Speaks to a worker through `write`, which sends a line; `program` is its executable. */
+  /** `write` sends a line to the worker; `program` is its executable. */
   constructor(write: (line: string) => void, listener: Listener, program = "") {
     this.#isJq = /(?:^|[/\\])jq(?:\.exe)?$/.test(program);
     this.#write = write;
     this.#listener = listener;
   }
 
-  /** It is told nothing. */
   begin(): void {}
 
   call(call: CallNumber, { body }: WorkerCall): void {
@@ -42,7 +41,7 @@ export class PlainSpeech implements Speech {
     this.#linesSent++;
     this.#write(body);
     this.#isUnsent = true;
-    // A line that comes with the one before was written before this call: it is one too many.
+    // A line in the same read as the previous reply predates this call, so it is a surplus line.
     queueMicrotask(() => this.#isUnsent = false);
   }
 
@@ -52,13 +51,13 @@ export class PlainSpeech implements Speech {
     this.#listener.log(`no line came before the caller's deadline: ${BUFFERS}`, "warning");
   }
 
-  /** It cannot be asked. */
   ping(): void {}
 
-  /** It learns of its end by that of its input. */
   drain(): void {}
 
-  /** What other programs print there may be a mere warning, with the answer still to come. */
+  /**
+   * Only jq's errors fail a call. Another program's may be a warning, with the reply still to come.
+   */
   errorLine(text: string): void {
     const call = this.#call;
     if (!this.#isJq || call === undefined) return;
@@ -88,7 +87,6 @@ export class PlainSpeech implements Speech {
     this.#listener.failed(call, new ClusterError("HANDLER_FAILED", reason));
   }
 
-  /** Nothing of it is left. */
   ended(): void {}
 }
 
@@ -96,34 +94,27 @@ function shown(line: string): string {
   return line.length <= SHOWN_CHARACTERS ? line : `${line.slice(0, SHOWN_CHARACTERS)}…`;
 }
 
-/** A program that serves nothing: all that it writes is for people. */
+/** The protocol `none`: the program gets no messages, and all its output is logged. */
 export class SilentSpeech implements Speech {
   readonly #listener: Listener;
 
-  /** Hears what it writes. */
   constructor(listener: Listener) {
     this.#listener = listener;
   }
 
-  /** It is told nothing. */
   begin(): void {}
 
-  /** It gets no calls. */
   call(): void {}
 
-  /** It gets none. */
   cancel(): void {}
 
-  /** It cannot be asked. */
   ping(): void {}
 
-  /** It learns of its end by that of its input, or by a signal. */
   drain(): void {}
 
   line(text: string): void {
     this.#listener.log(text);
   }
 
-  /** Nothing of it is left. */
   ended(): void {}
 }

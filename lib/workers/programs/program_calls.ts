@@ -20,50 +20,42 @@ import type { CallNumber, ProgramEffect, ProgramInput, WorkerNumber } from "../s
 import type { WorkerCall } from "./speech.ts";
 import type { ParentCall } from "./worker_calls.ts";
 
-/** A call that has no answer yet. */
 interface UnansweredCall {
-  /** The body as JSON: the caller may change what it gave. */
+  /** Serialized, because the caller may change the object afterwards. */
   readonly body: string;
   readonly context: ServedCall;
   readonly fate: CallFate;
   readonly resolve: (body: Json) => void;
   readonly reject: (error: ClusterError) => void;
-  /** Who has it; `undefined` while it waits. */
+  /** `undefined` while the call is queued. */
   worker: WorkerNumber | undefined;
   /** Of a call that `waitsForHandler`: what it fails with once its worker has stopped. */
   failure?: ClusterError;
-  /** Whether its worker was told to drain, so that its end is no crash. */
+  /** Whether its worker was told to drain, so that the worker's exit is not a crash. */
   isDraining?: true;
   /** Set if it only reserves a slot, and is never sent. */
   readonly onSlot?: (worker: WorkerNumber, concurrency: number) => void;
 }
 
-/**
- * The calls that the workers of one program serve: each caller is answered once, whatever becomes
- * of the worker.
- */
+/** A program's incoming calls. Each is answered exactly once, whatever happens to its worker. */
 export class ProgramCalls {
   readonly #clock: Clock;
   readonly #input: (input: ProgramInput) => void;
   readonly #unanswered = new RenewedMap<CallNumber, UnansweredCall>();
   #last: CallNumber = 0;
-  /** Told when none waits for a worker any more. */
+  /** Called when the queue is empty. */
   #handedOut: (() => void) | undefined;
 
-  /**
-   * None has come yet.
-   *
-   * @param input tells the machine that chooses who serves.
-   */
+  /** `input` feeds the supervision state machine, which picks the workers. */
   constructor(clock: Clock, input: (input: ProgramInput) => void) {
     this.#clock = clock;
     this.#input = input;
   }
 
-  /** Gives a call to a worker, as soon as one has time. */
+  /** Serves a call as soon as a worker is free. */
   readonly serve: QueueingHandler = (body, context, fate) => this.#serve(body, context, fate);
 
-  /** Reaches one worker, past the queue. */
+  /** Reaches one worker, bypassing the queue. */
   channelTo(worker: WorkerNumber): ParticipantChannel {
     return { call: (body, context, fate) => this.#serve(body, context, fate, worker) };
   }
@@ -109,7 +101,7 @@ export class ProgramCalls {
     });
   }
 
-  /** Resolves when no call waits for a worker any more; to be asked once. */
+  /** Resolves when no call is queued. Call it only once. */
   handedOut(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#handedOut = resolve;
@@ -138,7 +130,7 @@ export class ProgramCalls {
     this.#lookForWaiting();
   }
 
-  /** A worker gets that call; `undefined` when nobody waits for it any more. */
+  /** Assigns a call to a worker. Returns `undefined` if the call was abandoned. */
   dispatch(worker: WorkerNumber, call: CallNumber): WorkerCall | undefined {
     const unanswered = this.#unanswered.get(call);
     if (unanswered === undefined) return undefined;
@@ -164,7 +156,9 @@ export class ProgramCalls {
     };
   }
 
-  /** What a worker's own calls have of one that it serves; `undefined` when nobody waits for it. */
+  /**
+   * What a worker's nested calls inherit from a call; `undefined` if it no longer serves that call.
+   */
   servedBy(worker: WorkerNumber, call: CallNumber): ParentCall | undefined {
     const unanswered = this.#unanswered.get(call);
     if (unanswered === undefined || unanswered.worker !== worker) return undefined;
@@ -182,7 +176,7 @@ export class ProgramCalls {
     return Math.max(1, Math.ceil(deadline - this.#clock.now()));
   }
 
-  /** A worker answered; late answers are normal, and dropped. */
+  /** Takes a worker's reply or error. Late ones are normal, and are dropped. */
   answered(worker: WorkerNumber, call: CallNumber, answer: Json | ClusterError): void {
     const unanswered = this.#unanswered.get(call);
     if (unanswered === undefined || unanswered.worker !== worker) return;
@@ -192,11 +186,7 @@ export class ProgramCalls {
     else unanswered.resolve(answer);
   }
 
-  /**
-   * No worker will answer it.
-   *
-   * @param program where a person finds what a lost worker wrote.
-   */
+  /** Performs a `fail` effect. `program` is named in the hint to read its logs. */
   fail(
     { call, code, reason, isUnstarted }: ProgramEffect & { type: "fail" },
     program: string,
@@ -243,14 +233,10 @@ export class ProgramCalls {
   }
 }
 
-/**
- * A body as it is written to a worker.
- *
- * @throws {ClusterError} `TOO_LARGE` when no link would take it.
- */
+/** Serializes a body. Throws `TOO_LARGE` if it would not fit a frame. */
 function textOf(service: string, body: Json): string {
   const text = JSON.stringify(body);
-  // No text has more bytes than three times its units: most need no counting.
+  // UTF-8 takes at most three bytes per UTF-16 unit, so most strings need no counting.
   if (text.length * 3 <= FRAME_BYTES || utf8Bytes(text) <= FRAME_BYTES) return text;
   const reason = `The body for "${service}" is over the limit of ${FRAME_BYTES} bytes`;
   throw new ClusterError("TOO_LARGE", reason);

@@ -4,53 +4,48 @@ import type { EventSink } from "../../wire/mod.ts";
 import { GROUP_MARGIN_MS, GROUP_RETRY_MS, GROUP_TTL_MS } from "../limits.ts";
 import type { GroupView } from "../views.ts";
 
-/** Waits for a lock of the cluster: see `Node.lock`. */
+/** Acquires a cluster-wide lock: see `Node.lock`. */
 export type AcquireLock = (name: string, options: LockOptions) => Promise<Lock>;
 
-/** A group, as its programs are told of it. */
+/** A group whose lock this member holds. */
 export interface HeldGroup {
-  /** What it is called. */
   readonly name: string;
-  /** Its fencing token: greater than that of every member that ran it before. */
+  /** Its fencing token, greater than that of every earlier holder. */
   readonly token: number;
 }
 
 /** A program that runs only while its group is held here. */
 export interface GroupedProgram {
-  /** How it is run. */
   readonly plan: { readonly name: string };
-  /** Runs it, under that token; resolves when it takes calls, or has failed at first. */
+  /** Starts it; resolves when it is ready or its first attempt has failed. */
   enter(group: HeldGroup): Promise<void>;
-  /** Ends it in order; resolves when no process of it is left. */
+  /** Stops it gracefully; resolves when all its processes have ended. */
   exit(): Promise<void>;
-  /** Kills it at once; resolves when no process of it is left. */
+  /** Kills it; resolves when all its processes have ended. */
   cut(): Promise<void>;
 }
 
 /**
- * The programs of one group at one member: they run while that holds the group's lock, so that the
- * group runs on one member of the cluster at a time.
+ * Runs a singleton group's programs while this member holds the group's lock.
  *
- * When the lock cannot be kept alive, its programs are killed, without a word, 1 s before another
- * member may have it. That holds unless this node or its machine was stopped or stalled, or a
- * program does not end: what must never be done twice has to check the token.
+ * If the lock cannot be renewed, they are killed 1 s before another member can acquire it. That
+ * fails if this node or its machine stalls, or a process does not die, so work that must never run
+ * twice has to check the fencing token.
  */
 export class ProgramGroup {
-  /** What it is called. */
   readonly name: string;
   readonly #clock: Clock;
   readonly #events: EventSink;
   readonly #acquire: AcquireLock;
-  /** Those that are to run, in the order in which they start. */
+  /** The programs to run, in start order. */
   readonly #wanted = new Set<GroupedProgram>();
   readonly #over = new AbortController();
   #lock: Lock | undefined;
   #heldSince: Millis = 0;
-  /** Ends the tenure in order: nobody wants any of it to run here. */
+  /** Releases the lock, once no program is wanted here. */
   #release: (() => void) | undefined;
   #isContending = false;
 
-  /** Runs nothing yet. */
   constructor(name: string, clock: Clock, events: EventSink, acquire: AcquireLock) {
     this.name = name;
     this.#clock = clock;
@@ -58,7 +53,7 @@ export class ProgramGroup {
     this.#acquire = acquire;
   }
 
-  /** A program is to run wherever the group does. */
+  /** Runs a program whenever this member holds the group. */
   async want(program: GroupedProgram): Promise<void> {
     if (this.#wanted.has(program)) return;
     this.#wanted.add(program);
@@ -66,27 +61,25 @@ export class ProgramGroup {
     else if (!this.#isContending) void this.#contend();
   }
 
-  /** A program is no longer to run here; when it was the last, another member has its turn. */
+  /** Stops a program, and releases the lock if it was the last. */
   async unwant(program: GroupedProgram): Promise<void> {
     if (!this.#wanted.delete(program)) return;
     if (this.#lock !== undefined) await program.exit();
     if (this.#wanted.size > 0) return;
-    // A program that is wanted from now on waits for the next turn.
+    // A program that is added from now on waits for the next acquisition.
     this.#lock = undefined;
     this.#release?.();
   }
 
-  /** Whether a program runs here when the group does. */
   wants(program: GroupedProgram): boolean {
     return this.#wanted.has(program);
   }
 
-  /** Waits for no further turn: the node leaves, and ends the programs itself. */
+  /** Stops contending for the lock. The leaving node stops the programs itself. */
   close(): void {
     this.#over.abort();
   }
 
-  /** How it is here. */
   view(): GroupView {
     const lock = this.#lock;
     const held = lock === undefined
@@ -115,13 +108,13 @@ export class ProgramGroup {
     this.#isContending = false;
   }
 
-  /** Runs the programs until the lock is lost, or nobody wants them here. */
+  /** Runs the programs until the lock is lost or released. */
   async #rule(lock: Lock): Promise<void> {
     const released = Promise.withResolvers<void>();
     this.#release = released.resolve;
     let cut: Promise<unknown> | undefined;
     const stopListening = onAbort(lock.signal, () => {
-      // At once: each turn that passes is one less before another member begins.
+      // Kill synchronously: any delay shrinks the margin before another member starts them.
       cut = Promise.all([...this.#wanted].map((program) => program.cut()));
       if (!this.#over.signal.aborted) this.#tell("lost", "no longer runs here: its lock was lost");
     });

@@ -4,22 +4,19 @@ import type { RunningProgram } from "./running_program.ts";
 import { TRIAL_MS } from "../supervision/mod.ts";
 import type { ProgramView } from "../../wire/mod.ts";
 
-/** What has to be done so that a node runs other programs than it does. */
+/** The difference between two configurations. */
 export interface ProgramChanges {
-  /** Programs that it does not run yet. */
+  /** New programs. */
   readonly added: readonly ProgramPlan[];
-  /** Programs whose workers have to be others. */
+  /** Programs whose workers must be replaced. */
   readonly replaced: readonly ProgramPlan[];
-  /** Programs that only need more workers, or fewer. */
+  /** Programs whose number of workers is the only change. */
   readonly scaled: readonly ProgramPlan[];
-  /** Names of programs that it is no longer to run. */
+  /** The names of the programs to stop. */
   readonly removed: readonly string[];
 }
 
-/**
- * Compares the programs that run with those that are to run: programs that are not named stay as
- * they are.
- */
+/** Compares the running programs with the wanted ones. */
 export function changesBetween(
   running: readonly ProgramPlan[],
   wanted: readonly ProgramPlan[],
@@ -42,18 +39,13 @@ export function changesBetween(
   };
 }
 
-/** All of a plan that its workers are started with, as a text that can be compared. */
+/** A comparable string of the settings whose change requires new workers. */
 function essenceOf({ after: _after, env, supervision, ...plan }: ProgramPlan): string {
   const { workers: _workers, ...kept } = supervision;
   return JSON.stringify([plan, Object.entries(env).toSorted(), kept]);
 }
 
-/**
- * Ends programs, each when those that come after it have ended.
- *
- * @param programs none of them comes after a later one.
- * @param end ends one; resolves when that is done.
- */
+/** Stops programs, given in dependency order, each after those that depend on it. */
 export async function endInOrder<P extends { readonly plan: Pick<ProgramPlan, "name" | "after"> }>(
   programs: readonly P[],
   end: (program: P) => Promise<void>,
@@ -68,36 +60,33 @@ export async function endInOrder<P extends { readonly plan: Pick<ProgramPlan, "n
   await Promise.all(ended.values());
 }
 
-/** The programs of a node by their names; none of them comes after a later one. */
+/** A node's programs by name, in dependency order. */
 export type ProgramsByName = ReadonlyMap<string, RunningProgram>;
 
 /**
- * Has programs take the place of others, without losing a call: the new ones get ready beside the
- * old, all of them take over in one turn of the event loop, and the old ones end when the calls
- * that came to them are served.
+ * Switches to a new configuration without losing calls. The new programs start beside the old ones
+ * and all take over in one event-loop turn; the old ones stop after serving their calls.
  *
- * What may run only once ends before its successor starts: a program of a group, and one that
- * serves nothing, since it may hold a port.
+ * A program in a group, or a daemon, which may hold a port, stops before its successor starts.
  */
 export class ProgramSuccession {
-  /** Programs that are to take a place, and those that had one: they offer nothing. */
+  /** Programs that offer nothing: successors on trial, and predecessors that are draining. */
   readonly aside = new Set<RunningProgram>();
   readonly #clock: Clock;
   readonly #make: (plan: ProgramPlan) => RunningProgram;
 
-  /** @param make a program that stands aside, and does not run yet. */
+  /** `make` creates a stopped program that offers nothing until `takeOver`. */
   constructor(clock: Clock, make: (plan: ProgramPlan) => RunningProgram) {
     this.#clock = clock;
     this.#make = make;
   }
 
   /**
-   * Goes from the programs that there are to those of the plans; resolves when the others have
-   * ended.
+   * Switches from `old` to `plans`, and resolves when the replaced programs have stopped.
    *
-   * @param take told of the programs that there are from now on, as they take over.
-   * @throws {ClusterError} `RELOAD_FAILED` when a new one is no good: then nothing has changed,
-   * unless its predecessor had to end first.
+   * @param take receives the new set of programs as they take over.
+   * @throws {ClusterError} `RELOAD_FAILED` if a new program fails. Nothing has changed then, unless
+   * its predecessor had to stop first.
    */
   async run(
     old: ProgramsByName,
@@ -136,7 +125,7 @@ export class ProgramSuccession {
     await endInOrder(leaving, async (program) => {
       await this.#end(program);
       const successor = fresh.get(program.plan.name);
-      // One that fails now is tried on, and says so.
+      // A successor that fails now keeps being restarted, and the failure is reported.
       if (successor !== undefined && !tried.includes(successor)) {
         await tryPrograms(this.#clock, [successor], downError).catch((error) =>
           failures.push(error)
@@ -152,27 +141,24 @@ export class ProgramSuccession {
   }
 }
 
-/** Whether two of a program must not run beside each other. */
+/** Whether two instances of a program must not overlap. */
 function isSingle(plan: ProgramPlan | undefined): boolean {
   return plan !== undefined && (plan.group !== undefined || plan.supervision.protocol === "none");
 }
 
-/** A program that runs beside the one whose place it is to take. */
+/** A new program on trial. */
 interface TriedProgram {
-  /** How it is run. */
   readonly plan: { readonly name: string };
-  /** Starts it; fails when its first worker does. */
+  /** Starts it; rejects if a worker crashes during startup. */
   order(order: "start"): Promise<void>;
-  /** How it is now. */
   view(): ProgramView;
 }
 
 /**
- * Starts programs one after another, and waits until all have proved themselves: what is wrong with
- * a new one mostly shows at once. All at once they would take the processor from those that serve.
+ * Starts programs in order, then checks that they survive `TRIAL_MS`, since most faults show at
+ * once. Starting them together would take CPU from the programs that are serving.
  *
- * @param programs none of them comes after a later one.
- * @throws {ClusterError} `RELOAD_FAILED` naming the one that is no good.
+ * @throws {ClusterError} `RELOAD_FAILED`, naming the program that failed.
  */
 async function tryPrograms(
   clock: Clock,

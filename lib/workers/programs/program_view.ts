@@ -7,9 +7,9 @@ import type { NodeEvent, ProgramView } from "../../wire/mod.ts";
 /**
  * One program, as `ps` shows it.
  *
- * @param said what its workers say of themselves.
- * @param isWaiting whether its group runs on another member.
- * @param usage what its processes take, by their ids, where that is known.
+ * @param said the workers' reported versions and descriptions.
+ * @param isWaiting whether it waits for its group's lock.
+ * @param usage resource use by process id, where known.
  */
 export function viewOf(
   { name, services, group }: ProgramPlan,
@@ -59,7 +59,7 @@ export function messageOfNews(news: ProgramNews): string {
   }
 }
 
-/** That somebody had something done: a reader of the log has to know that it was wanted. */
+/** The event for an operator's request, so that the log shows that the change was intended. */
 export function doneEvent(program: string, order: "stop" | "restart" | "reload"): NodeEvent {
   const change = ({ stop: "stopped", restart: "restarted", reload: "reloaded" } as const)[order];
   return { event: "program", program, change, message: `was ${change} on request` };

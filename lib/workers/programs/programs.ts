@@ -29,23 +29,17 @@ import type { CallForWorker } from "./worker_calls.ts";
 /** The programs that one node runs. */
 export class Programs implements OperatedPrograms {
   readonly #world: ProgramWorld;
-  /** In the order in which they were given: none comes after a later one. */
+  /** In dependency order. */
   #programs = new Map<string, RunningProgram>();
   readonly #succession: ProgramSuccession;
-  /** Resolves when the latest change of them is over. */
+  /** Serializes configuration changes. */
   #changed: Promise<unknown> = Promise.resolve();
-  /** By their names. */
   readonly #groups = new Map<string, ProgramGroup>();
   readonly #lock: AcquireLock;
-  /** Resolves when a program has been started, whatever came of it. */
+  /** Resolves when a program's first start has succeeded or failed. */
   readonly #started = new Map<string, Promise<void>>();
 
-  /**
-   * Runs none yet.
-   *
-   * @param processes the programs of this machine.
-   * @param lock gives groups their locks.
-   */
+  /** Starts without programs. `lock` acquires the locks of groups. */
   constructor(
     node: NodeContext,
     processes: Processes,
@@ -66,28 +60,25 @@ export class Programs implements OperatedPrograms {
       [...this.#programs.values()].map((program) => program.view())
         .filter(({ state, services }) => state !== "stopped" && services.includes(service));
     registry.isExpected = (service) => programsOf(service).length > 0;
-    // One that ended may do so again: its callers would only hear later that it does not serve.
+    // A worker that has crashed may do so again, so waiting for it would only delay the error.
     registry.isStarting = (service) =>
       programsOf(service).some(({ workers }) =>
         workers.some(({ state, restarts }) => state === "starting" && restarts === 0)
       );
   }
 
-  /**
-   * Answers what the service `muster.serving` is asked.
-   *
-   * @throws {ClusterError} `BAD_REQUEST` when that makes no sense here.
-   */
+  /** Serves `muster.serving`. Throws `BAD_REQUEST` for an invalid request. */
   answer(request: Json): Promise<Json> {
     return answerServing(this, this.#world.logs, request);
   }
 
   /**
-   * Runs a program from now on, once those that it comes after are ready.
+   * Starts a program after those in its `after`. Resolves when it is ready, or when its first start
+   * has failed, in which case it keeps being restarted.
    *
-   * @returns it, when its first worker takes calls, or was none: then it is tried on.
-   * @throws {TypeError} when its name, or that of one of its services, is taken on this node.
-   * @throws {ClusterError} `NOT_PERMITTED` when it cannot be started.
+   * @throws {TypeError} if its name is taken, a dependency is missing, or there are too many
+   * programs.
+   * @throws {ClusterError} `NOT_PERMITTED` if it cannot be started.
    */
   async run(plan: ProgramPlan): Promise<ServedProgram> {
     const { name, after } = plan;
@@ -105,7 +96,7 @@ export class Programs implements OperatedPrograms {
     const checked = checkProgram(processes, plan);
     const started = Promise.all([checked, ...after.map((each) => this.#started.get(each))])
       .then(() => program.order("start"))
-      // One that fails is tried on, and says so.
+      // Supervision reports a failed start, and retries it.
       .catch(() => {});
     this.#started.set(name, started);
     try {
@@ -119,12 +110,9 @@ export class Programs implements OperatedPrograms {
   }
 
   /**
-   * Runs these programs from now on, and no others; those that are to run as they do are left
-   * alone.
+   * Switches to exactly these programs, given in dependency order. Unchanged ones keep running.
    *
-   * @param plans each behind those that it comes after.
-   * @returns what was done, when all of it is.
-   * @throws {ClusterError} `RELOAD_FAILED` when a new one is no good: then nothing has changed.
+   * @throws {ClusterError} `RELOAD_FAILED` if a new program fails: see `ProgramSuccession.run`.
    */
   become(plans: readonly ProgramPlan[]): Promise<ProgramChanges> {
     const done = this.#changed.then(() => this.#become(plans));
@@ -143,11 +131,7 @@ export class Programs implements OperatedPrograms {
     return changes;
   }
 
-  /**
-   * The program of that name.
-   *
-   * @throws {ClusterError} `BAD_REQUEST` naming the nearest when there is none.
-   */
+  /** Finds a program by name, or throws `BAD_REQUEST` with a suggestion. */
   find(name: string): OperatedProgram {
     const program = this.#programs.get(name);
     if (program !== undefined) return program;
@@ -162,11 +146,7 @@ export class Programs implements OperatedPrograms {
     throw new ClusterError("BAD_REQUEST", `${where} runs no program "${name}": ${hint}`);
   }
 
-  /**
-   * The programs of a group, none before one that it comes after.
-   *
-   * @throws {ClusterError} `BAD_REQUEST` when there is none.
-   */
+  /** A group's programs in dependency order. Throws `BAD_REQUEST` if there are none. */
   findGroup(name: string): OperatedProgram[] {
     const found = [...this.#programs.values()].filter(({ plan }) => plan.group === name);
     if (found.length > 0) return found;
@@ -174,7 +154,7 @@ export class Programs implements OperatedPrograms {
     throw new ClusterError("BAD_REQUEST", `${where} runs no program in the group "${name}"`);
   }
 
-  /** How all of them are, with what they take of the machine where that can be told. */
+  /** The status of all programs, with their resource use where available. */
   async views(): Promise<ProgramView[]> {
     const programs = [...this.#programs.values()];
     const leaders = programs.flatMap(({ pids }) => [...pids.values()]);
@@ -187,7 +167,7 @@ export class Programs implements OperatedPrograms {
     );
   }
 
-  /** Which of them end again and again. */
+  /** Reports which programs are in a crash loop. */
   *metrics(): Iterable<Metric> {
     for (const [program, running] of this.#programs) {
       const isLooping = running.view().state === "crash-looping";
@@ -210,13 +190,12 @@ export class Programs implements OperatedPrograms {
     return new RunningProgram(plan, this.#world, known, isAside);
   }
 
-  /** Groups wait for no further turn. */
   #closeGroups(): void {
     for (const group of this.#groups.values()) group.close();
     this.#groups.clear();
   }
 
-  /** The node leaves: the programs end in order, each before those that it comes after. */
+  /** Stops all programs gracefully, in reverse dependency order. */
   async leave(): Promise<void> {
     this.#closeGroups();
     await Promise.all([
@@ -225,7 +204,7 @@ export class Programs implements OperatedPrograms {
     ]);
   }
 
-  /** The node has to stay: what ran runs again. */
+  /** Starts the programs again after a cancelled leave. */
   resume(): void {
     for (const [name, ended] of this.#programs) {
       ended.stepAside();
@@ -235,11 +214,11 @@ export class Programs implements OperatedPrograms {
     }
   }
 
-  /** Ends whatever is left, without waiting for any call; resolves when nothing is. */
+  /** Sends SIGTERM without draining, and SIGKILL after `graceMs`. Resolves when all have ended. */
   async kill(graceMs: number): Promise<void> {
     this.#closeGroups();
     const programs = [...this.#programs.values(), ...this.#succession.aside];
-    // What is told to leave is not started anew when it ends.
+    // `leave` keeps the killed workers from being restarted.
     const gone = Promise.all(programs.map((program) => program.leave()));
     for (const program of programs) program.kill("TERM");
     const killing = this.#world.node.ports.clock.setTimer(graceMs, () => {

@@ -34,23 +34,18 @@ import type { Speech } from "./speech.ts";
 import { Worker, type WorkerHandler } from "./worker.ts";
 import { type CallForWorker, WorkerCalls } from "./worker_calls.ts";
 
-/** What programs have of their node. */
+/** What programs need from their node. */
 export interface ProgramWorld {
-  /** The node that runs them. */
   readonly node: NodeContext;
-  /** Programs of this machine. */
   readonly processes: Processes;
-  /** Where services are offered. */
   readonly registry: Pick<ServiceRegistry, "handle" | "has" | "invalidate" | "transactions">;
   /** Calls a service for a worker. */
   readonly call: CallForWorker;
-  /** What workers write. */
   readonly logs: LogBook;
-  /** What looks at their memory, where that is bounded. */
   readonly memory: MemoryWatch;
 }
 
-/** One program that is kept running: it does what the machine of the program decides. */
+/** One supervised program. It performs the effects of its `Program` state machine. */
 export class RunningProgram implements WorkerHandler, ServedProgram, OperatedProgram {
   #plan: ProgramPlan;
   readonly #world: ProgramWorld;
@@ -59,29 +54,23 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   readonly #calls: ProgramCalls;
   readonly #workers = new Map<WorkerNumber, Worker>();
   readonly #asked = new Map<ProgramOrder, PromiseWithResolvers<void>>();
-  /** What withdraws each service that is offered. */
+  /** Withdraws each offered service. */
   readonly #withdrawals = new Map<string, () => void>();
-  /** The group that says when it runs, if it has one. */
   readonly #group: ProgramGroup | undefined;
-  /** That group, while it runs here. */
+  /** Set while this member holds the group. */
   #held: HeldGroup | undefined;
   #isOffered = false;
-  /** Whether it offers nothing all the same: another program has its place. */
+  /** Whether it offers nothing, because it is on trial or has been replaced. */
   #isAside: boolean;
-  /** Those of its services that its workers serve. */
+  /** The services that its workers announced. */
   #served: readonly string[];
   #hasWarned = false;
-  /** The number for people of the worker that ended last. */
+  /** The slot number of the worker that ended last. */
   #lastEnded: number | undefined;
-  /** Told when no process of it is left. */
+  /** Called when all its processes have ended. */
   readonly #gone = new Set<() => void>();
 
-  /**
-   * Runs nothing yet.
-   *
-   * @param group says when it runs; `undefined`: whenever it is wanted.
-   * @param isAside whether it offers nothing until it is told to `takeOver`.
-   */
+  /** With `isAside`, it offers nothing until `takeOver`. */
   constructor(plan: ProgramPlan, world: ProgramWorld, group?: ProgramGroup, isAside = false) {
     this.#plan = plan;
     this.#group = group;
@@ -99,12 +88,11 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     );
   }
 
-  /** How it is run. */
   get plan(): ProgramPlan {
     return this.#plan;
   }
 
-  /** Goes on by a plan whose workers are started as those that it has. */
+  /** Adopts a plan that needs no new workers, and applies its worker count. */
   follow(plan: ProgramPlan): void {
     const { workers } = plan.supervision;
     const isScaled = String(workers) !== String(this.#plan.supervision.workers);
@@ -112,7 +100,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     if (isScaled) this.input({ type: "scale", workers });
   }
 
-  /** Offers its services from now on: the program that had them has stepped aside. */
+  /** Offers its services, once its predecessor has stepped aside. */
   takeOver(): void {
     this.#isAside = false;
     this.#offer();
@@ -124,7 +112,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     this.#offer();
   }
 
-  /** Another has its place: it ends when it has served the calls that came to it. */
+  /** Stops a replaced program, after it has served the calls that it accepted. */
   async retire(): Promise<void> {
     this.stepAside();
     if (this.#group === undefined) await this.#calls.handedOut();
@@ -134,10 +122,10 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   }
 
   /**
-   * Starts, stops, restarts or reloads it; resolves when that is done. Where another member runs
-   * the group, there is nothing to restart here.
+   * Starts, stops, restarts or reloads it, and resolves when done. Restart and reload do nothing
+   * while another member runs its group.
    *
-   * @throws {ClusterError} `RELOAD_FAILED` when new workers are no good.
+   * @throws {ClusterError} `RELOAD_FAILED` if a reload fails, otherwise `UNAVAILABLE`.
    */
   async order(order: ProgramOrder): Promise<void> {
     if (this.#group === undefined) return await this.#ask(order);
@@ -146,20 +134,17 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     if (this.#held !== undefined) await this.#ask(order);
   }
 
-  /** Its group runs here from now on. */
   async enter(group: HeldGroup): Promise<void> {
     this.#held = group;
-    // One that fails is tried on, and says so.
+    // Supervision reports a failed start, and retries it.
     await this.#ask("start").catch(() => {});
   }
 
-  /** Its group no longer runs here. */
   async exit(): Promise<void> {
     this.#held = undefined;
     await this.#ask("stop").catch(() => {});
   }
 
-  /** Its group may run elsewhere in a moment: nothing of it may be left. */
   async cut(): Promise<void> {
     const stopped = this.exit();
     this.kill("KILL");
@@ -197,14 +182,14 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     this.input({ type: "scale", workers });
   }
 
-  /** The node leaves: its workers end in order; resolves when none is left. */
+  /** Stops the workers gracefully and for good; resolves when all have ended. */
   leave(): Promise<void> {
     this.input({ type: "leave" });
     if (this.#workers.size === 0) return Promise.resolve();
     return new Promise((resolve) => this.#gone.add(resolve));
   }
 
-  /** Ends all that is left of it, without waiting for any call. */
+  /** Signals all workers without draining their calls. */
   kill(signal: "TERM" | "KILL"): void {
     for (const worker of this.#workers.values()) {
       worker.endInput();
@@ -212,19 +197,18 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     }
   }
 
-  /** Sets no more timers: nothing of it runs any more. */
+  /** Stops the state machine's timer. */
   close(): void {
     this.#machine.stop();
   }
 
-  /** How it is now; `usage` says what its processes take, by their ids. */
+  /** Its status. `usage` gives resource use by process id. */
   view(usage?: UsageOfGroups): ProgramView {
     const supervised = this.#program.view(this.#world.node.ports.clock.now());
     const isWaiting = this.#held === undefined && this.#group?.wants(this) === true;
     return viewOf(this.plan, supervised, this.#workers, isWaiting, usage);
   }
 
-  /** The process ids of its workers, by the numbers of the machine. */
   get pids(): ReadonlyMap<WorkerNumber, number> {
     return new Map(
       [...this.#workers].flatMap(([number, { pid }]) =>
@@ -274,7 +258,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
 
   ended(worker: WorkerNumber, how: ProgramEnd): void {
     this.#lastEnded = this.#workers.get(worker)?.slot;
-    // What the machine says of its end names it.
+    // Before the worker is deleted, since the resulting events need its slot number.
     this.input({ type: "ended", worker, how });
     // The machine may still be busy with an earlier input.
     queueMicrotask(() => this.#calls.ended(worker));
@@ -385,7 +369,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     return new MessageSpeech(greeting, worker.write, worker, own, ports.clock);
   }
 
-  /** Offers exactly what its workers serve, while they do. */
+  /** Updates the registry to match the services that its workers serve. */
   #offer(): void {
     const wanted = new Set(this.#isOffered && !this.#isAside ? this.#served : []);
     for (const [service, withdraw] of this.#withdrawals) {
@@ -426,7 +410,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     this.#asked.delete(order);
     for (const service of this.#withdrawals.keys()) this.#world.registry.invalidate(service);
     if (error === undefined) {
-      // Its group says itself that it goes elsewhere, as its workers do that they are ready.
+      // No event for a start or for a group that moves: workers and groups emit their own.
       const hasMoved = order === "stop" && this.#group?.wants(this) === true;
       if (asked && order !== "start" && !hasMoved) {
         this.#world.node.events.emit(doneEvent(this.plan.name, order));
@@ -453,7 +437,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     const worker = "worker" in news ? this.#workers.get(news.worker)?.slot : undefined;
     const { logs, node } = this.#world;
     const message = messageOfNews(news);
-    // A person looks there for why a worker ended.
+    // Operators look in the worker's log for why it ended.
     if (worker !== undefined) logs.note(name, worker, message);
     const about = worker === undefined ? {} : { worker };
     node.events.emit({ event: "program", program: name, ...about, change: news.news, message });

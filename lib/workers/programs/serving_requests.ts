@@ -14,39 +14,35 @@ import type { ProgramView } from "../../wire/mod.ts";
 import type { GroupView } from "../views.ts";
 import type { LogBook } from "./log_book.ts";
 
-/** What an operator may ask of a program. */
+/** An operator's command for a program. */
 export type ProgramOrder = "start" | "stop" | "restart" | "reload";
 
-/** A program that operators reach. */
+/** A program, as operators control it. */
 export interface OperatedProgram {
   /** Starts, stops, restarts or reloads it; resolves when that is done. */
   order(order: ProgramOrder): Promise<void>;
-  /** Runs so many workers from now on, or `"MIN..MAX"`. */
+  /** Sets the number of workers, or a range `"MIN..MAX"`. */
   scale(workers: number | string): void;
-  /** How it is now. */
+  /** Its status. */
   view(): ProgramView;
 }
 
-/** The programs that are asked about. */
+/** A node's programs, as operators control them. */
 export interface OperatedPrograms {
-  /** How all of them are. */
+  /** The status of all programs. */
   views(): Promise<ProgramView[]>;
   /** Their groups. */
   groups(): GroupView[];
-  /** The one of that name; throws when there is none. */
+  /** Finds a program by name, or throws. */
   find(name: string): OperatedProgram;
-  /** Those of a group, none before one that it comes after; throws when there is none. */
+  /** A group's programs in dependency order; throws if there are none. */
   findGroup(name: string): OperatedProgram[];
 }
 
-/** Lines that `logs` gives unless it is told otherwise: a screen. */
+/** The default number of lines for `logs`: one screen. */
 const LINES = 20;
 
-/**
- * Answers what the service `muster.serving` is asked: a `ServingRequest`.
- *
- * @throws {ClusterError} `BAD_REQUEST` when it is not one, or this node does not run that program.
- */
+/** Serves a `ServingRequest`. Throws `BAD_REQUEST` if it is invalid or names no program here. */
 export async function answerServing(
   programs: OperatedPrograms,
   logs: LogBook,
@@ -94,7 +90,7 @@ async function orderGroup(
 ): Promise<Json> {
   if (!isNonEmptyString(group, SERVICE_NAME_CHARACTERS)) throw bad('"group" must be a group name');
   const found = programs.findGroup(group);
-  // What others come after starts before them, and ends behind them.
+  // Dependencies start first and stop last.
   for (const program of order === "stop" ? found.toReversed() : found) await program.order(order);
   return { programs: found.map((program) => program.view()) } as unknown as Json;
 }

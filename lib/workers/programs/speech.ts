@@ -2,7 +2,7 @@ import { type Capability, type ClusterError, inexactNumberIn, type Json } from "
 import type { CallNumber } from "../supervision/mod.ts";
 import type { Pipe } from "../../streams/mod.ts";
 
-/** A call, as a worker is told of it. */
+/** A call as it is sent to a worker. */
 export interface WorkerCall {
   /** The token of the transaction that it is in. */
   readonly tx?: string | undefined;
@@ -10,92 +10,78 @@ export interface WorkerCall {
   readonly branch?: string | undefined;
   /** Milliseconds until that transaction times out. */
   readonly branchTimeoutMs?: number | undefined;
-  /** What is called. */
   readonly service: string;
-  /** What it is given, as JSON. */
+  /** The body as JSON. */
   readonly body: string;
-  /** Milliseconds that its caller waits on. */
+  /** The time left until the caller's deadline. */
   readonly timeoutMs: number;
   /** The member that called; `undefined` for a client. */
   readonly from: string | undefined;
-  /** In a secured cluster the program that called, as `client:TOKEN-ID`; else `undefined`. */
+  /** In a secured cluster, the calling client as `client:TOKEN-ID`. */
   readonly client: string | undefined;
-  /** What the caller gave it to pass on; `undefined`: nothing. */
   readonly trace: string | undefined;
-  /** The trace that it belongs to; `undefined` without one. */
   readonly traceparent: string | undefined;
   /** The topic on which the calling client can be notified. */
   readonly inbox?: string | undefined;
-  /** The W3C `tracestate` that accompanies `traceparent`. */
   readonly tracestate?: string | undefined;
   /** Present if the call is a stream. */
   readonly pipe?: Pipe | undefined;
 }
 
-/** What a worker says of itself for people. */
+/** What a worker reports about itself, for display. */
 export interface WorkerAbout {
-  /** Which version of its program it is; `null`: it does not say. */
   readonly version: string | null;
-  /** What its services are for; `null` likewise. */
   readonly description: string | null;
 }
 
-/** What a worker said of itself when it was ready. */
+/** The contents of a worker's `ready`. */
 export interface ReadyWorker {
   /** The transaction branches that it holds prepared; not validated. */
   readonly prepared?: unknown;
-  /** Those of its program's services that it serves; absent: all. */
+  /** The services that it serves. Default: all of its program's. */
   readonly services?: readonly string[];
-  /** Calls that it takes at once; absent: what it was told. */
+  /** Its limit of concurrent calls. Default: the one in `hello`. */
   readonly concurrency?: number;
   /** Whether it answers a `ping`. */
   readonly isPinged: boolean;
-  /** For people; absent: nothing. */
   readonly about?: WorkerAbout;
 }
 
-/** Who hears what a worker says, once it is understood. */
+/** Receives a worker's parsed output. */
 export interface Listener {
-  /** It takes calls from now on. */
   ready(how: ReadyWorker): void;
-  /** It answered a call. */
   answered(call: CallNumber, body: Json): void;
-  /** It answered a call with an error. */
   failed(call: CallNumber, error: ClusterError): void;
-  /** It rejected a call without an answer, and may be out of step from now on. */
+  /** It rejected a call without a reply line, so its output may now be out of step. */
   skipped(call: CallNumber, error: ClusterError): void;
-  /** It said something else: it lives. */
+  /** It sent something else, which shows that it is alive. */
   heard(): void;
   /**
-   * Nothing that it says can be trusted any more; a call that shows it has failed. Its `output` may
-   * contain any data, so only the log and that call get it, while anyone may read the `reason`.
+   * It broke the protocol; `shownBy` is the call that fails as a result. `output` may contain any
+   * data, so only the log and that call get it, while anyone may read `reason`.
    */
   faulty(reason: string, shownBy?: CallNumber, output?: string): void;
-  /** It wrote a line for people, perhaps about a call of a trace. */
   log(text: string, level?: string, trace?: string): void;
-  /** It wrote a line that is not a message, where messages belong. */
+  /** It wrote a line to standard output that is not a message. */
   strayLine(text: string): void;
 }
 
-/** How one worker is spoken to, and what its lines mean: one for each `WorkerProtocol`. */
+/** Encodes messages to one worker and parses its output. There is one for each `WorkerProtocol`. */
 export interface Speech {
   /** The protocol extensions that the worker named in `ready`. Default: none. */
   readonly capabilities?: readonly Capability[];
-  /** Its process has just been started. */
+  /** Called once the process has been spawned. */
   begin(): void;
-  /** Hands it a call. */
   call(call: CallNumber, what: WorkerCall): void;
-  /** Nobody waits for that answer any more. */
   cancel(call: CallNumber, reason: "cancelled" | "timeout"): void;
-  /** Asks whether it lives. */
   ping(): void;
-  /** No calls follow. */
+  /** Tells the worker that no more calls follow. */
   drain(): void;
-  /** It wrote a line to its standard output; `isMalformed`: with invalid UTF-8. */
+  /** Takes a line of standard output; `isMalformed` if it had invalid UTF-8. */
   line(text: string, isMalformed?: boolean): void;
-  /** It wrote a line to its standard error. */
+  /** Takes a line of standard error. */
   errorLine?(text: string): void;
-  /** It is gone. */
+  /** Called once the process has ended. */
   ended(): void;
 }
 

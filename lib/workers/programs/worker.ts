@@ -9,58 +9,53 @@ import { WORKER_INPUT_CHARACTERS } from "../limits.ts";
 import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 import type { Listener, ReadyWorker, Speech, WorkerAbout } from "./speech.ts";
 
-/** Who runs a worker. */
+/** Receives a worker's events. */
 export interface WorkerHandler {
-  /** Tells the machine of the program. */
+  /** Feeds the supervision state machine. */
   input(input: ProgramInput): void;
-  /** It serves these of the program's services from now on. */
+  /** The worker announced its services; `undefined` means all of the program's. */
   serves(services: readonly string[] | undefined): void;
   /** It holds those transaction branches prepared. */
   holds?(worker: WorkerNumber, prepared: unknown): void;
-  /** It answered a call, even if nobody waits for the answer. */
+  /** It answered a call, which may have been abandoned. */
   answered(worker: WorkerNumber, call: CallNumber, answer: Json | ClusterError): void;
-  /** It rejected a call without an answer. */
   skipped(worker: WorkerNumber, call: CallNumber, error: ClusterError): void;
-  /** Nothing that it says can be trusted any more; a call that shows it has failed. */
+  /** See `Listener.faulty`. `detailed` includes the worker's output. */
   faulty(
     worker: WorkerNumber,
     reason: string,
     shownBy: CallNumber | undefined,
     detailed: string,
   ): void;
-  /** Its process is gone. */
   ended(worker: WorkerNumber, how: ProgramEnd): void;
-  /** A line for people came of it. */
   log(slot: number, text: string, level?: string, trace?: string): void;
-  /** It wrote to its standard output what is not a message. */
   strayLine(slot: number, text: string): void;
 }
 
-/** One process of a program: what it writes is understood, and told to its handler. */
+/** One process of a program. It connects the process, its protocol and its handler. */
 export class Worker implements ProcessHandler, Listener {
-  /** Its number for the machine. */
+  /** Its id in the state machine. */
   readonly worker: WorkerNumber;
-  /** Its number for people. */
+  /** The worker number that users see. */
   readonly slot: number;
   readonly #handler: WorkerHandler;
   #process: RunningProcess | undefined;
   #speech: Speech | undefined;
-  /** Characters that it was sent since it had taken all. */
+  /** Characters written since its input was last drained. */
   #unread = 0;
   #isStalled = false;
-  /** What it said of itself; `undefined` until it is ready. */
+  /** Set once it is ready. */
   about: WorkerAbout | undefined;
-  /** The calls that it takes at once, if fewer than its program allows. */
+  /** The concurrency that it asked for, if any. */
   concurrency: number | undefined;
 
-  /** It has no process yet. */
   constructor(worker: WorkerNumber, slot: number, handler: WorkerHandler) {
     this.worker = worker;
     this.slot = slot;
     this.#handler = handler;
   }
 
-  /** Its process was started: it is told so in its speech. */
+  /** Attaches the spawned process, and starts the protocol. */
   began(process: RunningProcess, speech: Speech): void {
     this.#process = process;
     this.#speech = speech;
@@ -68,17 +63,15 @@ export class Worker implements ProcessHandler, Listener {
     speech.begin();
   }
 
-  /** Its process; `undefined` before it was started. */
   get pid(): number | undefined {
     return this.#process?.pid;
   }
 
-  /** How it is spoken to; `undefined` before it was started. */
   get speech(): Speech | undefined {
     return this.#speech;
   }
 
-  /** Sends it a line; that it does not read is told once. */
+  /** Writes a line, and reports `stalled` once when too much input is unread. */
   readonly write = (line: string): void => {
     if (this.#process?.write(line) !== false) {
       this.#unread = 0;
@@ -90,17 +83,16 @@ export class Worker implements ProcessHandler, Listener {
     this.#handler.input({ type: "stalled", worker: this.worker });
   };
 
-  /** Ends its input. */
   endInput(): void {
     this.#process?.end();
   }
 
-  /** Signals it, and what it started. */
+  /** Signals its process group. */
   kill(signal: "TERM" | "KILL"): void {
     this.#process?.kill(signal);
   }
 
-  // What its process does:
+  // ProcessHandler
 
   line(text: string, isMalformed?: boolean): void {
     this.#speech?.line(text, isMalformed);
@@ -131,7 +123,7 @@ export class Worker implements ProcessHandler, Listener {
     this.#handler.ended(this.worker, how);
   }
 
-  // What it says:
+  // Listener
 
   ready({ services, concurrency, isPinged, about, prepared }: ReadyWorker): void {
     this.about = about;

@@ -23,35 +23,32 @@ import { CALLS_OF_WORKER } from "../limits.ts";
 import type { CallNumber } from "../supervision/mod.ts";
 import { Pipe, STREAM_TIMEOUT_MS } from "../../streams/mod.ts";
 
-/** What a call has that a worker makes for none. */
+/** The defaults for a call without a parent. */
 const NO_PARENT: ParentCall = {
   timeoutMs: Infinity,
   trace: undefined,
   traceparent: undefined,
 };
 
-/** Calls a service for a worker, as a client may. */
+/** Calls a service for a worker, with a client's access to system services. */
 export type CallForWorker = (service: string, body: Json, options: CallOptions) => Promise<Json>;
 
-/** A call that a worker serves, as those have it that it makes for it. */
+/** What nested calls inherit from the call that a worker serves. */
 export interface ParentCall {
-  /** The token of its transaction, which those inherit. */
+  /** The token of its transaction. */
   readonly tx?: string | undefined;
-  /** Follows those that do. */
+  /** Tracks the nested calls in that transaction. */
   readonly nestedCalls?: CallTracker | undefined;
-  /** Milliseconds for which somebody waits on. */
+  /** The time left until its deadline. */
   readonly timeoutMs: Millis;
-  /** What its caller gave it to pass on. */
   readonly trace?: string | undefined;
-  /** The trace that those belong to; `""`: to none, and they begin none. */
+  /** `""` if the parent is not traced, so that nested calls start no trace either. */
   readonly traceparent: string | undefined;
-  /** The W3C `tracestate` that accompanies `traceparent`. */
   readonly tracestate?: string | undefined;
 }
 
 /** A call that a worker makes. */
 interface OwnCall {
-  /** The call that it serves with it; `undefined`: none. */
   readonly parent: CallNumber | undefined;
   readonly giveUp: AbortController;
   /** Present if it is a stream. */
@@ -59,23 +56,17 @@ interface OwnCall {
 }
 
 /**
- * The calls that one worker makes. One that it makes to serve another has no more time than that,
- * and is given up with it.
+ * The calls that one worker makes. A nested call gets at most its parent's remaining time, and is
+ * cancelled with it.
  */
 export class WorkerCalls {
   readonly #parentOf: (call: CallNumber) => ParentCall | undefined;
   readonly #make: CallForWorker;
   readonly #write: (line: string) => void;
-  /** By the worker's own numbers. */
+  /** Calls in flight, by the worker's ids. */
   readonly #under = new Map<number, OwnCall>();
 
-  /**
-   * None is made yet.
-   *
-   * @param parentOf what is known of a call that the worker serves; `undefined` when it is not one,
-   * or nobody waits for it any more.
-   * @param write sends the worker a line.
-   */
+  /** `parentOf` returns `undefined` for an unknown or abandoned call. `write` sends a line. */
   constructor(
     parentOf: (call: CallNumber) => ParentCall | undefined,
     make: CallForWorker,
@@ -86,18 +77,18 @@ export class WorkerCalls {
     this.#write = write;
   }
 
-  /** The id of the trace that a call belongs to which the worker serves. */
+  /** The trace id of a call that the worker serves. */
   traceOf(call: unknown): string | undefined {
     const { traceparent } = (isInteger(call) ? this.#parentOf(call) : undefined) ?? NO_PARENT;
     return isTraceparent(traceparent) ? traceparent.slice(3, 35) : undefined;
   }
 
-  /** Nobody waits any more for a call that the worker serves. */
+  /** Cancels the nested calls of an abandoned call. */
   abandon(call: CallNumber): void {
     for (const own of this.#under.values()) if (own.parent === call) own.giveUp.abort();
   }
 
-  /** The worker is gone. */
+  /** Cancels all calls, because the worker has ended. */
   end(): void {
     for (const { giveUp } of this.#under.values()) giveUp.abort();
     this.#under.clear();
@@ -109,7 +100,7 @@ export class WorkerCalls {
     const { trace, tracestate } = message;
     const isStream = message["stream"] === true;
     const { timeoutMs = isStream ? STREAM_TIMEOUT_MS : CALL_TIMEOUT_MS } = message;
-    // Without a number nothing can be answered.
+    // Without an id, no response is possible.
     if (!isInteger(id)) return;
     const served = parent === undefined ? NO_PARENT : this.#parentOf(parent as number);
     const objection = fault !== undefined
@@ -173,7 +164,7 @@ export class WorkerCalls {
     return this.#under.get(id as number)?.pipe;
   }
 
-  /** The worker gives a call up: it gets no answer. */
+  /** Handles the worker's `cancel`. The call gets no response. */
   cancel({ id }: JsonObject): void {
     const own = this.#under.get(id as number);
     if (own === undefined) return;
@@ -215,7 +206,7 @@ export class WorkerCalls {
   }
 
   #finish(id: number, own: OwnCall, answer: JsonObject): void {
-    // One that the worker gave up gets no answer, and its number may be another's by now.
+    // A cancelled call gets no response, and its id may have been reused.
     if (this.#under.get(id) !== own) return;
     this.#under.delete(id);
     this.#answer(answer);

@@ -1,11 +1,11 @@
 import type { Millis, Random } from "../../core/mod.ts";
 import type { ProgramEffect, SupervisionOptions } from "./interface.ts";
 
-/** What the parts of one machine share. */
+/** The state that the parts of one supervision machine share. */
 export class Context {
   readonly options: SupervisionOptions;
   readonly random: Random;
-  /** Calls that a worker takes at once unless it says less. */
+  /** A worker's concurrency, unless it asks for less. */
   readonly concurrency: number;
   /** The time of the input that is being handled. */
   now: Millis = 0;
@@ -17,12 +17,11 @@ export class Context {
     this.concurrency = options.protocol === "plain" ? 1 : options.concurrency;
   }
 
-  /** Asks something of the shell. */
   emit(effect: ProgramEffect): void {
     this.#effects.push(effect);
   }
 
-  /** Hands over what was asked since the last time. */
+  /** Returns and clears the emitted effects. */
   takeEffects(): ProgramEffect[] {
     const effects = this.#effects;
     this.#effects = [];

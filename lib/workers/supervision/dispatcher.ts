@@ -4,8 +4,8 @@ import type { CallFailureCode, CallNumber } from "./interface.ts";
 import type { WorkerProcess } from "./worker_process.ts";
 
 /**
- * The worker that the next call goes to: the one with the fewest calls, among equals the one that
- * was used last. So one worker stays warm, and the others idle until they are given up.
+ * Picks the free worker with the fewest calls, and among equals the most recently used. That keeps
+ * one worker warm, and lets the others idle until they are scaled down.
  */
 export function chooseWorker(workers: Iterable<WorkerProcess>): WorkerProcess | undefined {
   let chosen: WorkerProcess | undefined;
@@ -21,7 +21,7 @@ function isBefore(a: WorkerProcess, b: WorkerProcess): boolean {
   return more < 0 || (more === 0 && a.lastUsed > b.lastUsed);
 }
 
-/** Hands calls to workers; those for which none is free wait in a queue. */
+/** Dispatches calls to workers, and queues them while none is free. */
 export class Dispatcher {
   readonly queue = new CallQueue();
   readonly #context: Context;
@@ -38,12 +38,11 @@ export class Dispatcher {
     return this.queue.size === 0 && chooseWorker(this.#workers.values()) !== undefined;
   }
 
-  /** Takes a call. */
   call(call: CallNumber, deadline: Millis): void {
     if (deadline <= this.#context.now) return this.#expired(call);
     const worker = this.queue.size === 0 ? chooseWorker(this.#workers.values()) : undefined;
     if (worker !== undefined) return this.#give(worker, call, deadline);
-    // Calls whose time is over wait for nothing.
+    // Expired calls must not take up room in the queue.
     this.expire();
     if (this.queue.size < this.#context.options.queue) return this.queue.add(call, deadline);
     this.refuse(call, "OVERLOADED", `${this.queue.size} calls are already waiting for a worker`);
@@ -59,7 +58,7 @@ export class Dispatcher {
     this.#give(worker, call, deadline);
   }
 
-  /** Nobody waits for a call any more. */
+  /** Removes a call from the queue, or cancels it at its worker. */
   cancel(call: CallNumber): void {
     if (this.queue.remove(call)) return;
     for (const worker of this.#workers.values()) {
@@ -71,7 +70,7 @@ export class Dispatcher {
     }
   }
 
-  /** Hands out what waits, as far as workers are free. */
+  /** Dispatches queued calls while workers are free. */
   serve(): void {
     while (this.queue.size > 0) {
       const worker = chooseWorker(this.#workers.values());
@@ -82,13 +81,12 @@ export class Dispatcher {
     }
   }
 
-  /** Fails those that waited until their deadline. */
+  /** Fails the queued calls that have expired. */
   expire(): void {
     if (this.queue.earliest > this.#context.now) return;
     for (const call of this.queue.expire(this.#context.now)) this.#expired(call);
   }
 
-  /** Fails all that wait. */
   refuseAll(code: CallFailureCode, reason: string): void {
     for (const call of this.queue.takeAll()) this.refuse(call, code, reason);
   }
@@ -108,7 +106,6 @@ export class Dispatcher {
   }
 }
 
-/** A call that waits for a worker. */
 interface WaitingCall {
   readonly call: CallNumber;
   readonly deadline: Millis;
@@ -116,16 +113,15 @@ interface WaitingCall {
 
 /** The calls that wait for a worker, the oldest first. */
 export class CallQueue {
-  /** Their deadlines, in the order of their coming. */
+  /** Deadlines, in arrival order. */
   readonly #waiting = new Map<CallNumber, Millis>();
   /**
-   * Stands before the oldest: a map that is read from its beginning each time steps over all that
-   * was taken out of it.
+   * A live iterator, positioned before the oldest call. A new iterator would have to skip all the
+   * deleted entries each time.
    */
   #order = this.#waiting.keys();
   #earliest: Millis = Infinity;
 
-  /** How many wait. */
   get size(): number {
     return this.#waiting.size;
   }
@@ -135,17 +131,16 @@ export class CallQueue {
     return this.#earliest;
   }
 
-  /** Puts a call behind the others. */
   add(call: CallNumber, deadline: Millis): void {
     this.#waiting.set(call, deadline);
     this.#earliest = Math.min(this.#earliest, deadline);
   }
 
-  /** Takes the oldest out, with its deadline. */
+  /** Removes and returns the oldest call. */
   take(): WaitingCall | undefined {
     const next = this.#order.next();
     if (next.done) {
-      // Nothing is left: whatever is before it was taken out. It stays there, whatever is added.
+      // An exhausted iterator does not see later additions, so start a new one.
       this.#order = this.#waiting.keys();
       return undefined;
     }
@@ -155,12 +150,11 @@ export class CallQueue {
     return { call, deadline };
   }
 
-  /** Takes one out that nobody waits for any more; says whether it was here. */
   remove(call: CallNumber): boolean {
     return this.#waiting.delete(call);
   }
 
-  /** Takes out all whose deadline has come. */
+  /** Removes and returns the expired calls. */
   expire(now: Millis): CallNumber[] {
     const expired: CallNumber[] = [];
     this.#earliest = Infinity;
@@ -172,7 +166,6 @@ export class CallQueue {
     return expired;
   }
 
-  /** Takes all out: nobody will serve them. */
   takeAll(): CallNumber[] {
     return this.expire(Infinity);
   }

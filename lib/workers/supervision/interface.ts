@@ -1,100 +1,104 @@
 import type { Millis, ProgramEnd } from "../../core/mod.ts";
 
 /**
- * What a program speaks on its standard input and output: `messages` of the worker protocol,
- * `plain` bodies (a filter such as `jq`), or `none` (it is only kept running).
+ * What a program speaks on standard input and output: `messages` of the worker protocol, `plain`
+ * JSON lines (a filter such as `jq`), or `none` (a daemon that serves no calls).
  */
 export type WorkerProtocol = "messages" | "plain" | "none";
 
-/** How one program is supervised, with every default in its place. */
+/** How a program is supervised, with the defaults filled in. */
 export interface SupervisionOptions {
-  /** What it speaks. */
+  /** Its protocol. */
   readonly protocol: WorkerProtocol;
-  /** Processes: at least, and at most when calls wait. Default 1 and 1. */
+  /** The minimum and maximum number of processes. Default: 1 and 1. */
   readonly workers: readonly [fewest: number, most: number];
-  /** Calls at once in one worker. Default 1; `plain` takes no more. */
+  /** Concurrent calls per worker. Default: 1, which is also the maximum for `plain`. */
   readonly concurrency: number;
-  /** Calls that wait for a worker; past it they are `OVERLOADED`. Default 256. */
+  /** The most queued calls; further calls fail with `OVERLOADED`. Default: 256. */
   readonly queue: number;
-  /** Until a worker says that it is ready. Default 10,000. */
+  /** The time for a worker to become ready. Default: 10,000. */
   readonly startTimeoutMs: Millis;
-  /** For the calls that are under way in a worker that is to end. Default 30,000. */
+  /** The time for a stopping worker to finish its calls. Default: 30,000. */
   readonly drainTimeoutMs: Millis;
   /** Between SIGTERM and SIGKILL. Default 5,000. */
   readonly stopTimeoutMs: Millis;
-  /** From the deadline of a call without an answer to when its worker is hung. Default 30,000. */
+  /**
+   * The time past an unanswered call's deadline until its worker counts as hung. Default: 30,000.
+   */
   readonly hungAfterMs: Millis;
   /**
-   * Whether a worker may print nothing for a call, as filters do on bad input. It is then replaced
-   * as soon as that call is given up and another waits, and that is not counted as a crash.
+   * Whether a worker may print nothing for a call, as filters do on bad input. Once that call is
+   * abandoned and another is queued, the worker is replaced without counting a crash.
    */
   readonly maySkipCalls?: boolean;
-  /** Memory of a worker and all that it started, past which it is replaced. Default: no bound. */
+  /** The memory of a worker's process group above which it is replaced. Default: no limit. */
   readonly maxMemoryBytes?: number | undefined;
 }
 
-/** The shell's number for a call that it serves; never used twice by one process. */
+/** The shell's id for a call; never reused. */
 export type CallNumber = number;
 
-/** A process of a program; never used twice, while its slot may be another process's later. */
+/** The id of a worker process. Unlike its slot number, it is never reused. */
 export type WorkerNumber = number;
 
-/** What operators want of a program. */
+/** Operator commands. */
 export type OperatorInput =
-  /** It is to run; workers that wait for their back-off are started at once. */
+  /** Starts the program. Workers in backoff start at once. */
   | { type: "start" }
-  /** It is to stop: calls under way are finished, those that wait are refused. */
+  /** Stops the program: running calls finish, and queued calls are rejected. */
   | { type: "stop" }
-  /** Every worker is ended in order and started anew; what was counted of crashes is forgotten. */
+  /** Stops all workers gracefully, starts new ones, and resets the crash counts. */
   | { type: "restart" }
-  /** Each worker is replaced by a new one that is ready before the old one is drained. */
+  /** Replaces the workers one by one; each new one is ready before the old one drains. */
   | { type: "reload" }
-  /** So many workers are wanted from now on, at least and at most. */
+  /** Sets the minimum and maximum number of workers. */
   | { type: "scale"; workers: readonly [fewest: number, most: number] }
-  /** The node leaves: as `stop`, but services stay offered until the node withdraws them. */
+  /** Like `stop`, for a leaving node, which withdraws the services itself. */
   | { type: "leave" };
 
-/** What a worker does. */
+/** Events of a worker. */
 export type WorkerInput =
-  /** It was started, as that process. */
+  /** Its process was spawned. */
   | { type: "spawned"; worker: WorkerNumber; pid: number }
   /** It could not be started. */
   | { type: "not-spawned"; worker: WorkerNumber; reason: string }
-  /** It says that it takes calls: so many at once, and whether it answers a `ping`. */
+  /** It accepts calls. `isPinged`: it answers `ping`. */
   | { type: "ready"; worker: WorkerNumber; concurrency?: number; isPinged?: boolean }
   /** It answered a call. */
   | { type: "answered"; worker: WorkerNumber; call: CallNumber }
-  /** It said something: it lives. */
+  /** It sent something, so it is alive. */
   | { type: "heard"; worker: WorkerNumber }
-  /** Its input is full: it has not taken what it was sent. */
+  /** Too much of its input is unread. */
   | { type: "stalled"; worker: WorkerNumber }
-  /** It has taken all that it was sent. */
+  /** Its input has drained. */
   | { type: "writable"; worker: WorkerNumber }
   /**
-   * It broke the protocol so that nothing it says can be trusted: it is ended, as a crash. A call
-   * that the shell has answered for that reason is named in `answered`; the others fail.
+   * It broke the protocol, and is stopped as if it had crashed. `answered` names a call that the
+   * shell has already failed for this; its other calls fail now.
    */
   | { type: "faulty"; worker: WorkerNumber; reason: string; answered?: CallNumber }
-  /** It will not answer a call, which the shell has failed: it is replaced, and not as a crash. */
+  /**
+   * It will not answer a call, which the shell has failed. It is replaced without counting a crash.
+   */
   | { type: "skipped"; worker: WorkerNumber; call: CallNumber }
   /** Its process has exited, and others of its group still run. */
   | { type: "leader-ended"; worker: WorkerNumber; how: ProgramEnd }
   /** Its process is gone. */
   | { type: "ended"; worker: WorkerNumber; how: ProgramEnd }
-  /** What its process group has of the machine's memory. */
+  /** The memory use of its process group. */
   | { type: "memory"; worker: WorkerNumber; residentBytes: number };
 
-/** What the shell tells the machine of one program. */
+/** The inputs of a program's state machine. */
 export type ProgramInput =
-  /** The time of `nextDeadline()` has come (harmless at any other time). */
+  /** `nextDeadline()` was reached. Harmless at any other time. */
   | { type: "tick" }
-  /** A call has come. */
+  /** A call has arrived. */
   | { type: "call"; call: CallNumber; deadline: Millis }
   /** A dispatched call keeps its slot for a transaction, until it is `answered`. */
   | { type: "hold"; worker: WorkerNumber; call: CallNumber; until: Millis }
   /** A call of that transaction: it runs in the held slot, also while the worker drains. */
   | { type: "pinned"; worker: WorkerNumber; call: CallNumber; deadline: Millis }
-  /** Nobody waits for its answer any more. */
+  /** The caller has stopped waiting. */
   | { type: "cancel"; call: CallNumber }
   | OperatorInput
   | WorkerInput;
@@ -107,30 +111,32 @@ export type CallFailureCode =
   | "UNAVAILABLE"
   | "WORKER_LOST";
 
-/** What the machine tells people of a program: a line of the log each, never one a call. */
+/** Supervision events, each logged as one line. None occurs per call. */
 export type ProgramNews =
-  /** A worker takes calls. */
+  /** A worker accepts calls. */
   | { news: "ready"; worker: WorkerNumber }
-  /** A worker ended that nobody had asked to. */
+  /** A worker ended unexpectedly. */
   | { news: "crashed"; worker: WorkerNumber; reason: string; againInMs: number }
-  /** Told once, until the program has been healthy again. */
+  /** Reported once, until the program has been healthy again. */
   | { news: "crash-looping"; crashes: number }
-  /** A worker hangs: it is ended. */
+  /** A worker is hung, and is being stopped. */
   | { news: "hung"; worker: WorkerNumber; reason: string }
-  /** A worker has too much memory: it is replaced, or killed when it has far too much. */
+  /** A worker is over its memory limit. It is replaced, or killed if it is far over. */
   | { news: "too-large"; worker: WorkerNumber; residentBytes: number };
 
-/** What the machine wants done, in order. */
+/** Effects, which the shell performs in order. */
 export type ProgramEffect =
-  /** Starts a process; `slot` is its number for people, from 1, and free for it alone. */
+  /**
+   * Starts a process. `slot` is the number that users see: from 1, and unique among live workers.
+   */
   | { type: "spawn"; worker: WorkerNumber; slot: number }
   /** Hands a call to a worker. */
   | { type: "dispatch"; worker: WorkerNumber; call: CallNumber }
-  /** Tells a worker that nobody waits for that answer any more. */
+  /** Tells a worker that a call was abandoned. */
   | { type: "cancel"; worker: WorkerNumber; call: CallNumber; reason: "cancelled" | "timeout" }
   /**
-   * Answers a call with an error; `isUnstarted`: no worker has seen anything of it. A call is
-   * answered once: by this, or by its worker.
+   * Fails a call; `isUnstarted` if no worker has seen it. A call is answered once, either by this
+   * or by its worker.
    */
   | {
     type: "fail";
@@ -139,46 +145,46 @@ export type ProgramEffect =
     reason: string;
     isUnstarted: boolean;
   }
-  /** Asks a worker whether it lives. */
+  /** Checks that a worker is alive. */
   | { type: "ping"; worker: WorkerNumber }
   /** Tells a worker that no calls follow. */
   | { type: "drain"; worker: WorkerNumber }
-  /** Ends a worker's input: it is to end. */
+  /** Closes a worker's standard input, so that it exits. */
   | { type: "end-input"; worker: WorkerNumber }
-  /** Signals a worker, and what it started. */
+  /** Signals a worker's process group. */
   | { type: "kill"; worker: WorkerNumber; signal: "TERM" | "KILL" }
-  /** The program's services are offered from now on, or withdrawn. */
+  /** Offers or withdraws the program's services. */
   | { type: "offer"; isOffered: boolean }
-  /** What `start`, `stop`, `restart` or `reload` asked for is done; `error`: why it is not. */
+  /** An operator command has completed, or failed with `error`. */
   | { type: "done"; of: "start" | "stop" | "restart" | "reload"; error: string | undefined }
-  /** Tells people. */
+  /** Reports a supervision event. */
   | { type: "tell"; news: ProgramNews };
 
-/** What the machine knows of one worker. */
+/** A worker's status. */
 export interface SupervisedWorker {
-  /** Its process, as inputs and effects name it; `null` while it waits to be started again. */
+  /** Its id in inputs and effects; `null` while it waits for a restart. */
   readonly id: WorkerNumber | null;
-  /** Its number for people: the first worker of a program is 1. */
+  /** The number that users see, from 1. */
   readonly worker: number;
-  /** How it is; `waiting`: it is started again after its back-off. */
+  /** Its state; `waiting` is the backoff before a restart. */
   readonly state: "waiting" | "starting" | "ready" | "draining" | "stopping";
-  /** Its process, while there is one. */
+  /** Its process id, while it has one. */
   readonly pid: number | null;
-  /** How often its slot was started again after a crash. */
+  /** Restarts of its slot after crashes. */
   readonly restarts: number;
   /** Milliseconds that it has been in its state. */
   readonly sinceMs: Millis;
-  /** Calls that it has now. */
+  /** Its calls in flight. */
   readonly busy: number;
-  /** Calls that it takes at once. */
+  /** Its limit of concurrent calls. */
   readonly concurrency: number;
   /** Calls that it has answered. */
   readonly calls: number;
 }
 
-/** What the machine knows of its program. */
+/** A program's status. */
 export interface SupervisedProgram {
-  /** `running`; `crash-looping`: its workers end again and again; `stopped` by an operator. */
+  /** `crash-looping` if its workers keep crashing; `stopped` if it is not meant to run. */
   readonly state: "running" | "crash-looping" | "stopped";
   /** Calls that wait for a worker. */
   readonly waiting: number;

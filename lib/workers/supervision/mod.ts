@@ -1,56 +1,54 @@
 /**
- * Keeps the workers of one program running, and hands them calls: a pure machine.
+ * A pure state machine that keeps one program's workers running, and dispatches calls to them.
  *
- *             calls, what workers do and say, operators, tick
+ *                   calls, worker events, operator commands, tick
  *                                   │ ProgramInput
- *       ┌───────────────────────────▼───────────────────────────────┐
- *       │ Program ── Requests   what operators asked for, until done │
- *       │   ├─ Dispatcher       queue of calls ──▶ the next free one │
- *       │   ├─ WorkerPool       slots to be kept filled, replacement │
- *       │   │    └─ WorkerProcess   state, calls, silence, ladder    │
- *       │   ├─ Scaling          one worker more, one less            │
- *       │   └─ Offering         whether callers are told of it       │
- *       └───────────────────────────┬───────────────────────────────┘
+ *       ┌───────────────────────────▼────────────────────────────────┐
+ *       │ Program ── Requests   pending operator commands            │
+ *       │   ├─ Dispatcher       call queue ──▶ the next free worker  │
+ *       │   ├─ WorkerPool       slots and replacement                │
+ *       │   │    └─ WorkerProcess   state, calls, liveness, shutdown │
+ *       │   ├─ Scaling          when to add or remove a worker       │
+ *       │   └─ Offering         whether the services are advertised  │
+ *       └───────────────────────────┬────────────────────────────────┘
  *                                   │ ProgramEffect, in order
- *             processes, their input, answers to callers, news for people
+ *                   spawns, signals, messages, failed calls, events
  *
  * ## States of a worker
  *
- *     (slot) ──back-off over──▶ starting ──ready──▶ ready ──drain──▶ draining ──idle, or late──▶ stopping
- *        ▲                         │ not ready in time │ hung                                      │
- *        │                         └───────────────────┴── by a signal at once ──────────────────▶ │
- *        └───────────────────────────── its process is gone, from any state ───────────────────────┘
+ *     (slot) ──backoff ends──▶ starting ──ready──▶ ready ──drain──▶ draining ──idle, or late──▶ stopping
+ *        ▲                        │ start timeout     │ hung                                      │
+ *        │                        └───────────────────┴── SIGTERM at once ──────────────────────▶ │
+ *        └──────────────────────────── its process ends, in any state ────────────────────────────┘
  *
- * A worker *works in a slot*. A worker that is ended on purpose (a stop, a reload, one too many) is
- * taken out of its slot first; so a process that ends in its slot is a crash, whatever its exit
- * code, and the slot is filled again.
+ * Each worker fills a *slot*. A worker that is stopped on purpose (stop, reload, scaling down)
+ * leaves its slot first. So a process that ends in its slot has crashed, whatever its exit code,
+ * and the slot is refilled.
  *
- * ## Times
+ * ## Timing
  *
- *     n-th crash in a row      starts again after min(30 s, 100 ms * 2^(n-1)) * random(0.8..1.2);
- *                              n is 0 again when a worker was ready for a minute on end
- *     asked to end             drain; idle or drainTimeoutMs: end of input; 2 s: TERM;
- *                              stopTimeoutMs: KILL
- *     hung                     a call without an answer hungAfterMs after its deadline; or a ping or
- *                              its input unread for 10 s without a call whose deadline is to come
- *     one worker more          calls waited for a second, and no worker is starting
- *     one worker less          for a minute half of the others' places would have done
+ *     n-th consecutive crash   restart after min(30 s, 100 ms * 2^(n-1)) * random(0.8..1.2);
+ *                              n resets once a worker has been ready for a minute
+ *     graceful stop            drain; when idle or after drainTimeoutMs, close the input;
+ *                              after 2 s, TERM; after stopTimeoutMs, KILL
+ *     hung                     a call is unanswered hungAfterMs after its deadline; or a ping or
+ *                              input is ignored for 10 s while no call is within its deadline
+ *     scale up                 calls have been queued for a second, and no worker is starting
+ *     scale down               for a minute, the load fit half of the other workers' capacity
  *     offered                  while a worker is ready, and for a second after
  *
  * ## Replacing a worker
  *
- * A reload replaces one worker after another, a recycle one that has too much memory. The new one
- * is started beside the old one, takes calls as soon as it is ready, and after a second has proved
- * itself: then the old one is drained, and the next is replaced when that has ended. A new one that
- * ends before that leaves the old one where it was. What speaks no protocol may hold a port: there
- * the old one ends first.
+ * A reload replaces all workers in turn; a recycle replaces one that is over its memory limit. The
+ * new worker starts beside the old one, and takes calls once ready. If it survives a second, the
+ * old one is drained, and the next replacement begins when that has ended. Otherwise the old one
+ * stays. A daemon may hold a port, so its old process stops first.
  *
- * ## What the shell owes
- * - A call is answered once: by its worker, or by `fail`. The shell gives each answer to
- *   `answered`, also one that nobody waits for: only then has the worker a place for another call.
- * - `spawn` is answered by `spawned` or `not-spawned`; each process that was started ends by
- *   `ended`, once.
- * - Effects for a worker that is gone are dropped.
+ * ## The shell's obligations
+ * - A call is answered once: by its worker, or by `fail`. The shell reports every reply as
+ *   `answered`, even for an abandoned call, since only that frees the worker's capacity.
+ * - `spawn` is followed by `spawned` or `not-spawned`, and `spawned` by exactly one `ended`.
+ * - Effects for a worker that has ended are dropped.
  *
  * @module
  */

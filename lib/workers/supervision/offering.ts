@@ -3,20 +3,19 @@ import type { Context } from "./context.ts";
 import { OFFER_GRACE_MS } from "./limits.ts";
 
 /**
- * Whether a program's services are offered: while a worker is ready, or was in the last second, so
- * that the restart of a single worker is nothing that all members hear of.
+ * Offers a program's services while a worker is ready and for a second after, so that a quick
+ * restart is not gossiped to all members.
  */
 export class Offering {
   readonly #context: Context;
   #isOffered = false;
-  /** Since when no worker is ready; `Infinity` while one is. */
+  /** When the last worker stopped being ready; `Infinity` while one is ready. */
   #unreadySince: Millis = Infinity;
 
   constructor(context: Context) {
     this.#context = context;
   }
 
-  /** Whether callers are told that the program serves. */
   get isOffered(): boolean {
     return this.#isOffered;
   }
@@ -26,7 +25,7 @@ export class Offering {
     return this.#isOffered ? this.#unreadySince + OFFER_GRACE_MS : Infinity;
   }
 
-  /** Offers the services, or withdraws them; `isReady`: whether a worker takes calls. */
+  /** Updates the offer. `isReady` says whether any worker is ready. */
   review(isReady: boolean): void {
     const { now } = this.#context;
     if (isReady) this.#unreadySince = Infinity;

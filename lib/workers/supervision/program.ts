@@ -18,17 +18,16 @@ import type { Slot } from "./slot.ts";
 import { describeEnd, type WorkerProcess } from "./worker_process.ts";
 import { WorkerPool } from "./worker_pool.ts";
 
-/** By how much a worker may exceed its memory while a new one takes its place. */
+/** The factor by which a worker may exceed its memory limit before it is killed. */
 const TOLERANCE = 1.5;
 
-/** Why a call is refused while no worker takes any. */
 const UNREADY = "No worker of the program is ready";
-/** Inputs that change nothing but calls: there are many of them, and after most nothing is due. */
+/** Frequent inputs that affect only calls, and so skip the full review unless something is due. */
 const ROUTINE: ReadonlySet<ProgramInput["type"]> = new Set(
   ["call", "hold", "pinned", "cancel", "answered", "heard", "spawned"] as const,
 );
 
-/** Keeps the workers of one program running, and hands them calls (`mod.ts` says how). */
+/** Supervises one program's workers, and dispatches calls to them. See `mod.ts`. */
 export class Program implements Machine<ProgramInput, ProgramEffect> {
   readonly #context: Context;
   readonly #pool: WorkerPool;
@@ -40,16 +39,16 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
   #fewest: number;
   /** The slots whose workers a reload has still to replace. */
   #outdated: readonly Slot[] = [];
-  /** When one that is too large may be replaced: a failure of that is not repeated at once. */
+  /** The earliest time of the next memory recycle, so that a failed one is not repeated at once. */
   #recycleAt: Millis = -Infinity;
-  /** People were told of crashes in a row, and some slot is not healthy yet. */
+  /** Whether a crash loop was reported, and some slot is not healthy yet. */
   #isLoopTold = false;
-  /** How long a given-up call may hold up others: see `SKIPPED_CALL_MS`. */
+  /** How long an abandoned call may block others: see `SKIPPED_CALL_MS`. */
   #skipAfterMs: Millis = SKIPPED_CALL_MS;
   /** Nothing is due before this. */
   #dueAt: Millis = Infinity;
 
-  /** A program that does not run yet. */
+  /** Starts in the stopped state. */
   constructor(options: SupervisionOptions, random: Random) {
     this.#context = new Context(options, random);
     this.#pool = new WorkerPool(this.#context);
@@ -78,7 +77,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     return this.#dispatcher.isFree;
   }
 
-  /** The calls that its ready workers take at once; one more if a waiting call adds a worker. */
+  /** The ready workers' total concurrency, plus one if the pool can still grow. */
   get slots(): number {
     const { workers, slots, most } = this.#pool;
     let count = Number(slots.length < most);
@@ -88,7 +87,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     return count;
   }
 
-  /** How many calls its workers have, and how many wait for one. */
+  /** Running calls, queued calls and the number of workers. */
   get load(): { readonly running: number; readonly waiting: number; readonly workers: number } {
     const { workers } = this.#pool;
     let running = 0;
@@ -96,7 +95,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     return { running, waiting: this.#dispatcher.queue.size, workers: workers.size };
   }
 
-  /** How the program and its workers are at that time. */
+  /** The status of the program and its workers. */
   view(now: Millis): SupervisedProgram {
     this.#context.now = now;
     const { slots, workers } = this.#pool;
@@ -151,7 +150,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     this.#dueAt = Math.min(this.#dueAt, deadline);
   }
 
-  /** Notes whether calls wait: for how long they do decides about another worker. */
+  /** Tracks how long calls have been queued, which decides when to scale up. */
   #noteWaiting(): void {
     const waiting = this.#dispatcher.queue.size;
     this.#scaling.noteQueue(this.#context.now, waiting);
@@ -166,7 +165,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     return state === "ready" ? abandonedAt + this.#skipAfterMs : Infinity;
   }
 
-  /** Replaces the filters that hold up waiting calls with one that was given up. */
+  /** Replaces the filters that block queued calls with an abandoned one. */
   #replaceBlocked(): void {
     const { now, options } = this.#context;
     if (options.maySkipCalls !== true || this.#dispatcher.queue.size === 0) return;
@@ -179,7 +178,9 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     }
   }
 
-  /** Notes whether all workers are needed; to be asked before calls end, when most are there. */
+  /**
+   * Records whether all workers are needed. Call it before a call ends, when the load is highest.
+   */
   #noteLoad(): void {
     if (this.#pool.slots.length === this.#fewest) return;
     const workers = this.#pool.slots.flatMap(({ worker }) =>
@@ -204,7 +205,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     const { slots } = this.#pool;
     if (this.#phase === "stopped") this.#resize(this.#fewest);
     else if (isRestart) this.#pool.renew(slots.length);
-    // The operator does not want to wait for the back-off.
+    // An explicit start skips the backoff.
     else for (const slot of slots) slot.startAt = -Infinity;
     this.#phase = "running";
   }
@@ -237,7 +238,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
 
   #resize(count: number): void {
     this.#pool.resize(count);
-    // What the change brings is to be seen before the next one.
+    // Observe the effect of this change before scaling down.
     this.#scaling.noteNeeded(this.#context.now);
   }
 
@@ -301,7 +302,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     }
   }
 
-  /** A worker ended that nobody had asked to: another follows it. */
+  /** Handles an unexpected exit, and schedules the restart. */
   #crashed(worker: WorkerProcess, slot: Slot, reason: string): void {
     this.#isLoopTold &&= this.#pool.slots.some(({ crashes }) => crashes > 0);
     this.#tellCrash(worker, reason, slot.crash());
@@ -333,7 +334,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
 
   // ---- time ----
 
-  /** Does all that is due; nothing is left that a second look would find. */
+  /** Does everything that is due, in an order that needs no second pass. */
   #review(): void {
     const pool = this.#pool;
     for (const worker of pool.workers.values()) worker.review();
@@ -362,12 +363,12 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     );
   }
 
-  /** Goes on with a replacement, or with the next of a reload. */
+  /** Advances the current replacement, or begins the reload's next one. */
   #replace(): void {
     const pool = this.#pool;
     pool.reviewReplacement();
     if (pool.isReplacing) return;
-    // Some may have been given up since.
+    // Some slots may have been removed meanwhile.
     const [next, ...others] = this.#outdated.filter((slot) => pool.slots.includes(slot));
     this.#outdated = others;
     if (next !== undefined) pool.replace(next);
@@ -381,13 +382,13 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     else if (now >= this.#shrinkAt) this.#resize(length - 1);
   }
 
-  /** When there is one worker more, unless calls cease to wait. */
+  /** When to add a worker, unless the queue empties first. */
   get #growAt(): Millis {
     const { slots, most, grownAt } = this.#pool;
     return slots.length < most ? this.#scaling.growAt(grownAt) : Infinity;
   }
 
-  /** When there is one worker less, unless there is more to do. */
+  /** When to remove a worker, unless the load rises first. */
   get #shrinkAt(): Millis {
     const { slots, isReplacing } = this.#pool;
     return slots.length > this.#fewest && !isReplacing ? this.#scaling.shrinkAt : Infinity;
@@ -405,8 +406,8 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
 }
 
 /**
- * What becomes of a worker by its memory: past the limit it is replaced; past one and a half times
- * as much it is killed, since the machine may not last until it has been replaced.
+ * A worker over its memory limit is replaced. Over 1.5 times the limit it is killed, since the
+ * machine may run out of memory before a replacement is ready.
  */
 export function judgeMemory(
   residentBytes: number,

@@ -2,16 +2,14 @@ import { CALL_TIMEOUT_MAX_MS, type Millis, RenewedMap } from "../../core/mod.ts"
 import type { CallNumber } from "./interface.ts";
 import { CANCELLED_STREAM_MS } from "./limits.ts";
 
-/** A call that a worker has. */
 interface RunningCall {
   deadline: Millis;
-  /** Nobody waits for its answer any more, and still the worker is at it. */
+  /** The caller has stopped waiting, but the worker has not answered yet. */
   isGivenUp: boolean;
 }
 
 /**
- * The calls that one worker has. A call that was given up stays until the worker answers it: before
- * that it takes no other in its place.
+ * One worker's calls in flight. An abandoned call takes up capacity until the worker answers it.
  */
 export class RunningCalls {
   readonly #calls = new RenewedMap<CallNumber, RunningCall>();
@@ -19,46 +17,41 @@ export class RunningCalls {
   #expiresAt: Millis = Infinity;
   #hungAt: Millis = Infinity;
 
-  /** @param hungAfterMs from the deadline of an unanswered call to when its worker is hung. */
   constructor(hungAfterMs: Millis) {
     this.#hungAfterMs = hungAfterMs;
   }
 
-  /** How many it has. */
   get size(): number {
     return this.#calls.size;
   }
 
-  /** No call that somebody waits for has its deadline before this. */
+  /** A lower bound on the deadlines of the calls that are not abandoned. */
   get expiresAt(): Millis {
     return this.#expiresAt;
   }
 
-  /** Before this none is without an answer for so long that its worker must be stuck. */
+  /** A lower bound on when an unanswered call makes the worker count as hung. */
   get hungAt(): Millis {
     return this.#hungAt;
   }
 
-  /** The last moment at which the worker may still be at one that somebody may wait for. */
   get latestDeadline(): Millis {
     let latest = -Infinity;
     for (const { deadline } of this.#calls.values()) latest = Math.max(latest, deadline);
     return latest;
   }
 
-  /** Adds one that the worker is given. */
   add(call: CallNumber, deadline: Millis): void {
     const running = { deadline, isGivenUp: false };
     this.#calls.set(call, running);
     this.#note(running);
   }
 
-  /** Takes one out that was answered; says whether it was here. */
   remove(call: CallNumber): boolean {
     return this.#calls.delete(call);
   }
 
-  /** Gives one up; says whether somebody had waited for it until now. */
+  /** Abandons a call, and returns whether its caller was still waiting. */
   giveUp(call: CallNumber): boolean {
     const running = this.#calls.get(call);
     if (running === undefined || running.isGivenUp) return false;
@@ -74,7 +67,7 @@ export class RunningCalls {
     this.#note(running);
   }
 
-  /** Gives up all whose deadline has come, and says which; both times are exact afterwards. */
+  /** Abandons and returns the expired calls. Both lower bounds are exact afterwards. */
   expire(now: Millis): CallNumber[] {
     const expired: CallNumber[] = [];
     this.#expiresAt = this.#hungAt = Infinity;
@@ -88,7 +81,7 @@ export class RunningCalls {
     return expired;
   }
 
-  /** Takes all out, and says for which of them somebody waits. */
+  /** Removes all calls, and returns those that were not abandoned. */
   takeAll(): CallNumber[] {
     const awaited = [...this.#calls].filter(([, { isGivenUp }]) => !isGivenUp);
     this.#calls.clear();

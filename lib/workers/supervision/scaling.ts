@@ -1,17 +1,15 @@
 import type { Millis } from "../../core/mod.ts";
 import { SCALE_DOWN_MS, SCALE_UP_MS } from "./limits.ts";
 
-/** What a worker's load is judged by. */
+/** A worker's load. */
 export interface Load {
-  /** The calls that it has. */
   readonly calls: { readonly size: number };
-  /** Calls that it takes at once. */
   readonly concurrency: number;
 }
 
 /**
- * Whether workers have so much to do that all are needed: more than half of what they could do at
- * once if one of them, the smallest, were gone.
+ * Whether all workers are needed: their calls exceed half of the capacity that would be left
+ * without the smallest.
  */
 export function isCrowded(workers: readonly Load[]): boolean {
   let busy = 0;
@@ -25,34 +23,31 @@ export function isCrowded(workers: readonly Load[]): boolean {
   return busy > (places - fewest) / 2;
 }
 
-/** Says when a program needs one worker more, or one less. */
+/** Decides when to add or remove a worker. */
 export class Scaling {
-  /** Since when calls wait without a pause. */
+  /** Since when the queue has been non-empty. */
   #waitingSince: Millis = Infinity;
   /** When all workers were last needed, or their number was changed. */
   #neededAt: Millis = -Infinity;
 
-  /** Notes whether calls wait. */
   noteQueue(now: Millis, waiting: number): void {
     if (waiting === 0) this.#waitingSince = Infinity;
     else if (this.#waitingSince === Infinity) this.#waitingSince = now;
   }
 
-  /** All workers are needed. */
   noteNeeded(now: Millis): void {
     this.#neededAt = now;
   }
 
   /**
-   * When one more is needed, unless calls cease to wait.
-   *
-   * @param grownAt when the latest worker became ready: what it changes is to be seen first.
+   * When to add a worker, unless the queue empties first. `grownAt` is when the latest worker
+   * became ready; its effect is observed before another is added.
    */
   growAt(grownAt: Millis): Millis {
     return Math.max(this.#waitingSince, grownAt) + SCALE_UP_MS;
   }
 
-  /** When one less will do, unless there is more to do. */
+  /** When to remove a worker, unless the load rises first. */
   get shrinkAt(): Millis {
     return this.#neededAt + SCALE_DOWN_MS;
   }

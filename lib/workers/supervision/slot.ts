@@ -4,15 +4,14 @@ import { CRASH_LOOP, RESTART_LONGEST_MS, RESTART_SHORTEST_MS } from "./limits.ts
 import type { SupervisedWorker } from "./interface.ts";
 import type { WorkerProcess } from "./worker_process.ts";
 
-/** A place for one worker that is to be kept filled. */
+/** A position in the pool that is kept filled with a worker. */
 export class Slot {
-  /** Who fills it; a worker that is ended on purpose is taken out of its slot first. */
+  /** A worker that is stopped on purpose leaves its slot first. */
   worker: WorkerProcess | undefined;
-  /** When it may be filled. */
+  /** The end of the restart backoff. */
   startAt: Millis = -Infinity;
-  /** The number for people of the worker that crashed here, which the next one takes over. */
+  /** The crashed worker's display number, which its successor inherits. */
   number: number | undefined;
-  /** How often it was filled again after a crash. */
   restarts = 0;
   /** Crashes since a worker was last healthy here. */
   #crashes = 0;
@@ -23,17 +22,16 @@ export class Slot {
     this.#context = context;
   }
 
-  /** Crashes in a row. */
+  /** Consecutive crashes. */
   get crashes(): number {
     return this.worker?.isHealthy === true ? 0 : this.#crashes;
   }
 
-  /** Whether its workers crash again and again. */
   get isLooping(): boolean {
     return this.crashes >= CRASH_LOOP;
   }
 
-  /** How it is while it waits to be filled again. */
+  /** Its status while it waits for a restart. */
   view(): SupervisedWorker {
     const { now, concurrency } = this.#context;
     return {
@@ -49,7 +47,7 @@ export class Slot {
     };
   }
 
-  /** Its worker crashed; says after how long it is filled again. */
+  /** Records a crash, and returns the restart delay. */
   crash(): Millis {
     this.#crashes = this.crashes + 1;
     this.number = this.worker?.number ?? this.number;
@@ -60,7 +58,7 @@ export class Slot {
     return delayMs;
   }
 
-  /** Puts a worker in, in the place of the one before it, which is returned. */
+  /** Replaces the slot's worker, and returns the previous one. */
   fill(worker: WorkerProcess | undefined): WorkerProcess | undefined {
     const before = this.worker;
     this.#crashes = this.crashes;
@@ -71,8 +69,8 @@ export class Slot {
 }
 
 /**
- * How long a worker waits after its n-th crash in a row: `min(30 s, 100 ms * 2^(n-1))`, give or
- * take a fifth, so that workers that a common cause ended do not start as one.
+ * The delay after the n-th consecutive crash: `min(30 s, 100 ms * 2^(n-1))`, with 20 % jitter so
+ * that workers that crashed together do not restart together.
  */
 export function restartDelayMs(crashes: number, random: Random): Millis {
   const delayMs = Math.min(RESTART_LONGEST_MS, RESTART_SHORTEST_MS * 2 ** (crashes - 1));

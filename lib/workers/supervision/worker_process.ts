@@ -10,21 +10,18 @@ import { HEALTHY_MS, INPUT_END_MS, LAST_WORD_MS, SILENT_READY_MS } from "./limit
 import { RunningCalls } from "./running_calls.ts";
 import { Silence } from "./silence.ts";
 
-/**
- * The steps by which a worker is ended, each harder than the one before it: no calls follow, its
- * input ends, it is asked by a signal, it is killed.
- */
+/** The escalating steps for stopping a worker. */
 export const LADDER = ["drain", "end-input", "TERM", "KILL"] as const;
 
 /** One process of a program, from its start to its end. */
 export class WorkerProcess {
   readonly id: WorkerNumber;
-  /** Its number for people. */
+  /** The number that users see. */
   readonly number: number;
-  /** How often one of its slot was started again after a crash. */
+  /** Restarts of its slot after crashes. */
   readonly restarts: number;
   readonly calls: RunningCalls;
-  /** Those of its calls that run in a slot which another holds. */
+  /** Calls that run in capacity which their transaction already holds. */
   readonly pinned = new Set<CallNumber>();
   readonly silence = new Silence();
   readonly #context: Context;
@@ -32,18 +29,18 @@ export class WorkerProcess {
   concurrency: number;
   /** Calls that it answered. */
   answered = 0;
-  /** Grows from call to call of the program: the worker with the greatest was used last. */
+  /** The sequence number of its latest call; the highest marks the most recently used worker. */
   lastUsed = 0;
-  /** When a call of it was given up; `Infinity` once it has answered. */
+  /** When one of its calls was abandoned; `Infinity` once it has answered. */
   abandonedAt: Millis = Infinity;
-  /** Why it is ended, when that is its own fault. */
+  /** Why it is being stopped, if that is its own fault. */
   fault: string | undefined;
   #state: "starting" | "ready" | "draining" | "stopping" = "starting";
   #since: Millis;
   #wasHealthy = false;
-  /** When its time was found to be over; `Infinity` while it is not. */
+  /** When it was first found overdue; `Infinity` while it is not. */
   #doubtedAt: Millis = Infinity;
-  /** The step of the ladder on which it is, and since when. */
+  /** Its current step in `LADDER`. */
   #step: LadderStep | undefined;
   #stepAt: Millis = Infinity;
 
@@ -63,12 +60,12 @@ export class WorkerProcess {
     return this.#state;
   }
 
-  /** When it came into its state. */
+  /** When it entered its state. */
   get since(): Millis {
     return this.#since;
   }
 
-  /** The slots in use. */
+  /** The part of its concurrency that is in use. */
   get busy(): number {
     return this.calls.size - this.pinned.size;
   }
@@ -86,21 +83,19 @@ export class WorkerProcess {
       : this.#wasHealthy;
   }
 
-  /** Is given a call. */
   give(call: CallNumber, deadline: Millis): void {
     this.calls.add(call, deadline);
     this.silence.called(this.#context.now);
     this.#context.emit({ type: "dispatch", worker: this.id, call });
   }
 
-  /** Answers a call, if it has it. */
+  /** Records a reply, and frees the call's capacity. */
   answer(call: CallNumber): void {
     this.silence.answered(this.#context.now);
     this.abandonedAt = Infinity;
     if (this.calls.remove(call) && !this.pinned.delete(call)) this.answered++;
   }
 
-  /** Takes calls from now on. */
   ready(concurrency = this.concurrency): void {
     if (this.#state !== "starting") return;
     this.concurrency = Math.min(this.concurrency, concurrency);
@@ -109,19 +104,17 @@ export class WorkerProcess {
     this.#context.emit({ type: "tell", news: { news: "ready", worker: this.id } });
   }
 
-  /** Ends in order: what it is at is finished. */
+  /** Stops it gracefully, letting its calls finish. */
   retire(): void {
-    // One that takes no calls yet has none to finish.
+    // A starting worker has no calls to drain.
     if (this.#state === "starting") this.#climb("end-input");
     else if (this.#state === "ready") this.#climb("drain");
     this.review();
   }
 
   /**
-   * Ends by its own fault, without time to finish what it is at.
-   *
-   * @param by the first step that is taken.
-   * @returns whether that step was still to come.
+   * Stops a faulty worker with a signal, without draining. Returns false if it had already reached
+   * that step.
    */
   condemn(reason: string, by: "TERM" | "KILL" = "TERM"): boolean {
     if (this.#step !== undefined && LADDER.indexOf(this.#step) >= LADDER.indexOf(by)) return false;
@@ -130,7 +123,7 @@ export class WorkerProcess {
     return true;
   }
 
-  /** Fails the calls that it had: whether any of them was done nobody knows. */
+  /** Fails its calls with an unknown outcome. */
   loseCalls(reason: string): void {
     this.pinned.clear();
     for (const call of this.calls.takeAll()) {
@@ -139,7 +132,6 @@ export class WorkerProcess {
     }
   }
 
-  /** How it is now. */
   view(): SupervisedWorker {
     return {
       id: this.id,
@@ -154,7 +146,7 @@ export class WorkerProcess {
     };
   }
 
-  /** Does what time brings. */
+  /** Handles its timeouts. */
   review(): void {
     const { now } = this.#context;
     if (Math.min(this.calls.expiresAt, this.calls.hungAt) <= now) this.#expireCalls();
@@ -179,13 +171,13 @@ export class WorkerProcess {
     );
   }
 
-  /** When it counts as ready without having said so, since its program says nothing of itself. */
+  /** When a worker whose protocol has no `ready` counts as ready. */
   get #readyAt(): Millis {
     const isSilent = this.#context.options.protocol !== "messages";
     return this.#state === "starting" && isSilent ? this.#since + SILENT_READY_MS : Infinity;
   }
 
-  /** When its time is over to get ready, or to take notice of a call, a question or its input. */
+  /** Its deadline to become ready, or to react to a call, a ping or its input. */
   get #overdueAt(): Millis {
     const { calls, silence } = this;
     if (this.#state === "starting") return this.#since + this.#context.options.startTimeoutMs;
@@ -208,7 +200,7 @@ export class WorkerProcess {
     this.#context.emit({ type: "ping", worker: this.id });
   }
 
-  /** Ends it: its time is over. */
+  /** Stops a worker that is overdue. */
   #giveUp(): void {
     const { now, options } = this.#context;
     if (this.#state === "starting") {
@@ -251,12 +243,11 @@ export class WorkerProcess {
   }
 }
 
-/** How a process ended, in words. */
+/** Describes how a process ended. */
 export function describeEnd({ code, signal }: ProgramEnd): string {
   return signal === null ? `it exited with code ${code}` : `it was killed by ${signal}`;
 }
 
-/** One step of ending a worker. */
 type LadderStep = typeof LADDER[number];
 
 /** How long a worker has after a step before the next one follows. */
@@ -265,7 +256,7 @@ export function patienceMs(step: LadderStep, options: SupervisionOptions): Milli
     case "drain":
       return options.drainTimeoutMs;
     case "end-input":
-      // A program that nobody speaks to does not read its input: it hears of its end by the signal.
+      // A daemon does not read its input, so signal it at once.
       return options.protocol === "none" ? 0 : INPUT_END_MS;
     case "TERM":
       return options.stopTimeoutMs;
