@@ -21,7 +21,7 @@ import { TRACE_FLAG, tracingOf } from "../startup/trace_flag.ts";
 
 const PROFILES = ["lan", "wan", "local"] as const;
 
-/** The flags by which a node has its state on an etcd. */
+/** The flags of the etcd backend. */
 const STATE_FLAGS: readonly Flag[] = [
   {
     name: "state",
@@ -43,7 +43,7 @@ const STATE_FLAGS: readonly Flag[] = [
   },
 ];
 
-/** What a node is told by. */
+/** The flags of a node. */
 export const NODE_FLAGS: readonly Flag[] = [
   { name: "myport", value: "N", summary: "port to listen on (8001); 0 picks a free port" },
   {
@@ -115,7 +115,7 @@ export const NODE_FLAGS: readonly Flag[] = [
   { name: "version", summary: "print the version" },
 ];
 
-/** `muster`: a node, until it leaves. */
+/** `muster` without a command: runs a node. */
 export const nodeCommand: Command = {
   name: "",
   summary: "turn a few machines into a cluster",
@@ -136,11 +136,7 @@ export const nodeCommand: Command = {
   run: runNode,
 };
 
-/**
- * The options of a node that flags stand for.
- *
- * @throws {UsageError} when a value makes no sense.
- */
+/** Converts flags to node options. Throws `UsageError` for an invalid value. */
 export function nodeOptionsOf(args: ParsedArguments): NodeOptions {
   const port = portOf(args, "myport");
   const join = addressesOf(args, "clusterip");
@@ -158,7 +154,7 @@ export function nodeOptionsOf(args: ParsedArguments): NodeOptions {
     ...(args.isOn("force-new-cluster") ? { forceNewCluster: true } : {}),
     ...(port === undefined ? {} : { port }),
     ...(join.length === 0 ? {} : { join }),
-    // A host is written with or without its brackets: here no port follows.
+    // Brackets around an IPv6 address are optional, since no port follows.
     ...(host === undefined ? {} : { host: host.replace(/^\[(.*)\]$/, "$1") }),
     ...(advertise === undefined ? {} : { advertise }),
     ...(name === undefined ? {} : { name }),
@@ -172,7 +168,7 @@ async function runNode(args: ParsedArguments, context: CommandContext): Promise<
   const options = nodeOptionsOf(args);
   const security = await securityOf(args, context);
   const folder = args.text("data");
-  // A node with a certificate may listen anywhere, and whether a folder has one is seen later.
+  // A secured node may listen anywhere; whether the data directory is secured is checked later.
   const isOpen = security === undefined && folder === undefined;
   checkOptions(isOpen ? options : { ...options, insecure: true });
   if (options.forceNewCluster === true && folder === undefined) {
@@ -182,7 +178,7 @@ async function runNode(args: ParsedArguments, context: CommandContext): Promise<
   }
   const engine = await engineOf(args, context);
   const services = args.text("services");
-  // First, so that it ends last of these.
+  // Tracing comes first, so that it stops after the other optional parts.
   const more: FurtherPart[] = await tracingOf(args, context);
   more.push(...await resourceParts(args, context));
   more.push(...await queuesOf(args, context));
@@ -198,7 +194,7 @@ async function runNode(args: ParsedArguments, context: CommandContext): Promise<
   });
 }
 
-/** What keeps the state, where that is not the members; loaded only then. */
+/** The etcd engine; loaded only for the `--state…` flags. */
 export async function engineOf(
   args: ParsedArguments,
   context: CommandContext,
@@ -208,7 +204,7 @@ export async function engineOf(
   return await stateOf(args, context);
 }
 
-/** What gives a node its databases; loaded only where it is wanted. */
+/** The part for transaction databases; loaded only if its flags are given. */
 export async function resourceParts(
   args: ParsedArguments,
   context: CommandContext,
@@ -237,7 +233,7 @@ export async function queuesOf(
   }
 }
 
-/** What speaks HTTP; loaded only where it is wanted. */
+/** The HTTP part; loaded only if its flags are given. */
 export async function httpParts(
   args: ParsedArguments,
   context: CommandContext,
@@ -247,18 +243,14 @@ export async function httpParts(
   return await httpOf(args, context);
 }
 
-/** What runs the programs of a file; loaded only where there are some. */
+/** The part that runs a services file's programs. */
 async function programsIn(path: string, context: CommandContext): Promise<FurtherPart> {
   const { readServicesFile, runPrograms } = await import("../startup/given_programs.ts");
   const read = () => readServicesFile(path, context);
   return await runPrograms(context, await read(), read);
 }
 
-/**
- * Checks a node's options: what it says of them is about the flags that gave them.
- *
- * @throws {UsageError} when they make no sense.
- */
+/** Validates node options, reporting errors as `UsageError`. */
 export function checkOptions(options: NodeOptions): void {
   try {
     completeOptions(options);

@@ -24,7 +24,7 @@ import {
 import { CONTEXT_FLAG } from "../access/cluster_access.ts";
 import { firstJoin, loginToServeWith } from "../startup/first_join.ts";
 
-/** Flags that say how the program is run: with `--config` the file says it. */
+/** Flags that configure the program. With `--config`, the file does that instead. */
 const PROGRAM_FLAGS: readonly Flag[] = [
   {
     name: "workers",
@@ -59,7 +59,7 @@ const PROGRAM_FLAGS: readonly Flag[] = [
     summary: "from SIGTERM to SIGKILL (5s; a daemon 15s)",
   },
 ];
-/** The fields of a program that flags stand for, and these. */
+/** The flag for each program field, for error messages. */
 const FLAG_OF: Readonly<Record<string, string>> = {
   services: "NAME",
   workers: "--workers",
@@ -75,13 +75,13 @@ const FLAG_OF: Readonly<Record<string, string>> = {
   drainTimeoutMs: "--drain-timeout",
   stopTimeoutMs: "--stop-timeout",
 };
-/** Flags of a node that make no sense for one that only serves. */
+/** Node flags that do not apply to `serve`. */
 const NOT_OURS: ReadonlySet<string> = new Set([
   ...["makeMasterOnError", "expect", "force-new-cluster", "services", "observer"],
   ...["secure", "version", "volatile-transactions"],
 ]);
 
-/** `muster serve NAME -- CMD…`: a program that serves, on a member that never votes. */
+/** `muster serve NAME -- CMD…`: runs a program as a service, on a non-voting member. */
 export const serveCommand: Command = {
   name: "serve",
   summary: "run a program as a service",

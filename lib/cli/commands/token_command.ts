@@ -16,7 +16,7 @@ import {
 } from "../../core/mod.ts";
 import { isPrivileged, scopeFault } from "../../security/rules/mod.ts";
 
-/** `muster token …`: who may come into a secured cluster, and use it. */
+/** `muster token …`: manages join tokens and access tokens. */
 export const tokenCommand: Command = {
   name: "token",
   summary: "create, list or revoke join tokens and access tokens",
@@ -39,12 +39,12 @@ export const tokenCommand: Command = {
   run: () => Promise.resolve(EXIT.usage),
 };
 
-/** Milliseconds that a token for a machine lasts unless told otherwise: an hour, to start it. */
+/** A join token's default lifetime: an hour is enough to start a machine. */
 const JOIN_LIFE_MS = 3_600_000;
 /** The longest `--expires` in milliseconds: enough for a yearly rotation. */
 const LONGEST_LIFE_MS = 366 * 86_400_000;
 
-/** `muster token create`: a new token, which is printed this once. */
+/** `muster token create`: creates a token, which is printed only once. */
 const tokenCreateCommand: Command = {
   name: "token create",
   summary: "create a join token (--voter, --join) or an access token (--role)",
@@ -128,7 +128,6 @@ async function wishOf(args: ParsedArguments, context: CommandContext): Promise<J
   return { kind, roles, uses: null, lifeMs: lifeMs ?? null };
 }
 
-/** `muster token list`: the tokens that count. */
 const tokenListCommand: Command = {
   name: "token list",
   summary: "list valid tokens with their purpose and expiry",
@@ -167,7 +166,6 @@ function rowOf({ id, kind, roles, usesLeft, expiresAt, note }: JsonObject): stri
   ];
 }
 
-/** `muster token revoke ID`: a token is no longer valid. */
 const tokenRevokeCommand: Command = {
   name: "token revoke",
   summary: "revoke a token and disconnect its clients",
