@@ -11,7 +11,7 @@ import { type Features, readFeatures } from "./read_features.ts";
 import { ReplyCache } from "./reply_cache.ts";
 import { loadValidator } from "./schema/mod.ts";
 
-/** Milliseconds that a service has for one event; the next ones wait that long. */
+/** Milliseconds that a service has for one event; later events wait meanwhile. */
 const EVENT_TIMEOUT_MS = 60_000;
 /** Milliseconds before an event is offered again to a service whose queue was full. */
 const BUSY_MS = 100;
@@ -45,11 +45,11 @@ export class FeaturesPart implements Part {
     if (schema === undefined && cache === undefined && subscribe.length === 0) return undefined;
     const withdrawn = new AbortController();
     const { signal } = withdrawn;
-    // Unique on the node and part of each key, so a call that is still running cannot refill it.
+    // Part of each cache key, so a call that began before an invalidation cannot refill the cache.
     let generation = ++this.#generations;
     const invalidate = (): void => void (generation = ++this.#generations);
     const validator = schema === undefined ? undefined : loadValidator(service, schema);
-    // Each call reports it.
+    // Each call reports a failure to load the validator.
     validator?.catch(() => {});
     const canCache = Promise.all(
       (cache?.on ?? []).map((on) =>

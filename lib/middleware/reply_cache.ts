@@ -3,7 +3,7 @@ import { type CallContext, checkBody, Forward } from "../rpc/mod.ts";
 
 /** Bytes of all cached requests and replies on a node. */
 const CACHE_BYTES = 67_108_864;
-/** Bytes that an entry costs beside its texts. */
+/** Bytes of overhead per entry, besides its key and reply. */
 const ENTRY_BYTES = 128;
 
 interface Entry {
@@ -22,11 +22,10 @@ export class ReplyCache {
   readonly #clock: Clock;
   readonly #entries = new Map<string, Entry>();
   readonly #running = new Map<string, Promise<void>>();
-  // A list, because in V8 deleting and adding the same key over and over takes linear time.
+  // A linked list, because in V8 repeatedly deleting and adding a Map key takes linear time.
   #oldest: Entry | undefined;
   #newest: Entry | undefined;
 
-  /** Is empty. */
   constructor(clock: Clock) {
     this.#clock = clock;
   }

@@ -41,7 +41,7 @@ export class DeliveryQueue implements EventHolder {
     this.#pump();
   }
 
-  /** Awaited events go too: their publishers have not been told yet that they arrived. */
+  /** Awaited events are dropped too, since they have not been acknowledged yet. */
   shed(level: number): void {
     this.#limit = level;
     const error = new ClusterError("OVERLOADED", "it is too slow");

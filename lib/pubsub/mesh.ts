@@ -71,8 +71,8 @@ export class Mesh implements MeshContext, Receiver {
    * Sends events to their subscribers.
    *
    * @param waitUntil the deadline of a publisher that waits.
-   * @param signal aborted when it no longer does.
-   * @returns how many deliveries that makes, and what such a publisher has to wait for.
+   * @param signal aborted when that publisher stops waiting.
+   * @returns the number of deliveries, and the promises that such a publisher awaits.
    */
   send(
     all: readonly EncodedEvent[],
@@ -116,7 +116,7 @@ export class Mesh implements MeshContext, Receiver {
     this.#members.clear();
   }
 
-  /** A call of its own: a receipt that was held back would stall the member's other subscribers. */
+  /** Waits for room in a separate call: a delayed receipt would stall the other subscribers. */
   async #room(
     id: NodeId,
     shipped: Promise<Receipt | ClusterError>,

@@ -35,11 +35,11 @@ import type { Subscribers } from "./subscribers.ts";
 
 /** One round of events, as a node with subscribers gets it. */
 export interface Shipment {
-  /** The subscriptions on that node that get some. */
+  /** The subscriptions on that node that receive any of the events. */
   readonly targets: readonly Target<Receiver>[];
   /** All events of the round. */
   readonly events: readonly EncodedEvent[];
-  /** The same, joined. */
+  /** The same events as one batch. */
   readonly whole: Batch;
   /** Present if the publisher waits. */
   readonly done: ((outcome: Receipt | ClusterError) => void) | undefined;
@@ -69,11 +69,11 @@ export interface MeshContext {
 export class RemoteMember implements Receiver, SyncPartner {
   readonly id: NodeId;
   readonly session: string;
-  /** Tells it of this node's subscriptions. */
+  /** Announces this node's subscriptions to the member. */
   readonly interest: InterestSync;
-  /** Events on their way to it. */
+  /** Events queued for the member. */
   readonly queue: DeliveryQueue;
-  /** How far this node's subscribers are in its events. */
+  /** The last sequence number that each local subscription has seen from the member. */
   sequences: Sequences = new Sequences();
   isLive = true;
   readonly #name: string;
@@ -81,7 +81,7 @@ export class RemoteMember implements Receiver, SyncPartner {
   readonly #targets = new Map<number, Target<Receiver>>();
   readonly #warnings = new RateLimit(1, LOSS_WARNING_MS);
   #theirSession: string | undefined;
-  /** Its session before that, of which late messages may still arrive. */
+  /** The member's previous session, whose late messages must be ignored. */
   #retiredSession: string | undefined;
   #version = -1;
   /** Whether it may have missed events without knowing. */
@@ -90,7 +90,7 @@ export class RemoteMember implements Receiver, SyncPartner {
   #report: Timer | undefined;
   #isClosed = false;
 
-  /** Knows none of its subscriptions yet. */
+  /** Starts with none of the member's subscriptions. */
   constructor(context: MeshContext, id: NodeId, name: string) {
     const { node: { ports }, calls, subscribers } = context;
     this.id = id;
@@ -135,7 +135,7 @@ export class RemoteMember implements Receiver, SyncPartner {
     return true;
   }
 
-  /** Takes events that it sent. */
+  /** Receives events from the member. */
   receive(delivery: EventDelivery): Receipt {
     const [theirs, ours] = delivery.sessions;
     if (ours !== this.session || !this.#adopt(theirs)) return { stale: true };
@@ -161,7 +161,7 @@ export class RemoteMember implements Receiver, SyncPartner {
     this.#send(to, batch.text, isAwaited, done);
   }
 
-  /** Tells it soon how far each sequence is, in case no later event shows it the gap. */
+  /** Schedules sending the current sequence numbers, in case no later event reveals the gap. */
   reportLosses(): void {
     if (!this.#hasLosses || !this.isLive) return;
     this.#report ??= this.#context.node.ports.clock.setTimer(LOSS_REPORT_MS, () => {
@@ -177,7 +177,7 @@ export class RemoteMember implements Receiver, SyncPartner {
     });
   }
 
-  /** It is no longer a member, or this node is not. */
+  /** Called when either node is no longer a member. */
   close(): void {
     this.isLive = false;
     this.#isClosed = true;

@@ -26,9 +26,9 @@ interface Usage {
 
 /** A subscription on this node. */
 export class Subscriber {
-  /** What it wants. */
+  /** Its ID, pattern and group. */
   readonly interest: Interest;
-  /** Who reads it, for people. */
+  /** A description of its reader, for messages. */
   readonly owner: string;
   /** What it has not read yet. */
   readonly backlog: Backlog;
@@ -36,7 +36,7 @@ export class Subscriber {
   readonly warnings: RateLimit = new RateLimit(1, LOSS_WARNING_MS);
   /** Publishers that wait until it has room. */
   readonly waiting: Set<() => void> = new Set();
-  /** Tells its reader that there is more, or that it has ended. */
+  /** Wakes its reader when events arrive or the subscription ends. */
   wake: (() => void) | undefined;
   /** Whether its client has gone silent. Tracked only in a group. */
   isSilent = false;
@@ -48,7 +48,7 @@ export class Subscriber {
     this.backlog = backlog;
   }
 
-  /** Its pattern, for people. The topic of an inbox is a secret. */
+  /** Its pattern for display, which hides an inbox's secret topic. */
   get shownPattern(): string {
     return this.interest[1].startsWith(CLIENT_PREFIX) ? "$client" : this.interest[1];
   }
@@ -65,11 +65,11 @@ export class Subscriber {
 export class Subscribers {
   /** By id. */
   readonly all: Map<number, Subscriber> = new Map();
-  /** One was added, removed or changed. */
+  /** Emitted when a subscription is added, removed or changed. */
   readonly onChange: Signal<[id: number]> = new Signal();
-  /** Events that they were given, that they were too slow for, and that did not get here. */
+  /** Events delivered, dropped for slow subscribers, and lost in transit. */
   readonly counts = { delivered: 0, slow: 0, transit: 0 };
-  /** What their backlogs share with the events that wait for other members. */
+  /** The budget that the backlogs share with the queues to other members. */
   readonly budget: EventBudget = new EventBudget();
   /** The number of changes so far. */
   version = 0;
@@ -119,7 +119,7 @@ export class Subscribers {
     return subscriber;
   }
 
-  /** Makes a group pass over a subscriber, or choose it again. It keeps its backlog. */
+  /** Makes a group skip a subscriber, or choose it again. The subscriber keeps its backlog. */
   setSilent(subscriber: Subscriber, isSilent: boolean): void {
     if (subscriber.isSilent === isSilent) return;
     subscriber.isSilent = isSilent;
@@ -161,7 +161,7 @@ export class Subscribers {
     const receipt: Receipt = {};
     const count = countOf(events);
     let singles: EventRun[] | undefined;
-    // Several subscribers get text, so that none sees what another does to a body.
+    // Several subscribers each parse their own copy, so none sees another's changes to a body.
     let whole = to.length === 1 ? new Batch(events, count, characters) : undefined;
     for (const [id, sequence, positions] of to) {
       const subscriber = this.all.get(id);

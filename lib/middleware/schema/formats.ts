@@ -1,4 +1,4 @@
-/** What `checkSchema` calls "duration", whose check by the validator refuses even `PT1H1S`. */
+/** `checkSchema` renames "duration" to this, because the validator rejects even `PT1H1S`. */
 export const DURATION_FORMAT = "ISO 8601 duration";
 
 const PART = String.raw`\d+(?:[.,]\d+)?`;
@@ -7,12 +7,12 @@ const DURATION = new RegExp(
     `(?:T(?=.)${[..."HMS"].map((unit) => `(?:${PART}${unit})?`).join("")})?$`,
 );
 
-/** Whether it is a duration of ISO 8601, as pydantic and zod write them. */
+/** Whether a string is an ISO 8601 duration, as pydantic and zod write them. */
 export function isDuration(text: string): boolean {
   return DURATION.test(text);
 }
 
-/** What the formats require that schema libraries read more loosely than JSON Schema does. */
+/** Hints for the formats in which JSON Schema is stricter than the schema libraries. */
 const REQUIREMENTS: ReadonlyMap<string | undefined, string> = new Map([
   ["date-time", "It needs seconds and an offset, like 2026-01-31T12:00:00Z or …+01:00."],
   ["time", "It needs seconds and an offset, like 12:00:00Z or 12:00:00+01:00."],

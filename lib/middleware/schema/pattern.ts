@@ -17,16 +17,16 @@ const POSIX_CLASSES: ReadonlyMap<string, string> = new Map(Object.entries({
 
 const ESCAPE = String.raw`\\(?:[pPux]\{[^}]*\}|[pP][A-Z]|U[\da-fA-F]{8}|[^])`;
 const POSIX = String.raw`\[:\^?[a-z]+:\]`;
-/** A `]` at its start is a member, as in Python, if the class then has an end. */
+/** A character class. As in Python, a leading `]` is a literal if another one closes the class. */
 const CLASS = String.raw`\[\^?(?:\](?=[^[]*\]))?(?:${POSIX}(?=[^]*\])|\\[^]|[^\]\\])*\]`;
 const TOKEN = String.raw`${ESCAPE}|${CLASS}|\(\?(?:P<|P=\w+\)|#[^)]*\))|\{(?:\d+,?\d*|,\d+)\}|[^]`;
 const MEMBER = new RegExp(`${ESCAPE}|${POSIX}|[^]`, "gu");
 const SET = /^(\\[dwsp]|\[:)/i;
 
 /**
- * Rewrites a pattern for the validator, which compiles it with the flag `u`. One that is valid so
- * stays as it is. Others are read as JavaScript without that flag (zod), Python or Rust (pydantic)
- * would.
+ * Rewrites a pattern for the validator, which compiles it with the `u` flag. One that is valid with
+ * that flag is unchanged. Others are read as JavaScript without it (zod), or as Python or Rust
+ * (pydantic).
  *
  * @throws {SyntaxError} with the reason, if it has no equivalent.
  */

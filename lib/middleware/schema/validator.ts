@@ -14,7 +14,7 @@ const LISTED = 5;
 const SHOWN = 200;
 /** Times that any request may follow a `$ref`. Each of its characters allows one more. */
 const BASE_REFERENCES = 10_000;
-/** The same at most, which takes about a second. */
+/** The cap on `$ref` lookups, which take about a second in total. */
 const MAX_REFERENCES = 200_000;
 /** Keywords whose errors only say that a part is invalid, which has an error of its own. */
 const SUMMARIES =

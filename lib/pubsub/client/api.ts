@@ -30,11 +30,11 @@ export interface Subscription<Body = Json>
   extends AsyncIterable<TopicEvent<Body>>, AsyncDisposable {
   /** How many events it is known to have missed. */
   readonly lost: number;
-  /** Resolves when it is over: to `undefined` if it was closed, or to the error that ended it. */
+  /** Resolves when it ends: to `undefined` if it was closed, or to the error that ended it. */
   readonly ended: Promise<ClusterError | undefined>;
   /**
-   * Ends it, and waits up to 10 s for a running handler, unless it is the caller. Unread
-   * events that have reached this process are dropped, and added to `lost`.
+   * Ends the subscription. It waits up to 10 s for a running handler, unless that handler called
+   * it. Unread events that have reached this process are dropped, and added to `lost`.
    */
   close(): Promise<void>;
 }
@@ -62,7 +62,7 @@ export interface EventAccess {
   flush(): Promise<void>;
   /**
    * Subscribes to a pattern, in which `*` is one token and a final `>` one or more. Once it
-   * resolves, what reachable members publish arrives.
+   * resolves, the subscription gets the events that reachable members publish.
    *
    * @throws {ClusterError} `BAD_REQUEST`, `FORBIDDEN`, `TOO_MANY`.
    */

@@ -20,7 +20,7 @@ export interface Publication {
   readonly timeoutMs: Millis;
   /** The trace of all these events. */
   readonly traceparent?: string | undefined;
-  /** Who publishes, in a secured cluster. */
+  /** The publisher's identity, in a secured cluster. */
   readonly principal?: string | undefined;
 }
 
@@ -40,7 +40,7 @@ export class Publisher {
   readonly #queue = new Fifo<Pending>();
   /** The last request in the queue. */
   #open: Pending | undefined;
-  /** The end of the last request that nobody awaits. */
+  /** Resolves when the last request of plain `publish` calls completes. */
   #flushed: Promise<void> | undefined;
   #isSending = false;
   #bytes = 0;
@@ -101,7 +101,7 @@ export class Publisher {
 
   async #sendAll(): Promise<void> {
     this.#isSending = true;
-    // The rest of this turn's events share the request.
+    // Later events of this tick share the request.
     await undefined;
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
       if (next === this.#open) this.#open = undefined;
@@ -109,7 +109,8 @@ export class Publisher {
       const sent = (isAwaited ? this.#send(next) : this.#sendPlain(next))
         .finally(() => this.#bytes -= bytes)
         .then(() => done.resolve(), done.reject);
-      // One at a time, so that a retry cannot reorder them. Waiting for room must block nobody.
+      // Send one at a time, so that a retry cannot reorder them. An awaited request blocks no
+      // other.
       if (!isAwaited) await sent;
     }
     this.#isSending = false;
@@ -132,7 +133,7 @@ export class Publisher {
   }
 }
 
-/** Throws what the failure of a request means for one of its events, unless that one was stored. */
+/** Throws a failed request's error for one of its events, unless that event was stored. */
 function failOwn(error: unknown, index: number): void {
   if (!(error instanceof ClusterError)) throw error;
   const { stored, refused, outcome, ...details } = error.details ?? {};

@@ -12,7 +12,7 @@ import { Batch, type EventRun, expand, type Loss, RESYNC_MS, SYNC_MS } from "../
 import type { EventTransport, FeedRequest } from "./event_client.ts";
 import type { Feed } from "./subscription.ts";
 
-/** A client's way to a member. */
+/** A client's connection to a member. */
 export interface MemberCaller {
   /** Calls a service. */
   call(request: OutgoingRequest): Promise<Json>;

@@ -10,10 +10,10 @@ export interface Feed {
   next(): Promise<readonly (TopicEvent | Loss)[]>;
 }
 
-/** Reports a problem that no caller is waiting to hear of. */
+/** Reports a problem that cannot be thrown to any caller. */
 export type Warn = (code: string, message: string) => void;
 
-/** Who reads a feed. */
+/** The context that a feed's reader needs. */
 export interface FeedOwner {
   /** Bounds the wait for a handler. */
   readonly clock: Clock;

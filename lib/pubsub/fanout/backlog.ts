@@ -35,17 +35,19 @@ export class Backlog implements EventHolder {
     budget.holders.add(this);
   }
 
-  /** The weight of what waits. */
+  /** The total weight of the buffered events. */
   get characters(): number {
     return this.sheddable + this.#awaited;
   }
 
-  /** Whether a publisher that can wait should. */
+  /** Whether `publishAndWait` should wait for this subscriber. */
   get isCongested(): boolean {
     return this.characters >= Math.min(CONGESTED_CHARACTERS, this.#reserve / 2);
   }
 
-  /** It shrinks with what is left of the node's, so that together they never exhaust that. */
+  /**
+   * The room for awaited events. It shrinks as the node's fills, so backlogs cannot exhaust that.
+   */
   get #reserve(): number {
     const free = NODE_BACKLOG_CHARACTERS - this.#budget.awaited;
     return Math.max(NODE_BACKLOG_CHARACTERS / SUBSCRIPTIONS, free / 4);

@@ -64,7 +64,7 @@ export function traced(events: readonly EncodedEvent[], traceparent: string): En
   return events.map((event) => ({ ...event, traceparent, bytes: event.bytes + length }));
 }
 
-/** Validates and encodes events. Consecutive events usually share a topic, so it keeps the last. */
+/** Validates and encodes events. It caches the last topic, which usually repeats. */
 export class EventEncoder {
   #topic: string | undefined;
   #runBytes = 0;

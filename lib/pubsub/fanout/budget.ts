@@ -7,20 +7,20 @@ const HEADROOM = BACKLOG_CHARACTERS;
 export interface EventHolder {
   /** The weight of the events that it may drop. */
   readonly sheddable: number;
-  /** Drops the newest of those down to `level`, and stays there until it has caught up. */
+  /** Drops the newest events down to `level`, and keeps that limit until it has caught up. */
   shed(level: number): void;
 }
 
 /**
- * The memory that all waiting events of a node share. When it is full, the longest queues are cut
- * to a common level, so the receivers that are furthest behind pay, and not whoever comes next.
+ * The memory budget for all of a node's buffered events. When it is full, the longest queues are
+ * cut to a common level, so only the receivers that are furthest behind lose events.
  */
 export class EventBudget {
   /** The weight of the events that may be dropped. */
   sheddable = 0;
-  /** The weight of those that may not, because their publisher waits for room instead. */
+  /** The weight of the events that may not be dropped, because their publisher waits instead. */
   awaited = 0;
-  /** Who holds them. */
+  /** The backlogs and delivery queues that share the budget. */
   readonly holders: Set<EventHolder> = new Set();
   /** The least weight since the last shedding. Every holder keeps one batch, so it may be high. */
   #lowest = 0;

@@ -34,7 +34,7 @@ export const TOKEN_PERCENT = 25;
 export const SYNC_MS = 2_000;
 /** Milliseconds before a failed exchange is first repeated: gossip takes about as long. */
 export const RESYNC_MS = 50;
-/** Milliseconds until a member is told of lost events: later events usually tell it sooner. */
+/** Milliseconds before losses are reported to a member: later events usually reveal them sooner. */
 export const LOSS_REPORT_MS = 250;
 /** Milliseconds between two warnings about one receiver: it may lose events all the time. */
 export const LOSS_WARNING_MS = 10_000;

@@ -1,7 +1,6 @@
 /**
- * The pure logic of events: names and matching (`topics.ts`), encoding (`batch.ts`), who gets an
- * event (`routes.ts`), what waits for a subscriber (`backlog.ts`), and the node's limit on all that
- * waits (`budget.ts`).
+ * The pure logic of events: names and matching (`topics.ts`), encoding (`batch.ts`), routing
+ * (`routes.ts`), subscribers' buffers (`backlog.ts`), and their shared limit (`budget.ts`).
  *
  * @module
  */

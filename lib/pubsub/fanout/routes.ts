@@ -15,7 +15,7 @@ export interface Destination {
 export interface Target<Where> {
   /** Its node. */
   readonly destination: Where;
-  /** What it wants. */
+  /** Its ID, pattern and group. */
   readonly interest: Interest;
   /** Events routed to it, sent or not. Its node finds losses as gaps in this sequence. */
   sequence: number;
@@ -27,9 +27,9 @@ export interface Target<Where> {
   picked: number[];
 }
 
-/** One batch of events, and who gets some of them. Valid until the next round is taken. */
+/** A batch of events and their receivers. Valid only until the next round. */
 export interface Round<Where> {
-  /** The events that somebody gets. */
+  /** The events that have at least one receiver. */
   readonly events: readonly EncodedEvent[];
   /** The receivers on each node. */
   readonly targets: ReadonlyMap<Where, readonly Target<Where>[]>;

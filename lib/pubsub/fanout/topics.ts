@@ -55,7 +55,7 @@ export function needToSubscribe(pattern: string): Need {
   return { action: "subscribe", name: pattern };
 }
 
-/** The right to publish on a topic. Whoever may offer a service may notify its callers. */
+/** The right to publish on a topic. The right to offer a service includes notifying callers. */
 export function needToPublish(name: string): Need {
   const need: Need = { action: "publish", name };
   return name.startsWith(CLIENT_PREFIX) ? { ...need, or: { action: "offer" } } : need;
