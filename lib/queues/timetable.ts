@@ -2,7 +2,7 @@ import { ClusterError, messageOf, type Millis } from "../core/mod.ts";
 import { MAX_CATCH_UP, type ScheduleOptions } from "./protocol/mod.ts";
 
 /** How late an occurrence may be enqueued without counting as missed: longer than a failover. */
-const GRACE_MS = 10_000;
+export const GRACE_MS = 10_000;
 /** No zone changes its clocks twice within this time, or by more than it. */
 const DAY_MS = 86_400_000;
 

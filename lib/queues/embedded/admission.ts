@@ -7,7 +7,9 @@ const BLOB_OVERHEAD_BYTES = 64;
 
 /** What commands add to the queues, at most. */
 export interface Growth {
+  /** The number of jobs. */
   jobs: number;
+  /** The size of their payloads. */
   bytes: number;
 }
 
@@ -27,6 +29,12 @@ export class Admission {
   constructor(log: MasterLog, unsavedBytes: () => number) {
     this.#log = log;
     this.#unsavedBytes = unsavedBytes;
+  }
+
+  /** Whether `checkFanOut` refuses everything until earlier jobs are applied and on disk. */
+  get isBacklogged(): boolean {
+    const { jobs, bytes } = this.pending;
+    return jobs >= PUBLISHED_JOBS || bytes + this.#unsavedBytes() >= PUBLISHED_BYTES / 2;
   }
 
   /** Counts a command until it has been applied or has failed. */
@@ -53,11 +61,10 @@ export class Admission {
    * @throws {ClusterError} `OVERLOADED` until earlier ones are applied and on disk, or `NO_SPACE`.
    */
   checkFanOut({ jobs, bytes }: Growth): void {
-    const { pending } = this;
-    const unsavedBytes = this.#unsavedBytes();
-    if (pending.jobs >= PUBLISHED_JOBS || pending.bytes + unsavedBytes >= PUBLISHED_BYTES / 2) {
+    if (this.isBacklogged) {
       throw new ClusterError("OVERLOADED", "Earlier jobs are still being stored");
     }
+    const { pending } = this;
     this.#log.checkRoom(pending.bytes + bytes + (pending.jobs + jobs) * BLOB_OVERHEAD_BYTES);
   }
 }

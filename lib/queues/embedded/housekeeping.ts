@@ -9,7 +9,7 @@ import {
   utf8Bytes,
 } from "../../core/mod.ts";
 import type { ScheduleRecord, Stamp, StoredQueue } from "../table/mod.ts";
-import { planRuns, timetableOf } from "../timetable.ts";
+import { GRACE_MS, planRuns, timetableOf } from "../timetable.ts";
 import type { MasterTerm } from "./master_term.ts";
 import { scheduleInfo } from "./views.ts";
 
@@ -109,6 +109,8 @@ export class Housekeeping {
   async #fire(schedule: ScheduleRecord, due: Millis, now: Millis): Promise<void> {
     const { info, revision } = schedule;
     const term = this.#term;
+    // Planning a catch-up takes milliseconds: too long to repeat in every review.
+    if (info.missed === "all" && due <= now - GRACE_MS && term.admission.isBacklogged) return;
     const plan = planRuns(await timetableOf(info, due), info.missed, due, now);
     let refusal = scheduleInfo(schedule, term.context.allows).problem;
     const jobs = plan.runs.length;
