@@ -1,4 +1,4 @@
-import { isJsonObject } from "../../core/mod.ts";
+import { isJsonObject, readListing } from "../../core/mod.ts";
 import { isPrivileged, lacksName } from "../../security/rules/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
@@ -70,8 +70,10 @@ async function warningsOf(
   );
   if (!rules.some(isPrivileged)) return warnings;
   // The change may have taken away the caller's own right to list tokens.
-  const { tokens = [] } = await askSecurity(args, context, { op: "token-list" })
-    .catch(() => ({})) as { tokens?: { id: string; kind: string; roles: string[] }[] };
+  const { tokens = [] } = await readListing(
+    "tokens",
+    (page) => askSecurity(args, context, { op: "token-list", ...page }),
+  ).catch(() => ({})) as { tokens?: { id: string; kind: string; roles: string[] }[] };
   const ids = tokens.filter(({ kind, roles }) => kind === "client" && roles.includes(role))
     .map(({ id }) => id);
   return ids.length === 0 ? warnings : [
