@@ -77,12 +77,17 @@ const isHanging = ({ progress }: JobInfo) => progress === "hanging";
 export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<void>> = {
   async "queues and schedules are administered"({ node, client }) {
     await node.queue("0-first").create();
+    // With these, the list of queues exceeds a frame.
+    const topics = Array.from({ length: 16 }, (_, n) => `${n}`.padEnd(128, "x"));
+    await Promise.all(
+      Array.from({ length: 500 }, (_, n) => node.queue(`z${n}`).create({ topics })),
+    );
     assertEquals(await client.do("administer", ["admin", "0-first"]), [
       ...[1_500, { limit: 2, perMs: 1_000 }, null], // create, alter
       ...[true, false, 1_001, 2], // pause, resume, retry, peek
       ...[1, 0, 1_000], // move, purge of no ids, purge
       ...[3_600_000, "Europe/Riga", 7, "cancelled", true, false, 1], // a schedule
-      ...[1_002, 0, "0-first"], // show, delete, list
+      ...[1_002, 0, "z99"], // show, delete, list
     ]);
     assertEquals((await failureOf(client.do("enqueue", ["admin", 1]))).code, "QUEUE_NOT_FOUND");
     assertEquals((await failureOf(client.do("work", ["admin", 1, 1]))).code, "QUEUE_NOT_FOUND");

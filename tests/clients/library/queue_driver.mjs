@@ -93,7 +93,7 @@ export function queueOperations(cluster) {
         ...seen,
         (await queue.show()).totals.put,
         await queue.delete(),
-        (await cluster.queues())[0].name,
+        (await cluster.queues()).at(-1).name,
       ];
     },
   };

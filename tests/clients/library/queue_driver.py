@@ -85,7 +85,7 @@ def queue_operations(client):
         seen += [schedule.show()["timeZone"], queue.job(run)["body"], queue.cancel(run)]
         seen += [schedule.pause()["paused"], schedule.resume()["paused"], len(client.schedules())]
         schedule.remove()
-        return [*seen, queue.show()["totals"]["put"], queue.delete(), client.queues()[0]["name"]]
+        return [*seen, queue.show()["totals"]["put"], queue.delete(), client.queues()[-1]["name"]]
 
     return {
         "enqueue": lambda name, body: client.queue(name).put(body)._asdict(),

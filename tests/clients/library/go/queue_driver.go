@@ -134,5 +134,6 @@ func administer(a arguments) (any, error) {
 	seen = append(seen, must(s.Show(ctx)).TimeZone, must(q.Job(ctx, run)).Body, must(q.Cancel(ctx, run)),
 		must(s.Pause(ctx)).Paused, must(s.Resume(ctx)).Paused, len(must(client.Schedules(ctx))))
 	must(0, s.Remove(ctx))
-	return append(seen, must(q.Show(ctx)).Totals.Put, must(q.Delete(ctx, false)), must(client.Queues(ctx))[0].Name), nil
+	queues := must(client.Queues(ctx))
+	return append(seen, must(q.Show(ctx)).Totals.Put, must(q.Delete(ctx, false)), queues[len(queues)-1].Name), nil
 }
