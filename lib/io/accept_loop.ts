@@ -20,6 +20,7 @@ export interface Accepting<Conn> {
 
 /** The callbacks and options of `acceptAll`. */
 export interface AcceptLoop<Conn> {
+  /** Takes over a new connection. */
   accepted(conn: Conn): void;
   /** Out of file descriptors; the next attempt follows after a pause. */
   outOfFiles(): void;
