@@ -5,23 +5,20 @@ import { START_SHARE_MS, STARTS_AT_ONCE, TRIAL_MS } from "./limits.ts";
 import { Slot } from "./slot.ts";
 import { WorkerProcess } from "./worker_process.ts";
 
-/** A worker that makes room for a new one, which has to prove itself first. */
+/** The replacement of a slot's worker by a new one, which must first pass its trial. */
 interface Replacement {
   readonly slot: Slot;
-  /** The new one, once there is room for it. */
+  /** The new worker, once there is room to spawn it. */
   successor?: WorkerProcess;
-  /** The old one, from when the new one has taken its place. */
+  /** The old worker, once the new one has taken its slot. */
   leaver?: WorkerProcess;
 }
 
-/**
- * The workers of a program: those that fill its slots, one that is to replace another, and those
- * that are on their way out.
- */
+/** A program's workers: those in slots, at most one on trial, and those that are stopping. */
 export class WorkerPool {
   readonly workers = new Map<WorkerNumber, WorkerProcess>();
   slots: readonly Slot[] = [];
-  /** Processes at once, beside one that replaces another. */
+  /** The most processes at once, not counting one on trial. */
   most: number;
   readonly #context: Context;
   #replacement: Replacement | undefined;
@@ -32,17 +29,16 @@ export class WorkerPool {
     this.most = context.options.workers[1];
   }
 
-  /** Whether some worker is being replaced. */
   get isReplacing(): boolean {
     return this.#replacement !== undefined;
   }
 
-  /** Whether some worker takes calls. */
+  /** Whether any worker is ready. */
   get isReady(): boolean {
     return this.workers.values().some(({ state }) => state === "ready");
   }
 
-  /** Whether every slot has a worker that takes calls. */
+  /** Whether every slot has a ready worker. */
   get isComplete(): boolean {
     return this.slots.every(({ worker }) => worker?.state === "ready");
   }
@@ -57,12 +53,12 @@ export class WorkerPool {
     return grownAt;
   }
 
-  /** Where a worker works, unless it is on its way out or in. */
+  /** A worker's slot; `undefined` if it has left it or is on trial beside the old worker. */
   slotOf(worker: WorkerProcess): Slot | undefined {
     return this.slots.find((slot) => slot.worker === worker);
   }
 
-  /** Adds slots, or takes those out that are missed the least. */
+  /** Adds slots, or removes the least used. */
   resize(count: number): void {
     const missing = count - this.slots.length;
     if (missing > 0) {
@@ -77,7 +73,7 @@ export class WorkerPool {
     }
   }
 
-  /** Ends all workers in order, and has so many slots to be filled anew. */
+  /** Stops all workers gracefully, and creates `count` empty slots. */
   renew(count: number): void {
     this.#replacement = undefined;
     this.slots = [];
@@ -85,7 +81,7 @@ export class WorkerPool {
     this.resize(count);
   }
 
-  /** Takes a worker out that is gone; says whether it was new and had not proved itself yet. */
+  /** Removes a worker that has ended, and returns whether it was on trial. */
   remove(worker: WorkerProcess): boolean {
     this.workers.delete(worker.id);
     const { successor, leaver } = this.#replacement ?? {};
@@ -116,17 +112,15 @@ export class WorkerPool {
     }
   }
 
-  /** Begins to replace the worker of a slot. */
   replace(slot: Slot): void {
     this.#replacement = { slot };
-    // A program that nobody calls may hold a port that the new one needs; and one that is not ready
-    // is of no use beside the new one.
+    // A daemon may hold a port that the new one needs, and an unready worker is not worth keeping.
     const isKept = slot.worker?.state === "ready" && this.#context.options.protocol !== "none";
     if (!isKept && slot.worker !== undefined) slot.fill(undefined)?.retire();
     this.reviewReplacement();
   }
 
-  /** Starts the new worker, and lets it take over once it has proved itself. */
+  /** Starts the new worker, and lets it take over once it has passed its trial. */
   reviewReplacement(): void {
     const replacement = this.#replacement;
     if (replacement === undefined) return;
@@ -134,7 +128,7 @@ export class WorkerPool {
     if (replacement.leaver === undefined) {
       if (replacement.successor === undefined && !this.#hasRoom) return;
       const successor = replacement.successor ??= this.#spawn(slot);
-      // The old one may have gone by itself.
+      // The old worker may have ended meanwhile.
       if (slot.worker === undefined) slot.fill(successor);
       if (this.#context.now < provenAt(successor)) return;
       if (slot.worker !== successor) {
@@ -146,7 +140,7 @@ export class WorkerPool {
     if (leaver === undefined || !this.workers.has(leaver.id)) this.#replacement = undefined;
   }
 
-  /** When a slot is to be filled, or a new worker has proved itself. */
+  /** When a slot is next to be filled, or a trial ends. */
   get dueAt(): Millis {
     const { successor, leaver } = this.#replacement ?? {};
     const dueAt = successor === undefined || leaver !== undefined ? Infinity : provenAt(successor);
@@ -157,17 +151,17 @@ export class WorkerPool {
     return Math.min(dueAt, Math.max(vacantAt, this.#nextStartAt));
   }
 
-  /** When another worker may be started, beside those that are getting ready. */
+  /** The earliest time of the next spawn, given the limit on concurrent starts. */
   get #nextStartAt(): Millis {
     const startedAt: Millis[] = [];
     for (const { state, since } of this.workers.values()) {
       if (state === "starting") startedAt.push(since);
     }
-    // They stand in the order in which they were started.
+    // The map is in start order.
     return (startedAt.at(-STARTS_AT_ONCE) ?? -Infinity) + START_SHARE_MS;
   }
 
-  /** Whether a slot is to be filled, there is room for that, and nobody is on the way to it. */
+  /** Whether a slot is empty, expects no successor, and can be filled now. */
   #isVacant(slot: Slot): boolean {
     const { slot: replaced, leaver } = this.#replacement ?? {};
     const isAwaited = slot === replaced && leaver === undefined;
@@ -176,7 +170,7 @@ export class WorkerPool {
 
   /** Whether another process may be started. */
   get #hasRoom(): boolean {
-    // What may hold a port is not started beside the one that it follows.
+    // A daemon may hold a port, so it never overlaps with its predecessor.
     if (this.#context.options.protocol === "none") return this.workers.size < this.slots.length;
     const { slot, successor } = this.#replacement ?? {};
     const isBesideAnother = slot?.worker !== successor;
@@ -192,7 +186,7 @@ export class WorkerPool {
     return worker;
   }
 
-  /** The lowest number for people that no worker has, nor will have. */
+  /** The lowest display number that is neither in use nor reserved for a restart. */
   #freeNumber(): number {
     const taken = new Set(this.slots.map(({ number }) => number));
     for (const worker of this.workers.values()) taken.add(worker.number);
@@ -202,12 +196,12 @@ export class WorkerPool {
   }
 }
 
-/** When a new worker has lasted for long enough to take over. */
+/** When a new worker passes its trial. */
 function provenAt({ state, since }: WorkerProcess): Millis {
   return state === "ready" ? since + TRIAL_MS : Infinity;
 }
 
-/** The slot that is missed the least: not ready, else with few calls, else long not used. */
+/** The best slot to remove: unready, or else with the fewest calls, or else least recently used. */
 function leastUsed(slots: readonly Slot[]): Slot {
   const unready = slots.find(({ worker }) => worker?.state !== "ready");
   if (unready !== undefined) return unready;
