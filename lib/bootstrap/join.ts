@@ -1,5 +1,6 @@
 import {
   type Address,
+  backoffMs,
   ClusterError,
   type ClusterId,
   DIAL_MS,
@@ -97,7 +98,8 @@ export async function joinCluster(ports: Ports, given: JoinPlan): Promise<boolea
       if (!isWaited) throw notLetIn(plan, answers, ports.clock.now() - begunAt);
       giveUpAt += JOIN_MS;
     }
-    await sleep(ports.clock, Math.min(JOIN_BACK_OFF_MS * 2 ** Math.min(round, 3), leftMs()));
+    const pauseMs = backoffMs(JOIN_BACK_OFF_MS, 8 * JOIN_BACK_OFF_MS, round);
+    await sleep(ports.clock, Math.min(pauseMs, leftMs()));
     if (plan.isOver()) return false;
   }
 }

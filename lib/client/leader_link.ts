@@ -1,4 +1,5 @@
 import {
+  backoffMs,
   ClusterError,
   isInDoubt,
   isJsonObject,
@@ -137,8 +138,7 @@ export class LeaderLink {
    */
   #rest(): void {
     const { clock, random } = this.#ports;
-    const restMs = Math.min(LEADER_LINK_REST_MS * 2 ** this.#failures, LEADER_LINK_LONGEST_REST_MS);
-    this.#failures++;
+    const restMs = backoffMs(LEADER_LINK_REST_MS, LEADER_LINK_LONGEST_REST_MS, this.#failures++);
     this.#restsUntil = clock.now() + randomBetween(random, restMs, 2 * restMs);
   }
 

@@ -6,7 +6,7 @@
  * |---------------------------------------------|-----------------------------------|
  * | the IO interfaces                           | `ports.ts`, `processes.ts`, `link_security.ts` |
  * | pure state machines, and their runner       | `machine.ts`, `machine_runner.ts` |
- * | sleep, retry, yielding to the event loop    | `retry.ts`                        |
+ * | sleep, retry, yielding to the event loop    | `retry.ts`, `backoff.ts`          |
  * | limiting concurrent tasks                   | `semaphore.ts`                    |
  * | abort and end signals                       | `on_abort.ts`, `ending.ts`        |
  * | preloading lazy modules                     | `load_soon.ts`                    |
@@ -34,6 +34,7 @@
  */
 export * from "./access.ts";
 export * from "./address.ts";
+export * from "./backoff.ts";
 export * from "./blobs.ts";
 export * from "./capabilities.ts";
 export * from "./data_format.ts";

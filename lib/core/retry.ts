@@ -1,3 +1,4 @@
+import { backoffMs } from "./backoff.ts";
 import type { Millis } from "./machine.ts";
 import { onAbort } from "./on_abort.ts";
 import type { Clock } from "./ports.ts";
@@ -41,8 +42,8 @@ export async function retry<T>(
   options: RetryOptions,
 ): Promise<T> {
   const { longestPauseMs = options.pauseMs, random, giveUpAt = Infinity, signals = [] } = options;
-  let { pauseMs } = options;
   for (let failures = 0;; failures++) {
+    const pauseMs = backoffMs(options.pauseMs, longestPauseMs, failures);
     try {
       return await attempt(failures);
     } catch (error) {
@@ -51,7 +52,6 @@ export async function retry<T>(
     }
     const part = random === undefined ? 1 : randomBetween(random, 0.5, 1);
     await sleep(clock, pauseMs * part, ...signals);
-    pauseMs = Math.min(2 * pauseMs, longestPauseMs);
   }
 }
 

@@ -1,4 +1,4 @@
-import { type Clock, ClusterError, type Json, type Timer } from "../core/mod.ts";
+import { backoffMs, type Clock, ClusterError, type Json, type Timer } from "../core/mod.ts";
 import { RESYNC_MS, SUBSCRIPTIONS, SYNC_MS } from "./fanout/mod.ts";
 import { type InterestUpdate, parseInterest } from "./messages.ts";
 import type { Subscribers } from "./subscribers.ts";
@@ -26,7 +26,7 @@ export class InterestSync {
   /** Resolved by the next exchange that begins. */
   #next: PromiseWithResolvers<void> | undefined;
   #isRunning = false;
-  #pauseMs = RESYNC_MS;
+  #failures = 0;
   #timer: Timer | undefined;
 
   /** Sends nothing until `sync`. */
@@ -77,14 +77,14 @@ export class InterestSync {
       this.#timer?.cancel();
       try {
         if (this.#partner.isLive) await this.#exchange();
-        this.#pauseMs = RESYNC_MS;
+        this.#failures = 0;
       } catch (error) {
         this.invalidate();
         if (this.#partner.isLive) {
-          this.#timer = this.#clock.setTimer(this.#pauseMs, () => void this.sync());
-          this.#pauseMs = Math.min(2 * this.#pauseMs, SYNC_MS);
+          const pauseMs = backoffMs(RESYNC_MS, SYNC_MS, this.#failures++);
+          this.#timer = this.#clock.setTimer(pauseMs, () => void this.sync());
           // The member is reachable, and will hear in a moment that this node has joined.
-          if (ClusterError.from(error).code === "NOT_READY" && this.#pauseMs < SYNC_MS) {
+          if (ClusterError.from(error).code === "NOT_READY" && 2 * pauseMs < SYNC_MS) {
             round.resolve((this.#next ??= Promise.withResolvers<void>()).promise);
             break;
           }

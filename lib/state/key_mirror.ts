@@ -1,5 +1,5 @@
 import type { ConsensusService } from "../consensus/mod.ts";
-import { type Clock, type Json, Signal, sleep, WATCH_POLL_MS } from "../core/mod.ts";
+import { backoffMs, type Clock, type Json, Signal, sleep, WATCH_POLL_MS } from "../core/mod.ts";
 import { errorOf, resultOf, type StateEngine } from "./access/mod.ts";
 import { MIRROR_RETRY_MS } from "./limits.ts";
 import type { KeyEvent } from "./store/mod.ts";
@@ -33,7 +33,8 @@ export class KeyMirror {
   #told = 0;
   /** Consecutive reads that lacked that change. */
   #readsBehind = 0;
-  #retryMs = MIRROR_RETRY_MS;
+  /** Retries are slow until consensus first changes. */
+  #failures = Infinity;
   #pause: AbortController | undefined;
   #wake: (() => void) | undefined;
 
@@ -69,7 +70,7 @@ export class KeyMirror {
   /** Retries at once after a change of consensus: this node may have become a replica. */
   look(): void {
     if (this.#consensus.hasCopyHere) this.#wake?.();
-    this.#retryMs = QUICK_RETRY_MS;
+    this.#failures = 0;
     this.#pause?.abort();
   }
 
@@ -88,8 +89,7 @@ export class KeyMirror {
         }
       } catch {
         // No replica is readable, or the revision was compacted.
-        const pauseMs = this.#retryMs;
-        this.#retryMs = Math.min(2 * pauseMs, MIRROR_RETRY_MS);
+        const pauseMs = backoffMs(QUICK_RETRY_MS, MIRROR_RETRY_MS, this.#failures++);
         this.#pause = new AbortController();
         await sleep(this.#clock, pauseMs, signal, this.#pause.signal);
         // A failed read is no sign that the announced change does not exist.

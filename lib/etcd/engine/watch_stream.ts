@@ -5,7 +5,7 @@ import {
   type EtcdWatchRequest,
   type EtcdWatchResponse,
 } from "../protocol/mod.ts";
-import type { Clock, Millis, Timer } from "../../core/mod.ts";
+import { backoffMs, type Clock, type Millis, type Timer } from "../../core/mod.ts";
 import { STREAM_LONGEST_RETRY_MS, STREAM_PROBE_MS, STREAM_RETRY_MS, TRY_MS } from "./limits.ts";
 import type { EtcdRequests } from "./requests.ts";
 
@@ -49,7 +49,7 @@ export class WatchStream {
   #lastId = 0;
   /** The highest watch id when the stream was opened. */
   #lastAtOpening = 0;
-  #pauseMs: Millis = STREAM_RETRY_MS;
+  #failures = 0;
   /** The timer for reconnecting or probing. */
   #timer: Timer | undefined;
   /** When the last message arrived; `undefined` while awaiting a reply, or without a stream. */
@@ -145,7 +145,7 @@ export class WatchStream {
   }
 
   #hear(message: EtcdWatchResponse): void {
-    this.#pauseMs = STREAM_RETRY_MS;
+    this.#failures = 0;
     this.#probeLater();
     try {
       this.#requests.checkHeader(message.header, 0);
@@ -222,8 +222,8 @@ export class WatchStream {
     this.#stream = undefined;
     this.#heardAt = undefined;
     this.#timer?.cancel();
-    this.#timer = this.#clock.setTimer(this.#pauseMs, () => this.#open());
-    this.#pauseMs = Math.min(2 * this.#pauseMs, STREAM_LONGEST_RETRY_MS);
+    const pauseMs = backoffMs(STREAM_RETRY_MS, STREAM_LONGEST_RETRY_MS, this.#failures++);
+    this.#timer = this.#clock.setTimer(pauseMs, () => this.#open());
     const watchers = [...this.#watchers.values()];
     if (error instanceof EtcdError && error.answerBytes !== undefined) {
       // A new stream would get the same oversized reply, and we cannot tell whose it is.

@@ -1,4 +1,4 @@
-import type { Machine, Millis } from "../../core/mod.ts";
+import { backoffMs, type Machine, type Millis } from "../../core/mod.ts";
 import {
   type AbortReason,
   type Decision,
@@ -67,7 +67,7 @@ interface Ballot {
 interface Unfinished {
   readonly branch: PreparedBranch;
   retryAt: Millis;
-  pauseMs: Millis;
+  tries: number;
   detail: string;
 }
 
@@ -146,7 +146,7 @@ export class Coordinator implements Machine<CoordinatorInput, CoordinatorEffect>
       if (record.wasCommitting) progress.proposeAt = this.#after(FIRST_RETRY_MS);
       return;
     }
-    const untried = { retryAt: Infinity, pauseMs: FIRST_RETRY_MS, detail: "being finished" };
+    const untried = { retryAt: Infinity, tries: 0, detail: "being finished" };
     progress.phaseTwo = {
       untold: new Set(participants.keys()),
       unfinished: new Map(branches.map((branch) => [branch.gid, { branch, ...untried }])),
@@ -230,8 +230,8 @@ export class Coordinator implements Machine<CoordinatorInput, CoordinatorEffect>
       return;
     }
     unfinished.detail = detail;
-    unfinished.retryAt = this.#after(unfinished.pauseMs);
-    unfinished.pauseMs = Math.min(2 * unfinished.pauseMs, LONGEST_RETRY_MS);
+    const pauseMs = backoffMs(FIRST_RETRY_MS, LONGEST_RETRY_MS, unfinished.tries++);
+    unfinished.retryAt = this.#after(pauseMs);
     if (status === "missing" && state === "committing") this.#propose({ op: "hazard", id });
   }
 
