@@ -143,6 +143,12 @@ export class TokenDesk {
     if (unknown !== undefined) {
       throw new ClusterError("BAD_REQUEST", `There is no role "${String(unknown).slice(0, 64)}"`);
     }
+    if (kind === "client" && String(roles) === "admin") {
+      throw new ClusterError(
+        "BAD_REQUEST",
+        'A client token with the role admin would allow nothing: set "kind" to "admin"',
+      );
+    }
     const wish = { kind: kind as TokenKind, uses, lifeMs, roles: roles as string[], note } as const;
     const { token, record } = newToken(
       this.#cryptography,

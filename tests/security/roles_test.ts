@@ -111,3 +111,16 @@ Deno.test("a token may last longer than an hour", async () => {
     }
   });
 });
+
+Deno.test("a client token whose only role is admin is refused", async () => {
+  await inFolder(async (folder) => {
+    await using node = await SecuredNode.start(folder);
+    const request = JSON.stringify({ op: "token-create", kind: "client", roles: ["admin"] });
+    const { status, text } = await node.http(
+      `POST /api/v1/call/muster.security ${request}`,
+      node.admin,
+    );
+    assertEquals(status, 400, text);
+    assertStringIncludes(text, "would allow nothing");
+  });
+});
