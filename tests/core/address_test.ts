@@ -54,13 +54,13 @@ for (const [text, why] of FAULTY) {
   });
 }
 
-Deno.test("an address is text, and of limited length", () => {
+Deno.test("an address is a string of limited length", () => {
   for (const value of [undefined, null, 8001, {}, ["a:1"], `[::1%${"a".repeat(300)}]:1`]) {
     assertEquals(isAddress(value), false);
   }
 });
 
-Deno.test("a port is a whole number from 1 to 65535", () => {
+Deno.test("a port is an integer from 1 to 65535", () => {
   for (const port of [1, 2, 65_534, 65_535]) assertEquals(parsePort(String(port)), port);
   for (const text of ["0", "65536", "99999", "-1", "1.5", "", "000001"]) {
     assertThrows(() => parsePort(text), TypeError);

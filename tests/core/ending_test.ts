@@ -2,7 +2,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { Ending } from "../../lib/core/mod.ts";
 import { collectGarbage } from "../support/collect_garbage.ts";
 
-Deno.test("what is waited for comes, or nothing does when the end comes before", async () => {
+Deno.test("a wait resolves with its result, or with undefined if the end comes first", async () => {
   const ending = new Ending();
   assertEquals(await ending.before(Promise.resolve(1)), 1);
   await assertRejects(() => ending.before(Promise.reject(new Error("it broke"))), "it broke");
@@ -13,7 +13,7 @@ Deno.test("what is waited for comes, or nothing does when the end comes before",
   assertEquals(await ending.before(Promise.reject(new Error("too late"))), undefined);
 });
 
-Deno.test("an end that does not come keeps nothing of what was waited for", async () => {
+Deno.test("an end that never comes retains no results", async () => {
   const ending = new Ending();
   const wait = async () => {
     const result = await ending.before(Promise.resolve({ text: "large" }));

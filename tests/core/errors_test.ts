@@ -45,7 +45,7 @@ Deno.test("what is missing or malformed in an error gets a default, and what is 
   assertEquals(ClusterError.from({ details: null }).details, undefined);
 });
 
-Deno.test("anything that is thrown has a text", () => {
+Deno.test("every thrown value has a message", () => {
   const table: [thrown: unknown, text: string][] = [
     [new Error("why"), "why"],
     ["why", "why"],
@@ -56,7 +56,7 @@ Deno.test("anything that is thrown has a text", () => {
   for (const [thrown, text] of table) assertEquals(messageOf(thrown), text);
 });
 
-Deno.test("a full disk is told in words that say what to do, and everything else as it was said", () => {
+Deno.test("a full disk gets advice, and other errors keep their message", () => {
   const thrown = (fields: object) => Object.assign(new Error("os error 28"), fields);
   const full = "the disk is full: free some space on it, and try again";
   const table: [unknown, string][] = [

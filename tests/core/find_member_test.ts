@@ -23,7 +23,7 @@ function failure(find: () => unknown): ClusterError {
   return assertThrows(find, ClusterError);
 }
 
-Deno.test("a name that a living and gone members had means the living one, wherever it is asked", () => {
+Deno.test("a name shared by live and departed members finds the live one", () => {
   for (const [live, gone] of [[1, 2], [2, 1]] as const) {
     for (const state of ["dead", "left"]) {
       const members = [member(live, "web"), member(gone, "web", state)];
@@ -34,7 +34,7 @@ Deno.test("a name that a living and gone members had means the living one, where
   assertEquals(findMember(members, "web").id, id(3));
 });
 
-Deno.test("where a mistake cannot be undone a name of several is refused with their ids", () => {
+Deno.test("for irreversible operations an ambiguous name is refused with the ids", () => {
   const members = [member(1, "web", "dead"), member(2, "web"), member(3, "db")];
   const error = failure(() => findOnlyMember(members, "web"));
   assertEquals(error.code, "BAD_REQUEST");
@@ -109,7 +109,7 @@ Deno.test("when a name means many members, some are listed and the others counte
   assertEquals(message.endsWith(`; and ${50 - listed} more`), true, message);
 });
 
-Deno.test("an id's beginning means a member when it is long enough, and begins no other", () => {
+Deno.test("an id prefix finds a member if it is long enough and unique", () => {
   const members = [member(1, "web"), member(2, "db")];
   assertEquals(findMember(members, "01890001").id, id(1));
   assertEquals(findMember([member(1, "web")], "0189").id, id(1));

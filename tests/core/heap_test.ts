@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import fc from "fast-check";
 import { Heap } from "../../lib/core/mod.ts";
 
-Deno.test("what is pushed and popped in any order comes out by its order", () => {
+Deno.test("items pushed and popped in any order come out sorted", () => {
   const steps = fc.array(fc.option(fc.integer({ min: -20, max: 20 })), { maxLength: 200 });
   fc.assert(fc.property(steps, (pushed) => {
     const heap = new Heap<number>((a, b) => a < b);

@@ -11,7 +11,7 @@ import { entries, metaOf } from "../io/disk/store_compliance.ts";
 
 const HELD: Held = { node: "a", cluster: "c", term: 3, votedFor: "b", last: 9, commit: 7 };
 
-Deno.test("a change leaves as much of the log as it writes and does not take away", () => {
+Deno.test("the summary after a log change reflects its appends and truncation", () => {
   const table: [change: Parameters<typeof heldAfter>[1], last: number][] = [
     [{ vote: { term: 4, votedFor: null } }, 9],
     [{ entries: entries(10, 12) }, 12],
@@ -27,11 +27,11 @@ Deno.test("a change leaves as much of the log as it writes and does not take awa
   }
 });
 
-Deno.test("while something is taken away no more is held than before it, nor than after", () => {
+Deno.test("the summary during a truncation claims no more than before or after", () => {
   assertEquals([4, 9, 12].map((last) => heldDuring(HELD, last).last), [4, 9, 9]);
 });
 
-Deno.test("what is held is read from what is there: entries before the snapshot that they follow", () => {
+Deno.test("a store's summary prefers the last entry to the snapshot's index", () => {
   assertEquals(heldIn(undefined, undefined), { ...NOTHING_HELD, commit: null });
   assertEquals(heldIn({ id: 1, cluster: 2 }, undefined), { ...NOTHING_HELD, commit: null });
   const log = { term: 3, votedFor: "b", snapshot: metaOf(4), entries: entries(5, 9) };
@@ -39,7 +39,7 @@ Deno.test("what is held is read from what is there: entries before the snapshot 
   assertEquals(heldIn({ id: "a", cluster: "c" }, { ...log, entries: [] }).last, 4);
 });
 
-Deno.test("what a folder has lost is named, the worst first, and what it has gained is no loss", () => {
+Deno.test("the worst loss is reported first, and extra data is not a loss", () => {
   const table: [known: Partial<Held>, found: Partial<Held>, loss: string | undefined][] = [
     [{}, {}, undefined],
     [{}, { node: null }, "its node identity is missing"],

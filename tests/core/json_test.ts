@@ -8,12 +8,12 @@ import {
   nestingFault,
 } from "../../lib/core/mod.ts";
 
-Deno.test("an object of JSON is neither null nor a list", () => {
+Deno.test("a JSON object is neither null nor an array", () => {
   for (const value of [{}, { a: 1 }]) assertEquals(isJsonObject(value), true);
   for (const value of [null, [], "x", 1, true, undefined]) assertEquals(isJsonObject(value), false);
 });
 
-Deno.test("a text is neither empty nor longer than it may be", () => {
+Deno.test("isNonEmptyString checks both ends of the length", () => {
   const table: [value: unknown, isText: boolean][] = [
     ["a", true],
     ["abc", true],
@@ -28,7 +28,7 @@ Deno.test("a text is neither empty nor longer than it may be", () => {
   }
 });
 
-Deno.test("a whole number lies between its bounds, both counted in", () => {
+Deno.test("isInteger has inclusive bounds", () => {
   const table: [value: unknown, isWhole: boolean][] = [
     [2, true],
     [4, true],
@@ -69,7 +69,7 @@ Deno.test("a key that would become a prototype is found wherever it stands", () 
   assertEquals(nestingFault(JSON.parse('{"constructor":"__proto__"}'), 8), undefined);
 });
 
-Deno.test("a number that is kept as it is, however it is written, is no fault", () => {
+Deno.test("a number that a double keeps exactly is accepted in any spelling", () => {
   const exact = [
     ...["0", "-0", "1.0", "1e3", "0.10", "1200", "9007199254740992", "1e-7", "0.1e1", "-5.50"],
     ...['"9007199254740993"', '{"a":"1e400","b":[1,"\\"9007199254740993"]}', "[]", ""],
@@ -90,7 +90,7 @@ Deno.test("the first number that would become another is named, with what it wou
   for (const [json, told] of table) assertStringIncludes(inexactNumberIn(json) ?? "", told);
 });
 
-Deno.test("a number keeps a node busy for a moment only, however it is written", () => {
+Deno.test("checking a number is fast in any spelling", () => {
   const nines = "9".repeat(4_000_000);
   for (const [json, told] of [[`1e-${nines}`, "would become 0"], [`0e${nines}`, ""]] as const) {
     const startedAt = performance.now();

@@ -29,7 +29,7 @@ Deno.test("no limit is declared in two files", () => {
   assertEquals(names.filter((name, index) => names.indexOf(name) !== index), []);
 });
 
-Deno.test("every limit is a positive whole number, and says its unit and why", () => {
+Deno.test("every limit is a positive integer, with its unit and reason", () => {
   for (const [path, limits] of Object.entries(FILES)) {
     const text = Deno.readTextFileSync(new URL(path, TOP));
     for (const [name, value] of Object.entries(limits)) {
@@ -328,6 +328,6 @@ Deno.test("no time of a slower profile is shorter than the faster one's", () => 
   }
 });
 
-Deno.test("an election among the machines of a site begins when a singleton's answer is late", () => {
+Deno.test("the LAN election timeout equals a singleton's silence timeout", () => {
   assertEquals(L.SINGLETON_SILENCE_MS, CONSENSUS_TIMING.lan.electionTimeoutMs);
 });

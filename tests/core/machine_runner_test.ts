@@ -20,7 +20,7 @@ class ScriptedMachine implements Machine<string, string> {
   }
 }
 
-Deno.test("an input that an effect brings about waits until the effects before it are done", () => {
+Deno.test("an input caused by an effect waits for the earlier effects", () => {
   const machine = new ScriptedMachine();
   const performed: string[] = [];
   const runner: MachineRunner<string, string> = new MachineRunner(
@@ -110,7 +110,7 @@ Deno.test("nothing follows the effect that ended a machine, and no timer is left
   assertEquals([performed, clock.due], [["a-first", "a-second", "b-first"], []]);
 });
 
-Deno.test("a clock that has no time of its own for a turn gives that of now", () => {
+Deno.test("turnOf falls back to now on a clock without turns", () => {
   const clock = new ManualClock();
   clock.time = 7;
   assertEquals(turnOf(clock), 7);

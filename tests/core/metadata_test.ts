@@ -7,7 +7,7 @@ import {
   metadataBytes,
 } from "../../lib/core/mod.ts";
 
-Deno.test("tags and services are counted as they travel, up to the limit and not beyond", () => {
+Deno.test("tags and services are measured as JSON, up to the limit", () => {
   const table: [Record<string, string>, string[], string][] = [
     [{}, [], "{}[]"],
     [{}, ["echo"], '{}["echo"]'],
@@ -22,7 +22,7 @@ Deno.test("tags and services are counted as they travel, up to the limit and not
   assertEquals(isMetadataInBounds({}, ["s".repeat(room + 1)]), false);
 });
 
-Deno.test("a person's tags have half of that room, and no name of the program's own", () => {
+Deno.test("user tags get half of the metadata limit, and no reserved names", () => {
   const most = METADATA_BYTES / 2;
   const room = most - '{"k":""}'.length;
   checkTags({ k: "x".repeat(room) });
@@ -30,7 +30,7 @@ Deno.test("a person's tags have half of that room, and no name of the program's 
   assertThrows(() => checkTags({ "muster.x": "" }), TypeError, "is reserved");
 });
 
-Deno.test("a node's name has no spaces, is not too long, and does not mean who leads", () => {
+Deno.test("a node's name has no spaces, is not too long, and is not master", () => {
   const table: [name: string, says: string | undefined][] = [
     ["web-1", undefined],
     ["x".repeat(64), undefined],

@@ -14,7 +14,7 @@ Deno.test("quantiles are within an eighth of those of all durations in order", (
   }
 });
 
-Deno.test("the histograms of several nodes are added as they travel, and what is malformed is not", () => {
+Deno.test("histograms merge in wire form, skipping malformed counts", () => {
   const [one, sum] = [new LatencyHistogram(), new LatencyHistogram()];
   for (const duration of [0, 0.001, 5, 5, 7_200_000]) one.add(duration);
   const travelled = JSON.parse(JSON.stringify(one));
@@ -29,7 +29,7 @@ Deno.test("the histograms of several nodes are added as they travel, and what is
   assertEquals(one.quantile(0.01), 0);
 });
 
-Deno.test("each duration counts for one that is near it, and stays where it is counted again", () => {
+Deno.test("a duration maps to a nearby bucket midpoint, which maps to itself", () => {
   for (let micros = 0; micros < 3_600_000_000; micros = Math.ceil(micros * 1.07 + 1)) {
     const histogram = new LatencyHistogram();
     histogram.add(micros / 1_000);
@@ -43,7 +43,7 @@ Deno.test("each duration counts for one that is near it, and stays where it is c
   }
 });
 
-Deno.test("so many took no longer than a bound, and so long all of them together", () => {
+Deno.test("a histogram gives cumulative counts and the sum", () => {
   const histogram = new LatencyHistogram();
   for (const duration of [1, 1, 10, 100]) histogram.add(duration);
   assertEquals([0.5, 2, 20, 200].map((bound) => histogram.upTo(bound)), [0, 2, 3, 4]);

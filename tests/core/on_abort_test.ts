@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { onAbort } from "../../lib/core/mod.ts";
 import { listenersOf } from "../support/listeners_of.ts";
 
-Deno.test("a signal has one listener for all who wait, and none when nobody does", () => {
+Deno.test("a signal has one listener for all callbacks, and none without any", () => {
   const { signal } = new AbortController();
   const listeners = listenersOf(signal);
   const stops = Array.from({ length: 1_000 }, () => onAbort(signal, () => {}));
@@ -17,7 +17,7 @@ Deno.test("a signal has one listener for all who wait, and none when nobody does
   assertEquals(listeners(), 0);
 });
 
-Deno.test("all who wait are told once, in their order, but for those who have stopped", () => {
+Deno.test("callbacks run once, in order, except those that unsubscribed", () => {
   const controller = new AbortController();
   const { signal } = controller;
   const told: string[] = [];
@@ -39,7 +39,7 @@ Deno.test("all who wait are told once, in their order, but for those who have st
   assertEquals(told.length, 2);
 });
 
-Deno.test("without a signal nobody calls back", () => {
+Deno.test("without a signal the callback never runs", () => {
   onAbort(undefined, () => {
     throw new Error("called back");
   })();

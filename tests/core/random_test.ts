@@ -22,7 +22,7 @@ function assertEven(counts: readonly number[]): void {
   for (const count of counts) assert(Math.abs(count - expected) < expected / 5, `${counts}`);
 }
 
-Deno.test("one seed replays one run, for good: seeds of failures are kept by people", () => {
+Deno.test("a seed's sequence never changes, so that recorded failures replay", () => {
   const random = new SeededRandom(1);
   const first = Array.from({ length: 4 }, () => Math.floor(random.next() * 1e6));
   assertEquals(first, [782272, 275327, 993692, 713276]);
@@ -30,7 +30,7 @@ Deno.test("one seed replays one run, for good: seeds of failures are kept by peo
   assertEquals(new SeededRandom(2 ** 32 + 1).next(), new SeededRandom(1).next());
 });
 
-Deno.test("numbers below a bound are whole and even, and those between lie between", () => {
+Deno.test("randomBelow gives uniform integers, and randomBetween stays in range", () => {
   const random = new SeededRandom(3);
   assertEven(counted(7, () => randomBelow(random, 7)));
   assertEven(counted(5, () => Math.floor(randomBetween(random, 10, 15)) - 10));
@@ -57,7 +57,7 @@ Deno.test("a sample holds different items, no more than there are, and leaves th
   assertEquals(items, [0, 1, 2, 3, 4]);
 });
 
-Deno.test("an id is any whole number that JSON can hold but 0, from two draws", () => {
+Deno.test("randomId gives a nonzero safe integer from two draws", () => {
   const idFrom = (...draws: number[]) => randomId({ next: () => draws.shift() as number });
   assertEquals(idFrom(0, 1 / 2 ** 32), 1);
   assertEquals(idFrom(1 / 2 ** 21, 0), 2 ** 32);

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { RenewedMap, SeededRandom } from "../../lib/core/mod.ts";
 
-Deno.test("a renewed map is a map, also when it was made anew many times", () => {
+Deno.test("a renewed map behaves like a Map across many rebuilds", () => {
   const random = new SeededRandom(7);
   const renewed = new RenewedMap<number, string>();
   const plain = new Map<number, string>();

@@ -5,7 +5,7 @@ import { ManualClock } from "../support/manual_clock.ts";
 /** Enough for several looks. */
 const MANY = 1_000;
 
-Deno.test("a caller that asks in a loop waits for a turn once it has kept the others waiting for long", async () => {
+Deno.test("a caller in a tight loop yields once it has blocked the event loop for long", async () => {
   const clock = new ManualClock();
   const turns = new RequestYielder(clock);
   let answers = 0;
@@ -23,7 +23,7 @@ Deno.test("a caller that asks in a loop waits for a turn once it has kept the ot
   assertEquals([answers, clock.due], [2 * MANY, []]);
 });
 
-Deno.test("a caller that leaves the others their turns never waits", async () => {
+Deno.test("a caller that yields by itself never waits", async () => {
   const clock = new ManualClock();
   const turns = new RequestYielder(clock);
   for (let count = 0; count < MANY; count++) {
@@ -35,7 +35,7 @@ Deno.test("a caller that leaves the others their turns never waits", async () =>
   await turns.take(() => Promise.resolve());
 });
 
-Deno.test("a caller that waits for a turn is not overtaken", async () => {
+Deno.test("a caller that waits for a yield is not overtaken", async () => {
   const clock = new ManualClock();
   const turns = new RequestYielder(clock);
   const begun: number[] = [];

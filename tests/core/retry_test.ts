@@ -36,7 +36,7 @@ Deno.test("pauses double up to the longest", async () => {
   assertEquals(tries, [0, 100, 300, 700, 1_200, 1_700]);
 });
 
-Deno.test("those whom one failure met are spread over half of each pause", async () => {
+Deno.test("jitter spreads retries over half of each pause", async () => {
   const moments = new Set<number>();
   for (let seed = 1; seed <= 20; seed++) {
     const { tries: [, second = 0, third = 0] } = await trying(2, {
@@ -51,12 +51,12 @@ Deno.test("those whom one failure met are spread over half of each pause", async
   assertEquals(moments.size, 20);
 });
 
-Deno.test("no try begins when its time is over, and the last error is thrown then", async () => {
+Deno.test("no attempt starts after the deadline, and the last error is thrown", async () => {
   const { tries, outcome, clock } = await trying(9, { giveUpAt: 200 });
   assertEquals([tries, outcome, clock.due], [[0, 100], "error 1", []]);
 });
 
-Deno.test("a failure that does not pass is thrown at once, or what it means instead", async () => {
+Deno.test("a permanent error is thrown at once, or replaced by what mayPass throws", async () => {
   const hopeless = await trying(9, { mayPass: (error) => error === "error 0" });
   assertEquals([hopeless.tries, hopeless.outcome], [[0, 100], "error 1"]);
   const mayPass = () => {

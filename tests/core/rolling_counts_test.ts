@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { RollingCounts, SeededRandom } from "../../lib/core/mod.ts";
 
-Deno.test("counts of the last ten seconds are what a list of all that happened says", () => {
+Deno.test("rolling counts match a list of the last ten seconds' events", () => {
   const random = new SeededRandom(1);
   const counts = new RollingCounts(2);
   const happened: Array<{ kind: number; at: number }> = [];

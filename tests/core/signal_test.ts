@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { Signal } from "../../lib/core/mod.ts";
 
-Deno.test("all that have subscribed are told, in their order, until they stop", () => {
+Deno.test("subscribers are called in order until they unsubscribe", () => {
   const signal = new Signal<[number]>();
   const heard: string[] = [];
   signal.emit(0);
@@ -14,7 +14,7 @@ Deno.test("all that have subscribed are told, in their order, until they stop", 
   assertEquals(heard, ["a1", "b1", "c1", "a2", "c2"]);
 });
 
-Deno.test("a caller that subscribes or stops while all are told changes that the next time", () => {
+Deno.test("a subscription change during emit takes effect with the next", () => {
   const signal = new Signal();
   const heard: string[] = [];
   const stop = signal.subscribe(() => {

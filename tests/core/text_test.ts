@@ -4,7 +4,7 @@ import fc from "fast-check";
 
 const WORDS = ["members", "status", "restore", "kv", "makeMasterOnError", "list"];
 
-Deno.test("a word is meant by its beginning, a part of it, or one slip in three letters", () => {
+Deno.test("a suggestion matches by prefix, substring, or one edit per three letters", () => {
   const table: [typed: string, meant: string | undefined][] = [
     ["mem", "members"],
     ["MEM", "members"],
@@ -30,12 +30,12 @@ Deno.test("a word is meant by its beginning, a part of it, or one slip in three 
   for (const [typed, meant] of table) assertEquals(nearestOf(typed, WORDS), meant, typed);
 });
 
-Deno.test("the known word with the fewest slips is meant", () => {
+Deno.test("the known word with the fewest edits is suggested", () => {
   assertEquals(nearestOf("restart", ["restore", "restarts"]), "restarts");
   assertEquals(nearestOf("ststus", ["statis", "status"]), "status");
 });
 
-Deno.test("the bytes of a text are as many as its encoding has, whatever halves of pairs are in it", () => {
+Deno.test("utf8Bytes matches the encoder, also with lone surrogates", () => {
   const encoder = new TextEncoder();
   const unit = fc.oneof(fc.nat({ max: 0xffff }), fc.integer({ min: 0xd700, max: 0xe0ff }));
   fc.assert(
@@ -46,7 +46,7 @@ Deno.test("the bytes of a text are as many as its encoding has, whatever halves 
   );
 });
 
-Deno.test("the bytes of a text change where a character's do, and halves make a pair in order", () => {
+Deno.test("utf8Bytes is right at each length boundary, and for surrogate order", () => {
   const edges = [0x7f, 0x80, 0x7ff, 0x800, 0xd7ff, 0xd800, 0xdbff, 0xdc00, 0xdfff, 0xe000, 0xffff];
   const encoder = new TextEncoder();
   for (const first of edges) {
@@ -57,7 +57,7 @@ Deno.test("the bytes of a text change where a character's do, and halves make a 
   }
 });
 
-Deno.test("what would move a cursor or hide the text around it is shown as what it is", () => {
+Deno.test("control and invisible characters are escaped", () => {
   const table: [text: string, shown: string][] = [
     ["plain ~ text", "plain ~ text"],
     ["caf\u00e9 \u4e2d", "caf\u00e9 \u4e2d"],
@@ -73,7 +73,7 @@ Deno.test("what would move a cursor or hide the text around it is shown as what 
   for (const [text, shown] of table) assertEquals(sanitize(text), shown);
 });
 
-Deno.test("letters changed with their neighbours are one slip, and only those", () => {
+Deno.test("swapping adjacent letters counts as one edit", () => {
   assertEquals(nearestOf("abdcef", ["abcdef"]), "abcdef");
   assertEquals(nearestOf("badcef", ["abcdef"]), "abcdef");
   assertEquals(nearestOf("badcfe", ["abcdef"]), undefined);

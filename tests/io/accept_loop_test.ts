@@ -36,7 +36,7 @@ async function pausesAmong(arrivals: readonly Arrival[], closed?: AbortSignal) {
 
 const failing = (code: string) => ({ error: Object.assign(new Error(code), { code }) });
 
-Deno.test("others have three times as long as what was accepted without a pause took, up to a bound", async () => {
+Deno.test("accepting pauses for three times as long as its slice took, up to a cap", async () => {
   const work = (...each: number[]) => each.map((workMs) => ({ workMs }));
   const table: [arrivals: Arrival[], pauses: [number, number][]][] = [
     [work(1, 1, 1, 1), [[3, 9]]],
@@ -54,7 +54,7 @@ Deno.test("others have three times as long as what was accepted without a pause 
   }
 });
 
-Deno.test("only who has no file left for a connection waits for one, and says so", async () => {
+Deno.test("only running out of file descriptors causes a pause, and is reported", async () => {
   const out = ["EMFILE", "ENFILE", "ENOBUFS", "ENOMEM"].map(failing);
   const { pauses, outOfFiles } = await pausesAmong([failing("ENOTCONN"), ...out]);
   assertEquals([pauses, outOfFiles], [[[2, 100], [3, 100], [4, 100], [5, 100]], 4]);

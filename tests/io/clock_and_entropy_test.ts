@@ -3,7 +3,7 @@ import { turnOf } from "../../lib/core/mod.ts";
 import { SystemClock, SystemIds, SystemRandom } from "../../lib/io/clock_and_entropy.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 
-Deno.test("the time of a turn is one for all that happens in it, and another in the next", async () => {
+Deno.test("the cached time is constant within a turn, and changes in the next", async () => {
   const clock = new SystemClock();
   const first = clock.turn();
   while (clock.now() === first);
@@ -13,7 +13,7 @@ Deno.test("the time of a turn is one for all that happens in it, and another in 
   assert(second > first && second <= clock.now());
 });
 
-Deno.test("the first timers of a program keep their promises without setTimeout, which loads late", async () => {
+Deno.test("early timers work without setTimeout, which is slow to load", async () => {
   const { setTimeout } = globalThis;
   let loaded = 0;
   globalThis.setTimeout = ((...args: Parameters<typeof setTimeout>) => {
@@ -67,7 +67,7 @@ function withEntropy(next: () => number, run: () => void): number {
   return asked;
 }
 
-Deno.test("32 bits of entropy are drawn as 0 and up to less than 1, each once", () => {
+Deno.test("each 32 bits of entropy are used once, as a number in [0, 1)", () => {
   let drawn = 0;
   const table = [0, 1, 0x8000_0000, 0xffff_ffff];
   const asked = withEntropy(() => table[drawn++ % table.length] as number, () => {

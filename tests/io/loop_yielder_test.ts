@@ -5,7 +5,7 @@ const TURN_MS = 1;
 /** Turns of that length within which a message of others is read: half of the runtime's own. */
 const MOST_TURNS = 30;
 
-Deno.test("a peer that takes one turn after the other holds up no message of others for long", async (test) => {
+Deno.test("repeated yielding does not delay other sockets' messages for long", async (test) => {
   await test.step("with a timer", () => holdsUpNobody(new LoopYielder()));
   const pipe = new SelfPipe();
   await pipe.open();
@@ -62,7 +62,7 @@ Deno.test("closed while it opens, or while a byte is under way, it leaves nothin
 
 for (const address of ["127.0.0.1:8001", "127.0.0.1:0"]) {
   Deno.test({
-    name: `where only ${address} is permitted, nobody is asked, and it stays closed`,
+    name: `where only ${address} is permitted, the pipe stays closed without a prompt`,
     permissions: { net: [address] },
     fn: async () => {
       const pipe = new SelfPipe();

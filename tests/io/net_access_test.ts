@@ -28,7 +28,7 @@ Deno.test("an address that cannot be listened on says why, and what to do", () =
   assertStringIncludes(other.message, "--http");
 });
 
-Deno.test("why nobody was reached is told in words, and whether the name is the reason", async () => {
+Deno.test("a failed dial is explained, and says whether the name is unknown", async () => {
   const { ConnectionRefused, ConnectionReset } = Deno.errors;
   const coded = (code: string) => Object.assign(new Error("os error"), { code });
   const table: [error: Error, failure: LinkFailure][] = [

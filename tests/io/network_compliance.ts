@@ -289,7 +289,7 @@ function testEnds(test: Test): void {
     await pair.end(near, far);
   });
 
-  test("a link that is closed while it is told a message hears of no other", async (under) => {
+  test("a link that is closed while it delivers a message delivers no other", async (under) => {
     const pair = await Pair.open(under);
     const [near, far] = [new Recorder(pair.near), new Recorder(pair.far)];
     pair.near.batch = pair.far.batch = true;

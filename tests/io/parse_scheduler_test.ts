@@ -24,7 +24,7 @@ function end(...links: TcpLink[]): void {
   for (const link of links) link.abort({ kind: "local", message: "done" });
 }
 
-Deno.test("a costly frame leaves others dozens of turns, and what follows it comes after it", async () => {
+Deno.test("a costly frame yields dozens of times, and later frames stay in order", async () => {
   const order: string[] = [];
   const texts = ['{"type":"before"}', costly("costly"), '{"type":"after"}'];
   const flood = new Flood(frames(...texts));
@@ -41,7 +41,7 @@ Deno.test("a costly frame leaves others dozens of turns, and what follows it com
   end(link);
 });
 
-Deno.test("one costly frame is under way at a time, and one whose link ends holds up nobody", async () => {
+Deno.test("costly frames are parsed one at a time, and a closed link delays no other", async () => {
   const turns = new ReadScheduler();
   const order: string[] = [];
   const links = ["first", "second", "third"].map((name) => open(order, turns, costly(name)));
@@ -101,7 +101,7 @@ Deno.test("costly frames that are not messages end their link with the reason", 
   end(next);
 });
 
-Deno.test("pieces have their share of the time together, past a burst", async () => {
+Deno.test("the pieces of costly frames share one time budget, after a burst", async () => {
   const turns = new ParseScheduler(new LoopYielder());
   const [first, second] = [{}, {}];
   const order: string[] = [];

@@ -35,7 +35,7 @@ Deno.test("flooding links are read one at a time, with a quiet one between any t
   await until(() => turns.isFree, "the last turn");
 });
 
-Deno.test("a link that waits between its messages floods nowhere, also where only time tells", async () => {
+Deno.test("a link that waits between messages is not flooding, also when judged by time alone", async () => {
   using time = new HeldTime();
   for (const waitsWhenDrained of [true, false]) {
     const turns = new ReadScheduler();
@@ -80,7 +80,7 @@ Deno.test("work that waits for a turn goes on in its order, one a turn of the ev
   assertEquals(turns.isFree, true);
 });
 
-Deno.test("the last that gives its wait up leaves no turn behind that nobody takes", () => {
+Deno.test("cancelling the last wait leaves no pending turn", () => {
   const turns = new ReadScheduler();
   let begun = 0;
   let ended = 0;
@@ -109,7 +109,7 @@ Deno.test("after a long turn three times as long passes before much is read agai
   assert(wentOnAt - spentAt >= 89, `after ${wentOnAt - spentAt} ms`);
 });
 
-Deno.test("a link that only makes us parse has its share of the time, and a burst", () => {
+Deno.test("a link that only causes parsing gets its time share, and a burst", () => {
   const budget = new TimeBudget(PARSE_SHARE, PARSE_BURST_MS);
   let now = 1_000;
   let parsedMs = 0;
@@ -137,7 +137,7 @@ Deno.test("a link whose messages are dealt with for longer than they are parsed 
   assertEquals(budget.pauseMs(), 1 / PARSE_SHARE);
 });
 
-Deno.test("a link is quiet that had to wait for little", () => {
+Deno.test("a link is quiet after a small read that had to wait", () => {
   const slice = new ReadingSlice();
   const isQuiet = (bytes: number, isWaiting: boolean) => {
     slice.received(bytes, isWaiting);
@@ -147,7 +147,7 @@ Deno.test("a link is quiet that had to wait for little", () => {
   assertEquals([isQuiet(QUIET_BYTES, true), isQuiet(1, false)], [false, false]);
 });
 
-Deno.test("a peer that reads without a pause leaves others their turn after a slice, and has another then", () => {
+Deno.test("a link that reads continuously yields after each slice", () => {
   using time = new HeldTime();
   const slice = new ReadingSlice();
   slice.received(QUIET_BYTES, false);
@@ -161,7 +161,7 @@ Deno.test("a peer that reads without a pause leaves others their turn after a sl
   }
 });
 
-Deno.test("the slice of a quiet link begins when somebody asks for its end", () => {
+Deno.test("a quiet link's slice starts when it is first checked", () => {
   using time = new HeldTime();
   const slice = new ReadingSlice();
   slice.received(QUIET_BYTES, false);
@@ -172,7 +172,7 @@ Deno.test("the slice of a quiet link begins when somebody asks for its end", () 
   assertEquals(slice.isOver, true);
 });
 
-Deno.test("bytes that were long in coming begin a slice anew, and end a flood; those at once go on with it", () => {
+Deno.test("a read that waited starts a new slice and ends a flood; an immediate one continues it", () => {
   using time = new HeldTime();
   const slice = new ReadingSlice();
   slice.received(QUIET_BYTES, false);

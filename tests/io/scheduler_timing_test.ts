@@ -14,7 +14,7 @@ async function turn(): Promise<void> {
   await new Promise<void>((resolve) => void setImmediate(resolve));
 }
 
-Deno.test("turns follow each other at once for so long, and then wait until all sockets were looked at", async () => {
+Deno.test("yields are immediate for a while, and then wait for a socket poll", async () => {
   using time = new HeldTime();
   const turns = new LoopYielder();
   const taken: string[] = [];
@@ -42,7 +42,7 @@ Deno.test("turns follow each other at once for so long, and then wait until all 
   assertEquals([taken, time.due], [["fifth", "sixth"], []], "or from one that a socket tells of");
 });
 
-Deno.test("a turn that is given up is never taken, and the last that gives up ends the look", async () => {
+Deno.test("a cancelled yield never runs, and the last cancellation ends the poll", async () => {
   using time = new HeldTime();
   const turns = new LoopYielder();
   const taken: string[] = [];
@@ -60,7 +60,7 @@ Deno.test("a turn that is given up is never taken, and the last that gives up en
   assertEquals(taken, ["last"]);
 });
 
-Deno.test("much is read as long as little was parsed in a turn, and after a long one others come first", async () => {
+Deno.test("busy links read while a turn's parsing is short, and pause after a long turn", async () => {
   using time = new HeldTime();
   const turns = new ReadScheduler();
   const isFreeAfter = async (ms: number) => {

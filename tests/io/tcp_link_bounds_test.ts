@@ -32,7 +32,7 @@ const sized = (characters: number) => {
   return { ...empty, body: "x".repeat(characters - JSON.stringify(empty).length) };
 };
 
-Deno.test("a link has small messages sent at once, and asks the system to find out that the other side is gone", () => {
+Deno.test("a link sets TCP_NODELAY and keep-alive", () => {
   const { conn, link } = open();
   assertEquals(conn.asked, ["noDelay true", "keepAlive true"]);
   assertEquals([link.remote, link.local], [
@@ -91,7 +91,7 @@ Deno.test("a whole chunk is written in the turn that fills it, less at its end",
   link.abort({ kind: "local", message: "done" });
 });
 
-Deno.test("a stranger may say and be owed a little, until it has shown who it is", async () => {
+Deno.test("an unauthenticated peer has small frame and queue limits until it is trusted", async () => {
   const stranger = { standing: "stranger" } as const;
   const largest = sized(STRANGER_FRAME_BYTES);
   const saying = open({}, stranger);

@@ -166,7 +166,7 @@ Deno.test("a queue at its hard limit breaks the link, with the reason", async ()
   bare.close();
 });
 
-Deno.test("a peer that never reads is given up when a write makes no way", async () => {
+Deno.test("a peer that never reads is dropped when a write stalls", async () => {
   const { link, recorder, bare } = await openBare({ writeStallMs: 50 });
   await until(() => !link.send({ type: "a", body: "x".repeat(100_000) }), "the high-water mark");
   await until(() => recorder.isOver, "the stall is seen");
@@ -205,7 +205,7 @@ Deno.test("a peer that never reads is given up too after all links before it wer
   listener.close();
 });
 
-Deno.test("only who does not read is given up: its neighbours on the same network stay", async () => {
+Deno.test("only the link that does not read is dropped, not others of the same network", async () => {
   const network = new TcpNetwork({ writeStallMs: 50 });
   const links: Link[] = [];
   const listener = network.listen(LOOPBACK, (link) => links.push(link));
@@ -342,7 +342,7 @@ Deno.test("a hundred links that sent one large message each keep little of it", 
   listener.close();
 });
 
-Deno.test("an end in the middle of a frame is told from an end in order", async () => {
+Deno.test("a close in the middle of a frame is distinguished from a graceful one", async () => {
   const table: [bytes: Uint8Array, message: string][] = [
     [new Uint8Array([0]), "The other side closed in the middle of a frame"],
     [new Uint8Array([0, 0]), "The other side closed in the middle of a frame"],

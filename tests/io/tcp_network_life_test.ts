@@ -43,7 +43,7 @@ class Stage implements Disposable {
   }
 }
 
-Deno.test("what links have carried is counted on when they are over, and no timer outlives the last", async () => {
+Deno.test("traffic totals include closed links, and no timer outlives the last link", async () => {
   using stage = new Stage();
   const { network, time, recorders } = stage;
   assertEquals(network.traffic(), { receivedBytes: 0, sentBytes: 0, queuedBytes: 0 });
@@ -63,7 +63,7 @@ Deno.test("what links have carried is counted on when they are over, and no time
   }
 });
 
-Deno.test("a peer that does not read is looked for as often as it may stall, and given up when it did so for longer", async () => {
+Deno.test("stalls are checked at the stall interval, and a link that exceeds it is dropped", async () => {
   using stage = new Stage({ writeStallMs: 300 });
   const { time, recorders } = stage;
   const [near, far] = await stage.link();
@@ -81,7 +81,7 @@ Deno.test("a peer that does not read is looked for as often as it may stall, and
   await stage.end(far);
 });
 
-Deno.test("a dial ends once: in its time, or when it is given up, and what comes later is closed", async () => {
+Deno.test("a dial ends once, by timeout or cancellation, and a late connection is closed", async () => {
   using stage = new Stage();
   const { time, network } = stage;
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
@@ -111,7 +111,7 @@ Deno.test("a dial ends once: in its time, or when it is given up, and what comes
   ]);
 });
 
-Deno.test("an end that is paused and closed reads on: it is over when the other side is, and waits for no time", async () => {
+Deno.test("a paused link resumes reading when closed, and ends as soon as the peer does", async () => {
   using stage = new Stage();
   const [near, far] = await stage.link();
   near.pause();
@@ -138,7 +138,7 @@ Deno.test("a dial that has connected is given up no more", async () => {
   await stage.end(...made);
 });
 
-Deno.test("so many connections there may be, and the next is told where it stands", async () => {
+Deno.test("a connection over the limit is refused with the reason", async () => {
   using stage = new Stage({ connections: 3 });
   const { network, time } = stage;
   const accepted: Link[] = [];

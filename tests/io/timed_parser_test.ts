@@ -37,7 +37,7 @@ function timed() {
   return { parser, spent, pieces, left, parse, goOn };
 }
 
-Deno.test("one in many short frames is timed, and stands for all of them", () => {
+Deno.test("a sample of short frames is timed, and scaled up", () => {
   const { parser, spent, parse } = timed();
   const short = Array<string>(FRAMES_A_LOOK - 1).fill('{"type":"a"}');
   assertEquals(parse(...short).length, FRAMES_A_LOOK - 1);
@@ -48,7 +48,7 @@ Deno.test("one in many short frames is timed, and stands for all of them", () =>
   assertEquals(spent, []);
 });
 
-Deno.test("each long frame is timed, and stands for itself", () => {
+Deno.test("every long frame is timed", () => {
   const { parser, spent, parse } = timed();
   const longOf = (characters: number) => {
     const bare = '{"type":"a","text":""}';

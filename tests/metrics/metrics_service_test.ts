@@ -19,7 +19,7 @@ async function ask(service: MetricsService): Promise<Map<string, unknown>> {
   return new Map(readMemberMetrics(answer).samples.map(({ name, value }) => [name, value]));
 }
 
-Deno.test("a node that nobody asks for its numbers sets no timer for them", async () => {
+Deno.test("a node sets no metrics timer until it is asked", async () => {
   const clock = new ManualClock();
   const service = serviceOf(clock, ["muster_term", 4]);
   assertEquals(clock.due, []);
@@ -30,7 +30,7 @@ Deno.test("a node that nobody asks for its numbers sets no timer for them", asyn
   assertEquals(clock.due, []);
 });
 
-Deno.test("a member that nobody asks does not ask what its process takes", () => {
+Deno.test("a node does not read its process usage until it is asked", () => {
   const clock = new ManualClock();
   let asked = 0;
   const ports = { clock, askOwnUsage: () => asked++ } as unknown as Ports;
@@ -41,7 +41,7 @@ Deno.test("a member that nobody asks does not ask what its process takes", () =>
   service.stop();
 });
 
-Deno.test("a node has run since it was made, and not since it was first asked", async () => {
+Deno.test("uptime counts from the node's start, not from the first request", async () => {
   const clock = new ManualClock();
   clock.time = 2_000;
   const service = serviceOf(clock);

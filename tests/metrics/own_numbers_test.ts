@@ -4,7 +4,7 @@ import { OwnNumbers } from "../../lib/metrics/own_numbers.ts";
 import { readMemberMetrics } from "../../lib/wire/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 
-Deno.test("a node says since when it runs, whenever it is first asked", async () => {
+Deno.test("the start time is right whenever it is first requested", async () => {
   const clock = new ManualClock();
   clock.wallTime = () => clock.time + 1_000_000;
   clock.time = 5_000;
@@ -25,7 +25,7 @@ Deno.test("a node says since when it runs, whenever it is first asked", async ()
   numbers.stop();
 });
 
-Deno.test("what went over links, and how handshakes ended, is told where it is counted", async () => {
+Deno.test("link traffic and handshake outcomes are reported where they are tracked", async () => {
   const clock = new ManualClock();
   const network = {
     traffic: () => ({ receivedBytes: 3, sentBytes: 4, queuedBytes: 5 }),

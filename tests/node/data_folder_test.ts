@@ -3,7 +3,7 @@ import { openDataFolder } from "../../lib/io/disk/mod.ts";
 import { join } from "../../lib/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 
-Deno.test("a node that is embedded keeps what it has in its folder, and comes back with it", async () => {
+Deno.test("an embedded node stores its state in its data directory, and restarts with it", async () => {
   const data = await Deno.makeTempDir({ prefix: "muster-data-" });
   try {
     const first = await join({ port: 0, clusterip: [], makeMasterOnError: true, data });
@@ -19,7 +19,7 @@ Deno.test("a node that is embedded keeps what it has in its folder, and comes ba
   }
 });
 
-Deno.test("a folder that makes no sense is refused before anything is started", async () => {
+Deno.test("an invalid data directory is refused before anything starts", async () => {
   for (const options of [{ data: "" }, { forceNewCluster: true }]) {
     const refused = await join({ port: 0, clusterip: [], ...options }).then(
       () => 0,
@@ -33,7 +33,7 @@ Deno.test("a folder that makes no sense is refused before anything is started", 
   await Deno.remove(file);
 });
 
-Deno.test("a folder of a secured cluster, or of a backup of one, is not opened without a word", async () => {
+Deno.test("the directory of a secured cluster, or of its backup, is never silently opened unsecured", async () => {
   const table: [identity: object, insecure: boolean, says: string][] = [
     [{ restored: { isSecured: true } }, false, "from a backup of a secured cluster"],
     [{ certified: {} }, true, "to a secured cluster"],
@@ -51,7 +51,7 @@ Deno.test("a folder of a secured cluster, or of a backup of one, is not opened w
 });
 
 Deno.test({
-  name: "a folder without its permission is an error that names it, and nobody is asked",
+  name: "a missing permission for the data directory is named, without a prompt",
   permissions: { net: true, read: false, write: false },
   async fn() {
     const error = await failureOf(join({ port: 0, clusterip: [], data: "/nowhere/data" }));

@@ -3,7 +3,7 @@ import { systemPorts } from "../../lib/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 
-Deno.test("a node that is given up while it joins ends, and says why", async () => {
+Deno.test("a cancelled join stops the node with the reason", async () => {
   // It takes the connection, and says nothing.
   using silent = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const host = "127.0.0.1";

@@ -84,7 +84,7 @@ Deno.test("parts start and join from the bottom up, and stop from the top down b
   assertEquals([take(), life.phase, life.isClosing], [[], "stopped", true]);
 });
 
-Deno.test("parts that need no time start in one turn, and stop in one, before the door is shut in another", async () => {
+Deno.test("synchronous parts start in one tick and stop in one, and the acceptor closes in a later one", async () => {
   const { life, run, take } = living();
   const running = run();
   assertEquals(take(), ["below starts", "above starts", "below joins", "above joins"]);
@@ -123,7 +123,7 @@ Deno.test("a node that ends while it leaves waits for none of its parts any more
   await leaving;
 });
 
-Deno.test("what membership says of leaving is nothing to a node that does not", async () => {
+Deno.test("a left notice from membership is ignored unless the node is leaving", async () => {
   const { life, onLeft, run } = living();
   await run();
   onLeft.emit();
@@ -132,7 +132,7 @@ Deno.test("what membership says of leaving is nothing to a node that does not", 
   await life.end("seen");
 });
 
-Deno.test("a node that has to stay is a member as before, and may leave later", async () => {
+Deno.test("a node whose leave fails is a member again, and may leave later", async () => {
   const { life, votes, run, take } = living();
   await run();
   take();
@@ -158,7 +158,7 @@ Deno.test("a node that fails while it tries to leave is not a member again", asy
   assertEquals(await life.stopped, { reason: "full", error });
 });
 
-Deno.test("a node has founded its cluster once, however often it comes back", async () => {
+Deno.test("a node reports founding its cluster only once, however often it restarts", async () => {
   for (const isKept of [false, true]) {
     const { life, events, run } = living(isKept);
     await run();
@@ -168,14 +168,14 @@ Deno.test("a node has founded its cluster once, however often it comes back", as
   }
 });
 
-Deno.test("a node knows since when it runs", () => {
+Deno.test("a node records its start time", () => {
   const clock = new ManualClock();
   clock.time = 7;
   const store = new SeenStore([], false);
   assertEquals(new Lifecycle({ ...systemPorts(), clock }, { port: 0 }, store).startedAt, 7);
 });
 
-Deno.test("a node that keeps things joins whom it is told to, and nobody at the usual address", () => {
+Deno.test("a durable node joins only the given addresses, never the default one", () => {
   const joinOf = (isKept: boolean, options = {}) =>
     new Lifecycle(systemPorts(), { port: 0, ...options }, new SeenStore([], isKept)).options.join;
   const named = [{ host: "10.0.0.1", port: 8_002 }];

@@ -2,7 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { eventually } from "../support/eventually.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 
-Deno.test("a voter that the others need serves on while it waits until it may leave", async () => {
+Deno.test("a voter that is needed for a quorum keeps serving while it waits to leave", async () => {
   await using cluster = new LocalCluster();
   const [first, second] = await cluster.start("first", "second");
   assert(first !== undefined && second !== undefined);

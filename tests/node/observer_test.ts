@@ -7,7 +7,7 @@ import { LocalCluster } from "../support/local_cluster.ts";
 const roleIn = (node: Node, name: string) => node.members.find((each) => each.name === name)?.role;
 const votersOf = (node: Node) => [...node.statusView()["voters"] as string[]].sort().join();
 
-Deno.test("an observer never gets a vote, however few voters there are, and is of use all the same", async () => {
+Deno.test("an observer never becomes a voter, however few there are, but is fully usable", async () => {
   await using cluster = new LocalCluster();
   const a = await cluster.found({ name: "a" });
   const observers = [
@@ -49,7 +49,7 @@ Deno.test("the last voter does not wait for observers, which cannot take its vot
   );
 });
 
-Deno.test("an observer that finds nobody founds nothing", async () => {
+Deno.test("an observer that finds no member creates no cluster", async () => {
   const lonely = await join({ port: 0, clusterip: ["127.0.0.1:1"], voter: false })
     .then(() => undefined, (error) => error);
   assertEquals(lonely?.code, "NO_CLUSTER");

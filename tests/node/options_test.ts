@@ -50,7 +50,7 @@ for (const [options, part] of INVALID) {
   });
 }
 
-Deno.test("what is at its limit is taken, and what is one past it is not", () => {
+Deno.test("an option at its limit is accepted, and one beyond it is refused", () => {
   const tagsOf = (bytes: number) => ({ tags: { a: "x".repeat(bytes - '{"a":""}'.length) } });
   const table: [last: NodeOptions, past: NodeOptions, part: string][] = [
     [{ port: 0 }, { port: -1 }, "port"],
@@ -101,7 +101,7 @@ for (const host of ["0.0.0.0", "::", "10.0.0.7", "example.org", "127.0.0.1.examp
   });
 }
 
-Deno.test("a node that may be reached, and joins another machine, listens where that can dial it", () => {
+Deno.test("a node that joins another machine binds a reachable address, if it is allowed to", () => {
   const at = (...hosts: string[]) => ({ join: hosts.map((host) => ({ host, port: 8001 })) });
   const [there, here, sixth] = [at("127.0.0.1", "10.0.0.1"), at("localhost", "::1"), at("fd00::1")];
   const certified = { kind: "voter" } as NonNullable<NodeOptions["certified"]>;

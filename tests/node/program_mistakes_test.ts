@@ -18,7 +18,7 @@ const NO_SIGNAL = "TypeError: Invalid signal: expected an AbortSignal";
 const NO_JSON =
   'ClusterError: The body for "echo" is not JSON: Do not know how to serialize a BigInt';
 
-Deno.test("a member and a client say alike what is wrong with a call, and nothing of it fails unseen", async (t) => {
+Deno.test("members and clients report an invalid call alike, and no error goes unhandled", async (t) => {
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
   await using client = await connect({ clusterip: [a.address] });
@@ -52,7 +52,7 @@ Deno.test("a member and a client say alike what is wrong with a call, and nothin
   }
 });
 
-Deno.test("what is to be called back is a function, or that is said at once", async () => {
+Deno.test("a callback that is not a function is refused at once", async () => {
   await using cluster = new LocalCluster();
   const [node] = await cluster.start("a") as [Node];
   const alone = { port: 0, clusterip: [], makeMasterOnError: true };
@@ -71,7 +71,7 @@ Deno.test("what is to be called back is a function, or that is said at once", as
   assertEquals(await node.call("echo", 1), 1);
 });
 
-Deno.test("a node that names no member to go through is told how", async () => {
+Deno.test("an invalid list of addresses is refused with advice", async () => {
   const unset = [wrong(undefined)];
   const one = wrong("127.0.0.1:8001");
   for (const start of [join, connect]) {
@@ -105,7 +105,7 @@ Deno.test("a client that watches while no member is there is closed without an e
   await watching;
 });
 
-Deno.test("what a program still does when it leaves in order ends without an error that nobody handles", async () => {
+Deno.test("requests in flight during a graceful leave cause no unhandled error", async () => {
   await using cluster = new LocalCluster();
   const [a] = await cluster.start("a") as [Node];
   const node = await cluster.join(a, { name: "b" });

@@ -32,7 +32,7 @@ Deno.test("a single node restarts alone, as the same node, with its state", asyn
   await only.end();
 });
 
-Deno.test("with a cluster in its folder a node founds no other, nor after it left in order", async () => {
+Deno.test("a node with a stored cluster creates no other, even after a graceful leave", async () => {
   const [only] = await cluster(1) as [DurableNode];
   const { id, cluster: clusterId } = only.node;
   await only.node.leave();
@@ -127,7 +127,7 @@ Deno.test("a node that an operator removed stays out, also with its folder", asy
   await Promise.all(all.map((each) => each.end()));
 });
 
-Deno.test("when a majority is lost for good, one voter is forced on, and the lost ones stay out", async () => {
+Deno.test("after losing its majority, one voter forces a new cluster and the lost ones stay out", async () => {
   const all = await cluster(3);
   const [first, second, third] = all as [DurableNode, DurableNode, DurableNode];
   const clusterId = first.node.cluster;

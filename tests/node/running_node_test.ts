@@ -46,7 +46,7 @@ async function codeOf(ask: () => unknown): Promise<string> {
   return (await failureOf((async () => await ask())())).code;
 }
 
-Deno.test("a node tells all from its start to its end, and after that refuses what needs a member", async () => {
+Deno.test("a node emits events from start to stop, and then refuses requests that need membership", async () => {
   const { node, told } = await alone();
   assertEquals(told.includes("ready"), true);
   await node.leave("done");
@@ -64,7 +64,7 @@ Deno.test("a node tells all from its start to its end, and after that refuses wh
   assertEquals([node.statusView()["phase"], (await node.stopped).reason], ["stopped", "done"]);
 });
 
-Deno.test("a member that the others need stays and has told nobody, unless it is forced", async () => {
+Deno.test("a voter that is needed for a quorum stays without announcing a leave, unless forced", async () => {
   const { node, parts } = await alone();
   const forced: boolean[] = [];
   const refuse = (isForced: boolean) => {

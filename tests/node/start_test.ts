@@ -8,7 +8,7 @@ import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 
 const ALONE = { port: 0, join: [], makeMasterOnError: true };
 
-Deno.test("a node that becomes a member while it is given up is one, and nobody gives it up later", async () => {
+Deno.test("a node that joins just as it is cancelled stays a member", async () => {
   const ports = systemPorts();
   const waiting = new Set<() => void>();
   const clock: Clock = {
@@ -35,7 +35,7 @@ Deno.test("a node that becomes a member while it is given up is one, and nobody 
   }
 });
 
-Deno.test("a node that is given up while a part starts starts no other", async () => {
+Deno.test("a node that is cancelled while a part starts starts no further part", async () => {
   const [giving, ready] = [new AbortController(), Promise.withResolvers<void>()];
   const began = Promise.withResolvers<void>();
   let started = 0;

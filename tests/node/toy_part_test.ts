@@ -68,7 +68,7 @@ Deno.test("a part is added to a node without touching anything else", async () =
   assertEquals(toy.life, ["start", "joined", "drain", "stop"]);
 });
 
-Deno.test("a part may be made of those below it", async () => {
+Deno.test("an optional part can be built from the standard parts", async () => {
   let below: unknown;
   const options = { port: 0, join: [], makeMasterOnError: true };
   const node = await startNode(systemPorts(), options, undefined, undefined, {

@@ -7,7 +7,7 @@ import { FakeLink } from "../support/fake_link.ts";
 import { StandingNode } from "../support/standing_node.ts";
 import { idOf } from "../support/street.ts";
 
-Deno.test("parts hear from those below them what concerns them, and the election first of a broken link", () => {
+Deno.test("lower parts signal higher ones, and consensus is first to learn of a broken link", () => {
   const { life, parts } = new StandingNode({ join: [] });
   const told: unknown[][] = [];
   const hear = (part: object, method: string) =>
@@ -53,7 +53,7 @@ Deno.test("parts hear from those below them what concerns them, and the election
   }
 });
 
-Deno.test("parts below ask those above who comes in, who is called, and what keeps the state", () => {
+Deno.test("lower parts are wired to the gatekeeper, the call chooser and the state backend", () => {
   const { life } = new StandingNode({ join: [] });
   const identity = { kind: "etcd", id: "e1" };
   const engine: typeof embeddedEngine = (ground) => ({ ...embeddedEngine(ground), identity });

@@ -20,14 +20,14 @@ const ASKS: Readonly<Record<string, (node: Node) => Promise<unknown>>> = {
   "a transfer to nobody": (node) => node.transfer("nobody").catch(() => {}),
 };
 
-Deno.test("a program that asks its node in a loop leaves it its turns", async () => {
+Deno.test("a program that makes requests in a loop does not block the event loop", async () => {
   await using cluster = new LocalCluster();
   const [node] = await cluster.start("ada") as [Node];
   node.handle("loop", (_, context) => context.call("echo", 1));
   for (const [what, ask] of Object.entries(ASKS)) await leavesTurns(what, () => ask(node));
 });
 
-Deno.test("a program that goes on asking a node that leaves lets it leave", async () => {
+Deno.test("a program that keeps making requests does not block a leave", async () => {
   await using cluster = new LocalCluster();
   const [node] = await cluster.start("ada") as [Node];
   const asks = [
@@ -47,7 +47,7 @@ Deno.test("a program that goes on asking a node that leaves lets it leave", asyn
   }
 });
 
-Deno.test("a program that goes on asking a client that it has closed goes on otherwise, too", async () => {
+Deno.test("a program that keeps using a closed client does not block the event loop", async () => {
   await using cluster = new LocalCluster();
   const [node] = await cluster.start("ada") as [Node];
   const client = await connect({ clusterip: [node.address] });

@@ -215,7 +215,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: `an etcd that loses its leader costs a moment, and no master its part${WHY_NO_ETCD}`,
+  name: `an etcd leader change causes a short pause, and the master stays`,
   ignore,
   async fn() {
     await using etcd = await EtcdServer.start({ members: 3 });

@@ -35,7 +35,7 @@ Deno.test("all members list a killed process as dead", async () => {
   await allSaw(cluster, next.id, "joined");
 });
 
-Deno.test("all members see a process leave in order and another join, and nobody else is doubted", async () => {
+Deno.test("all members see a process leave and another join, and no other is suspected", async () => {
   await using cluster = new ProcessCluster();
   await five(cluster);
   const leaver = cluster.nodes[2] as ProcessNode;
@@ -65,7 +65,7 @@ Deno.test("when the master is killed the others go on answering", async () => {
   }
 });
 
-Deno.test("a process that is stopped until it is doubted and goes on is never listed as dead", async () => {
+Deno.test("a process that is suspended until it is suspected, then resumed, is never listed as dead", async () => {
   await using cluster = new ProcessCluster();
   const nodes = await five(cluster);
   const sleeper = nodes[3] as ProcessNode;

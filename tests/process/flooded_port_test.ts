@@ -46,7 +46,7 @@ async function readyOf(member: Process): Promise<MemberReady> {
   return JSON.parse(await member.lineLike(/^\{/));
 }
 
-Deno.test("a thousand that speak no TLS hold no member up, and leave nothing", async () => {
+Deno.test("a thousand non-TLS connections delay no member, and leak nothing", async () => {
   await using founder = startMember({ through: [] });
   const { address, admin: token = "" } = await readyOf(founder);
   await using client = await connect({ clusterip: [address], token });

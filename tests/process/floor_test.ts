@@ -137,7 +137,7 @@ Deno.test("a removal while another voter hangs waits until that one is out, and 
   c.signal("SIGCONT");
 });
 
-Deno.test("a leave for which nobody can be found to do without it is refused, unless it is forced", async () => {
+Deno.test("a leave is refused if no quorum would remain, unless it is forced", async () => {
   await using cluster = await DurableCluster.of(["a", "b", "c", "d"], "--profile", "local");
   const [a] = cluster.nodes as [ProcessNode];
   const { voters } = await untilStatus(a, "three voters", votes(3));

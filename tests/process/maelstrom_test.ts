@@ -99,7 +99,7 @@ Deno.test("three nodes under Maelstrom lose, double and misorder nothing through
   assertEquals(new Set(ids).size, 300);
 });
 
-Deno.test("reads of any copy, planted, are found by the judge", async () => {
+Deno.test("the checker detects injected stale reads", async () => {
   await using maelstrom = await FalseMaelstrom.start({
     nodes: 3,
     args: ["lin-kv", "--stale"],

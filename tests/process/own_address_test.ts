@@ -150,7 +150,7 @@ test("a node whose machine has another address at the restart is the same member
   assertEquals(read["value"], "blue");
 });
 
-test("what a secured founder prints lets the next machine in as it stands, and back again", async (machine) => {
+test("the join command that a secured founder prints works as is, also for a restart", async (machine) => {
   const folder = (name: string) => ["--myport", name, "--data", `${machine.folder}/${name}`];
   const found = ["--secure", "--makeMasterOnError", "--host", FIRST];
   const founder = await machine.run(...found, ...folder("8001"));

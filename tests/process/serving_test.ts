@@ -83,7 +83,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what a killed member was at ends as unknown, or is done elsewhere if it may be done twice",
+  name: "a killed member's calls end as unknown, or are retried elsewhere if idempotent",
   ignore: Deno.build.os === "windows",
   async fn() {
     const file = await servicesFile();

@@ -9,7 +9,7 @@ const MAIN = new URL("../../main.ts", import.meta.url).pathname;
  */
 const GIVEN_UP_MS = 60_000;
 
-Deno.test("what watches through a member that was stopped ends within a minute, and says so", async () => {
+Deno.test("a watch through a suspended member ends within a minute, with an error", async () => {
   await using cluster = new ProcessCluster();
   const node = await cluster.start("ada");
   const at = ["--clusterip", node.address, "--json"];
@@ -60,7 +60,7 @@ class WatchingProcess implements AsyncDisposable {
   }
 }
 
-Deno.test("what watches keys goes on through another member when its own was stopped", async () => {
+Deno.test("a key watch continues through another member when its own is suspended", async () => {
   await using cluster = new ProcessCluster();
   const first = await cluster.start("ada");
   const second = await cluster.start("grace", first);

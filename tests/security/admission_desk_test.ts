@@ -53,7 +53,7 @@ async function admissionOf(
   return { token: token.id, proof, node, request };
 }
 
-Deno.test("a machine that has a token is let in as what it says, and gets an answer that proves itself", async () => {
+Deno.test("a machine with a token is admitted as its kind, and gets an authenticated reply", async () => {
   const { agreed, clock, certificates, desk } = await opened();
   agreed.copy.apply({ type: "security-remove", node: EVE, at: clock.time });
   for (const [kind, node] of [["voter", BOB], ["join", EVE.replace("e", "f")]] as const) {
@@ -74,7 +74,7 @@ Deno.test("a machine that has a token is let in as what it says, and gets an ans
   }
 });
 
-Deno.test("a machine that proves nothing is refused, and nobody looks at what it asks for", async () => {
+Deno.test("a request without a valid proof is refused before its CSR is parsed", async () => {
   const { agreed, certificates, desk, admit } = await opened();
   const token = agreed.token("join");
   const wish = await admissionOf(agreed, token, BOB);
@@ -93,7 +93,7 @@ Deno.test("a machine that proves nothing is refused, and nobody looks at what it
   assertEquals([odd.code, agreed.proposed], ["BAD_REQUEST", []]);
 });
 
-Deno.test("a majority is asked for a few unknown tokens a second, and for no known one", async () => {
+Deno.test("quorum reads for unknown tokens are rate limited, and known tokens need none", async () => {
   const { agreed, clock, desk, admit } = await opened();
   await admit(agreed.token("join"), BOB);
   assertEquals(agreed.reads, 0);
@@ -109,7 +109,7 @@ Deno.test("a majority is asked for a few unknown tokens a second, and for no kno
   assertEquals(agreed.reads, 2 * UNKNOWN_TOKENS_PER_SECOND);
 });
 
-Deno.test("a crowd gets its certificates one after another, and those that may not come in get no turn", async () => {
+Deno.test("admissions are paced, and refused machines take no slot", async () => {
   const { agreed, clock, admit } = await opened();
   const [token, once] = [agreed.token("join"), agreed.token("join", { uses: 1 })];
   await admit(once, BOB);
@@ -139,7 +139,7 @@ Deno.test("a master that was not given the authority's key says so", async () =>
   assertEquals(await codeOf(desk.admit(CLUSTER, wish)), "AUTHORITY_LOCKED");
 });
 
-Deno.test("a member gets its next certificate by its last key, and again by the key that it was given it for", async () => {
+Deno.test("a member renews with its old key, and can retry with the new one", async () => {
   const { agreed, certificates, admit, renew, warned } = await opened();
   const [first, next, other, last] = await Promise.all(
     [1, 2, 3, 4].map(() => certificates.newKeyPair()),
@@ -156,7 +156,7 @@ Deno.test("a member gets its next certificate by its last key, and again by the 
   assertEquals(warned.length, 1);
 });
 
-Deno.test("nobody gets a certificate for a member by words, and people hear of a copy once an hour", async () => {
+Deno.test("a renewal without proof is refused, and a copied certificate is reported once an hour", async () => {
   const { agreed, clock, certificates, desk, renew, warned, admit } = await opened();
   const [own, next] = [await certificates.newKeyPair(), await certificates.newKeyPair()];
   await admit(agreed.token("join"), BOB, own);
@@ -204,7 +204,7 @@ Deno.test("a certificate is renewed until a month after its end, one at a time f
   assertEquals(await codeOf(renew(BOB, pair, pair)), "BAD_REQUEST");
 });
 
-Deno.test("what is asked for a certificate is texts, each up to its length", () => {
+Deno.test("the fields of a certificate request are strings of bounded length", () => {
   const [short, long] = ["x".repeat(64), "x".repeat(REQUEST_CHARACTERS)];
   const wishes: [parse: (wish: JsonObject) => unknown, wish: Record<string, string>][] = [
     [parseAdmission, { token: short, proof: short, node: short, request: long }],

@@ -121,7 +121,7 @@ Deno.test("a machine takes the answer that proves itself, and no changed one", a
   }
 });
 
-Deno.test("a machine asks again while somebody may let it in soon, and in a crowd for longer", async () => {
+Deno.test("admission is retried after transient errors, and for longer under overload", async () => {
   const agreed = await AgreedSecurity.founded();
   const table: [answer: Answer, code: string, atLeastMs: number, isRetried: boolean][] = [
     [failed("TOKEN_INVALID"), "TOKEN_INVALID", 0, false],
@@ -145,7 +145,7 @@ Deno.test("a machine asks again while somebody may let it in soon, and in a crow
   assertEquals([(error as ClusterError).code, tookMs <= ADMIT_RETRY_MS], ["REMOVED", true]);
 });
 
-Deno.test("a machine that finds no member is told which were asked, and a refused one by whom", async () => {
+Deno.test("a failed admission names the addresses tried, or the member that refused", async () => {
   const asking = new Asking(await AgreedSecurity.founded(), () => undefined);
   asking.failure = { kind: "refused", message: "nobody listens" };
   const [nobody, atOnceMs] = await asking.admit();
@@ -163,7 +163,7 @@ Deno.test("a machine that finds no member is told which were asked, and a refuse
   assertEquals(refused.message, "Cannot join through 10.0.0.1:8001: provide a token");
 });
 
-Deno.test("a machine that passes on a member's next certificate adds no authority of its own", async () => {
+Deno.test("a member that relays a renewal cannot add its own CA", async () => {
   const agreed = await AgreedSecurity.founded();
   const { certificates, clock, founder: { certificate } } = agreed;
   const times = { notBefore: 0, notAfter: 2 * clock.time };

@@ -55,7 +55,7 @@ async function sharing(others: readonly NodeId[], answer: (node: NodeId) => unkn
   return { agreed, keys, asked, voter, key, kept: () => kept };
 }
 
-Deno.test("a voter asks the others until it can sign, and looks on for another authority", async () => {
+Deno.test("a voter fetches seal keys until it can sign, and watches for a new CA", async () => {
   let offered: unknown[] = [];
   const { agreed, asked, voter, key, kept } = await sharing(
     ["a", "b"],
@@ -86,7 +86,7 @@ Deno.test("a voter asks the others until it can sign, and looks on for another a
   over.abort();
 });
 
-Deno.test("a voter that goes gives the others what it has, if it has any", async () => {
+Deno.test("a leaving voter hands its seal keys to the others", async () => {
   const { asked, voter, key, agreed, keys } = await sharing(["a", "b"], () => ({}));
   await voter.give();
   assertEquals(asked, []);

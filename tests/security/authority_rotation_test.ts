@@ -60,7 +60,7 @@ async function leading(voters = 1, taking = 0) {
   };
 }
 
-Deno.test("a new authority is announced once one of each majority can sign by it", async () => {
+Deno.test("a new CA is announced once every majority has a voter that can sign", async () => {
   for (
     const [voters, needed] of [[1, 0], [2, 0], [3, 1], [4, 1], [5, 2], [6, 2], [7, 3]] as const
   ) {
@@ -73,7 +73,7 @@ Deno.test("a new authority is announced once one of each majority can sign by it
   }
 });
 
-Deno.test("the old authority leads to the new one, over three changes", async () => {
+Deno.test("cross-signing links a CA to the three before it", async () => {
   const { agreed, begin, rotation, offered, kept, clock, certificates } = await leading(2, 1);
   const pins: string[] = [agreed.copy.authorities[0]!.pin];
   for (let change = 1; change <= 5; change++) {
@@ -102,7 +102,7 @@ Deno.test("the old authority leads to the new one, over three changes", async ()
   }
 });
 
-Deno.test("from a stolen key nothing leads to the new one, and the answer has the only token left", async () => {
+Deno.test("a stolen CA does not cross-sign the new one, and the reply has the only surviving token", async () => {
   const { agreed, begin } = await leading();
   const old = agreed.token("client");
   const { admin } = await begin(true);
@@ -114,7 +114,7 @@ Deno.test("from a stolen key nothing leads to the new one, and the answer has th
   assertEquals([roles, expiresAt], [["admin"], null]);
 });
 
-Deno.test("each step waits for whom it is about, and who leads takes it", async () => {
+Deno.test("each rotation step waits for its members, and the leader advances it", async () => {
   const { agreed, begin, here, known, rotation, run, step, over } = await leading();
   await begin();
   const { revision } = agreed.copy;

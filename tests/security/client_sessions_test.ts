@@ -30,7 +30,7 @@ async function member() {
   return { agreed, clock, book, state, sessions, show, look, wrong: () => wrong };
 }
 
-Deno.test("only a program's token lets a program in, while it counts, with its secret", async () => {
+Deno.test("only a valid client token with its secret authenticates", async () => {
   const { agreed, clock, show, wrong, state } = await member();
   const client = agreed.token("client", { lifeMs: 1_000, roles: ["read-only"] });
   const rights = await show(client);
@@ -60,7 +60,7 @@ Deno.test("a token is checked without a link, by its whole text", async () => {
   assertEquals(await check(tokenText(client)), "TOKEN_EXPIRED");
 });
 
-Deno.test("what a role allows less, and what a token is worth, a program feels at the next look", async () => {
+Deno.test("a narrowed role or an invalid token takes effect at the next check", async () => {
   const { agreed, clock, show, look, state, sessions } = await member();
   const put = (rules: string[]) => agreed.copy.apply({ type: "security-role", name: "r", rules });
   put(["read:a"]);
@@ -107,7 +107,7 @@ Deno.test("what a role allows less, and what a token is worth, a program feels a
   assertEquals(clock.due, []);
 });
 
-Deno.test("roles allow together what each does, and no program's token operates the cluster", () => {
+Deno.test("roles combine as a union, and no client token operates the cluster", () => {
   const known = (id: string, roles: string[]) =>
     ({
       record: { id, roles },

@@ -4,7 +4,7 @@ import { SecuredWorld } from "../sim/secured_world.ts";
 
 const DAY_MS = 86_400_000;
 
-Deno.test("a person hears of a clock that is off, once, by how much and which way", async () => {
+Deno.test("clock skew is reported once, with its size and direction", async () => {
   const cluster = await SecuredWorld.of(1, 1, 5);
   const { node, process } = cluster.member(2);
   const heard: string[] = [];
@@ -20,7 +20,7 @@ Deno.test("a person hears of a clock that is off, once, by how much and which wa
   assertStringIncludes(heard[0] ?? "", "is 65 s behind the master's");
 });
 
-Deno.test("a member comes back although one of the others takes its certificate for ended", async () => {
+Deno.test("a member returns although one peer considers its certificate expired", async () => {
   const cluster = await SecuredWorld.of(3, 0, 6);
   cluster.member(1).process.clock.setWall(CERTIFICATE_LIFE_MS + DAY_MS);
   cluster.member(3).process.kill();

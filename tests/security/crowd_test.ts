@@ -23,7 +23,7 @@ async function admit(cluster: SecuredWorld, token: Token): Promise<string> {
   return id;
 }
 
-Deno.test("a crowd of machines comes in, no more in a second than the master takes", async () => {
+Deno.test("many machines are admitted, no faster than the master's rate limit", async () => {
   const cluster = await SecuredWorld.of(1, 1, 3);
   const token = await cluster.token("join");
   const { world } = cluster;

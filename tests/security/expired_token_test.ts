@@ -5,7 +5,7 @@ import { SecuredWorld } from "../sim/secured_world.ts";
 
 const LIFE_MS: Millis = 5_000;
 
-Deno.test("what goes on under a token ends with its time, through any member", async () => {
+Deno.test("running operations end when their token expires, through any member", async () => {
   const cluster = await SecuredWorld.of(1, 1, 21);
   const { world } = cluster;
   const wish = { op: "token-create", kind: "client", roles: ["client"], lifeMs: LIFE_MS };
@@ -28,7 +28,7 @@ Deno.test("what goes on under a token ends with its time, through any member", a
   assertEquals(error.code, "TOKEN_EXPIRED");
 });
 
-Deno.test("a token that a member with the log knows counts while nobody leads", async () => {
+Deno.test("a replica accepts a known token while there is no leader", async () => {
   const cluster = await SecuredWorld.of(3, 0, 4);
   const { world } = cluster;
   const token = await cluster.token("client", ["client"]);

@@ -6,7 +6,7 @@ import { ManualClock } from "../support/manual_clock.ts";
 const GUESSER = "10.0.0.9";
 const OTHER = "10.0.0.8";
 
-Deno.test("people hear of the first wrong token at once, and of the others once a minute", () => {
+Deno.test("the first invalid token is reported at once, and later ones once a minute", () => {
   const clock = new ManualClock();
   const told: string[] = [];
   const tokens = new WrongTokens(clock, (message) => told.push(message.split(":")[0] as string));

@@ -37,7 +37,7 @@ Deno.test("leases on etcd end with the token of their program, also after a sile
   assertEquals(await second.ownedLeases(), []);
 });
 
-Deno.test("the master ends what a program may hold no more, and looks for a while after each change", async () => {
+Deno.test("the master revokes leases that are no longer allowed, for a while after each change", async () => {
   const agreed = await AgreedSecurity.founded();
   const { clock } = agreed;
   const put = (rules: string[]) => agreed.copy.apply({ type: "security-role", name: "r", rules });

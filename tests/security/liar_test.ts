@@ -60,7 +60,7 @@ class Liar {
   }
 }
 
-Deno.test("what one member says of all others puts nobody out, and takes nobody's vote", async () => {
+Deno.test("one lying member cannot remove others or take their votes", async () => {
   const cluster = await SecuredWorld.of(3, 2, 11);
   const { world } = cluster;
   const liar = new Liar(cluster, cluster.member(5));
@@ -174,7 +174,7 @@ Deno.test("a voter that answers nothing is removed, and comes back to hear of it
   assertEquals(error?.code, "REMOVED");
 });
 
-Deno.test("a removal says who has not heard of it", async () => {
+Deno.test("a removal lists the members that have not confirmed it", async () => {
   const cluster = await SecuredWorld.of(3, 2, 15);
   const { world } = cluster;
   const remove = async (number: number) => {
@@ -191,7 +191,7 @@ Deno.test("a removal says who has not heard of it", async () => {
   assertEquals((await remove(4))["unheard"], [deaf?.node.name]);
 });
 
-Deno.test("a member that asks for certificates all the time takes nobody's turn", async () => {
+Deno.test("a member that keeps requesting renewals does not starve others", async () => {
   const cluster = await SecuredWorld.of(1, 2, 16);
   const { certificates, world } = cluster;
   const greedy = cluster.member(2);

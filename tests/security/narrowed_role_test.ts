@@ -193,7 +193,7 @@ Deno.test("a lock goes to the next when its holder may hold it no more", async (
   assertEquals(await program.after({ op: "token-revoke", id: token }), { b: undefined });
 });
 
-Deno.test("where the master is hears who may see the members, and nobody else", async () => {
+Deno.test("only clients that may see the members learn where the master is", async () => {
   const { program } = await Program.with(["see", "read:*"], WITHOUT_COPY);
   const { cluster } = program;
   const { address } = cluster.member(1).node;

@@ -74,7 +74,7 @@ Deno.test("a part that does not say what programs need for it does not start", a
   }
 });
 
-Deno.test("a machine that has a token that allows nothing is forbidden everything that there is", async () => {
+Deno.test("a token without rights is forbidden everything", async () => {
   const founded = Promise.withResolvers<void>();
   const secured = securedPorts();
   const start = { secured, founds: true, founded: () => founded.resolve() };

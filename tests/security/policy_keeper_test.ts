@@ -38,7 +38,7 @@ async function heededOf(told: readonly (readonly [epoch: number, revision: numbe
   return heeded;
 }
 
-Deno.test("a policy never goes back, but for a cluster that was founded anew from what was left", async () => {
+Deno.test("a policy never goes back, except in a new epoch", async () => {
   const told = [[0, 7], [0, 9], [0, 8], [0, 9], [1, 3], [0, 12], [1, 2], [1, 4]] as const;
   assertEquals(await heededOf(told), ["0.7", "0.9", "1.3", "1.4"]);
 });
@@ -57,7 +57,7 @@ async function master(term = 1) {
   return { agreed, clock: agreed.clock, keeper, remove, onApplied };
 }
 
-Deno.test("a machine that has an older policy is answered at once, and one that has this one when there is news", async () => {
+Deno.test("a long poll returns at once for an older policy, and otherwise on a change", async () => {
   const { agreed, clock, keeper, remove, onApplied } = await master(3 * REGAINED_TERMS - 1);
   const [{ pin, certificate }] = agreed.copy.authorities as [AuthorityRecord];
   const policy = {
@@ -91,7 +91,7 @@ Deno.test("a machine that has an older policy is answered at once, and one that 
   }
 });
 
-Deno.test("a removal is heard of when all have said so, or after a few seconds without some", async () => {
+Deno.test("a removal returns when all have confirmed, or after a few seconds", async () => {
   const { clock, keeper, remove } = await master();
   remove(EVE);
   const say = (node: string, revision: number) => keeper.known.set(node, { revision, signer: "" });
@@ -150,7 +150,7 @@ Deno.test("a member asks on while there is no master, and knows how old its poli
   over.abort();
 });
 
-Deno.test("people hear by how much a clock is off from a minute on, and once an hour", async () => {
+Deno.test("clock skew of a minute or more is reported, once an hour", async () => {
   const over = new AbortController();
   let aheadMs = 0;
   let left = 0;

@@ -44,7 +44,7 @@ function wrongBy(ms: number): Ports {
   };
 }
 
-Deno.test("a machine that may not come in is told why, each by its code and in words", async () => {
+Deno.test("a refused machine gets the code and the reason", async () => {
   const { node, voter } = await founded();
   await using founder = node;
   const clusterip = [founder.address];
@@ -74,7 +74,7 @@ Deno.test("a machine that may not come in is told why, each by its code and in w
   assertEquals(second.members.length, 2);
 });
 
-Deno.test("somebody in between hears nothing at all, neither from a machine nor from a program", async () => {
+Deno.test("a man in the middle receives nothing from a machine or a client", async () => {
   const { node, admin, voter } = await founded();
   await using founder = node;
   await using impostor = await Impostor.listening(

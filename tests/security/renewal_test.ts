@@ -73,7 +73,7 @@ class Renewing {
   }
 }
 
-Deno.test("however often a member hears of another authority, it is renewed within its time", async () => {
+Deno.test("repeated notices of a new CA do not postpone the renewal", async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const member = await Renewing.started(seed);
     const hear = () => member.renewal.renewWithin("b", 60_000, member.clock.time);
@@ -83,7 +83,7 @@ Deno.test("however often a member hears of another authority, it is renewed with
   }
 });
 
-Deno.test("a member that is sent away in a crowd asks again soon", async () => {
+Deno.test("a renewal that is refused for overload is retried soon", async () => {
   const member = await Renewing.started();
   member.refusal = "OVERLOADED";
   member.renewal.renewWithin("b", 0, member.clock.time);
@@ -158,7 +158,7 @@ Deno.test("a renewed certificate is shown with its own key, and others hear of i
   member.stop();
 });
 
-Deno.test("news of another authority ends a long pause, and are over when it has signed", async () => {
+Deno.test("a new CA ends a long pause, and the early renewal happens once", async () => {
   const member = await Renewing.started();
   member.refusal = "NO_QUORUM";
   const { clock } = member;
@@ -181,7 +181,7 @@ Deno.test("news of another authority ends a long pause, and are over when it has
   member.stop();
 });
 
-Deno.test("a machine that cannot be renewed for another authority's sake asks on soon, whatever the reason", async () => {
+Deno.test("a failed renewal for a new CA is retried soon, whatever the error", async () => {
   const member = await Renewing.started();
   member.refusal = "NO_QUORUM";
   member.renewal.renewWithin("b", 0, member.clock.time);
@@ -190,7 +190,7 @@ Deno.test("a machine that cannot be renewed for another authority's sake asks on
   member.stop();
 });
 
-Deno.test("news of another authority that come while it is renewed have it renewed again", async () => {
+Deno.test("a new CA announced during a renewal causes another renewal", async () => {
   const member = await Renewing.started();
   member.meanwhile = () => member.renewal.renewWithin("b", 60_000, member.clock.time);
   // The usual time comes when two thirds are over.

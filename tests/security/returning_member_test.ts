@@ -101,13 +101,13 @@ const RETURNS: readonly [how: Return, outcome: string][] = [
   [{ hasToken: true, isReplaced: "stolen", kind: "node" }, "refused as a stranger, shows the last"],
 ];
 
-Deno.test("a member comes back by what it has, as far as that counts", async () => {
+Deno.test("a restarting member uses or replaces its stored certificate", async () => {
   for (const [how, outcome] of RETURNS) {
     assertEquals(await comesBackBy(how), outcome, JSON.stringify(how));
   }
 });
 
-Deno.test("a voter's own signature counts by an authority that does, and for itself alone", async () => {
+Deno.test("a self-issued certificate needs a trusted CA, and must name that voter", async () => {
   const agreed = await AgreedSecurity.founded();
   const { certificates, clock, keys, copy } = agreed;
   const [first] = copy.authorities as [AuthorityRecord];

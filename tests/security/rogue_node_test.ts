@@ -60,7 +60,7 @@ Deno.test("nobody is forced out by the word of one member", async () => {
   assertEquals(await founder.call("echo", 1, { node: id }), 1);
 });
 
-Deno.test("nobody is put out by members that one makes up", async () => {
+Deno.test("invented members cannot force a member out", async () => {
   await using secured = await betrayed();
   const { founder, rogue } = secured;
   const { id, name, address } = founder;
@@ -140,7 +140,7 @@ Deno.test("a node without a vote never gets the log, whatever links it keeps", a
   assertEquals(founder.members.find(({ id }) => id === rogue.certificate.id)?.role, "member");
 });
 
-Deno.test("a machine that passes a machine's admission on cannot say whom it trusts", async () => {
+Deno.test("a member that relays an admission cannot change the trusted CAs", async () => {
   await using secured = await betrayed();
   const { founder, rogue, voter } = secured;
   const times = { notBefore: Date.now() - 1_000, notAfter: Date.now() + 1_000_000 };
@@ -154,7 +154,7 @@ Deno.test("a machine that passes a machine's admission on cannot say whom it tru
   assertEquals(error.code, "WRONG_AUTHORITY");
 });
 
-Deno.test("a machine does not believe who leads of a member that cannot know", async () => {
+Deno.test("a joining machine ignores a non-voter's claim about the leader", async () => {
   await using secured = await betrayed();
   const { founder, rogue, voter: token } = secured;
   const { cluster, id } = rogue.certificate;

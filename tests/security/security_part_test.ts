@@ -151,7 +151,7 @@ Deno.test("a removed member is put out everywhere, and the others stay", async (
 
 for (const isStolen of [false, true]) {
   const ends = isStolen ? "end with it" : "stay";
-  Deno.test(`a node goes over to another authority, and links of the older one ${ends}`, async () => {
+  Deno.test(`a node switches to a new CA, and links of the older one ${ends}`, async () => {
     const node = new Node(await AgreedSecurity.founded());
     const { agreed, identity } = node;
     const { clock } = agreed;
@@ -199,7 +199,7 @@ Deno.test("a voter gets the authority's key from the others, and keeps all that 
   node.security.stop();
 });
 
-Deno.test("voters have what others have not: keys, and the word of an operator", async () => {
+Deno.test("only voters get seal keys and operator requests", async () => {
   const node = new Node(await AgreedSecurity.founded());
   const { agreed } = node;
   const { copy, keys } = agreed;
@@ -240,7 +240,7 @@ Deno.test("voters have what others have not: keys, and the word of an operator",
   assertEquals(mayVote?.(EVE), true);
 });
 
-Deno.test("what a founder begins with is agreed on once, whatever cuts it short", async () => {
+Deno.test("a new cluster's security is initialized once, despite interruptions", async () => {
   for (const isAgreed of [false, true]) {
     const agreed = await AgreedSecurity.founded();
     if (!isAgreed) {

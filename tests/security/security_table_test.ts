@@ -198,7 +198,7 @@ Deno.test("when a key is stolen nothing but the new admin's token counts in the 
   assertEquals([table.rotation?.admin, [...table.tokens.keys()]], [admin.id, [admin.id]]);
 });
 
-Deno.test("members hear of whatever changes who may come in, and not of each that does", () => {
+Deno.test("every access change increments the policy revision, except admissions", () => {
   const table = founded({ ...TOKEN, usesLeft: null });
   const revisions = [table.revision];
   const issued = issue(BOB, "2", { token: TOKEN.id });
@@ -209,7 +209,7 @@ Deno.test("members hear of whatever changes who may come in, and not of each tha
   assertEquals(revisions, [1, 1, 2]);
 });
 
-Deno.test("there are so many roles, and so large; one that is there may change all the same", () => {
+Deno.test("the number and size of roles are limited, but an existing role can still change", () => {
   const table = founded();
   const put = (name: string, rules: string[] | null) =>
     table.apply({ type: "security-role", name, rules }) as { changed: boolean };
@@ -223,7 +223,7 @@ Deno.test("there are so many roles, and so large; one that is there may change a
   assertEquals([table.roles.has("r0"), put("r0", [rule]).changed], [false, true]);
 });
 
-Deno.test("a token whose time is over is known for a day, for programs that still show it", () => {
+Deno.test("an expired token is kept for a day, for clients that still present it", () => {
   const table = founded(TOKEN);
   const expiresAt = TOKEN.expiresAt as number;
   const add = (number: number, createdAt: number) => {
@@ -235,7 +235,7 @@ Deno.test("a token whose time is over is known for a day, for programs that stil
   assertEquals([add(1, laterMs - 1), add(2, laterMs)], [true, false]);
 });
 
-Deno.test("when too many were removed the one makes room whose certificates end first", () => {
+Deno.test("a full removal table drops the entry whose certificates end first", () => {
   const table = founded();
   for (let number = 1; number < REMOVED_NODES; number++) {
     // The second is the one that ends first.

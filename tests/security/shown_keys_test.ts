@@ -73,7 +73,7 @@ const ROWS: readonly [rules: string[], prefix: string, keys: string[]][] = [
   [["lock:day"], "$lock/day/", ["$lock/day"]],
 ];
 
-Deno.test("keys that the program has for itself are shown only to who may read them", async () => {
+Deno.test("internal keys are shown only to clients that may read them", async () => {
   const keeper = await Keeper.started();
   for (const [rules, prefix, keys] of ROWS) {
     const client = await keeper.program(rules);
@@ -91,7 +91,7 @@ Deno.test("keys that the program has for itself are shown only to who may read t
   assertEquals(await keeper.shown(operator, ""), [all, all, all]);
 });
 
-Deno.test("a program waits for a lock that it may hold, and sees who waits for no other", async () => {
+Deno.test("a client can wait for a permitted lock, and sees no other lock's waiters", async () => {
   const keeper = await Keeper.started();
   const client = await keeper.program(["lock:day"]);
   const refused = await assertRejects(

@@ -107,7 +107,7 @@ Deno.test("a voter that nobody let in gets no key and no token, whatever its cer
   }
 });
 
-Deno.test("when a key was stolen no older token counts, and who has the key passes for nobody", async () => {
+Deno.test("after a key is stolen, old tokens are invalid and the key impersonates no one", async () => {
   const cluster = await SecuredWorld.of(3, 1, 3);
   const { world } = cluster;
   const connect = (token: Token, through = 1) =>

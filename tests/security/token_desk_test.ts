@@ -72,7 +72,7 @@ Deno.test("a token is revoked by its id, and the last one of an admin is not", a
   });
 });
 
-Deno.test("a token is told once, and shown later without what proves it", async () => {
+Deno.test("a token's secret is returned once, and never listed", async () => {
   const agreed = await AgreedSecurity.founded();
   const { clock, certificates } = agreed;
   const made = new TokenDesk(certificates, agreed, () => clock.wallTime());

@@ -21,7 +21,7 @@ async function guess(cluster: SecuredWorld, token: Token, process: HostProcess):
   return told;
 }
 
-Deno.test("a machine that guesses tokens keeps nobody out, and a person hears of it once a minute", async () => {
+Deno.test("guessing tokens locks no one out, and is reported once a minute", async () => {
   const cluster = await SecuredWorld.of(1, 0, 5);
   const { world } = cluster;
   const { node } = cluster.member(1);

@@ -61,7 +61,7 @@ Deno.test("a node that ends does not wait once its last spans are taken", async 
   }
 });
 
-Deno.test("by its status a collector takes spans, loses them, or is sent them again", async () => {
+Deno.test("the HTTP status decides whether spans are accepted, dropped or retried", async () => {
   const [taken, lost, kept] = [[1, 0, 0], [0, 1, 0], [0, 0, 1]];
   const table: [statuses: number[], fate: number[]][] = [
     [[200, 204, 299], taken],

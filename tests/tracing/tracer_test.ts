@@ -66,7 +66,7 @@ Deno.test("a call that names its member, and gets no answer, has a span all the 
   assertEquals(spans.map(({ name, error }) => [name, error]), [["call s", "UNREACHABLE"]]);
 });
 
-Deno.test("that part of the calls begins a trace which was asked for, and of the cluster's own none", () => {
+Deno.test("calls are sampled at the given ratio, except the cluster's own", () => {
   const { node, tracer } = tracingNode(0.1, "a");
   const traced = (service: string, traceparent?: string) => {
     void node.services.call(service, null, { traceparent });
@@ -80,7 +80,7 @@ Deno.test("that part of the calls begins a trace which was asked for, and of the
   }
 });
 
-Deno.test("a member decides nothing anew of a call that comes without a trace", async () => {
+Deno.test("a member does not resample another member's untraced call", async () => {
   const { node, spans } = tracingNode(1, "self");
   node.rpc.registry.handle("s", () => "done");
   const client = node.client();
@@ -177,7 +177,7 @@ Deno.test("a node that does not trace passes a client's trace on as it came", as
   assertEquals(node.rpc.status()["malformedTraceparents"], 5);
 });
 
-Deno.test("a span begins by the wall's clock, and follows it when that is set", async () => {
+Deno.test("a span starts at wall clock time, and follows a clock change", async () => {
   const { node, spans, tracer } = tracingNode(1);
   const { clock } = node;
   let aheadMs = 1_000;
@@ -212,7 +212,7 @@ function contextOf({ service = "s", from, traceparent }: Partial<CallContext>): 
   return Object.assign(new ServedCall(service, from, 1_000, null), { traceparent });
 }
 
-Deno.test("ids are as long as they are to be, whatever is drawn", () => {
+Deno.test("ids have their full length for any random values", () => {
   const table: [chance: number, word: string][] = [
     ...[[0, "00000000"], [0.5, "80000000"], [1 - 2 ** -53, "ffffffff"]] as [number, string][],
   ];
@@ -286,7 +286,7 @@ Deno.test("work has the trace of its own span, which ends with it and has the co
   }
 });
 
-Deno.test("what the shared state refuses is told by its code, and what it answers is no failure", async () => {
+Deno.test("a refusal by the shared state sets the span's error, and a result does not", async () => {
   const { tracer, spans } = tracerBy(0.5, 0);
   const error = { code: "LOCKED" };
   for (
@@ -297,7 +297,7 @@ Deno.test("what the shared state refuses is told by its code, and what it answer
   }
 });
 
-Deno.test("a caller that follows a call hears of its tries, traced or not", async () => {
+Deno.test("a call's follower is notified of its attempts, traced or not", async () => {
   const heard: unknown[] = [];
   const request = {
     service: "s",

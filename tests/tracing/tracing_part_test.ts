@@ -9,7 +9,7 @@ import { ManualClock } from "../support/manual_clock.ts";
 
 const PLAN = { url: "http://collector/v1/traces", ratio: 1 };
 
-Deno.test("a node traces what it is asked for, and says what became of that", async () => {
+Deno.test("a node traces its calls, and reports the export status", async () => {
   const clock = new ManualClock();
   const events: unknown[] = [];
   const posted: string[] = [];

@@ -28,7 +28,7 @@ function door(clock: ManualClock): Acceptor {
   return new Acceptor(clock, local, connections, {} as PeerPool);
 }
 
-Deno.test("thousands that say nothing are refused a few at a time, over seconds, and each is told", () => {
+Deno.test("thousands of silent links are refused in batches, each with the reason", () => {
   const clock = new ManualClock();
   const front = door(clock);
   const links = Array.from({ length: 4_096 }, () => new FakeLink());
@@ -46,7 +46,7 @@ Deno.test("thousands that say nothing are refused a few at a time, over seconds,
   for (const link of links) assertEquals(link.sent.map(({ code }) => code), ["TIMEOUT"]);
 });
 
-Deno.test("a late one that goes before it is refused takes nobody's place", () => {
+Deno.test("a timed-out link that closes before its refusal takes no place in a batch", () => {
   const clock = new ManualClock();
   const front = door(clock);
   const links = Array.from({ length: 9 }, () => new FakeLink());
@@ -71,7 +71,7 @@ Deno.test("a peer that comes when the node has stopped is told so at once, and n
   assertEquals(clock.due, []);
 });
 
-Deno.test("those that were late when the node stops are told that, and none is refused twice", async () => {
+Deno.test("links that had timed out when the node stops get the shutdown error, once", async () => {
   const clock = new ManualClock();
   const front = door(clock);
   const links = Array.from({ length: 64 }, () => new FakeLink());
@@ -154,7 +154,7 @@ Deno.test("a person who types needs no hello, and a program does", () => {
   assertEquals([reception.refused.length, typed.isClosed], [1, false]);
 });
 
-Deno.test("programs leave the members room for their links, and hear where to go", () => {
+Deno.test("the client limit leaves room for members, and refused clients get advice", () => {
   const reception = new Reception();
   const client = { ...HELLO, role: "client" };
   const links = Array.from({ length: CLIENTS }, () => reception.open(client));
@@ -174,7 +174,7 @@ Deno.test("programs leave the members room for their links, and hear where to go
   ]);
 });
 
-Deno.test("messages share frames with who said so, but never with a person", () => {
+Deno.test("batching is enabled for peers that offer it, but never for JSON lines", () => {
   const table: [mode: "frames" | "lines", batch: boolean, isShared: boolean][] = [
     ["frames", true, true],
     ["frames", false, false],
@@ -186,7 +186,7 @@ Deno.test("messages share frames with who said so, but never with a person", () 
   }
 });
 
-Deno.test("a member's link is one to it, and shows others' way to us once it has a cluster", () => {
+Deno.test("a member's link joins the pool, and reports the dialled address once it has a cluster", () => {
   const reception = new Reception();
   reception.open({ ...HELLO, role: "client" });
   assertEquals(reception.members, []);
@@ -212,7 +212,7 @@ Deno.test("members alone are judged by the gatekeeper, and hear what it says", (
   assertEquals(reception.refused, ["NOT_A_MEMBER member", "REMOVED member"]);
 });
 
-Deno.test("a peer that shows nothing to a secured cluster makes room soon, whatever it says", () => {
+Deno.test("an unauthenticated connection is closed soon, whatever it sends", () => {
   const reception = new Reception();
   const hello = { type: "hello", role: "client", protocol: 1 };
   const plain = reception.open(hello);
@@ -239,7 +239,7 @@ function rightsOf(): Rights & { left: number } {
   return rights;
 }
 
-Deno.test("a program that shows a token waits until it is known what it may do, and is heard then", async () => {
+Deno.test("a client's messages wait until its token is checked", async () => {
   const reception = new Reception();
   const [rights, answer] = [rightsOf(), Promise.withResolvers<Rights>()];
   const shown: string[] = [];
@@ -263,7 +263,7 @@ Deno.test("a program that shows a token waits until it is known what it may do, 
   assertEquals([reception.messages, rights.left], [["client members"], 1]);
 });
 
-Deno.test("a token is refused with the reason, and one that nobody waits for any more is let go", async () => {
+Deno.test("a bad token is refused with the reason, and rights for a closed link are released", async () => {
   const refused = async (authenticate: Acceptor["authenticate"]) => {
     const reception = new Reception();
     reception.acceptor.authenticate = authenticate;

@@ -100,7 +100,7 @@ Deno.test("a link whose other side said good-bye and stays is closed all the sam
   assertEquals(last.isClosed, true);
 });
 
-Deno.test("at a good-bye who made the link closes it, once all that it asked for is answered", () => {
+Deno.test("after bye, the dialling side closes once its calls are answered", () => {
   const table: [peer: Peer, isClosed: boolean][] = [
     [{ ...MEMBER, isDialled: true }, true],
     [{ ...MEMBER, isDialled: false }, false],
@@ -126,7 +126,7 @@ Deno.test("at a good-bye who made the link closes it, once all that it asked for
   assertEquals(link.isClosed, true);
 });
 
-Deno.test("good-bye is said once, to members, and to clients only of a node that leaves", () => {
+Deno.test("bye is sent once to members, and to clients only if the node leaves", () => {
   const said = (peer: Peer, isLeaving: boolean, knowsBye = true) => {
     const link = new FakeLink();
     const connection = sessions(new ManualClock()).establish(link, peer);

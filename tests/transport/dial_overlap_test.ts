@@ -92,7 +92,7 @@ Deno.test("a bound for all addresses holds, and each is named with what came of 
   await assertRejects(() => given, ClusterError, "given up");
 });
 
-Deno.test("what may not be dialled is an error of its own when it is all", async () => {
+Deno.test("a dial that is not permitted has its own error if all addresses fail that way", async () => {
   for (
     const [houses, code] of [[[DENIED], "NOT_PERMITTED"], [
       [DENIED, REFUSED],
@@ -121,7 +121,7 @@ Deno.test("a node that two members welcome asks one of them to let it in", async
   assertEquals([street.links.get(2)?.isClosed, street.links.get(1)?.isClosed], [false, true]);
 });
 
-Deno.test("only what is certain counts as a round of a join: silence lasts its ten seconds", async () => {
+Deno.test("only definite failures count as a join round: silence takes the full ten seconds", async () => {
   const table: [houses: House[], fromMs: number, toMs: number][] = [
     [[REFUSED], 500, 1_000],
     [[NO_NAME, REFUSED], JOIN_BUSY_MS, JOIN_BUSY_MS + 5 * STEP_MS],
@@ -142,7 +142,7 @@ Deno.test("only what is certain counts as a round of a join: silence lasts its t
   assert(at <= DIAL_MS + DIAL_STAGGER_MS + 5 * STEP_MS, `founding took ${at} ms`);
 });
 
-Deno.test("a member that needs thirty seconds to answer lets a node in all the same", async () => {
+Deno.test("a member that takes thirty seconds to answer still admits a node", async () => {
   // It takes the connections, and what it says comes after they were given up.
   const houses: House[] = [MUTE];
   const street = new Street(houses);

@@ -193,7 +193,7 @@ function firstOfThree(network: PlayedNetwork, signal?: AbortSignal): unknown[] {
   return ended;
 }
 
-Deno.test("a node that welcomes us and will not do is as one that failed: the next is tried", () => {
+Deno.test("a welcome that the caller rejects counts as a failure, and the next address is tried", () => {
   const network = new PlayedNetwork();
   const ended = firstOfThree(network);
   assertEquals(network.next().welcome(1).isClosed, true);
@@ -226,7 +226,7 @@ Deno.test("failed addresses are reported in their order, whichever failed first"
   assertEquals(network.clock.due, []);
 });
 
-Deno.test("a peer that gives up while addresses are tried hears so at once of each, and once", () => {
+Deno.test("an abort fails every remaining address at once, and only once", () => {
   const network = new PlayedNetwork();
   const abort = new AbortController();
   const ended = firstOfThree(network, abort.signal);
@@ -242,7 +242,7 @@ Deno.test("a peer that gives up while addresses are tried hears so at once of ea
   assertEquals(ended.length, 3);
 });
 
-Deno.test("when the time for all addresses is over, each is told by how long it was silent", () => {
+Deno.test("at the overall deadline, each address reports how long it was silent", () => {
   const network = new PlayedNetwork();
   const ended: string[] = [];
   const addresses = [1, 2, 3].map((port) => ({ host: "10.0.0.1", port }));

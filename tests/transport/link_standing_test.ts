@@ -78,7 +78,7 @@ Deno.test("in a secured cluster each may say what its certificate or token lets 
   assertEquals(fault?.details, { action: "write", name: "job/" });
 });
 
-Deno.test("the leader is taken from members that may vote, and in a plain cluster from any", () => {
+Deno.test("only voters are trusted about the leader, and any member in a plain cluster", () => {
   const believed = [undefined, VOTER, NODE, RENEWS, STRANGER, REFUSED].map((standing) =>
     isOfVoter({ standing })
   );
@@ -104,7 +104,7 @@ Deno.test("a member opens a link as who its certificate names, and a program as 
   for (const [open, code] of table) assertEquals(assertThrows(open, ClusterError).code, code);
 });
 
-Deno.test("what programs may say has to say what it takes of them", () => {
+Deno.test("a message that is open to clients must declare its needs", () => {
   for (const from of ["client", "anyone"] as const) {
     assertThrows(() => checkSaysNeeds("toy-count", from, undefined), TypeError, "toy-count");
     checkSaysNeeds("toy-count", from, []);

@@ -27,7 +27,7 @@ Deno.test("a few refusals a second are reported, and later how many there were",
   ]);
 });
 
-Deno.test("that no file is left is said once a minute, and in status for as long", () => {
+Deno.test("running out of file descriptors is reported once a minute, and in status meanwhile", () => {
   let now = 5_000;
   const told: NodeEvent[] = [];
   const outOfFiles = new OutOfFiles({ now: () => now }, { emit: (event) => told.push(event) });

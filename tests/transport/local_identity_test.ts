@@ -41,7 +41,7 @@ function linkFrom(host: string): FakeLink {
   return Object.assign(new FakeLink(), { local: { host, port: 50_000 } });
 }
 
-Deno.test("a peer that listens on all addresses is called by loopback, until a link shows a better one", () => {
+Deno.test("a node bound to all interfaces advertises loopback until a link shows a better address", () => {
   const own = listeningAt(new Machine(ANY, "10.0.0.1", "10.0.0.2"), ANY);
   assertEquals([own.initial, own.bound, own.isGuess], [
     "127.0.0.1:8001",
@@ -86,7 +86,7 @@ Deno.test("a peer that was told its address, or listens on one, learns no other"
   }
 });
 
-Deno.test("a node has a name of its own where its address is a guess that many make", () => {
+Deno.test("a node with a guessed loopback address gets a distinct name", () => {
   const machine = new Machine(ANY, "127.0.0.1", "10.0.0.1");
   const guessing = listeningAt(machine, ANY);
   assertEquals(
@@ -97,7 +97,7 @@ Deno.test("a node has a name of its own where its address is a guess that many m
   assertEquals(listeningAt(machine, "127.0.0.1").nameAt("127.0.0.1:8001"), undefined);
 });
 
-Deno.test("an address of an earlier life goes on with the port of now", () => {
+Deno.test("an address from the previous run gets the current port", () => {
   const own = new OwnAddress(new Machine(ANY), { host: ANY, port: 0, advertise: undefined });
   assertEquals([own.initial, own.atBoundPort("10.0.0.9:8001")], ["127.0.0.1:0", "10.0.0.9:0"]);
   own.listen(() => {}, () => {});

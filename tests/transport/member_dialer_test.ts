@@ -26,7 +26,7 @@ Deno.test("a member that refuses is dialled ever more seldom, and another of its
   assertEquals(backOff.mayDial("n", ADDRESS, now), true);
 });
 
-Deno.test("a peer that dials a refusing member now and then is never kept from it", () => {
+Deno.test("occasional dials of a refusing member are never blocked by the backoff", () => {
   const backOff = new DialBackOff();
   for (let now = 0; now < 100_000; now += 500) {
     assertEquals(backOff.mayDial("n", ADDRESS, now), true);

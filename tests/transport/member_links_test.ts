@@ -133,7 +133,7 @@ Deno.test("a dead member's link is not used any more, also while it takes its ti
   assertEquals([members.pool.connected, link.take()], [1, [{ type: "gossip" }]]);
 });
 
-Deno.test("links that a member lost in a cut are closed when it opens another", async () => {
+Deno.test("links that a member lost in a partition are closed when it opens another", async () => {
   const members = new PlayedMembers();
   const links = [members.control(1), await members.data(1)];
   members.clock.advance(LATE_WELCOME_MS);

@@ -252,7 +252,7 @@ for (const [what, end, kind] of STRANGE) {
     assertEquals(looks.run(10_000), 10_000 / RETURN_DIAL_MS);
   });
 
-  Deno.test(`${what} is dialled ever more seldom also by who looks now and then`, () => {
+  Deno.test(`${what} is dialled ever more seldom also by occasional probes`, () => {
     const looks = new Looks(end);
     looks.run(120_000, 2_000);
     assertEquals(looks.run(10 * OCCUPANT_REDIAL_MS, 2_000), 10);
@@ -267,7 +267,7 @@ for (const [what, end, kind] of STRANGE) {
   });
 }
 
-Deno.test("whatever its rhythm, who goes on sending to one that is gone dials it ever more seldom", () => {
+Deno.test("sending to a departed member backs off, at any message rate", () => {
   const refused: LinkFailure = { kind: "refused", message: "nothing listens there" };
   const minuteMs = 60_000;
   for (
@@ -281,7 +281,7 @@ Deno.test("whatever its rhythm, who goes on sending to one that is gone dials it
   assertEquals(new Looks(refused).send(minuteMs, 150, false), minuteMs / 150);
 });
 
-Deno.test("a look for one that is gone is never held up by what else is sent to it", () => {
+Deno.test("a reconnect probe is never delayed by other messages' backoff", () => {
   const clock = new ManualClock();
   let dials = 0;
   const network = {
@@ -303,7 +303,7 @@ Deno.test("a look for one that is gone is never held up by what else is sent to 
   assertEquals(held, 0);
 });
 
-Deno.test("past so many members the links that rest longest are closed, those for calls too", async () => {
+Deno.test("beyond the member limit, the least recently used links are closed, data links too", async () => {
   const peers = new ManyPeers();
   for (let number = 1; number <= LINKED_MEMBERS + 40; number++) {
     await peers.data(number);
@@ -326,7 +326,7 @@ Deno.test("data links alone are bounded in the same way, and one with a call und
   assertEquals([open.length, open.includes(busy)], [LINKED_MEMBERS, true]);
 });
 
-Deno.test("what came of dialling a member's old address is not held against its new one", () => {
+Deno.test("a failed dial of a member's old address does not count against its new one", () => {
   const dialled: [port: number, handler: DialHandler][] = [];
   const network = {
     dial: ({ port }: { port: number }, _timeout: number, handler: DialHandler) => {

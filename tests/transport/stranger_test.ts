@@ -5,7 +5,7 @@ import { helloMessage } from "../../lib/transport/handshake.ts";
 import { type Link, parseAddress } from "../../lib/core/mod.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 
-Deno.test("what a stranger says of who leads counts for nothing", async () => {
+Deno.test("an unauthenticated peer's claim about the leader is ignored", async () => {
   await using cluster = new LocalCluster();
   const founder = await cluster.found({ name: "a" });
   // A newcomer has no vote yet: it goes by what others tell.

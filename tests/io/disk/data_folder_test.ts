@@ -7,7 +7,7 @@ import { played } from "../../support/played_runtime.ts";
 const IDENTITY = { id: "a", cluster: "b" };
 const fill = (store: Store) => store.saveIdentity(IDENTITY);
 
-Deno.test("a folder is made with what was put into it, and opens as one of a node", async () => {
+Deno.test("a data directory is created with its contents, and opens as a node's", async () => {
   await inFolder(async (folder) => {
     Deno.mkdirSync(`${folder}/empty`);
     for (const data of [`${folder}/new/er/data`, `${folder}/empty`, `${folder}/slash/`]) {
@@ -20,7 +20,7 @@ Deno.test("a folder is made with what was put into it, and opens as one of a nod
   });
 });
 
-Deno.test("a folder that may not be used is not touched, and the flags are named that are missing", async () => {
+Deno.test("a directory without permissions is untouched, and the missing flags are named", async () => {
   await inFolder(async (folder) => {
     const data = `${folder}/data`;
     for (const permitted of [[], ["read"], ["write"]]) {
@@ -44,7 +44,7 @@ Deno.test("a folder that may not be used is not touched, and the flags are named
   });
 });
 
-Deno.test("what fails half way leaves nothing: no folder that was not there, and nothing in one that was", async () => {
+Deno.test("a failed creation removes a new directory, and leaves an existing one empty", async () => {
   await inFolder(async (folder) => {
     const failing = (store: Store) => {
       fill(store);
@@ -58,7 +58,7 @@ Deno.test("what fails half way leaves nothing: no folder that was not there, and
   });
 });
 
-Deno.test("a folder that lost its power while it was filled is whole with its database alone", async () => {
+Deno.test("after a power loss during creation, the database alone is a complete directory", async () => {
   await inFolder(async (folder) => {
     const data = `${folder}/data`;
     Deno.mkdirSync(data);
@@ -109,7 +109,7 @@ Deno.test("a folder in which there is something is refused, and stays as it was"
   });
 });
 
-Deno.test("what an attempt left that was killed half way is no empty folder to a node, and restored anew", async () => {
+Deno.test("a node refuses the leftovers of a killed restore, and a new restore replaces them", async () => {
   await inFolder(async (folder) => {
     const data = `${folder}/data`;
     const killed = await openDataFolder(`${data}/.unfinished-1`);
@@ -126,7 +126,7 @@ Deno.test("what an attempt left that was killed half way is no empty folder to a
   });
 });
 
-Deno.test("a folder in which something else has the database's name says that, and not what SQLite says", async () => {
+Deno.test("a wrong kind of file at the database's path gets a clearer error than SQLite's", async () => {
   await inFolder(async (folder) => {
     Deno.mkdirSync(`${folder}/muster.db`);
     Deno.writeTextFileSync(`${folder}/muster.db/x`, "x".repeat(5_000));
@@ -155,7 +155,7 @@ Deno.test({
   });
 });
 
-Deno.test("a folder that another process uses is waited for, which is said at once, and once", async () => {
+Deno.test("a directory in use is waited for, with one immediate warning", async () => {
   await inFolder(async (folder) => {
     const first = await openDataFolder(folder);
     const said: string[] = [];

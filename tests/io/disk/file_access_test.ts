@@ -3,7 +3,7 @@ import { ClusterError } from "../../../lib/core/mod.ts";
 import { openDataFolder, readFile, replaceFileBy } from "../../../lib/io/disk/mod.ts";
 import { inFolder } from "../../support/in_folder.ts";
 
-Deno.test("a file that is not text is not read as if it were another", async () => {
+Deno.test("a file that is not UTF-8 is refused", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/programs.json`;
     Deno.writeFileSync(path, Uint8Array.of(0xef, 0xbb, 0xbf, 0x22, 0xc3, 0xa9, 0x22));

@@ -3,7 +3,7 @@ import { makeDataFolder, openDataFolder } from "../../../lib/io/disk/mod.ts";
 import { inFolder, namesIn } from "../../support/in_folder.ts";
 
 Deno.test({
-  name: "the state in a data folder is for the user of its node alone",
+  name: "only the node's user can read the state in a data directory",
   ignore: Deno.build.os === "windows",
 }, async () => {
   await inFolder(async (folder) => {

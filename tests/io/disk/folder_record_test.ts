@@ -31,7 +31,7 @@ function read(folder: string): FolderRecord {
   return record;
 }
 
-Deno.test("a record says what it was made with, and from the first note that the database is there", () => {
+Deno.test("a record keeps its initial summary, and the first update marks the database as created", () => {
   inFolder((folder, path) => {
     assertEquals(FolderRecord.read(folder), undefined);
     const record = create(folder, HELD, false);
@@ -61,7 +61,7 @@ Deno.test("a record that is there is not replaced by another", () => {
   });
 });
 
-Deno.test("both halves are there from the beginning, so either may be torn", () => {
+Deno.test("both slots are written at creation, so either may be torn", () => {
   for (const half of [0, 1]) {
     inFolder((folder, path) => {
       create(folder, HELD, true).close();
@@ -73,7 +73,7 @@ Deno.test("both halves are there from the beginning, so either may be torn", () 
   }
 });
 
-Deno.test("the later half counts, and of a torn later one the one before it", () => {
+Deno.test("the newer slot wins, or the older if the newer is torn", () => {
   inFolder((folder, path) => {
     const record = create(folder, NOTHING_HELD, false);
     for (let last = 1; last <= 5; last++) {
@@ -107,7 +107,7 @@ Deno.test("a record that was closed may be closed again, and goes on with the ne
   });
 });
 
-Deno.test("what nobody waits for is written a little later, once, or when the record is closed", async () => {
+Deno.test("a delayed update is written once, soon or on close", async () => {
   const folder = Deno.makeTempDirSync();
   try {
     const record = create(folder, HELD, true);
@@ -137,14 +137,14 @@ Deno.test("a note that could not be written fails the next one", async () => {
   record.close();
 });
 
-Deno.test("a record that cannot be read is not taken for none", () => {
+Deno.test("an unreadable record is not treated as missing", () => {
   inFolder((folder, path) => {
     Deno.mkdirSync(path);
     assertThrows(() => FolderRecord.read(folder));
   });
 });
 
-Deno.test("a line that is not a half counts for nothing", () => {
+Deno.test("a line that is not a valid slot is ignored", () => {
   inFolder((folder, path) => {
     create(folder, HELD, true).close();
     const [line = ""] = Deno.readTextFileSync(path).split("\n");

@@ -97,7 +97,7 @@ function expectWholeOrRefused(files: Files, what: string): Promise<"whole" | "re
 }
 
 for (const how of ["killed", "stopped", "restarted and killed"] as const) {
-  Deno.test(`of a folder whose node was ${how} no file can be lost without a word`, async () => {
+  Deno.test(`losing any file of a node that was ${how} is never silent`, async () => {
     const files = await written(how);
     for (const [name, bytes] of files) {
       for (const [harm, change] of Object.entries(HARMS)) {
@@ -117,7 +117,7 @@ for (const how of ["killed", "stopped", "restarted and killed"] as const) {
     }
   });
 
-  Deno.test(`of a folder whose node was ${how} no two files can be lost without a word`, async () => {
+  Deno.test(`losing any two files of a node that was ${how} is never silent`, async () => {
     const files = await written(how);
     for (const first of files.keys()) {
       for (const second of files.keys()) {
@@ -187,7 +187,7 @@ Deno.test("a folder that was only begun, by a process that died at once, is begu
   }
 });
 
-Deno.test("what a node lost is named: entries, the vote, and whose the folder is", async () => {
+Deno.test("the error names what was lost: entries, the vote, or the identity", async () => {
   const killed = await written("killed");
   const log = killed.get(LOG) as Uint8Array;
   const cut = new Map([...killed, [LOG, log.slice(0, log.length / 2)]] as const);
@@ -208,7 +208,7 @@ Deno.test("what a node lost is named: entries, the vote, and whose the folder is
   });
 });
 
-Deno.test("a crash between taking entries away and noting it refuses nothing", async () => {
+Deno.test("a crash between a truncation and its record update causes no refusal", async () => {
   await inFolder(new Map(), async (folder) => {
     const store = new SqliteStore(folder);
     store.persist({ vote: { term: 1, votedFor: "a" }, entries: entries(1, 9) });
@@ -227,7 +227,7 @@ Deno.test("a crash between taking entries away and noting it refuses nothing", a
   });
 });
 
-Deno.test("a vote can be missed as soon as it was given", async () => {
+Deno.test("a lost vote is detectable as soon as it was given", async () => {
   await inFolder(new Map(), async (folder) => {
     const store = new SqliteStore(folder);
     store.saveIdentity(IDENTITY);
@@ -243,7 +243,7 @@ Deno.test("a vote can be missed as soon as it was given", async () => {
   });
 });
 
-Deno.test("what is agreed on is known after a crash, without a sync of its own", async () => {
+Deno.test("the commit index survives a crash without a sync of its own", async () => {
   await inFolder(new Map(), async (folder) => {
     const store = new SqliteStore(folder);
     store.persist({ vote: { term: 1, votedFor: "a" }, entries: entries(1, 9) });

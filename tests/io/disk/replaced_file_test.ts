@@ -101,7 +101,7 @@ Deno.test({
   },
 });
 
-Deno.test("a folder, and a path through none, are refused in words, and nothing is made", async () => {
+Deno.test("a directory, or a path through a missing one, is refused clearly, and nothing is created", async () => {
   await inFolder(async (folder) => {
     await assertRejects(() => replaceFile(folder), ClusterError, "it is a directory");
     const { message } = await assertRejects(
@@ -206,7 +206,8 @@ function modeOf(path: string): number {
 }
 
 Deno.test({
-  name: "a secret is for this user alone, whoever could read what was there, and has a folder",
+  name:
+    "a secret is readable only by this user, whatever the old mode, and its directory is created",
   ignore: !isPosix,
   async fn() {
     await inFolder(async (folder) => {
@@ -224,7 +225,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what takes the place of a file is on disk before, and its name after",
+  name: "the new file is synced before the rename, and its directory after",
   ignore: !isPosix,
   async fn() {
     await inFolder(async (folder) => {
@@ -262,7 +263,7 @@ function permitted(...paths: string[]): Disposable {
   });
 }
 
-Deno.test("where nothing may be beside a file it is written in place, once all of it is there", async () => {
+Deno.test("if no temporary file is possible, the file is written in place at the end", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/state`;
     using _permissions = permitted(path);
@@ -299,7 +300,7 @@ Deno.test("in the folder of somebody else a file is written in place, and none i
   });
 });
 
-Deno.test("what the system says of a path is told, unless nothing is there yet", async () => {
+Deno.test("a system error for the path is reported, unless the file is just missing", async () => {
   await inFolder(async (folder) => {
     const denied = () => Promise.reject(new Deno.errors.PermissionDenied("it is barred"));
     for (const part of ["stat", "lstat"] as const) {

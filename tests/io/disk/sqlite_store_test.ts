@@ -374,7 +374,7 @@ Deno.test(
 );
 
 Deno.test(
-  "before entries are taken away it is on disk that fewer may be there",
+  "the record is lowered and synced before entries are removed",
   inFolder((folder) => {
     using(folder, (store) => {
       store.persist({ vote: { term: 1, votedFor: "a" }, entries: entries(1, 9) });

@@ -57,7 +57,7 @@ export function testStore(kind: string, open: () => { store: Store; end(): void 
     );
   });
 
-  test("what was noted as agreed on is loaded with the log, a snapshot's index too", (store) => {
+  test("the commit index is loaded with the log, also from a snapshot", (store) => {
     const commit = () => store.load()?.commit;
     const kept = (index: number) => store.isDurable ? index : undefined;
     store.persist({ vote: { term: 1, votedFor: "a" }, entries: entries(1, 9) });
@@ -120,7 +120,7 @@ export function testStore(kind: string, open: () => { store: Store; end(): void 
     assertEquals([...store.latestSnapshot()?.chunks ?? []], ["one", "two", "three", "four"]);
   });
 
-  test("part 0 begins a state anew, and another that was never adopted is gone then", (store) => {
+  test("chunk 0 restarts a snapshot, and deletes another that was never adopted", (store) => {
     store.saveChunks(4, 0, ["adopted"]);
     store.install(metaOf(4));
     store.saveChunks(6, 0, ["abandoned", "in the middle"]);
@@ -170,7 +170,7 @@ export function testStore(kind: string, open: () => { store: Store; end(): void 
     assertEquals(store.latestSnapshot(), undefined);
   });
 
-  test("only what a cluster is founded from has no state", (store) => {
+  test("only a new cluster's initial snapshot may have no chunks", (store) => {
     store.install(metaOf(0));
     store.persist({ vote: { term: 1, votedFor: "a" }, entries: entries(1, 1) });
     if (store.isDurable) assertThrows(() => store.compact(1, metaOf(1)), Error, "index 1");

@@ -45,7 +45,7 @@ function damaged(wal: Uint8Array, frame: number): Uint8Array {
 
 for (const isLittle of [true, false]) {
   const order = isLittle ? "little" : "big";
-  Deno.test(`damage before a later commit is told from a tail that was cut off, ${order}-endian`, () => {
+  Deno.test(`corruption before a later commit is distinguished from a torn tail, ${order}-endian`, () => {
     const wal = logOf(isLittle, [true, false, true, true]);
     assertEquals(findWalDamage(wal), undefined);
     for (let frame = 0; frame <= 2; frame++) {
@@ -65,7 +65,7 @@ for (const isLittle of [true, false]) {
     }
   });
 
-  Deno.test(`a header that is not as written is told, ${order}-endian`, () => {
+  Deno.test(`a corrupt header is detected, ${order}-endian`, () => {
     const wal = logOf(isLittle, [true]);
     for (const at of [0, 3, 8, 16, 20, 24, 31]) {
       const copy = wal.slice();
@@ -84,7 +84,7 @@ function salted(wal: Uint8Array, salt: 0 | 1, ...frames: number[]): Uint8Array {
   return copy;
 }
 
-Deno.test("frames of an earlier round over the same file are no damage, unless others follow", () => {
+Deno.test("frames from before a WAL reset are not corruption, unless current ones follow", () => {
   const wal = logOf(true, [true, true, true, true]);
   for (const salt of [0, 1] as const) {
     // What stands behind the first was written in the round before, and rests on other sums.

@@ -94,14 +94,14 @@ Deno.test("the endpoint that answered is asked again, and the next one when it d
   assertEquals([await asked(), await asked()], [refused, refused]);
 });
 
-Deno.test("what nobody wants any more is not asked at all", async () => {
+Deno.test("a cancelled request is not sent", async () => {
   await using stage = await Stage.start(1);
   const call = () => stage.client.call("put", { key: b("a") }, { signal: AbortSignal.abort() });
   const { code, sent } = await assertRejects(call, EtcdError);
   assertEquals([code, sent, stage.asked, stage.states], [CANCELLED, false, [], ["untried"]]);
 });
 
-Deno.test("what changes nothing is asked of one endpoint after the other, once each", async () => {
+Deno.test("a read is tried once on each endpoint", async () => {
   await using stage = await Stage.start(3);
   for (const index of [0, 1]) stage.answer(index, EMPTY, UNAVAILABLE, `no ${index}`);
   await stage.client.call("range", { key: b("a") });
@@ -116,7 +116,7 @@ Deno.test("what changes nothing is asked of one endpoint after the other, once e
   ]);
 });
 
-Deno.test("what is known of each endpoint is told: how it is, who leads, and which alarms there are", async () => {
+Deno.test("each endpoint's health, leadership and alarms are reported", async () => {
   await using stage = await Stage.start(3);
   assertEquals(stage.states, ["untried", "untried", "untried"]);
   const status = (leader: string, errors: string[]) =>
@@ -199,7 +199,7 @@ Deno.test("a client that is closed ends what it has begun, and begins nothing", 
   assertEquals([stage.asked.length, ends], [2, []]);
 });
 
-Deno.test("a stream both ways carries what was said before there was a connection, in order", async () => {
+Deno.test("a stream delivers the requests sent before it had a connection, in order", async () => {
   await using stage = await Stage.start(1);
   const heard: number[] = [];
   const ends: unknown[] = [];
@@ -226,7 +226,7 @@ Deno.test("a stream both ways carries what was said before there was a connectio
   assertEquals([heard, ends], [[1, 2, 3], []]);
 });
 
-Deno.test("a peer that says more than a connection takes loses the stream, and hears why", async () => {
+Deno.test("a stream that queues too much fails with the reason", async () => {
   await using stage = await Stage.start(1);
   const ends: unknown[] = [];
   const stream = stage.client.open("watch", {
@@ -240,7 +240,7 @@ Deno.test("a peer that says more than a connection takes loses the stream, and h
   assertEquals(ends, ["etcd is not reading requests fast enough"]);
 });
 
-Deno.test("where one endpoint is down and another has a certificate of nobody we trust, that is the reason", async () => {
+Deno.test("an untrusted certificate is reported in preference to an endpoint that is down", async () => {
   const times = around(Date.now());
   const [theirs, ours] = [newAuthority("theirs", times), newAuthority("ours", times)];
   const server = createSecureServer({ cert: theirs.certificate, key: theirs.privateKey });

@@ -52,7 +52,7 @@ class Stage implements Disposable {
 const { UNAVAILABLE, CANCELLED, UNAUTHENTICATED } = ETCD_CODES;
 const silentFor = (ms: number) => [UNAVAILABLE, `unresponsive for ${ms} ms`, true] as const;
 
-Deno.test("an endpoint of etcd that does not greet in time is silent, and one that does is waited for no more", async () => {
+Deno.test("an endpoint that misses the handshake deadline is silent, and one that meets it is ready", async () => {
   using mute = new Stage();
   await mute.dialled();
   mute.time.pass(ETCD_CONNECT_MS - 1);
@@ -69,7 +69,7 @@ Deno.test("after its greeting an endpoint may be silent for as long as nobody wa
   assertEquals([stage.lost, await stage.wasAsked()], [[], false]);
 });
 
-Deno.test("a peer that waits for an answer for a second has the other side asked for a sign of life", async () => {
+Deno.test("a response that is a second late causes a ping", async () => {
   using stage = await Stage.ready();
   const { time, connection, greeter } = stage;
   for (let round = 0; round < 2; round++) {
@@ -92,7 +92,7 @@ Deno.test("a peer that waits for an answer for a second has the other side asked
   assertEquals(stage.lost, [[...silentFor(ETCD_SILENCE_MS)]]);
 });
 
-Deno.test("what is heard in time needs no sign of life, and the silence of a later request counts from that one", async () => {
+Deno.test("data that arrives in time needs no ping, and a later request restarts the timer", async () => {
   using stage = await Stage.ready();
   const { time, connection } = stage;
   connection.expectAnswer();
@@ -115,7 +115,7 @@ Deno.test("what is heard in time needs no sign of life, and the silence of a lat
   assertEquals([await stage.wasAsked(), time.due], [false, []]);
 });
 
-Deno.test("a peer that only listens has the other side asked now and then, unless something came lately", async () => {
+Deno.test("an idle stream's connection is pinged periodically, unless data arrived recently", async () => {
   using stage = await Stage.ready();
   const { time, connection } = stage;
   let isNeeded = true;
@@ -135,7 +135,7 @@ Deno.test("a peer that only listens has the other side asked now and then, unles
   assertEquals([await stage.wasAsked(), time.due], [false, []]);
 });
 
-Deno.test("two who doubt the other side ask it once", async () => {
+Deno.test("two concurrent checks share one ping", async () => {
   using stage = await Stage.ready();
   stage.greeter.isAlive = false;
   stage.connection.ask();
@@ -144,14 +144,14 @@ Deno.test("two who doubt the other side ask it once", async () => {
   assertEquals([await stage.wasAsked(), stage.greeter.pings], [false, 1]);
 });
 
-Deno.test("before the greeting nobody is asked for anything else", async () => {
+Deno.test("no ping is sent before the handshake", async () => {
   using stage = new Stage();
   await stage.dialled();
   stage.connection.ask();
   assertEquals(stage.time.due, [ETCD_CONNECT_MS]);
 });
 
-Deno.test("a connection that is over tells it once, keeps no timer, and takes no request", async () => {
+Deno.test("a lost connection reports once, keeps no timer, and takes no request", async () => {
   using stage = await Stage.ready();
   const { connection, time, lost } = stage;
   connection.watchOver(() => true);
@@ -167,13 +167,13 @@ Deno.test("a connection that is over tells it once, keeps no timer, and takes no
   assertThrows(() => connection.request("/", {}), EtcdError, "first");
 });
 
-Deno.test("one that says good-bye takes no more requests", async () => {
+Deno.test("a connection takes no more requests after GOAWAY", async () => {
   using stage = await Stage.ready();
   stage.greeter.sayGoodbye();
   await stage.time.until(() => stage.connection.isOver, "the good-bye");
 });
 
-Deno.test("one that hangs up is lost, with what a person can read", async () => {
+Deno.test("a connection that the server closes is lost, with a readable error", async () => {
   using stage = await Stage.ready();
   stage.greeter.hangUp();
   await stage.time.until(() => stage.lost.length > 0, "the end");
@@ -198,7 +198,7 @@ const PLAIN =
 const SECURED = "it disconnected before the handshake: perhaps it speaks TLS (etcds://)";
 const BROKEN = "the connection broke";
 
-Deno.test("why there is no connection to an etcd is told in words, by what the system says and how far it came", () => {
+Deno.test("a connection error is explained from its code and the handshake's progress", () => {
   const of = (code?: string) => Object.assign(new Error("as OpenSSL says it"), { code });
   const table: [Error | undefined, isSecured: boolean, isGreeted: boolean, number, string][] = [
     [undefined, false, true, UNAVAILABLE, BROKEN],

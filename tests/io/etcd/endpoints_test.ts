@@ -40,7 +40,7 @@ Deno.test("an endpoint that does not answer is passed over, and said to be wrong
   assertEquals(client.endpoints().map(({ state }) => state), ["refused", "silent"]);
 });
 
-Deno.test("a stream that finds nobody ends with the reasons, after it was opened", async () => {
+Deno.test("a stream that reaches no endpoint ends with the reasons, after open returns", async () => {
   using client = new ClosedClient({ endpoints: [NOWHERE] });
   const ends: (EtcdError | undefined)[] = [];
   const stream = client.open("watch", { onMessage() {}, onEnd: (error) => ends.push(error) });

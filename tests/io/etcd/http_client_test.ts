@@ -48,7 +48,7 @@ Deno.test("a token is fetched once for all that need it, until it is not valid a
   assertEquals([await credentials.renewed(), fetched()], [{ token: "token 3" }, 3]);
 });
 
-Deno.test("where nobody is asked who he is, no token is shown, and a failure is not kept", async () => {
+Deno.test("with authentication disabled no token is sent, and a failed fetch is not cached", async () => {
   const { FAILED_PRECONDITION, UNAVAILABLE } = ETCD_CODES;
   const { credentials, fetched } = counting(UNAVAILABLE, FAILED_PRECONDITION);
   await assertRejects(() => credentials.headers(), EtcdError, "no");

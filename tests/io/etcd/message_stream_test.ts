@@ -27,7 +27,7 @@ function opened() {
 
 const answer = (id: number) => encodeMessage(METHOD.response, { id, ttl: 5 });
 
-Deno.test("what is said before there is a connection goes out first, and once", () => {
+Deno.test("requests sent before there is a connection go out first, and once", () => {
   const { messages, played, start } = opened();
   for (const id of [1, 2]) messages.send({ id });
   assertEquals([played.written.splice(0), played.told()], [[], []]);
@@ -47,7 +47,7 @@ Deno.test("answers are told as they come, in pieces or several at once", () => {
   assertEquals(played.says("data", rest), ["hear", "heard", "lease 1", "lease 2"]);
 });
 
-Deno.test("a stream ends once, for the first reason that is told, and hears nothing more", () => {
+Deno.test("a stream ends once, with the first reason, and delivers nothing more", () => {
   const over = ["failed", "cancel", "over"];
   const table: [event: string, value: unknown, why: string][] = [
     ["response", { ":status": 503 }, "invalid response from etcd: HTTP 503"],

@@ -46,7 +46,7 @@ Deno.test("an answer counts once its status is there, in whichever order they co
   }
 });
 
-Deno.test("what is not an answer is told by what says most of it", async () => {
+Deno.test("an invalid response gets the most informative error", async () => {
   const { INTERNAL, UNAVAILABLE, PERMISSION_DENIED } = ETCD_CODES;
   const not = (what: string) => `invalid response from etcd: ${what}`;
   const compressed = Uint8Array.of(1, 0, 0, 0, 0);
@@ -90,7 +90,7 @@ Deno.test("what is not an answer is told by what says most of it", async () => {
   }
 });
 
-Deno.test("a request that is given up, or not answered in time, is taken back", async () => {
+Deno.test("a request that is cancelled or times out resets its stream", async () => {
   using time = new HeldTime();
   const late = asked();
   time.pass(499);

@@ -36,7 +36,7 @@ Deno.test("a listener without requests closes, though a client keeps its connect
   await listener.close();
 });
 
-Deno.test("a process without a file for one connection more speaks HTTP again soon", async () => {
+Deno.test("the HTTP server restarts soon after running out of file descriptors", async () => {
   const { serve } = Deno;
   const failure = Promise.withResolvers<void>();
   // The runtime ends a server so, whose connections stay open.

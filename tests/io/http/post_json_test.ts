@@ -21,13 +21,13 @@ Deno.test("a text is posted as JSON, and no redirect is followed", async () => {
   await server.shutdown();
 });
 
-Deno.test("an address where nobody listens is told without the URL, which is known", async () => {
+Deno.test("a connection error does not repeat the URL", async () => {
   const url = `http://${deadAddress()}/v1`;
   const { message } = await assertRejects(() => postJson(url, "1", NEVER), Error);
   assertEquals([message.includes(url), /refused/i.test(message)], [false, true], message);
 });
 
-Deno.test("without the permission nobody is asked, and the error names it with the port that is meant", async () => {
+Deno.test("a missing permission is named with its port, without a prompt", async () => {
   using _permissions = played(Deno.permissions, { querySync: () => ({ state: "prompt" }) });
   const table = [
     ["http://a.example/", "80"],

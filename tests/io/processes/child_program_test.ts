@@ -56,7 +56,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a program does not outlive us, and when it has ended nothing of it minds our end",
+  name: "a program does not outlive us, and leaves no exit handlers when it ends",
   ignore,
   fn: () =>
     inFolder(async (folder) => {
@@ -124,7 +124,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "and by `kill`, where that may",
+  name: "a process group is signalled with `kill`, where that is permitted",
   permissions: { run: ["sleep", "kill"] },
   ignore,
   async fn() {
@@ -134,7 +134,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what programs take is not asked for where `ps` may not be run",
+  name: "usage is not measured where `ps` is not permitted",
   permissions: { run: ["sleep"] },
   ignore,
   async fn() {

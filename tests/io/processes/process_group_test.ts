@@ -33,7 +33,7 @@ async function ended(
   return signals;
 }
 
-Deno.test("what a program leaves behind is asked to end, looked after, and killed when its time is over", async () => {
+Deno.test("leftover processes get SIGTERM, are polled, and are killed after the timeout", async () => {
   assertEquals(await ended(0, false), [["SIGTERM", 0]]);
   assertEquals(await ended(0, true), [["SIGCONT", 0]], "twice would mean at once to many");
   assertEquals(await ended(30, false), [

@@ -151,7 +151,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what a group takes is told while it runs",
+  name: "a running group's usage is measured",
   ignore: isWindows || !await hasPs(),
   async fn() {
     const shell = new Shell("exec cat");
@@ -214,7 +214,7 @@ function program() {
   };
 }
 
-Deno.test("what one turn says to a program goes out in one piece, and it is said when all was taken", async () => {
+Deno.test("one turn's lines share a write, and the drain is reported", async () => {
   const { pipe, pieces, turn, read, seen } = program();
   assertEquals([pipe.write("a"), pipe.write("b")], [true, false]);
   await turn();
@@ -247,7 +247,7 @@ Deno.test("a long text goes in pieces, and the end of the input comes behind all
   assertEquals(quiet.seen(), [true, 0]);
 });
 
-Deno.test("a program that is gone takes everything, and nobody waits for it", async () => {
+Deno.test("writes to an exited program are dropped without waiting", async () => {
   const { pipe, pieces, turn, gone, seen } = program();
   pipe.write("a");
   await turn();

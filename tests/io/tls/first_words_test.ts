@@ -22,7 +22,7 @@ function accepting(credentials: LinkCredentials = ada) {
   return { conn, judged, handshakes, isClosed: () => conn.asked.includes("close") };
 }
 
-Deno.test("a silent peer at a secured port holds a place for a second, one that begins a handshake for five", async () => {
+Deno.test("a silent connection holds a slot for one second, and a started handshake for five", async () => {
   using time = new HeldTime();
   for (const [begins, mostMs] of [[false, TLS_FIRST_BYTE_MS], [true, HANDSHAKE_MS]] as const) {
     const { conn, judged, handshakes, isClosed } = accepting();
@@ -35,7 +35,7 @@ Deno.test("a silent peer at a secured port holds a place for a second, one that 
   }
 });
 
-Deno.test("what is not a beginning of a handshake costs none, and garbage is hung up on", async () => {
+Deno.test("garbage starts no handshake, and is disconnected", async () => {
   using time = new HeldTime();
   for (const at of [1, 5, 9, 10]) {
     const { conn, judged, handshakes, isClosed } = accepting();
@@ -53,7 +53,7 @@ Deno.test("what is not a beginning of a handshake costs none, and garbage is hun
   assertEquals([gone.isClosed(), gone.handshakes.failed], [true, 1]);
 });
 
-Deno.test("a peer that speaks plain at a secured port is heard from the first byte on, and told that it is secured", async () => {
+Deno.test("a plain client's first bytes are kept, and it is told that the port is secured", async () => {
   using time = new HeldTime();
   const { conn, judged, handshakes } = accepting();
   await conn.says(new TextEncoder().encode("hello"));

@@ -22,7 +22,7 @@ Deno.test("strangers leave some handshakes to members, and members take them all
   assertEquals([members.at(-1), handshakes.count], [false, HANDSHAKES_AT_ONCE]);
 });
 
-Deno.test("a stranger has so many at once, and another when one of them is over", () => {
+Deno.test("handshakes are limited per non-member host, and a finished one frees its slot", () => {
   const handshakes = new Handshakes();
   const begin = () => handshakes.begin("10.0.0.1", false);
   for (let at = 0; at < HANDSHAKES_PER_ADDRESS; at++) assertEquals(begin(), true);
@@ -62,7 +62,7 @@ Deno.test("strangers that come fast wait, and none of them is turned away", asyn
   assert(performance.now() - begunAt >= paidMs);
 });
 
-Deno.test("where all places are taken the stranger makes room that has been silent for longest", () => {
+Deno.test("when full, the longest-silent non-member handshake is evicted", () => {
   const handshakes = new Handshakes();
   const most = HANDSHAKES_AT_ONCE - HANDSHAKES_FOR_MEMBERS;
   const ended: string[] = [];

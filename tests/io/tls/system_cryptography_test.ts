@@ -78,7 +78,7 @@ Deno.test("what earlier versions made is read, and signed for", async () => {
 });
 
 Deno.test({
-  name: "the strictest reading of the standard finds nothing amiss",
+  name: "certificates pass strict X.509 validation",
   ignore: !HAS_OPENSSL,
   fn: async () => {
     const times = around(Date.now());
@@ -104,7 +104,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "others read of a certificate what it is for, and what they must heed",
+  name: "other tools read a certificate's usage and critical extensions",
   ignore: !HAS_OPENSSL,
   fn: async () => {
     const times = around(Date.now());
@@ -156,7 +156,7 @@ Deno.test("a request is signed by the key that it shows, or shows none", async (
   }
 });
 
-Deno.test("every certificate has another number, of one length, that is above zero", async () => {
+Deno.test("serial numbers are unique, positive and of fixed length", async () => {
   const authorities = await Promise.all(
     Array.from({ length: 12 }, () => cryptography.newAuthority("Muster X 1", around(Date.now()))),
   );
@@ -167,14 +167,14 @@ Deno.test("every certificate has another number, of one length, that is above ze
   for (const number of numbers) assertEquals(/^[1-7][0-9a-f]{31}$/i.test(number), true, number);
 });
 
-Deno.test("a certificate may last longer than two digits of a year tell", async () => {
+Deno.test("a certificate may expire after the range of two-digit years", async () => {
   const times = { notBefore: Date.UTC(2049, 11, 31, 23, 59, 59), notAfter: Date.UTC(2050, 0, 1) };
   const { certificate } = await cryptography.newAuthority("Muster X 1", times);
   const [facts] = cryptography.factsOf([certificate]);
   assertEquals([facts?.notBefore, facts?.notAfter], [times.notBefore, times.notAfter]);
 });
 
-Deno.test("what is not a request, or shows a key of another kind or nobody's, shows no key", async () => {
+Deno.test("an invalid, unsigned or non-P-256 request yields no key", async () => {
   const request = await cryptography.newRequest(await cryptography.newKeyPair());
   const middle = request.length >> 1;
   const changed = request[middle] === "A" ? "B" : "A";
@@ -195,7 +195,7 @@ Deno.test("what is sealed opens with its key, for what it is for, unchanged", ()
   assert(sealed !== cryptography.seal(key, "the authority's key", "cluster/1"));
 });
 
-Deno.test("a proof is the one of RFC 4231, and shows neither its secret nor another text", () => {
+Deno.test("a proof matches RFC 4231, and depends on its secret and text", () => {
   // Test case 2 of the RFC, whose key is the text "Jefe".
   const key = "4a656665";
   const text = "what do ya want for nothing?";
@@ -206,7 +206,7 @@ Deno.test("a proof is the one of RFC 4231, and shows neither its secret nor anot
   assert(!cryptography.isSame(expected, ""));
 });
 
-Deno.test("what is signed is known by the public half of its key, and nothing else is", async () => {
+Deno.test("a signature verifies with its public key, and nothing else does", async () => {
   const { privateKey, publicKey } = await cryptography.newKeyPair();
   const signature = cryptography.sign(privateKey, "renew me");
   assertEquals(cryptography.publicKeyOf(privateKey), publicKey);

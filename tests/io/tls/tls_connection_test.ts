@@ -48,7 +48,7 @@ Deno.test("a peer that reads or writes when a secured connection breaks is told 
   }
 });
 
-Deno.test("what is written is done when the socket says so, or fails as it does, and so is the last word", async () => {
+Deno.test("writes and the half-close settle as the socket reports", async () => {
   const { made, written } = connection();
   const writes = [made.write(new Uint8Array(9)), made.write(new Uint8Array(5)), made.closeWrite()];
   assertEquals(written.map(([bytes]) => bytes), [9, 5, 0]);
@@ -71,7 +71,7 @@ Deno.test("a secured connection that is closed here is over below it, and for al
   await assertRejects(() => made.closeWrite(), Error, "closed here");
 });
 
-Deno.test("what is asked of a secured connection's socket is asked of the one below", () => {
+Deno.test("socket options are passed to the underlying connection", () => {
   const { made, below } = connection();
   made.setNoDelay(true);
   made.setKeepAlive(false);
@@ -108,7 +108,7 @@ Deno.test("what came before the end is read in order, and then that it is the en
   assertEquals(reads, [4, 3, null]);
 });
 
-Deno.test("nothing is taken of the other side unless somebody reads, and of a stranger little", async () => {
+Deno.test("nothing is read without a pending read, and little from an unauthenticated peer", async () => {
   const member = connection();
   member.made.trust();
   member.come(3);

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { withFirstBytes } from "../../../lib/io/tls/tls_securing.ts";
 
-Deno.test("what was read of a connection to see what it speaks is read again, before all else", async () => {
+Deno.test("bytes read to detect the protocol are returned again first", async () => {
   const asked: unknown[] = [];
   const note = (what: string) => (of?: unknown) => {
     asked.push(of === undefined ? what : [what, of]);

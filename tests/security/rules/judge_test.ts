@@ -126,7 +126,7 @@ function twice(verdict: string): [string, string] {
 }
 
 Deno.test.each(verdicts)(
-  "whoever shows $0 is taken for what it is",
+  "a peer that presents $0 gets the right verdict",
   (_, shown, accepted, dialled) => {
     const beliefs = believing();
     assertEquals(nameOf(judge(shown, beliefs, NOW)), accepted);
@@ -134,7 +134,7 @@ Deno.test.each(verdicts)(
   },
 );
 
-Deno.test("a machine that knows only a pin believes its authority, whatever TLS could judge by", () => {
+Deno.test("a machine that has only a pin trusts that CA, whatever TLS reports", () => {
   const unproved = { ...shown(), isAuthorized: false };
   const beliefs = { ...believing(), hasTrust: false, cluster: undefined };
   assertEquals(nameOf(judge(unproved, beliefs, NOW, {})), "member");

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { QueuedRateLimit } from "../../../lib/security/rules/mod.ts";
 
-Deno.test("a second's turns are given at once, the next at their pace, and then none", () => {
+Deno.test("a second's burst is immediate, further requests are paced, and the rest are refused", () => {
   const turns = new QueuedRateLimit(4, 3);
   const given = Array.from({ length: 9 }, () => turns.take(0));
   assertEquals(given, [0, 0, 0, 0, 250, 500, 750, undefined, undefined]);
@@ -10,7 +10,7 @@ Deno.test("a second's turns are given at once, the next at their pace, and then 
   assertEquals(turns.take(60_000), 0);
 });
 
-Deno.test("however many ask, a second has no more turns than it may", () => {
+Deno.test("the rate holds however many requests arrive", () => {
   const turns = new QueuedRateLimit(10, 32);
   const at: number[] = [];
   for (let now = 0; now < 10_000; now += 7) {

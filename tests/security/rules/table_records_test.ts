@@ -29,7 +29,7 @@ const TOKEN: TokenRecord = {
   createdAt: 0,
 };
 
-Deno.test("what shows a member's authority leads on to the one before, if there was one", () => {
+Deno.test("a member's chain includes the cross-signed earlier CAs", () => {
   assertEquals(chainOf("M", { certificate: "C" }), ["M", "C"]);
   assertEquals(chainOf("M", { certificate: "C", bridge: ["B", "A"] }), ["M", "B", "A"]);
 });
