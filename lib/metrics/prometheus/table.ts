@@ -11,9 +11,8 @@ export interface MetricKind {
 }
 
 /**
- * Every metric that a node may tell, in the order in which they are printed.
- *
- * `scripts/dev/dashboard.ts` writes its page, and what else is made of it: run it after a change.
+ * Every metric, in output order. After a change, run `scripts/dev/dashboard.ts` to regenerate the
+ * files that derive from this table.
  */
 export const METRICS: readonly MetricKind[] = [
   {
