@@ -7,6 +7,7 @@ import {
   OCCUPANT_REDIAL_MS,
   parseAddress,
   RateLimit,
+  setNewest,
 } from "../core/mod.ts";
 import { OTHER_CLUSTER_TOLD_MS, OTHER_CLUSTERS } from "./limits.ts";
 import { isLive } from "../membership/swim/mod.ts";
@@ -137,10 +138,7 @@ export class OtherClusters {
     }
     met.seenAt = clock.now();
     // Evict the least recently seen.
-    all.delete(key);
-    all.set(key, met);
-    const [oldest] = all.keys();
-    if (all.size > OTHER_CLUSTERS && oldest !== undefined) all.delete(oldest);
+    setNewest(all, key, met, OTHER_CLUSTERS);
     return met;
   }
 

@@ -5,6 +5,7 @@ import {
   type LinkFailure,
   type Millis,
   type NodeId,
+  setNewest,
 } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
@@ -100,10 +101,7 @@ export class Reception implements Gatekeeper {
     const now = this.#context.ports.clock.now();
     const toldAt = this.#toldAt.get(what);
     if (toldAt !== undefined && now - toldAt < REFUSED_TOLD_MS) return true;
-    this.#toldAt.delete(what);
-    this.#toldAt.set(what, now);
-    const [oldest] = this.#toldAt.keys();
-    if (this.#toldAt.size > REFUSED_KNOWN) this.#toldAt.delete(oldest as string);
+    setNewest(this.#toldAt, what, now, REFUSED_KNOWN);
     return false;
   }
 

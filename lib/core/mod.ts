@@ -22,7 +22,7 @@
  * | protocol extensions                         | `capabilities.ts`                 |
  * | JSON validation and pointers                | `json.ts`, `json_fault.ts`, `json_pointer.ts` |
  * | strings; parsing and formatting times       | `text.ts`, `time_text.ts`         |
- * | collections                                 | `heap.ts`, `id_set.ts`, `renewed_map.ts` |
+ * | collections                                 | `heap.ts`, `id_set.ts`, `lru.ts`, `renewed_map.ts` |
  * | rate limits and rolling counts              | `rate_limit.ts`, `rolling_counts.ts` |
  * | metrics                                     | `metric.ts`, `loop_lag.ts`        |
  * | detecting lost data in a data directory     | `held.ts`                         |
@@ -55,6 +55,7 @@ export * from "./listing.ts";
 export * from "./load_soon.ts";
 export type * from "./link_security.ts";
 export * from "./loop_lag.ts";
+export * from "./lru.ts";
 export type * from "./machine.ts";
 export * from "./machine_runner.ts";
 export * from "./member_state.ts";

@@ -10,6 +10,7 @@ import {
   NO_NEEDS,
   SERVICE_NAME_CHARACTERS,
   SERVICES_PER_NODE,
+  setNewest,
   VERSION,
 } from "../core/mod.ts";
 import { checkSaysNeeds } from "../transport/mod.ts";
@@ -418,10 +419,7 @@ export class ServiceRegistry {
   /** A restarted program continues with its earlier counters. */
   #countsOf(service: string): ServiceCounts {
     const counts = this.#counts.get(service) ?? new ServiceCounts();
-    this.#counts.delete(service);
-    this.#counts.set(service, counts);
-    const [oldest] = this.#counts.keys();
-    if (this.#counts.size > SERVICES_COUNTED) this.#counts.delete(oldest as string);
+    setNewest(this.#counts, service, counts, SERVICES_COUNTED);
     return counts;
   }
 

@@ -8,6 +8,7 @@ import {
   type Millis,
   type NodeId,
   REGAINED_TERMS,
+  setNewest,
   sleep,
 } from "../core/mod.ts";
 import type { Leadership } from "../consensus/mod.ts";
@@ -134,10 +135,7 @@ export class PolicyKeeper {
     const { since } = asked;
     const epoch = Math.floor(this.#consensus.view.term / REGAINED_TERMS);
     const revision = isInteger(since) && asked["epoch"] === epoch ? since : 0;
-    this.known.delete(from);
-    this.known.set(from, { revision, signer: String(asked["signer"]) });
-    const [oldest] = this.known.keys();
-    if (this.known.size > MEMBERS_MAX) this.known.delete(oldest as NodeId);
+    setNewest(this.known, from, { revision, signer: String(asked["signer"]) }, MEMBERS_MAX);
     const table = await this.#table.read();
     if (table.revision <= revision) await this.#newer(revision);
     const { removed, authorities, signing, rotation, revision: now } = this.#table.copy;

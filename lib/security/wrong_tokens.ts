@@ -1,4 +1,4 @@
-import type { Clock, JsonObject, Millis, Timer } from "../core/mod.ts";
+import { type Clock, type JsonObject, type Millis, setNewest, type Timer } from "../core/mod.ts";
 import { WRONG_TOKEN_HOSTS, WRONG_TOKENS_MS } from "./rules/mod.ts";
 
 /** One host's recent invalid tokens. */
@@ -36,10 +36,7 @@ export class WrongTokens {
       ? known
       : { since: now, count: 0 };
     guesser.count++;
-    this.#guessers.delete(host);
-    this.#guessers.set(host, guesser);
-    const [oldest] = this.#guessers.keys();
-    if (this.#guessers.size > WRONG_TOKEN_HOSTS) this.#guessers.delete(oldest as string);
+    setNewest(this.#guessers, host, guesser, WRONG_TOKEN_HOSTS);
     this.#untold++;
     this.#lastHost = host;
     if (this.#timer === undefined) this.#tell();

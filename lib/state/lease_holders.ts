@@ -1,4 +1,4 @@
-import { formatAddress, isInteger, type Json, SEE_NEEDS } from "../core/mod.ts";
+import { formatAddress, isInteger, type Json, SEE_NEEDS, setNewest } from "../core/mod.ts";
 import type { ServedCall, SystemServices } from "../rpc/mod.ts";
 import type { HeldLeases, StateRequest } from "./access/mod.ts";
 import { LEASE_HOLDERS_KEPT } from "./limits.ts";
@@ -30,11 +30,7 @@ export class LeaseHolders {
     // The command has not been validated yet.
     for (const lease of [command.type === "lock-acquire" ? command.lease : command.leases].flat()) {
       if (!isInteger(lease, 1)) continue;
-      this.#clients.delete(lease);
-      this.#clients.set(lease, formatAddress(remote));
-      if (this.#clients.size > LEASE_HOLDERS_KEPT) {
-        this.#clients.delete(this.#clients.keys().next().value as number);
-      }
+      setNewest(this.#clients, lease, formatAddress(remote), LEASE_HOLDERS_KEPT);
     }
   }
 }

@@ -11,6 +11,7 @@ import {
   type NodeId,
   parseAddress,
   type Ports,
+  setNewest,
   Signal,
   type Timer,
 } from "../core/mod.ts";
@@ -192,11 +193,8 @@ export class DialBackOff {
     const waitMs = isAgain
       ? Math.min(DIAL_BACK_OFF_LONGEST_MS, 2 * before.waitMs)
       : DIAL_BACK_OFF_SHORTEST_MS;
-    this.#refusals.delete(node);
-    this.#refusals.set(node, { address, waitMs, mayDialAt: now + waitMs });
-    if (this.#refusals.size <= DIAL_BACK_OFF_MEMBERS) return;
-    const [oldest] = this.#refusals.keys();
-    this.#refusals.delete(oldest as NodeId);
+    const refusals = { address, waitMs, mayDialAt: now + waitMs };
+    setNewest(this.#refusals, node, refusals, DIAL_BACK_OFF_MEMBERS);
   }
 
   /** Clears a member's backoff. */

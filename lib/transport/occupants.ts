@@ -7,6 +7,7 @@ import {
   parseAddress,
   type Ports,
   RETURN_DIAL_MS,
+  setNewest,
   type Timer,
   type UnreachableKind,
 } from "../core/mod.ts";
@@ -56,9 +57,7 @@ export class Occupants {
     const waitMs = before === undefined
       ? shortestMs
       : Math.min(2 * before.waitMs, OCCUPANT_REDIAL_MS);
-    this.#noted.set(address, { found, isCertain, waitMs, until: now + waitMs });
-    const [oldest] = this.#noted.keys();
-    if (this.#noted.size > OCCUPANTS && oldest !== undefined) this.#noted.delete(oldest);
+    setNewest(this.#noted, address, { found, isCertain, waitMs, until: now + waitMs }, OCCUPANTS);
     return isCertain;
   }
 

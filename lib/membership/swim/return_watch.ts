@@ -1,4 +1,4 @@
-import { LINKS_TO_ALL, type NodeId, RETURN_DIAL_MS } from "../../core/mod.ts";
+import { LINKS_TO_ALL, type NodeId, RETURN_DIAL_MS, setNewest } from "../../core/mod.ts";
 import {
   FORGOTTEN_DEAD,
   RETURN_OFTEN_MS,
@@ -122,10 +122,7 @@ export class ForgottenDead {
   /** Remembers a dropped record, unless its member left. */
   add(record: MemberRecord): void {
     if (record.state !== "dead") return;
-    this.#records.delete(record.id);
-    this.#records.set(record.id, record);
-    const [oldest] = this.#records.keys();
-    if (this.#records.size > FORGOTTEN_DEAD) this.#records.delete(oldest as NodeId);
+    setNewest(this.#records, record.id, record, FORGOTTEN_DEAD);
   }
 
   /** Forgets a member because something else listens at its address. */
