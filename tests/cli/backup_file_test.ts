@@ -32,7 +32,7 @@ Deno.test("a backup is read as it was written", () => {
   assertEquals([about["format"], chunks], [1, CHUNKS]);
 });
 
-Deno.test("whatever is wrong with a backup is said, and nothing of it is taken", () => {
+Deno.test("a damaged backup is rejected with the reason", () => {
   const swap = (lines: Line[]) => [lines[0], lines[2], lines[1], ...lines.slice(3)] as Line[];
   const change = (at: number, fields: Line) => (lines: Line[]) =>
     lines.map((line, each) => each === at ? { ...line, ...fields } : line);

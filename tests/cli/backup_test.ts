@@ -76,7 +76,7 @@ Deno.test("a backup through any member, restored into a folder, is the state of 
   });
 });
 
-Deno.test("a backup goes through a pipe as it is, and what is said of it goes beside", async () => {
+Deno.test("a piped backup goes to stdout, and its summary to stderr", async () => {
   await inFolder(async (folder) => {
     await using node = await found({ name: "a" });
     await node.kv.put("color", "blue\n");
@@ -125,7 +125,7 @@ Deno.test("a backup that was cut short or changed is refused, and no folder is m
   });
 });
 
-Deno.test("a backup that fails leaves the last one as it was, and nothing beside it", async () => {
+Deno.test("a failed backup keeps the previous file and leaves no temporary one", async () => {
   await inFolder(async (folder) => {
     const file = `${folder}/state.backup`;
     const missing = await run(["backup", file, "--clusterip", "127.0.0.1:1"]);
@@ -159,7 +159,7 @@ Deno.test("a backup that fails leaves the last one as it was, and nothing beside
 });
 
 Deno.test({
-  name: "without the permission for the file nothing is asked for, and the error names it",
+  name: "without file permission a backup sends no request, and the error names the permission",
   permissions: { net: true, read: true, write: false },
   async fn() {
     const { code, err } = await run(["backup", "/tmp/some-backup", "--clusterip", "127.0.0.1:1"]);

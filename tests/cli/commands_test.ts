@@ -55,7 +55,7 @@ Deno.test("members, call, why, rtt and remove, asked of a node of two", async (t
     assertEquals((await run(["members", ...at])).out.includes("\x1b"), false);
   });
 
-  await t.step("a person reads first how the cluster is, in lines that fit", async () => {
+  await t.step("on a terminal, members starts with the wrapped health line", async () => {
     const sentence = /^All 2 members are alive; ada has been the master for \d+s; without ada/;
     const { out } = await run(["members", ...at], { isTerminal: true });
     assertMatch(stripAnsiCode(out), sentence);
@@ -218,7 +218,7 @@ async function until(condition: () => boolean): Promise<void> {
   }
 }
 
-Deno.test("a text that lost its quotes in the shell is told how to be the body of a call", async () => {
+Deno.test("call explains how to pass a string whose quotes the shell removed", async () => {
   await using node = await found({ name: "ada" });
   node.handle("greet", (body) => `Hello ${body}`);
   const call = (...typed: string[]) => run(["call", ...typed, "--clusterip", node.address]);

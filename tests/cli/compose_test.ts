@@ -4,7 +4,7 @@ import { UsageError } from "../../lib/cli/exit_code.ts";
 import { played } from "../support/played_runtime.ts";
 import type { EarlySignals } from "../../lib/cli/process/mod.ts";
 
-Deno.test("this machine is one for all that a command does, and says what it runs on", () => {
+Deno.test("the system context reuses its ports, and reports the runtime", () => {
   const context = systemContext();
   assertEquals(context.ports(), context.ports());
   assertEquals(context.runtime?.[1], Deno.build.target);
@@ -21,7 +21,7 @@ Deno.test("variables are read where that is permitted", () => {
   assertEquals(context.environment("PATH"), Deno.env.get("PATH"));
 });
 
-Deno.test("a signal that came while the program was loaded is heard by the first who listens", async () => {
+Deno.test("a signal received during loading goes to the first listener", async () => {
   const waiting = ["SIGTERM"];
   const early = { take: () => waiting.splice(0) } as unknown as EarlySignals;
   const context = systemContext(early);
@@ -52,7 +52,7 @@ function paper(stream: typeof Deno.stdout, isTerminal: boolean) {
   return { text: () => text, [Symbol.dispose]: () => own[Symbol.dispose]() };
 }
 
-Deno.test("answers and the log go to the output, and what went wrong beside it", async () => {
+Deno.test("results and the log go to stdout, and errors to stderr", async () => {
   using out = paper(Deno.stdout, false);
   using err = paper(Deno.stderr, false);
   const { output } = systemContext();
@@ -68,7 +68,7 @@ Deno.test("answers and the log go to the output, and what went wrong beside it",
   ]);
 });
 
-Deno.test("lines of a log that a full disk does not take are counted, and an answer is missed", async () => {
+Deno.test("on a full disk, log lines are counted as lost and a result is a failure", async () => {
   using _disk = played(Deno.stdout, { write: () => Promise.reject(new Error("full")) });
   const { output } = systemContext();
   output.log("one");
@@ -84,7 +84,7 @@ Deno.test("lines of a log that a full disk does not take are counted, and an ans
   assertEquals([output.failure, output.isClosed], ["full", true]);
 });
 
-Deno.test("a line has the columns of the terminal, and any number in a file", () => {
+Deno.test("output has the terminal's width, and no width limit in a file", () => {
   const sizes: [size: () => { columns: number; rows: number }, columns: number | undefined][] = [
     [() => ({ columns: 100, rows: 30 }), 100],
     [() => ({ columns: 1, rows: 1 }), 1],
@@ -103,7 +103,7 @@ Deno.test("a line has the columns of the terminal, and any number in a file", ()
   }
 });
 
-Deno.test("a person sits at it when any of its streams is a terminal", () => {
+Deno.test("the program is on a terminal if any standard stream is one", () => {
   for (const terminals of [[], [0], [1], [2], [0, 1, 2]]) {
     using streams = new DisposableStack();
     for (const [at, stream] of [Deno.stdin, Deno.stdout, Deno.stderr].entries()) {
@@ -113,7 +113,7 @@ Deno.test("a person sits at it when any of its streams is a terminal", () => {
   }
 });
 
-Deno.test("a variable is not asked for where that would need a permission, and one that is not text is ours or nobody's", () => {
+Deno.test("variables never prompt for permission, and invalid UTF-8 is an error only in ours", () => {
   const asked: string[] = [];
   using _env = played(Deno.env, {
     get: (name: string) => {

@@ -41,7 +41,7 @@ Deno.test("context lists the clusters of a person, chooses one and forgets one",
   });
 });
 
-Deno.test("a file of contexts that is damaged is said to be, and nothing is kept without a place", async () => {
+Deno.test("a corrupt logins file is reported, and saving needs a configuration directory", async () => {
   await inFolder(async (folder) => {
     const person = { environment: { HOME: folder } };
     Deno.mkdirSync(`${folder}/.config`);

@@ -73,7 +73,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what goes to a file may go through a pipe instead, by the name of the standard output",
+  name: "a file argument may be /dev/stdout, to write to a pipe",
   ignore: Deno.build.os !== "linux",
   fn: async () => {
     const [deno = "", , , main = ""] = PROGRAM;

@@ -5,7 +5,7 @@ import { ProcessCluster } from "../support/process_cluster.ts";
 import { Child, PROGRAM } from "./child.ts";
 import { found, run } from "./harness.ts";
 
-Deno.test("health is an exit code: 0 of a member with a majority, 3 of nobody", async () => {
+Deno.test("health exits with 0 for a member with a quorum, and 3 if no node answers", async () => {
   await using node = await found({ name: "ada" });
   const at = ["--clusterip", node.address];
   const { code, out } = await run(["health", ...at]);

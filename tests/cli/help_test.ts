@@ -26,7 +26,7 @@ Deno.test("the help of the program lists its commands and the flags of a node", 
   for (const line of out.split("\n")) assertEquals(line.length <= 110, true, line);
 });
 
-Deno.test("what people try who are used to other programs does what they mean", async () => {
+Deno.test("aliases from other tools work", async () => {
   for (const [typed, meant] of Object.entries(ALIASES)) {
     const { code, out } = await run([...meant.split(" "), "--help"]);
     assertEquals(code, 0);

@@ -12,7 +12,7 @@ const REFUSED: [flags: string[], code: number, says: string][] = [
   [["--http", "0.0.0.0:0", "--http-name", "muster.example"], 1, "--insecure"],
 ];
 
-Deno.test("where HTTP is not to be spoken is said before anything else", async (t) => {
+Deno.test("invalid HTTP flags are reported first", async (t) => {
   for (const [flags, code, says] of REFUSED) {
     await t.step(flags.join(" "), async () => {
       const ended = await run([...NODE, ...flags]);

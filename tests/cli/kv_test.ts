@@ -105,7 +105,7 @@ Deno.test("kv puts, gets, lists, compares and deletes through any member", async
     assertEquals((await kv("del", "a", "--prefix", "b")).code, 2);
   });
 
-  await t.step("a reserved key is refused, and so is a lease that is none", async () => {
+  await t.step("a reserved key and an unknown lease are refused", async () => {
     const { code, err } = await run(["kv", "put", "$x", "1", "--json", ...at]);
     assertEquals([code, JSON.parse(err).code], [1, "BAD_REQUEST"]);
     const lease = await run(["kv", "put", "x", "1", "--lease", "999999", "--json", ...at]);
@@ -182,7 +182,7 @@ Deno.test("what is printed and what is typed is exact", async (t) => {
   });
 
   await t.step(
-    "a number that would be kept as another is an error, wherever JSON stands",
+    "a number that would lose precision is an error wherever JSON is accepted",
     async () => {
       const lossy = "9007199254740993";
       const table = [

@@ -185,7 +185,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "with the permission for the program alone it says once what signals do not reach",
+  name: "with permission for only the program, lock warns once that signals miss its children",
   ignore: !IS_LINUX,
   fn: async () => {
     await using node = await found();
@@ -206,7 +206,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what a program leaves behind ends with it, also when it heeds no SIGTERM at once",
+  name: "a program's children end with it, even if they do not exit at once on SIGTERM",
   ignore: !IS_LINUX,
   fn: async () => {
     await using node = await found();

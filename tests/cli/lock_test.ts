@@ -94,7 +94,7 @@ Deno.test("run --on-master runs a program where the master is, and moves it", as
   assertEquals((await run(["run", "--", "true"])).code, 2);
 });
 
-Deno.test("transfer hands the master's part to the member named, or to any voter", async () => {
+Deno.test("transfer passes leadership to the named member, or to any voter", async () => {
   await using first = await found({ name: "ada" });
   const at = ["--clusterip", first.address];
   assertEquals((await run(["transfer", "ada", ...at])).out, "ada is already the master");

@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { found, run } from "./harness.ts";
 
-Deno.test("locks shows who holds what and who waits, leases what ends with whom", async () => {
+Deno.test("locks shows holders and waiters, and leases shows their keys", async () => {
   await using node = await found({ name: "ada" });
   const at = ["--clusterip", node.address];
   assertEquals((await run(["locks", ...at])).out, "No lock is held");

@@ -125,7 +125,7 @@ Deno.test("the page of the log has a row for every event, with its levels and fi
   assertEquals([...documented.keys()].toSorted(), all.toSorted());
 });
 
-Deno.test("before a node has its place, its lines name neither it nor a cluster", () => {
+Deno.test("before a node has joined, its log lines name neither it nor a cluster", () => {
   const paper = new Paper();
   const log = new NodeLog(paper, "json", new ManualClock());
   log.event(SAMPLES["join-attempt"][0]);

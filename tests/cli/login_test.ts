@@ -10,7 +10,7 @@ import { SimulatedMachines } from "./simulated_machines.ts";
 const CONTEXTS = "/person/.config/muster.contexts.json";
 const HOME = { environment: { HOME: "/person" } };
 
-Deno.test("a person who has logged in names neither token nor members, and others mean other clusters", async () => {
+Deno.test("after a login, commands need no token or address, unless they name another cluster", async () => {
   const machines = new SimulatedMachines();
   const secure = ["--makeMasterOnError", "--secure", "--data", "/node"];
   const node = await machines.node(1, ["--clusterip", "10.0.0.1", ...secure]);
@@ -87,7 +87,7 @@ Deno.test("a plain cluster has no tokens to list, and says so", async () => {
   ]);
 });
 
-Deno.test("a token is shown to voters that live, first to those that were named", () => {
+Deno.test("a login saves the live voters, starting with those that were named", () => {
   const view = membersAnswer({ a: "alive", b: "alive", c: "dead", d: "suspect", e: "alive" });
   const { members } = view as MembersView;
   Object.assign(members[4] ?? {}, { role: "observer" });
@@ -96,7 +96,7 @@ Deno.test("a token is shown to voters that live, first to those that were named"
   assertEquals(found, [at(1), at(0), at(9), at(4)]);
 });
 
-Deno.test("where the voters are is looked up while few are known, and then each hour", async () => {
+Deno.test("a login's voters are refreshed while few are known, and then hourly", async () => {
   const at = (number: number) => `10.0.0.${number}:8001`;
   const three = [at(0), at(1), at(2)];
   const HOUR_MS = 3_600_000;

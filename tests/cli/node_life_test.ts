@@ -11,7 +11,7 @@ async function endOf(machines: SimulatedMachines, node: MachineProgram) {
   return [code, timeless(out).at(-1), err];
 }
 
-Deno.test("a node tells how it came in, what happens, and how it ended", async () => {
+Deno.test("a node logs its join, events and stop", async () => {
   const machines = new SimulatedMachines();
   const first = await machines.node(1, FOUNDS);
   const second = await machines.node(2, OPEN);
@@ -84,7 +84,7 @@ Deno.test("a node that a call keeps busy leaves at one signal, and ends at once 
   }
 });
 
-Deno.test("whenever a signal comes a node that joins ends in order, and nobody misses it", async () => {
+Deno.test("a joining node stops cleanly whenever the signal comes, and leaves no member behind", async () => {
   const said = new Set<unknown>();
   for (let afterMs = 0; afterMs < 6; afterMs += 0.5) {
     const machines = new SimulatedMachines();
@@ -128,7 +128,7 @@ Deno.test("a node that is no longer a member says why, and its exit code does to
   assertEquals([nobody.code, JSON.parse(nobody.err).code], [3, "NO_CLUSTER"]);
 });
 
-Deno.test("what a node cannot be started with is said before anything is opened", async () => {
+Deno.test("invalid node flags are reported before anything is opened", async () => {
   const machines = new SimulatedMachines();
   const etcd = "--state-ca, --state-cert, --state-key and --state-user ";
   const table: [flags: string, code: number, says: string][] = [
@@ -156,7 +156,7 @@ Deno.test("what a node cannot be started with is said before anything is opened"
   assertEquals(machines.disks.size, 0);
 });
 
-Deno.test("a node comes back with its folder, and a disk that fails is its end", async () => {
+Deno.test("a node restarts from its data directory, and stops if the disk fails", async () => {
   const machines = new SimulatedMachines();
   const idOf = async () => JSON.parse((await machines.run(["status", "--json", ...AT])).out).id;
   const first = await machines.node(1, [...FOUNDS, "--data", "/node"]);
@@ -177,7 +177,7 @@ Deno.test("a node comes back with its folder, and a disk that fails is its end",
   ]);
 });
 
-Deno.test("the folder of a secured cluster opens a secured node, and one of a backup has to be told", async () => {
+Deno.test("a secured data directory starts secured, and a restored one needs --secure", async () => {
   const machines = new SimulatedMachines();
   const secure = ["--makeMasterOnError", "--secure"];
   const founder = await machines.node(1, [...AT, ...secure, "--data", "/first"]);

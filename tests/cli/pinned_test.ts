@@ -84,7 +84,7 @@ Deno.test("lock: another cluster at the address ends the lock at once, and CMD, 
   });
 });
 
-Deno.test("lock: who waits for a lock does not wait on in another cluster", async () => {
+Deno.test("lock: a waiter does not keep waiting in another cluster", async () => {
   await using place = await Place.make();
   // It dies with its node: nobody can release it.
   await place.node.lock("job");
@@ -135,7 +135,7 @@ Deno.test("watch and members --watch end with the member, and never go on elsewh
   }
 });
 
-Deno.test("a client passes a stranger by while a member of its cluster answers", async () => {
+Deno.test("a client skips another cluster's node while a member of its own answers", async () => {
   await using first = await found({ name: "ada" });
   const killable = new KillablePorts();
   const second = await startNode(killable, {

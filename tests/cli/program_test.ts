@@ -2,7 +2,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { Child, PROGRAM } from "./child.ts";
 import { run } from "./harness.ts";
 
-Deno.test("an answer that could not be written is a failure, but no other than there was", async () => {
+Deno.test("a failed write makes a command fail, but keeps an earlier exit code", async () => {
   const full = { failure: "the disk is full" };
   const cannot = "Cannot write: the disk is full";
   const { code, err } = await run(["version"], full);
@@ -11,13 +11,13 @@ Deno.test("an answer that could not be written is a failure, but no other than t
   assertEquals([wrong.code, JSON.parse(wrong.err.split("\n")[1] ?? "").message], [2, cannot]);
 });
 
-Deno.test("a command ends of a signal that came before it began, a node hears it itself", async () => {
+Deno.test("an early signal ends a command before it starts, but a node handles it itself", async () => {
   const early = { earlySignal: "SIGTERM" };
   assertEquals(await run(["version"], early), { code: 143, out: "", err: "" });
   assertEquals((await run(["--http-name", "x"], early)).code, 2);
 });
 
-Deno.test("errors are JSON when JSON was asked for, in whatever words", async () => {
+Deno.test("errors are JSON for every spelling of --json", async () => {
   const table: [typed: string, isJson: boolean][] = [
     ["members --odd", false],
     ["members --odd --json", true],
@@ -39,7 +39,7 @@ Deno.test("errors are JSON when JSON was asked for, in whatever words", async ()
   }
 });
 
-Deno.test("flags of all commands may stand before one, and what is for others behind --", async () => {
+Deno.test("common flags may precede the command, and arguments after -- are not flags", async () => {
   const table: [typed: string, says: string][] = [
     ["--timeout 5s --json version extra", 'Unknown flag "--timeout"'],
     ["--json=true version extra", 'Unexpected argument "extra"'],
@@ -57,7 +57,7 @@ Deno.test("flags of all commands may stand before one, and what is for others be
 
 const isPosix = Deno.build.os !== "windows";
 
-Deno.test("an argument that is not text is refused, wherever it stands", async () => {
+Deno.test("an argument with invalid UTF-8 is refused in any position", async () => {
   for (
     const typed of [
       ["kv", "put", "\ufffd", "1"],
@@ -78,7 +78,7 @@ Deno.test("an argument that is not text is refused, wherever it stands", async (
 });
 
 Deno.test({
-  name: "bytes that are not text are refused as they come from a shell, in arguments and variables",
+  name: "invalid UTF-8 from a shell is refused in arguments and variables",
   ignore: !isPosix,
   async fn() {
     const [deno = "", , , main = ""] = PROGRAM;

@@ -83,7 +83,7 @@ Deno.test("logs show what workers wrote, and go on with what comes", async () =>
   assertEquals((await following.done).code, 0);
 });
 
-Deno.test("a person who calls a worker that ends is told where to look, and that it may be done", async () => {
+Deno.test("a call to a crashing worker says where to look, and that it may have run", async () => {
   await using ada = await found({ name: "ada" });
   await ada.serve("odd", ODD);
   const { code, err } = await run(["call", "odd", '"crash"', "--clusterip", ada.address]);
@@ -93,7 +93,7 @@ Deno.test("a person who calls a worker that ends is told where to look, and that
   ]]);
 });
 
-Deno.test("what workers say of themselves is shown where people look", async () => {
+Deno.test("what workers report about themselves appears in the commands' output", async () => {
   await using ada = await found({ name: "ada" });
   const ready = { type: "ready", version: "1.4", description: "Greets whoever calls" };
   const command = ["sh", "-c", `echo '${JSON.stringify(ready)}'; exec cat >/dev/null`];

@@ -2,7 +2,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { inFolder } from "../support/in_folder.ts";
 import { found, run } from "./harness.ts";
 
-Deno.test("a person sees how far a rehearsal, a backup and a restore are, a program does not", async () => {
+Deno.test("rehearse, backup and restore show progress only on a terminal", async () => {
   let now = 0;
   const slow = { clock: { now: () => now += 300 } };
   const seen = { isTerminal: true, ...slow };

@@ -3,7 +3,7 @@ import { parseAddress } from "../../lib/core/mod.ts";
 import { durableCluster, type DurableNode } from "../support/durable_node.ts";
 import { startProgram } from "./harness.ts";
 
-Deno.test("kv watch ends with COMPACTED when its cluster was forced on, and shows nothing behind the gap", async () => {
+Deno.test("kv watch ends with COMPACTED after a forced new cluster, and shows nothing past the gap", async () => {
   const all = await durableCluster(3);
   const [first, second, third] = all as [DurableNode, DurableNode, DurableNode];
   const { address } = third.node;

@@ -69,7 +69,7 @@ Deno.test("each fault is read from its own flag", () => {
   });
 });
 
-Deno.test("a fault that nobody can mean is told what its flag looks like", () => {
+Deno.test("an invalid fault's error shows the flag's format", () => {
   const [moment, lasting] = ["N@T or N@T+D, like 3@10s+5s", "N@T+D, like 2@5s+10s"];
   const parts = "A,B/C,D@T+D, like 1,2/3,4,5@10s+10s";
   const table: [typed: string, says: string][] = [
@@ -100,7 +100,7 @@ Deno.test("a fault that nobody can mean is told what its flag looks like", () =>
   for (const [typed, says] of table) assertEquals(planned(typed), says);
 });
 
-Deno.test("only one that is away can join, and those that are there can be told apart", () => {
+Deno.test("only an absent member can join, and faults must name distinct, existing members", () => {
   const there = (member: number, at: string, free: number) =>
     `Member ${member} already exists at ${at}: give a new member a new number, like ` +
     `${free}@${at}`;

@@ -112,7 +112,7 @@ Deno.test("a program that serves nothing ends before another takes its place", a
   await Deno.remove(folder);
 });
 
-Deno.test("a file with a mistake and a program that is no good change nothing, and say why", async () => {
+Deno.test("an invalid file or failing program changes nothing, and says why", async () => {
   await using ada = await serving({ odd: { command: COMMAND } });
   await ada.node.line(/odd#1 is ready/);
   await ada.write({ odd: { comand: COMMAND } });
@@ -154,7 +154,7 @@ Deno.test("the log tells what operators had done, and a failed reload what the w
   await Deno.remove(folder, { recursive: true });
 });
 
-Deno.test("--config is about a node that was started with a file", async () => {
+Deno.test("--config needs a node that was started with a services file", async () => {
   await using ada = await found({ name: "ada" });
   const at = ["--clusterip", ada.address];
   assertStringIncludes((await run(["reload", "--config", ...at])).err, "started without a file");

@@ -147,7 +147,7 @@ Deno.test("a node that is started with another cluster's token keeps its own cer
   });
 });
 
-Deno.test("a backup of a secured cluster has no secrets, and is not opened without a word", async () => {
+Deno.test("a secured cluster's backup has no secrets, and never starts unsecured by default", async () => {
   await inFolder(async (folder) => {
     const founder = await started([...FOUND, "--data", `${folder}/ada`]);
     await founder.line(/admin\.token grants full access/);
@@ -183,7 +183,7 @@ Deno.test("a backup of a secured cluster has no secrets, and is not opened witho
   });
 });
 
-Deno.test("a plain cluster's folder is not secured in its place, and says how it can be", async () => {
+Deno.test("an unsecured data directory cannot be secured in place, and the error says what to do", async () => {
   await inFolder(async (folder) => {
     const data = ["--data", `${folder}/ada`];
     const plain = await started([...NODE, "--makeMasterOnError", ...data]);

@@ -31,7 +31,7 @@ Deno.test("serve waits for a cluster, joins it without a vote, serves, and leave
   assertEquals((await failureOf(ada.call("odd", null, { timeoutMs: 1 }))).code, "UNAVAILABLE");
 });
 
-Deno.test("a node that votes serves the programs of a file, each behind those that it comes after", async () => {
+Deno.test("a voter serves the programs of a file, in dependency order", async () => {
   const file = await Deno.makeTempFile({ suffix: ".json" });
   const programs = {
     second: { command: COMMAND, after: ["first"] },

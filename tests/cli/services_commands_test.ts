@@ -84,7 +84,7 @@ Deno.test("services, stats and policy, asked of a node of two", async (t) => {
     assertEquals((await run(["policy", "list", ...at])).out, "No service has a policy");
   });
 
-  await t.step("what makes no sense is refused, and the nearest is named", async () => {
+  await t.step("invalid input is refused, with the closest name", async () => {
     const wrong = await run(["policy", "set", "greet", '{"idempotant":1}', ...at]);
     assertStringIncludes(wrong.err, 'did you mean "idempotent"?');
     assertStringIncludes((await run(["services", "gret", ...at])).err, 'did you mean "greet"?');

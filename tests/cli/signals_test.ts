@@ -8,7 +8,7 @@ Deno.test("a process that a signal ended has the exit code that shells tell", ()
 });
 
 Deno.test({
-  name: "signals are told by their names, those that were chosen, and no longer than wanted",
+  name: "only the chosen signals are delivered, by name, until listening stops",
   ignore: Deno.build.os === "windows",
   fn() {
     const table: [which: SignalChoice | undefined, heard: string[]][] = [

@@ -24,7 +24,7 @@ function rowsOf(out: string): Map<string, string> {
   );
 }
 
-Deno.test("status shows a person what agreement comes to in rows of its own, where there is any", async () => {
+Deno.test("the status table has rows for lag and state, on nodes with a replica", async () => {
   await using node = await found({ name: "ada" });
   await using other = await joinThrough(node, { name: "eve", voter: false });
   const rows = rowsOf((await run(["status", "--clusterip", node.address])).out);

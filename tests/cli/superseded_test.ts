@@ -16,7 +16,7 @@ async function rows(address: string, ...flags: string[]): Promise<Row[]> {
   return JSON.parse(out).members;
 }
 
-Deno.test("a member that came back to its name and address is one row, and its earlier lives are with --all", async () => {
+Deno.test("a member that returns with its name and address is one row, and --all shows earlier ones", async () => {
   await using cluster = new LocalCluster();
   const [first] = await cluster.start("first", "second");
   assert(first);

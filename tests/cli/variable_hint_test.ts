@@ -15,7 +15,7 @@ const FLAGS = [
   { name: "json", summary: "" },
 ];
 
-Deno.test("a variable counts as unread when its flag is not given and nobody may read it", () => {
+Deno.test("a variable is unread if its flag is absent and reading it is not permitted", () => {
   const unread = (typed: string[], mayRead?: (name: string) => boolean) =>
     unreadFlags(
       { ...mayRead === undefined ? {} : { mayReadVariable: mayRead } } as CommandContext,

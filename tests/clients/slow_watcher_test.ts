@@ -3,7 +3,7 @@ import { Client, ClusterError } from "../../scripts/clients/muster.mjs";
 import { eventually } from "../support/eventually.ts";
 import { WatchedMember } from "./watched_member.ts";
 
-Deno.test("a program in JavaScript that does not read what it watches has an error", async () => {
+Deno.test("a JavaScript program that does not read its watch gets an error", async () => {
   await using member = new WatchedMember(1_100);
   const events = new Client(member.address).watch();
   assertEquals((await events.next()).value?.type, "watch");

@@ -5,7 +5,7 @@ import { errorAnswer } from "../../lib/http/answers.ts";
 import { readHttpPlan } from "../../lib/http/http_part.ts";
 import { pageAnswer } from "../../lib/http/page_files.ts";
 
-Deno.test("an error says by its status and headers what a program can do", async () => {
+Deno.test("an error's status and headers tell the client what to do", async () => {
   const table: [code: ErrorCode, status: number, asksForToken: boolean, retry: string | null][] = [
     ["BAD_REQUEST", 400, false, null],
     ["TOKEN_INVALID", 401, true, null],
@@ -23,7 +23,7 @@ Deno.test("an error says by its status and headers what a program can do", async
   assertEquals((await errorAnswer(new ClusterError("TIMEOUT", "m")).json()).code, "TIMEOUT");
 });
 
-Deno.test("nobody is told to try again what may have been done", async () => {
+Deno.test("an in-doubt request never gets a status that invites a retry", async () => {
   const table: [code: ErrorCode, status: number][] = [
     ["NO_QUORUM", 504],
     ["SHUTTING_DOWN", 504],
@@ -36,7 +36,7 @@ Deno.test("nobody is told to try again what may have been done", async () => {
   }
 });
 
-Deno.test("the page has the members that are of interest before its script runs", async () => {
+Deno.test("the page prerenders the relevant members", async () => {
   const member = { state: "alive", role: "voter", address: "a:1" };
   const members = [
     { ...member, name: "ada" },
@@ -58,7 +58,7 @@ Deno.test("the page has the members that are of interest before its script runs"
   assertEquals(nobody.includes('data-level="unknown"'), true);
 });
 
-Deno.test("HTTP is spoken on this machine, unless a proxy is named", () => {
+Deno.test("HTTP listens only on loopback, unless a proxy is named", () => {
   const table: [text: string, names: string[], address: string | undefined][] = [
     ["9000", [], "127.0.0.1:9000"],
     ["0", [], "127.0.0.1:0"],

@@ -38,7 +38,7 @@ function pool() {
 /** The link of a token, for a request that is over at once. */
 const linkOf = (clients: ClientPool, token?: string) => clients.use(token, (client) => client);
 
-Deno.test("requests with one token share a link, and nobody else's", async () => {
+Deno.test("requests share a connection only with the same token", async () => {
   const { clients } = pool();
   const ada = await linkOf(clients, "ada");
   assertStrictEquals(await linkOf(clients, "ada"), ada);
@@ -47,7 +47,7 @@ Deno.test("requests with one token share a link, and nobody else's", async () =>
   clients.stop();
 });
 
-Deno.test("a link that nobody uses is closed, and one that streams go over is not", async () => {
+Deno.test("an idle connection is closed, unless it feeds streams", async () => {
   const { clock, open, watched, clients } = pool();
   const idle = await linkOf(clients, "idle");
   const stream = await linkOf(clients, "stream");
@@ -62,7 +62,7 @@ Deno.test("a link that nobody uses is closed, and one that streams go over is no
   assertEquals(open.size, 0);
 });
 
-Deno.test("a link that has ended is not used again, nor one that never came about", async () => {
+Deno.test("a closed or failed connection is not reused", async () => {
   const { open, clients } = pool();
   const first = await linkOf(clients, "ada");
   await first.close();
@@ -78,7 +78,7 @@ Deno.test("a link that has ended is not used again, nor one that never came abou
   failing.stop();
 });
 
-Deno.test("links are looked at while there are any, and after a rest again", async () => {
+Deno.test("the idle timer runs only while there are connections", async () => {
   const { clock, open, clients } = pool();
   for (let round = 0; round < 2; round++) {
     await linkOf(clients, "ada");
@@ -92,7 +92,7 @@ Deno.test("links are looked at while there are any, and after a rest again", asy
   assertEquals(clock.due, []);
 });
 
-Deno.test("a link stays open for a call that takes longer than links may be idle", async () => {
+Deno.test("a connection stays open for a call that outlasts the idle timeout", async () => {
   const { clock, open, clients } = pool();
   const reply = Promise.withResolvers<string>();
   const called = clients.use("ada", () => reply.promise);
@@ -106,7 +106,7 @@ Deno.test("a link stays open for a call that takes longer than links may be idle
   assertEquals(open.size, 0);
 });
 
-Deno.test("so many tokens have links at most: the one that was used last stays", async () => {
+Deno.test("connections are bounded, and the least recently used idle one is evicted", async () => {
   const { open, watched, clients } = pool();
   const first = await linkOf(clients, "0");
   watched.add(first);
@@ -119,7 +119,7 @@ Deno.test("so many tokens have links at most: the one that was used last stays",
   clients.stop();
 });
 
-Deno.test("a client that comes with one token more takes no link from those that are in use", async () => {
+Deno.test("a new token cannot evict a busy connection", async () => {
   const { open, clients } = pool();
   const ends = Promise.withResolvers<void>();
   const tokens = Array.from({ length: HTTP_TOKENS }, (_, token) => String(token));
@@ -132,7 +132,7 @@ Deno.test("a client that comes with one token more takes no link from those that
   clients.stop();
 });
 
-Deno.test("a client that shows a wrong token opens no link, and takes the place of none", async () => {
+Deno.test("an invalid token neither opens nor evicts a connection", async () => {
   const { open, clients } = pool();
   for (let token = 0; token < HTTP_TOKENS; token++) await linkOf(clients, String(token));
   const before = [...open];
@@ -141,7 +141,7 @@ Deno.test("a client that shows a wrong token opens no link, and takes the place 
   clients.stop();
 });
 
-Deno.test("a request that comes while the node stops opens no link", async () => {
+Deno.test("a request during shutdown opens no connection", async () => {
   const { open, clients } = pool();
   clients.stop();
   const refused = await assertRejects(() => linkOf(clients), ClusterError);

@@ -13,7 +13,7 @@ const numbersSince = (log: EventLog, id: string | undefined) => {
   return [events.map(({ event }) => event["number"]), isWhole];
 };
 
-Deno.test("a reader gets what came behind its last event", () => {
+Deno.test("a reader gets the events after its last one", () => {
   const log = logOf(3);
   assertEquals(log.last, "run.3");
   assertEquals(numbersSince(log, "run.1"), [[2, 3], true]);
@@ -21,14 +21,14 @@ Deno.test("a reader gets what came behind its last event", () => {
   assertEquals(numbersSince(log, undefined), [[1, 2, 3], true]);
 });
 
-Deno.test("an id of another run, of the future or of nobody gets all, and hears that", () => {
+Deno.test("a foreign, future or invalid id gets all events, marked incomplete", () => {
   const log = logOf(2);
   for (const id of ["other.1", "run.3", "run", "", "run.-1", "run.1.5"]) {
     assertEquals(numbersSince(log, id), [[1, 2], false], id);
   }
 });
 
-Deno.test("the oldest events are forgotten, and a reader that missed them hears that", () => {
+Deno.test("old events are evicted, and a reader that missed them is told", () => {
   const log = logOf(EVENTS_KEPT + 2);
   assertEquals(log.since(undefined).events.length, EVENTS_KEPT);
   assertEquals(log.since(undefined).isWhole, false);

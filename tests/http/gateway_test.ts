@@ -81,7 +81,7 @@ Deno.test("the views are the documents that the commands print", async (t) => {
 Deno.test("keys are read and written as by the commands", async (t) => {
   await using cluster = await pair();
   const kv = `${cluster.url}/api/v1/kv`;
-  await t.step("written, read, and written when nobody else did", async () => {
+  await t.step("write, read and conditional write", async () => {
     const put = await ask(`${kv}/colour`, "PUT", "blue");
     assertEquals(put.status, 200);
     const got = await ask(`${kv}/colour`);
@@ -93,7 +93,7 @@ Deno.test("keys are read and written as by the commands", async (t) => {
     const second = await ask(`${kv}/colour`, "PUT", "new", { "If-None-Match": "*" });
     assertEquals(second.status, 412);
   });
-  await t.step("watched by who has a revision", async () => {
+  await t.step("long poll from a known revision", async () => {
     const known = (await ask(`${kv}/colour`)).headers.get("etag") as string;
     const get = (query: string, tag = known) =>
       fetch(`${kv}/colour${query}`, { headers: { "If-None-Match": tag } });
@@ -139,7 +139,7 @@ Deno.test("keys are read and written as by the commands", async (t) => {
     assertEquals((await ask(`${kv}?prefix=a`, "DELETE")).body.deleted, 2);
     assertEquals((await ask(kv, "DELETE")).status, 400);
   });
-  await t.step("what would become something else is refused", async () => {
+  await t.step("input that would be altered is refused", async () => {
     const put = (body: BodyInit) => fetch(`${kv}/n`, { method: "PUT", headers: JSON_TYPE, body });
     const bodies: [BodyInit, number, RegExp][] = [
       ["9007199254740993", 400, /9007199254740993 would become 9007199254740992/],
@@ -181,7 +181,7 @@ Deno.test("a call goes in and its reply comes out, or its error", async () => {
   assertEquals((await call("slow?timeout=soon")).status, 400);
 });
 
-Deno.test("a node says whether it lives, and whether it is of use", async () => {
+Deno.test("a node reports liveness and readiness", async () => {
   await using cluster = await pair();
   const live = await fetch(`${cluster.url}/livez`);
   assertEquals([live.status, await live.text()], [200, "ok\n"]);
@@ -189,7 +189,7 @@ Deno.test("a node says whether it lives, and whether it is of use", async () => 
   assertEquals((await ask(`${cluster.url}/readyz`)).body, { ready: true, reasons: [] });
 });
 
-Deno.test("a node that looks for its cluster lives, and is of no use yet", async () => {
+Deno.test("a joining node is live but not ready", async () => {
   const http = httpOfNode();
   const [one = 0, other = 0] = freePorts(2);
   const join = [one, other].map((port) => ({ host: "127.0.0.1", port }));
@@ -255,7 +255,7 @@ Deno.test("a client that speaks HTTP to the cluster's own port is told where the
   await bare.leave();
 });
 
-Deno.test("a request that makes no sense is refused, and says what would", async () => {
+Deno.test("an invalid request is refused with a hint", async () => {
   await using cluster = await pair();
   const kv = "/api/v1/kv";
   const table: [method: string, path: string, headers: object, words: RegExp][] = [
@@ -288,7 +288,7 @@ Deno.test("a request that makes no sense is refused, and says what would", async
   await head.body?.cancel();
 });
 
-Deno.test("a plain cluster is not opened over HTTP to other machines, unless that is wished", async () => {
+Deno.test("an unsecured cluster serves HTTP to other machines only if allowed explicitly", async () => {
   const start = (insecure: boolean) => {
     const options = { port: 0, join: [NOBODY], makeMasterOnError: true, insecure };
     const http = httpOfNode([], "0.0.0.0");

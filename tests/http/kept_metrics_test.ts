@@ -45,7 +45,7 @@ function gateway() {
   };
 }
 
-Deno.test("a scrape soon after another is answered at once, and with the same", async () => {
+Deno.test("a scrape soon after another gets the cached page synchronously", async () => {
   const { clock, scrape } = gateway();
   const first = await scrape("ada");
   for (let again = 1; again <= 2; again++) {
@@ -61,7 +61,7 @@ Deno.test("a scrape soon after another is answered at once, and with the same", 
   assertEquals(await (await scrape("ada")).text(), "n1 3");
 });
 
-Deno.test("a page that is kept is for those alone who might ask for it", async () => {
+Deno.test("a cached page is served only to authorized requests", async () => {
   const { revoke, scrape } = gateway();
   await (await scrape("ada")).text();
   const status = async (...args: Parameters<typeof scrape>) => (await scrape(...args)).status;

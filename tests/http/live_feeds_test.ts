@@ -6,7 +6,7 @@ import { MEMBERS_PAUSE_MS, NUMBERS_MS, STREAM_WAITING_BYTES } from "../../lib/ht
 import { encodedEvent, EventStream, LiveFeeds } from "../../lib/http/live_feeds.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 
-Deno.test("what happens while a stream begins is told to it", async () => {
+Deno.test("a stream gets the events that occur while it opens", async () => {
   const clock = new ManualClock();
   const feeds = new LiveFeeds(clock, new EventLog("run"));
   const never = new Promise<never>(() => {});
@@ -73,7 +73,7 @@ async function told(): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, 0));
 }
 
-Deno.test("numbers are told again and again while somebody reads, and members once for many changes", async () => {
+Deno.test("statistics repeat while there is a reader, and member changes are batched", async () => {
   const { clock, feeds, client, reader, until } = await feeding();
   assertEquals(await until("numbers"), ["members", "numbers"]);
   for (let round = 0; round < 2; round++) {
@@ -94,7 +94,7 @@ Deno.test("numbers are told again and again while somebody reads, and members on
   assertEquals([clock.due, feeds.isWatched(client), feeds.streams], [[], false, 0]);
 });
 
-Deno.test("a stream that cannot begin takes nobody's place, and those of a node that ends hear why", async () => {
+Deno.test("a failed open frees its slot, and stopping ends streams with an error", async () => {
   const { clock, feeds, caller, until } = await feeding();
   const ask = () => Promise.reject(new Error("the link has ended"));
   await assertRejects(() => feeds.open({ ...caller, ask }, undefined));
@@ -106,7 +106,7 @@ Deno.test("a stream that cannot begin takes nobody's place, and those of a node 
   assertEquals([feeds.streams, clock.due], [0, []]);
 });
 
-Deno.test("a reader that falls so far behind is given up, and may read what was sent before", async () => {
+Deno.test("a slow reader is disconnected, and still gets what was buffered", async () => {
   let closed = 0;
   const stream = new EventStream(() => closed++);
   const half = new Uint8Array(STREAM_WAITING_BYTES / 2);
@@ -122,7 +122,7 @@ Deno.test("a reader that falls so far behind is given up, and may read what was 
   assertEquals((await new Response(stream.body).bytes()).length, STREAM_WAITING_BYTES);
 });
 
-Deno.test("a reader that has read all gets an event of any size, and not two", () => {
+Deno.test("a caught-up reader accepts one event of any size, but not two", () => {
   let closed = 0;
   const stream = new EventStream(() => closed++);
   stream.send(new Uint8Array(STREAM_WAITING_BYTES + 1));
@@ -139,7 +139,7 @@ Deno.test("a reader that goes ends its stream once", async () => {
   assertEquals(closed, 1);
 });
 
-Deno.test("an event is a few lines, and has its number when it has one", () => {
+Deno.test("an encoded event includes its id if it has one", () => {
   const text = (id?: string) => new TextDecoder().decode(encodedEvent("members", { a: 1 }, id));
   assertEquals(text(), 'event: members\ndata: {"a":1}\n\n');
   assertEquals(text("run.7"), 'id: run.7\nevent: members\ndata: {"a":1}\n\n');

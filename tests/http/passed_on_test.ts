@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { Gateway } from "../../lib/http/gateway.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 
-Deno.test("what a request says is what the node is asked", async () => {
+Deno.test("request parameters are passed on to the node", async () => {
   const asked: Record<string, unknown>[] = [];
   const client = {
     node: { id: "n1" },

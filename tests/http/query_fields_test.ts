@@ -42,7 +42,7 @@ Deno.test("a query with a field that is not known is refused, and what is known 
     });
   }
   assertEquals(await node.kv.get("a"), undefined);
-  await t.step("the page and the health take what others add", async () => {
+  await t.step("the console and health routes ignore unknown parameters", async () => {
     for (const path of ["/", "/assets/page.js", "/livez", "/readyz"]) {
       assertEquals(await statusOf(`${http.url}${path}?utm_source=a&_=1`), 200, path);
     }

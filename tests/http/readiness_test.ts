@@ -33,7 +33,7 @@ Deno.test("a node is ready when it is a member that a majority answers", async (
   }
 });
 
-Deno.test("however often a node is asked, the majority is asked now and then", async () => {
+Deno.test("frequent readiness checks share one quorum read", async () => {
   const { clock, timeouts, readiness } = nodeIn("member", "a");
   const ask = async (at: number) => {
     clock.time = at;

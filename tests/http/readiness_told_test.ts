@@ -35,7 +35,7 @@ function gateway(
   };
 }
 
-Deno.test("why a node is of no use names members, and so is for those alone who show a token", async () => {
+Deno.test("readiness messages name members, so they need a token", async () => {
   const all = JSON.stringify({ ready: false, reasons: [REASON] });
   const codes = JSON.stringify({ ready: false, reasons: [{ code: "NO_QUORUM" }] });
   const ask = gateway();
@@ -48,12 +48,12 @@ Deno.test("why a node is of no use names members, and so is for those alone who 
   assertEquals(String((await gateway({ isSecured: false })("/readyz"))[1]).trim(), all);
 });
 
-Deno.test("a node that is late to everything says that it hardly lives", async () => {
+Deno.test("/livez fails when the event loop lags", async () => {
   assertEquals(await gateway({ lagMs: LIVE_LAG_MS - 1 })("/livez"), [200, "ok\n"]);
   assertEquals(await gateway({ lagMs: LIVE_LAG_MS })("/livez"), [503, "late\n"]);
 });
 
-Deno.test("so many requests are answered at once, and whether the node lives beside them", async () => {
+Deno.test("requests in flight are bounded, and /livez is exempt", async () => {
   const answers = Promise.withResolvers<void>();
   const ask = gateway({ isSecured: false, whole: answers.promise });
   const asked = Array.from({ length: HTTP_REQUESTS }, () => ask("/metrics"));

@@ -9,7 +9,7 @@ function faultOf(host: string, version: 1 | 2, guard = GUARD) {
   return guard.hostFault(new URL(`http://${host}/`).host, headers);
 }
 
-Deno.test("a request is for a host that is ours, with our port", async (t) => {
+Deno.test("a request must name an allowed host and port", async (t) => {
   const ours = ["127.0.0.1:8080", "localhost:8080", "[::1]:8080", "LOCALHOST:8080"];
   const named = ["muster.example", "other.example:444", "plain.example:80"];
   for (const host of [...ours, ...named]) {
@@ -31,14 +31,14 @@ Deno.test("a request is for a host that is ours, with our port", async (t) => {
       }
     });
   }
-  await t.step("not when :authority and Host differ, and one is another's", () => {
+  await t.step(":authority and Host must both be allowed", () => {
     const [ours, other] = ["127.0.0.1:8080", "evil.example"];
     assertEquals(GUARD.hostFault(ours, new Headers({ host: other }))?.code, "FORBIDDEN");
     assertEquals(GUARD.hostFault(other, new Headers({ host: ours }))?.code, "FORBIDDEN");
   });
 });
 
-Deno.test("on port 80 a host has no port, or that", () => {
+Deno.test("on port 80, the host's port is optional", () => {
   const guard = new RequestGuard(80, []);
   for (const host of ["localhost", "localhost:80"]) {
     assertEquals([faultOf(host, 1, guard), faultOf(host, 2, guard)], [undefined, undefined]);
@@ -65,7 +65,7 @@ const REQUESTS: [what: string, method: string, Record<string, string>, code: str
     ["a page that asks whether it may", "OPTIONS", { origin: "http://a.example" }, "FORBIDDEN"],
   ];
 
-Deno.test("pages of other sites may not use the interface for programs", async (t) => {
+Deno.test("other sites cannot use the API", async (t) => {
   for (const [what, method, headers, code] of REQUESTS) {
     await t.step(what, () => {
       assertEquals(GUARD.siteFault(new Request(URL_ASKED, { method, headers }))?.code, code);

@@ -51,7 +51,7 @@ Deno.test("a stream begins with the members, tells what happens, and resumes wit
   assertEquals(await second.next(), undefined);
 });
 
-Deno.test("so many streams are open at once, and more are refused", async () => {
+Deno.test("concurrent streams are bounded", async () => {
   const { node, url } = await founder();
   const wanted = Array.from({ length: 300 }, () => EventReader.open(url));
   const streams = await Promise.all(wanted);
@@ -71,7 +71,7 @@ Deno.test("so many streams are open at once, and more are refused", async () => 
   await node.leave();
 });
 
-Deno.test("in a secured cluster a request may do what its token may, for as long", async () => {
+Deno.test("in a secured cluster a request has its token's rights, while the token is valid", async () => {
   await inFolder(async (folder) => {
     const found = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
     const own = ["--myport", "0", "--profile", "local", "--data", `${folder}/ada`, "--http", "0"];

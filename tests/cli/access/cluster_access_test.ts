@@ -11,7 +11,7 @@ function commandOf(name: string, ...flags: Flag[]): Command {
   return { name, flags } as unknown as Command;
 }
 
-Deno.test("a command that asks a cluster can say who asks, unless it has a token of its own", () => {
+Deno.test("client commands get the access flags, unless they declare their own --token", () => {
   const names = (command: Command) => flagsOf(command).map(({ name }) => name);
   assertEquals(names(commandOf("members", CLUSTER_FLAG)), ["clusterip", "token", "context"]);
   assertEquals(names(commandOf("login", CLUSTER_FLAG, TOKEN)), ["clusterip", "token"]);
@@ -19,7 +19,7 @@ Deno.test("a command that asks a cluster can say who asks, unless it has a token
   assertEquals(names(commandOf("", CLUSTER_FLAG)), ["clusterip"]);
 });
 
-Deno.test("members of a login are gone through where nobody named others", () => {
+Deno.test("a login's members are the default for --clusterip", () => {
   const flags = [CLUSTER_FLAG, { ...TOKEN, isRepeatable: true }];
   const reached = (typed: string[], addresses: string[]) =>
     withAddresses(parseFlags(typed, flags), addresses).texts("clusterip");
@@ -30,7 +30,7 @@ Deno.test("members of a login are gone through where nobody named others", () =>
   assertEquals([args.texts("token"), args.positionals], [["x"], ["key"]]);
 });
 
-Deno.test("no login is looked for where none is meant", async () => {
+Deno.test("logins are not read with --context none, or for a command that needs no cluster", async () => {
   const members = commandOf("members", CLUSTER_FLAG);
   let looked = 0;
   const context = { environment: () => void looked++ } as unknown as CommandContext;

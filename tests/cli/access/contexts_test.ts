@@ -35,7 +35,7 @@ class Machine {
   };
 }
 
-Deno.test("logins are kept where this person's configuration is", () => {
+Deno.test("logins are stored in the user's configuration directory", () => {
   const table: [variables: Record<string, string>, path: string | undefined][] = [
     [{ HOME: "/ada" }, FILE],
     [{ HOME: "/ada", XDG_CONFIG_HOME: "/etc/ada" }, "/etc/ada/muster.contexts.json"],
@@ -74,7 +74,7 @@ Deno.test("without permission to read the logins there are none, and a damaged f
   }
 });
 
-Deno.test("what is kept is read again, by this person alone", async () => {
+Deno.test("saved logins round-trip, in an owner-only file", async () => {
   const home = { HOME: "/ada" };
   for (const clusters of [{ contexts: { shop: SHOP } }, { current: "shop", contexts: {} }]) {
     const machine = new Machine(home);

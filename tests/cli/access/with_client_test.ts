@@ -22,7 +22,7 @@ Deno.test("without --timeout a command gets past any number of silent addresses"
   assertEquals((await street.comesTo(asked))[0], "node40");
 });
 
-Deno.test("an answer has what is left of the command's time, or its own where that is not bounded", async () => {
+Deno.test("a request's timeout is the command's remaining time, or the per-request default", async () => {
   const left = async (typed: string[], time?: CommandTime) => {
     const street = new Street([{ afterMs: 20 }]);
     const context = { ports: () => street.ports } as unknown as CommandContext;
@@ -46,7 +46,7 @@ Deno.test("an answer has what is left of the command's time, or its own where th
   assertEquals(await left([], { wholeMs: 5_000, eachMs: 70 }), [0, 4_980, 1, 1, 1]);
 });
 
-Deno.test("without --clusterip this machine's usual node is asked, and of a list the first is meant", () => {
+Deno.test("--clusterip defaults to the local node, and a one-node command uses the first address", () => {
   const usual = [{ host: "127.0.0.1", port: DEFAULT_PORT }];
   const none = parseFlags([], CLIENT_FLAGS);
   assertEquals([membersOf(none), askedNodeOf(none)], [usual, usual]);

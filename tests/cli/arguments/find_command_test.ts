@@ -19,7 +19,7 @@ const CATALOG: Catalog = {
   aliases: { "ls": "members", "kv set": "kv put", "kv ls": "kv list", "show all": "kv list" },
 };
 
-Deno.test("other names of a command are those of its words, the longest first", () => {
+Deno.test("command aliases expand, longest match first", () => {
   const table: [typed: string, meant: string | undefined][] = [
     ["ls", "members"],
     ["ls --json", "members --json"],
@@ -36,7 +36,7 @@ Deno.test("other names of a command are those of its words, the longest first", 
   assertEquals(meantBy(CATALOG, []), undefined);
 });
 
-Deno.test("the first words name the command, and the others are for it", async () => {
+Deno.test("the first words select the command, and the rest are its arguments", async () => {
   const table: [typed: string, name: string, rest: string[]][] = [
     ["members --json", "members", ["--json"]],
     ["kv get a b", "kv get", ["a", "b"]],
@@ -49,7 +49,7 @@ Deno.test("the first words name the command, and the others are for it", async (
   }
 });
 
-Deno.test("the help of a command is there before its second word is known", async () => {
+Deno.test("help falls back to the parent of a missing or unknown subcommand", async () => {
   const table: [typed: string, name: string, rest: string[]][] = [
     ["kv", "kv", []],
     ["kv --help", "kv", ["--help"]],
@@ -62,7 +62,7 @@ Deno.test("the help of a command is there before its second word is known", asyn
   }
 });
 
-Deno.test("a person who types no command is told which one looks like it", async () => {
+Deno.test("an unknown command suggests the closest name", async () => {
   const few = "Too few arguments: muster kv KEY | muster kv --all";
   const table: [typed: string, says: string][] = [
     ["kv", few],

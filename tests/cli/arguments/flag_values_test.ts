@@ -25,7 +25,7 @@ function readAs<T>(read: (args: ReturnType<typeof parseFlags>) => T, ...texts: s
   }
 }
 
-Deno.test("a whole number is taken between its bounds, and they are said", () => {
+Deno.test("an integer must be within its bounds, which the error states", () => {
   const between = (text: string) => readAs((args) => integerOf(args, "x", 2, 10), text);
   assertEquals(["2", "3", "10", "010"].map(between), [2, 3, 10, 10]);
   for (const text of ["1", "11", "2.5", "-2", "+2", "two", " 3", "1e1", "99999999999999999"]) {
@@ -52,7 +52,7 @@ Deno.test("a flag that is not given has no value of any kind", () => {
   ], [undefined, undefined, undefined, undefined, undefined, {}, []]);
 });
 
-Deno.test("a duration is at most an hour, and a choice one of a few", () => {
+Deno.test("a duration is at most an hour, and a choice must be one of its values", () => {
   const duration = (text: string) => readAs((args) => durationOf(args, "x"), text);
   assertEquals(["1ms", "1h", "60m"].map(duration), [1, 3_600_000, 3_600_000]);
   assertEquals(duration("3600001ms"), 'Invalid --x "3600001ms": expected at most 1h');
@@ -64,7 +64,7 @@ Deno.test("a duration is at most an hour, and a choice one of a few", () => {
   ]);
 });
 
-Deno.test("a tag has a key of some length, and any value", () => {
+Deno.test("a tag's key has a length limit, and its value is free", () => {
   const longest = "k".repeat(TAG_KEY_CHARACTERS);
   const tags = (...texts: string[]) => readAs((args) => tagsOf(args, "x"), ...texts);
   assertEquals(tags("a=1,2", "b==", "c=", `${longest}=1`), {

@@ -178,7 +178,7 @@ const NEAREST: [typed: string, nearest: string | undefined][] = [
   ["insecure", undefined],
 ];
 
-Deno.test("what looks like no known word is not taken for one", () => {
+Deno.test("no suggestion is made for a word that resembles no known one", () => {
   for (const [typed, nearest] of NEAREST) assertEquals(nearestOf(typed, KNOWN), nearest, typed);
 });
 
@@ -209,7 +209,7 @@ for (const [typed, plain] of ALIKE) {
   });
 }
 
-Deno.test("every port there is is taken, from any free one to the last", () => {
+Deno.test("every port from 0 to 65535 is accepted", () => {
   for (const port of [0, 1, 8001, 65_534, 65_535]) {
     const args = parseFlags(["--myport", String(port)], FLAGS);
     assertEquals(portOf(args, "myport"), port);
@@ -276,7 +276,7 @@ Deno.test("a node without flags leaves every default to the node", () => {
   });
 });
 
-Deno.test("a choice takes no value from behind the end of the flags", () => {
+Deno.test("a choice flag does not take its value from after --", () => {
   const json = { name: "json", summary: "", choice: { names: ["o"], on: ["json"], off: ["text"] } };
   const said = (...args: string[]) =>
     assertThrows(() => withoutAliases(args, [json]), UsageError).message;

@@ -9,7 +9,7 @@ import {
 import { readCallRequest } from "../../../lib/cli/commands/call_command.ts";
 import { UsageError } from "../../../lib/cli/exit_code.ts";
 
-Deno.test("the place of a fault is the first character that cannot stand there", () => {
+Deno.test("a syntax error is located at the first invalid character", () => {
   const table: [text: string, at: number][] = [
     ["", 0],
     ["{a:1}", 1],
@@ -42,14 +42,14 @@ Deno.test("the place of a fault is the first character that cannot stand there",
   for (const [text, at] of table) assertEquals(jsonFaultAt(text), at, text);
 });
 
-Deno.test("no fault is found before the end of what is JSON", () => {
+Deno.test("valid JSON has no error position before its end", () => {
   fc.assert(
     fc.property(fc.json(), (text) => jsonFaultAt(text) === text.length),
     { numRuns: 300 },
   );
 });
 
-Deno.test("what the engine refuses has its fault within the text, or at its end", () => {
+Deno.test("input that JSON.parse rejects has an error position within it or at its end", () => {
   fc.assert(
     fc.property(
       fc.json(),
@@ -107,7 +107,7 @@ Deno.test("a long line is shown around its fault", () => {
   }
 });
 
-Deno.test("a file is read as its editor wrote it, and its fault is told by its place", () => {
+Deno.test("a file may have a byte order mark, and its errors give the position", () => {
   assertEquals(parseFile("a.json", '\ufeff{"a":1}'), { a: 1 });
   const twice = () => parseFile("a.json", '{"programs":{"greet":{},"greet":{}}}');
   assertThrows(twice, UsageError, 'a.json: The key "greet" appears twice in one object');

@@ -37,7 +37,7 @@ const CASES: readonly (readonly [typed: string, value: Json])[] = [
   ["[]", []],
 ];
 
-Deno.test("a value is JSON only if it would be written the same again, or is a document", () => {
+Deno.test("a value is JSON only if it round-trips or is a document", () => {
   for (const [typed, value] of CASES) assertEquals(readValue(typed, PLAIN), value, typed);
 });
 
@@ -48,7 +48,7 @@ Deno.test("get prints every scalar as put was given it", () => {
   }
 });
 
-Deno.test("text that only begins as JSON is an error that names the way out", () => {
+Deno.test("a value that only starts like JSON is an error that suggests --text", () => {
   for (const typed of ["{a:1}", "[draft] hello", '"open']) {
     const { message } = assertThrows(() => readValue(typed, PLAIN), UsageError);
     assertStringIncludes(message, "The value is not JSON");
@@ -63,7 +63,7 @@ Deno.test("flags make every value text, or JSON", () => {
   assertThrows(() => readValue("blue", JSON_VALUE), UsageError);
 });
 
-Deno.test("a number that would be kept as another is an error that names it", () => {
+Deno.test("a number that would lose precision is an error that names it", () => {
   const lossy = ["9007199254740993", "1e400", "-1e400", "1e-400", "0.1000000000000000000001"];
   for (const number of lossy) {
     for (const json of [`[${number}]`, `{"a":{"b":${number}}}`, ` [1, ${number} ]`]) {
@@ -79,7 +79,7 @@ Deno.test("a number that would be kept as another is an error that names it", ()
   }
 });
 
-Deno.test("a number that is only written otherwise is kept", () => {
+Deno.test("a number that only changes its notation is accepted", () => {
   const table: [typed: string, number: number][] = [
     ["0.1", 0.1],
     ["1.0", 1],
@@ -118,14 +118,14 @@ Deno.test("a value of - is the input without the line break at its end", async (
   }
 });
 
-Deno.test("reads are of now and of the master, unless a person says otherwise", () => {
+Deno.test("reads are current and linearizable, unless flags say otherwise", () => {
   const fields = (...typed: string[]) => readFields(parseFlags(typed, [REVISION_FLAG, STALE_FLAG]));
   assertEquals(fields(), {});
   assertEquals(fields("--revision", "0"), { revision: 0 });
   assertEquals(fields("--stale", "--revision=7"), { revision: 7, stale: true });
 });
 
-Deno.test("a command is about a key or all below a prefix, and not both", () => {
+Deno.test("a command takes a key or a prefix, but not both", () => {
   const selected = (...typed: string[]) =>
     selectorOf(parseFlags(typed, [{ name: "prefix", value: "P", summary: "" }]));
   assertEquals([selected(), selected("a"), selected("--prefix", "a/")], [

@@ -54,7 +54,7 @@ function bytesOf(nodes: number, seconds: number): number {
   });
 }
 
-Deno.test("what would fit is named in two digits, and only where something would", () => {
+Deno.test("suggested sizes have two significant digits, and appear only if they fit", () => {
   const enough = bytesOf(5_000, 60);
   assertEquals(saidWith(enough, 5_000, 60), undefined);
   for (const memory of [enough - 1, enough / 1.5, enough / 2, enough / 3]) {
@@ -96,7 +96,7 @@ Deno.test("what would fit is named in two digits, and only where something would
   );
 });
 
-Deno.test("a rehearsal that takes more than was reckoned ends before memory does", () => {
+Deno.test("a rehearsal that outgrows its estimate aborts before memory runs out", () => {
   let [kept, garbage, collections] = [0, 0, 0];
   const heap: Heap = {
     limitBytes: MEMORY_BYTES,

@@ -6,7 +6,7 @@ import { Child, PROGRAM, runProcess } from "../child.ts";
 
 const [DENO = "", ...RUN] = PROGRAM;
 
-Deno.test("a join that fails without --clusterip says that its variable is not looked at", async () => {
+Deno.test("a failed join without --clusterip says that its variable is ignored", async () => {
   const { code, err } = await runProcess("members", "--timeout", "500ms");
   // Where something listens at the usual port there is nothing to say.
   if (code !== 3) return;
@@ -14,7 +14,7 @@ Deno.test("a join that fails without --clusterip says that its variable is not l
   assertEquals(err.match(/MUSTER_/g)?.length, 1);
 });
 
-Deno.test("a port that is in use, and a flag that is missing, say so too", async () => {
+Deno.test("a port in use and a missing flag also hint at ignored variables", async () => {
   const missing = await runProcess("--force-new-cluster");
   assertEquals(missing.code, 2);
   assertStringIncludes(missing.err, "MUSTER_DATA is ignored without --allow-env");
@@ -43,7 +43,7 @@ Deno.test("a node that finds no cluster says which variables could have helped, 
   assertEquals(alone.err.match(/MUSTER_/g)?.length, 1);
 });
 
-Deno.test("a folder that may not be used is no matter of a variable; a restore without one is", async () => {
+Deno.test("a forbidden data directory gives no variable hint, but a missing --data does", async () => {
   const barred = await runProcess("--myport", "0", "--data", "/nowhere", "--makeMasterOnError");
   assertEquals([barred.code, barred.err.includes("MUSTER_")], [1, false]);
   const restore = await runProcess("restore", "state.backup");

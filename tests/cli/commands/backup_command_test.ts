@@ -5,7 +5,7 @@ import { SimulatedMachines } from "../simulated_machines.ts";
 
 const AT = ["--clusterip", "10.0.0.1"];
 
-Deno.test("a backup says of what revision it is, and never in what it writes", async () => {
+Deno.test("backup reports its revision, outside the backup data", async () => {
   const machines = new SimulatedMachines();
   await machines.node(1, [...AT, "--insecure", "--makeMasterOnError"]);
   const keys = Array.from({ length: 3 }, (_, at) => `key${at}`);
@@ -36,7 +36,7 @@ Deno.test("a backup says of what revision it is, and never in what it writes", a
   ]);
 });
 
-Deno.test("a person sees how much of a backup is written and read", async () => {
+Deno.test("backup and restore show progress", async () => {
   const machines = new SimulatedMachines();
   await machines.node(1, [...AT, "--insecure", "--makeMasterOnError"]);
   for (let key = 0; key < 4; key++) await machines.run(["kv", "put", `key${key}`, "x", ...AT]);
@@ -53,7 +53,7 @@ Deno.test("a person sees how much of a backup is written and read", async () => 
   }
 });
 
-Deno.test("a backup that is still compressed is told so, and not what cannot be read at all", async () => {
+Deno.test("restore recognizes a compressed backup", async () => {
   const machines = new SimulatedMachines();
   const restored = async (input: ReadableStream<Uint8Array>) => {
     const machine = { openInput: () => Promise.resolve({ bytes: input, isFile: false }) };

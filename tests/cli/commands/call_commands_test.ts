@@ -46,7 +46,7 @@ Deno.test("a call asks for what was typed, and prints the reply alone", async ()
   }
 });
 
-Deno.test("a service that a handler misses is not taken for the one that was called", async () => {
+Deno.test("a handler's own UNKNOWN_SERVICE is not blamed on the called service", async () => {
   const view = membersAnswer({ ada: "alive" }) as { members: object[] };
   const missing = refusal("UNKNOWN_SERVICE", 'No member offers a service "mail"');
   const answer = answering({
@@ -63,7 +63,7 @@ Deno.test("a service that a handler misses is not taken for the one that was cal
   }
 });
 
-Deno.test("policies are set, told and deleted, and listed page by page", async () => {
+Deno.test("policies are set, read, deleted and listed in pages", async () => {
   const changes: [args: string[], changed: boolean, request: object, says: string][] = [
     [["set", "greet", '{"retries":1}'], true, {
       ...{ op: "set", service: "greet", policy: { retries: 1 } },

@@ -13,7 +13,7 @@ import { type MachineProgram, SimulatedMachines, timeless } from "../simulated_m
 const PROGRAM = { program: "x", services: [], group: null, state: "running", workers: [] };
 const line = (text: string) => ({ at: 0, worker: 1, text, program: "x" });
 
-Deno.test("logs --follow goes on with what comes, also from a member that runs it later", async () => {
+Deno.test("logs --follow streams new lines, also from a member that starts the program later", async () => {
   const asked: unknown[][] = [];
   /** What each member has to say when it is asked for lines, one answer after another. */
   const told: Record<string, Said[][]> = {
@@ -67,7 +67,7 @@ async function serving() {
   return { machines, start, run, endOf };
 }
 
-Deno.test("ps --watch and top look again each second, until their time is over or a signal comes", async () => {
+Deno.test("ps --watch and top poll each second, until a timeout or signal", async () => {
   const { machines, start, run, endOf } = await serving();
   const since = machines.world.now;
   const timed = start("ps", "--watch", "--timeout", "2500ms", "--json");
@@ -86,7 +86,7 @@ Deno.test("ps --watch and top look again each second, until their time is over o
   ]);
 });
 
-Deno.test("kv watch has a line for each change of the keys that are meant, from when it is told", async () => {
+Deno.test("kv watch prints each change of the selected keys, from the given revision", async () => {
   const { machines, start, run, endOf } = await serving();
   await run("kv", "put", "color", "red");
   const all = start("kv", "watch");

@@ -5,7 +5,7 @@ import { answering, type Moment, refusal, runWith } from "../played_member.ts";
 
 const MEMBER = { phase: "member", master: idOf(0), term: 3 };
 
-Deno.test("a majority has so long to answer as its distance takes, and no longer than there is", async () => {
+Deno.test("the quorum timeout depends on the profile, within the time left", async () => {
   const table: [profile: string, flags: string[], withinMs: number][] = [
     ["lan", [], 700],
     ["wan", [], 2_000],
@@ -25,7 +25,7 @@ Deno.test("a majority has so long to answer as its distance takes, and no longer
   }
 });
 
-Deno.test("a program reads how the node is, and why it is not well", async () => {
+Deno.test("health --json reports the node's state and why it is unhealthy", async () => {
   const node = { id: idOf(0), name: "node0", address: "10.0.0.0:8001" };
   const table: [status: object, code: number, health: object][] = [
     [MEMBER, 0, {
@@ -52,7 +52,7 @@ Deno.test("a program reads how the node is, and why it is not well", async () =>
   }
 });
 
-Deno.test("health --wait gives up a look that hangs, but at once where it may not ask", async () => {
+Deno.test("health --wait retries a hung check, but fails at once if forbidden", async () => {
   const times: number[] = [];
   const status = (_: Message, { now }: Moment) => {
     times.push(now);
@@ -67,7 +67,7 @@ Deno.test("health --wait gives up a look that hangs, but at once where it may no
   assertEquals([silent.code, silent.asked.length], [1, 1]);
 });
 
-Deno.test("health --may-fail waits until the one that came back votes again", async () => {
+Deno.test("health --may-fail waits until a restarted node votes again", async () => {
   const voting = (count: number) => ({
     ...{ cluster: "c", master: idOf(0), term: 3 },
     members: [0, 1, 2].map((n) => ({

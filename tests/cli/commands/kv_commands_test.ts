@@ -23,7 +23,7 @@ const entryOf = (key: string, value: unknown, more: object = {}) => ({
   ...more,
 });
 
-Deno.test("what is asked of the state has the fields that were typed, and no other", async () => {
+Deno.test("kv requests have exactly the fields that were typed", async () => {
   const entry = { result: { entry: entryOf("color", "blue") } };
   const done = {
     result: { deleted: 2, succeeded: true, entry: null, version: 1, createRevision: 9 },
@@ -73,7 +73,7 @@ Deno.test("what is asked of the state has the fields that were typed, and no oth
   }
 });
 
-Deno.test("what is not there, or not as expected, is a failure that says what is", async () => {
+Deno.test("a missing key or failed comparison exits with an error that explains it", async () => {
   const gone = await runWith(["kv", "get", "k"], state({ result: { entry: null } }).answer);
   assertEquals([gone.code, gone.err], [1, 'muster: No key "k"']);
   const json = await runWith(
@@ -95,7 +95,7 @@ Deno.test("what is not there, or not as expected, is a failure that says what is
   }
 });
 
-Deno.test("a long list is read page by page, all of one moment", async () => {
+Deno.test("a long list is read in pages, all at one revision", async () => {
   const page = (more: boolean, ...keys: string[]) => ({
     result: {
       entries: keys.map((key) => entryOf(key, "x", key === "a" ? { lease: 5 } : {})),
@@ -116,7 +116,7 @@ Deno.test("a long list is read page by page, all of one moment", async () => {
   assertEquals([keys.out, some.asked], ["a\nb", [{ op: "list", prefix: "p/", limit: 2 }]]);
 });
 
-Deno.test("a program reads the same of keys as a person, exactly", async () => {
+Deno.test("kv commands print the same data as JSON and as text", async () => {
   const entry = entryOf("a", "x", { lease: 5 });
   const view = { key: "a", value: "x", revision: 7, version: 3, createRevision: 2, lease: 5 };
   const txn = '{"then":[{"type":"get","key":"a"}]}';

@@ -13,7 +13,7 @@ function waiting(ask: () => Promise<JsonObject>) {
   return { clock, said, answer, waited };
 }
 
-Deno.test("a person who waits for long is told why, and nobody else", async () => {
+Deno.test("only a slow leave prints the reason for the delay", async () => {
   const notes = ["It waits for bob", "\x1b[31mred"];
   const { clock, said, answer, waited } = waiting(() => Promise.resolve({ notes }));
   const passes = async (ms: number) => {

@@ -127,7 +127,7 @@ Deno.test("a member that falls silent or dies costs no lock while another is the
   }
 });
 
-Deno.test("how long a lock outlives its program has bounds", async () => {
+Deno.test("a lock's TTL has bounds", async () => {
   const { machines, programs, lock } = await cluster();
   const table: [ttl: string, shown: string | undefined][] = [
     ["499ms", undefined],
@@ -151,7 +151,7 @@ Deno.test("how long a lock outlives its program has bounds", async () => {
   }
 });
 
-Deno.test("a person who waits where nobody can give a lock is told why, each reason once", async () => {
+Deno.test("waiting for a lock without a quorum prints each reason once", async () => {
   const programs = new PlayedPrograms();
   const run = (flags: string[]) => {
     const since = { questions: 0 };

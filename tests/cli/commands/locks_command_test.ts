@@ -6,7 +6,7 @@ import { painted, tonesIn } from "../terminal/tones.ts";
 
 const LEASE = { lease: 123_456_789, owner: "client:c0000000001", ttlMs: 15_000, leftMs: 9_000 };
 
-Deno.test("on a narrow terminal locks keep their state and token longest, leases their keys", () => {
+Deno.test("a narrow terminal drops a lock's state and token, and a lease's keys, last", () => {
   const lock = { name: "nightly", token: 7, holder: LEASE, waiters: [{ ...LEASE, owner: null }] };
   assertEquals(heads((paint) => locksTable([lock], paint)).slice(0, 5), [
     "LOCK STATE LEASE TOKEN TTL LEFT OWNER",

@@ -28,7 +28,7 @@ function textsOf(out: string): string[] {
   return out.split("\n").flatMap((line) => /x#.*/.exec(line) ?? []);
 }
 
-Deno.test("the lines of all workers stand in their order, the last so many of them", async () => {
+Deno.test("logs merges all workers' lines by time, and shows the last N", async () => {
   const { answer, asked } = writing({
     ada: [[1_000, 1, "first"], [3_000, 1, "third"]],
     bob: [[2_000, 2, "second"], [4_000, 2, "\x1b[1mlast"]],

@@ -17,7 +17,7 @@ Deno.test("rtt says how far apart two members are, as far as that is known", asy
   assertEquals([out, asked], ['{"to":"b"}', [{ type: "rtt", to: "b" }]]);
 });
 
-Deno.test("leave is for the asked node, and only who says so does it by force", async () => {
+Deno.test("leave targets the contacted node, and forces only with --force", async () => {
   const stops: Answer = (_, { link }) => [{}, () => link.end({ kind: "closed", message: "over" })];
   const plain = await runWith(["leave"], stops);
   assertEquals([plain.code, plain.out], [0, "node0 (10.0.0.0:8001) leaves"]);
@@ -32,7 +32,7 @@ Deno.test("leave is for the asked node, and only who says so does it by force", 
   assertEquals([stays.code, stays.out, stays.err.includes("It has to stay")], [1, "", true]);
 });
 
-Deno.test("remove says what became of the member, and who has not heard of it", async () => {
+Deno.test("remove reports the outcome, and the members that have not learned of it", async () => {
   const removed = { name: "bob", address: "10.0.0.1:8001" };
   const table: [answer: object, out: string, err: string][] = [
     [{ removed, was: "alive", unheard: [] }, "bob (10.0.0.1:8001) is removed", ""],
@@ -69,7 +69,7 @@ function observers(answer: object): object[] {
   return members.map((member) => ({ ...member, role: "observer" }));
 }
 
-Deno.test("transfer asks the master alone, and says before that who could not take over", async () => {
+Deno.test("transfer calls only the master, and rejects an ineligible successor first", async () => {
   const members = membersAnswer({ ada: "alive", bob: "alive", eve: "dead", joe: "suspect" });
   const answer = answering({ "members": members, "muster.transfer": { body: idOf(1) } });
   const moved = await runWith(["transfer", "bob"], answer);
@@ -105,7 +105,7 @@ Deno.test("transfer asks the master alone, and says before that who could not ta
   assertStringIncludes(none.err, "There is no master to transfer leadership from");
 });
 
-Deno.test("reload --config tells each change of the asked node, and that there was none", async () => {
+Deno.test("reload --config reports each change on the contacted node, or that there was none", async () => {
   const changes = { added: ["a"], replaced: ["b"], scaled: ["c", "\x1b[1m"], removed: ["d"] };
   const run = await runWith(["reload", "--config"], () => changes);
   assertEquals([run.code, run.asked], [0, [{ type: "reload-config" }]]);
@@ -150,7 +150,7 @@ function ordersIn(asked: readonly Message[]): unknown[] {
   });
 }
 
-Deno.test("each member that runs a program does what a person wants, and says what came of it", async () => {
+Deno.test("a program operation runs on each member with the program, and reports each result", async () => {
   const members = { ada: ["x", "y"], bob: ["x"], eve: ["y"] };
   const stopped = await runWith(["stop", "x"], running(members));
   assertEquals([stopped.code, ordersIn(stopped.asked)], [0, [[0, "stop", "x"], [1, "stop", "x"]]]);
@@ -170,7 +170,7 @@ Deno.test("each member that runs a program does what a person wants, and says wh
   assertEquals([both.code, ordersIn(both.asked).length], [1, 2]);
 });
 
-Deno.test("a person who names a program that nobody runs is told which there are", async () => {
+Deno.test("an unknown program's error lists the known ones", async () => {
   const members = { ada: ["greet", "x"], bob: [] };
   const table: [args: string[], says: string][] = [
     [["stop", "gret"], 'No member runs a program "gret": did you mean "greet"?'],
@@ -190,7 +190,7 @@ Deno.test("a person who names a program that nobody runs is told which there are
   }
 });
 
-Deno.test("ps names who does not answer, and groups who runs each and who waits for it", async () => {
+Deno.test("ps names silent members, and groups shows active and waiting members", async () => {
   const silent = answering({
     "members": membersAnswer({ ada: "alive" }),
     "muster.serving": refusal("FORBIDDEN", "not for you"),

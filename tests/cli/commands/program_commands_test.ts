@@ -26,7 +26,7 @@ function operated(done: (order: Message) => object = () => ({ body: null })) {
   });
 }
 
-Deno.test("programs stand by their names, then by their members, and silent ones are told", async () => {
+Deno.test("programs sort by name and member, and silent members are reported", async () => {
   const { out } = await runWith(["ps", "--json"], operated());
   const { programs, silent } = JSON.parse(out);
   const names = programs.map((each: { program: string; member: { name: string } }) =>
@@ -36,7 +36,7 @@ Deno.test("programs stand by their names, then by their members, and silent ones
   assertEquals(silent.map(({ member }: { member: { name: string } }) => member.name), ["eve"]);
 });
 
-Deno.test("what is ordered of programs has one form each, and what came of it one line a member", async () => {
+Deno.test("each program operation sends its request and prints one line per member", async () => {
   const table: [typed: string, order: object, done: string][] = [
     ["start x", { op: "start", program: "x" }, "x is started"],
     ["stop x", { op: "stop", program: "x" }, "x is stopped"],
@@ -66,7 +66,7 @@ Deno.test("what is ordered of programs has one form each, and what came of it on
   assertEquals([odd.code, odd.err.includes("to run none")], [2, false]);
 });
 
-Deno.test("why a program does not come up is told with what it wrote, and as JSON with all members", async () => {
+Deno.test("a failed start shows the program's output, and --json covers all members", async () => {
   const failure = {
     ...refusal("HANDLER_FAILED", "it exited with code 1"),
     details: { log: ["No module named greet"] },
@@ -91,7 +91,7 @@ Deno.test("why a program does not come up is told with what it wrote, and as JSO
   );
 });
 
-Deno.test("a group has one row, with who runs it and who waits, the longest on a narrow terminal", async () => {
+Deno.test("a group's row shows active and waiting members, which a narrow terminal drops last", async () => {
   const at = (name: string, group: string, token: number | null, ...programs: string[]) => ({
     ...{ member: { id: name, name }, group, token, programs },
     sinceMs: token === null ? null : 61_000,

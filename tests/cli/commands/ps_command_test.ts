@@ -3,7 +3,7 @@ import { ClusterError } from "../../../lib/core/mod.ts";
 import { programsTable } from "../../../lib/cli/commands/ps_command.ts";
 import { heads } from "../terminal/heads.ts";
 
-Deno.test("a program whose workers end again and again is shown as that", () => {
+Deno.test("a crash-looping program is shown as such", () => {
   const worker = (number: number, state: "waiting" | "ready") => ({
     ...{ worker: number, state, pid: null, restarts: 5, sinceMs: 100, busy: 0, concurrency: 1 },
     ...{ calls: 0, memoryBytes: null, cpuMs: null, version: number === 2 ? "1.4" : null },
@@ -17,7 +17,7 @@ Deno.test("a program whose workers end again and again is shown as that", () => 
   assertMatch(table, /^odd#1 +ada +crash-looping .* -\nodd#2 +ada +ready .* 1\.4$/m);
 });
 
-Deno.test("what members that do not answer run is not known", () => {
+Deno.test("ps does not claim that silent members run no programs", () => {
   const error = new ClusterError("TIMEOUT", "No answer");
   const silent = [{ member: { id: "a", name: "ada" }, error }];
   const table = programsTable({ programs: [], silent }, (_tone, text) => text);
@@ -47,7 +47,7 @@ function serving(version: string | null) {
   };
 }
 
-Deno.test("each worker has a row, and those that wait stand at the first", () => {
+Deno.test("each worker has a row, and the first shows the queued calls", () => {
   const table = (version: string | null) =>
     programsTable(serving(version), (_tone, text) => text).split("\n");
   assertEquals(table(null), [
@@ -69,7 +69,7 @@ Deno.test("each worker has a row, and those that wait stand at the first", () =>
   );
 });
 
-Deno.test("on a narrow terminal programs keep their state and what they do longest", () => {
+Deno.test("a narrow terminal drops a program's state and load columns last", () => {
   const all = "PROGRAM MEMBER STATE PID SINCE BUSY WAITING CALLS RESTARTS MEMORY CPU";
   const less = [
     "PROGRAM MEMBER STATE SINCE BUSY WAITING CALLS RESTARTS MEMORY CPU",

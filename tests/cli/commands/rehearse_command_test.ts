@@ -5,7 +5,7 @@ import { run } from "../harness.ts";
 import { filesIn } from "../played_machine.ts";
 import { painted, tonesIn } from "../terminal/tones.ts";
 
-Deno.test("a rehearsal ends with how soon deaths were seen, what was wrong, and what it cost", () => {
+Deno.test("a rehearsal's summary has detection times, false positives and traffic", () => {
   const detection = (member: number, ...times: (number | undefined)[]) => {
     const [suspectedMs, firstDeadMs, allDeadMs] = times;
     return { member, endedAt: 1_500, suspectedMs, firstDeadMs, allDeadMs };
@@ -31,7 +31,7 @@ Deno.test("a rehearsal ends with how soon deaths were seen, what was wrong, and 
   ]);
 });
 
-Deno.test("a rehearsal tells what happened before what came of it, and draws it where it is told to", async () => {
+Deno.test("a rehearsal prints its timeline before the summary, and plots it with --svg", async () => {
   const files = new Map<string, string>();
   const rehearse = (...args: string[]) =>
     run(["rehearse", "--nodes", "3", "--for", "3s", ...args], { machine: filesIn(files) });

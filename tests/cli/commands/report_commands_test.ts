@@ -40,7 +40,7 @@ Deno.test("health is good when the node is a member with a master and a majority
   ]]);
 });
 
-Deno.test("health --wait looks again and again, for as long as it is given", async () => {
+Deno.test("health --wait polls until its timeout", async () => {
   let looks = 0;
   const answer: Answer = ({ type }) => {
     if (type === "call") return { body: null };
@@ -53,7 +53,7 @@ Deno.test("health --wait looks again and again, for as long as it is given", asy
   assertEquals([never.code, looks + 99], [1, 3]);
 });
 
-Deno.test("status has a person's words for what a program reads as it is", async () => {
+Deno.test("status is reworded in a table, and unchanged as JSON", async () => {
   const status = {
     ...{ name: "node0", master: idOf(0), health: 0, uptimeMs: 61_000 },
     consensus: { role: "leader", term: 3, lag: { bob: 2 }, state: "whole" },
@@ -88,7 +88,7 @@ Deno.test("status has a person's words for what a program reads as it is", async
   assertEquals(JSON.parse(json.out), { id: idOf(0), ...status });
 });
 
-Deno.test("members begin with why there is no master, and with how they are on a terminal", async () => {
+Deno.test("members starts with why there is no master, and on a terminal with the health", async () => {
   const members = { ...membersAnswer({ ada: "alive", bob: "dead" }), master: null };
   const first = async (status: object, isTerminal = false) => {
     const answer = telling({ members, status });
@@ -143,7 +143,7 @@ Deno.test("why tells each step to a member's state, and who said so", async () =
   ]);
 });
 
-Deno.test("tokens are told by what they are for and how long they count", async () => {
+Deno.test("tokens are listed with their purpose and expiry", async () => {
   const tokens = [
     { id: "a", kind: "voter", usesLeft: 1, expiresAt: 0, note: "rack 1" },
     { id: "b", kind: "join", usesLeft: null, expiresAt: null, note: "" },
@@ -181,7 +181,7 @@ Deno.test("tokens are told by what they are for and how long they count", async 
   }
 });
 
-Deno.test("a rehearsal tells what was believed by how many, and what of it was wrong", () => {
+Deno.test("a rehearsal's timeline shows how many members saw each change, and which were wrong", () => {
   const belief = (at: number, observer: number, isWrong = false, state = "dead") => ({
     ...{ at, observer, subject: 3, generation: 1, state, isWrong, cause: "n1 found it" },
   });

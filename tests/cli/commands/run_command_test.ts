@@ -32,7 +32,7 @@ async function beside(
   return [code, out + err, ...terms];
 }
 
-Deno.test("a program runs in each term in which the node beside it is the master, and in no other", async () => {
+Deno.test("run starts the program in each term in which the local node is master, and in no other", async () => {
   const first = { type: "watch", master: idOf(1), term: 2, members: [] };
   const ends = (programs: PlayedPrograms) => () => programs.started.at(-1)?.end(9);
   assertEquals(
@@ -59,7 +59,7 @@ Deno.test("a program runs in each term in which the node beside it is the master
   );
 });
 
-Deno.test("a signal is for the program while it runs, and else for the command alone", async () => {
+Deno.test("a signal goes to the running program, and otherwise ends the command", async () => {
   assertEquals(
     await beside((_, { program }) => [master(0, 3), 100, () => program.signal("SIGUSR1")]),
     [143, "", "3 SIGUSR1"],
@@ -84,7 +84,7 @@ Deno.test("a signal is for the program while it runs, and else for the command a
   );
 });
 
-Deno.test("beside a node that is silent for a second the program ends, and is started when it speaks", async () => {
+Deno.test("the program stops when the node is silent for a second, and restarts when it answers", async () => {
   let asked = 0;
   const isSilent = () => asked > 3 && asked < 6;
   const said = await beside(
@@ -99,7 +99,7 @@ Deno.test("beside a node that is silent for a second the program ends, and is st
   ]);
 });
 
-Deno.test("run waits for its node, says so once each time, and ends where another cluster is", async () => {
+Deno.test("run waits for its node, reports each outage once, and exits on another cluster", async () => {
   const machines = new SimulatedMachines();
   const programs = new PlayedPrograms();
   const at = ["--clusterip", "10.0.0.1", "--insecure"];
@@ -125,7 +125,7 @@ Deno.test("run waits for its node, says so once each time, and ends where anothe
   assertEquals([second.signals, programs.started.length], [["SIGTERM"], 2]);
 });
 
-Deno.test("what signals do not reach is said to a person, and run has to be told where it runs", async () => {
+Deno.test("run warns when signals cannot reach children, and needs --on-master", async () => {
   const programs = new PlayedPrograms();
   programs.limits = "signals reach job alone";
   const never = answering({ watch: (_, { program }) => [master(1, 3), () => program.signal()] });

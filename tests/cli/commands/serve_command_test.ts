@@ -13,7 +13,7 @@ async function linesOf(machines: SimulatedMachines, program: MachineProgram): Pr
   return timeless((await machines.until(program.done)).out);
 }
 
-Deno.test("the node beside a program waits for a cluster, and joins the one that takes its place", async () => {
+Deno.test("serve waits for a cluster, and joins the one that replaces it", async () => {
   const machines = new SimulatedMachines();
   const serve = ["serve", "repeat", "--plain", "--name", "worker", ...OPEN, "--", "parrot"];
   const worker = machines.start(2, serve);
@@ -40,7 +40,7 @@ Deno.test("the node beside a program waits for a cluster, and joins the one that
   assertEquals(lines.at(-6), "stopped: a different cluster has replaced its own");
 });
 
-Deno.test("what flags say of a program is how it is run", async () => {
+Deno.test("serve's flags configure the program", async () => {
   const machines = new SimulatedMachines();
   await machines.node(1, FOUNDS);
   const command = ["parrot", "-x"];

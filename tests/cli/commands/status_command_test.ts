@@ -67,7 +67,7 @@ const ROW: CountedStatus = {
   ...{ error: null, numbers: null },
 };
 
-Deno.test("on a narrow terminal members keep their state, their lag and what is wrong longest", () => {
+Deno.test("a narrow terminal drops a member's state, lag and error last", () => {
   const numbers = { callsPerSecond: 12.34, residentBytes: 64.25 * 2 ** 20 };
   const rows = [{ ...ROW, numbers: numbers as CountedStatus["numbers"] }, {
     ...{ ...ROW, name: "bob", role: "voter", state: "suspect", error: "no answer" },

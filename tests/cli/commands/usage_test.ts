@@ -37,7 +37,7 @@ Deno.test("a command takes as many arguments as the forms of its usage show", as
   for (const load of Object.values(CATALOG.commands)) await check(await load());
 });
 
-Deno.test("what a help says breaks its lines only behind a sentence: the printer does the rest", async () => {
+Deno.test("help texts break lines only after a sentence, and the printer wraps the rest", async () => {
   const check = async ({ name, details = "", subcommands = {} }: Command) => {
     const lines = details.split("\n").filter((line) => !/^(?: |$)/.test(line));
     assertEquals(lines.filter((line) => !/[.:]$/.test(line)), [], name);

@@ -31,7 +31,7 @@ const linesOf = (out: string) =>
     /^\d{4}-\d\d-\d\dT/.test(line) ? line.slice(AT + 1) : line.replace(/^\d\d:\d\d:\d\d /, "")
   );
 
-Deno.test("watch tells what happens until a signal, its time or the member ends it", async () => {
+Deno.test("watch prints events until a signal, its timeout or a lost connection", async () => {
   const events = [changed(1, "bob", "dead"), changed(3, "joe", "joined"), ELECTED];
   const said = [
     "bob is dead: so it is, by ada",
@@ -88,7 +88,7 @@ Deno.test("a watch begins with who leads, if somebody does", async () => {
   }
 });
 
-Deno.test("members --watch adds a line for each change of those that were asked for", async () => {
+Deno.test("members --watch adds a line for each change of a matching member", async () => {
   const inA = { zone: "a" };
   const events = [changed(1, "bob", "dead", inA), changed(3, "joe", "joined"), ELECTED];
   const all = await runWith(["members", "--watch"], telling(...events));

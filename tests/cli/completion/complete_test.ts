@@ -32,7 +32,7 @@ async function words(...typed: string[]): Promise<string[]> {
   return out === "" ? [] : out.split("\n").map((line) => line.slice(0, line.indexOf("\t")));
 }
 
-Deno.test("every command is completed: its usage names what is known", async () => {
+Deno.test("every command's usage has only known placeholders", async () => {
   for (const command of await allCommands()) {
     const flags = flagsOf(command);
     const unknown = command.subcommands === undefined && command.name !== ""
@@ -53,7 +53,7 @@ Deno.test("every command is completed: its usage names what is known", async () 
   }
 });
 
-Deno.test("what the last word may become follows from the usage of its command", async () => {
+Deno.test("completions follow from the command's usage", async () => {
   await using node = await found({ name: "ada" });
   node.handle("greet", () => null);
   await node.kv.put("jobs/1", 1);

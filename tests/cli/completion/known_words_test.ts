@@ -11,7 +11,7 @@ function commandOf(name: string, flag: string, subcommands?: Command["subcommand
   } as Command;
 }
 
-Deno.test("what may be typed is known by what stands before it", async () => {
+Deno.test("static completions are keyed by the preceding words", async () => {
   const load = (command: Command) => () => Promise.resolve(command);
   const get = commandOf("kv get", "stale");
   const catalog = {

@@ -54,7 +54,7 @@ async function compareWords(table: readonly (readonly [typed: string, words: str
   }
 }
 
-Deno.test("names of the cluster are offered with what tells them apart", async () => {
+Deno.test("names from the cluster are offered with a description", async () => {
   await compare([
     ["why ", ["master\t", ...[
       "ada\talive, master, 10.0.0.0:8001",
@@ -71,7 +71,7 @@ Deno.test("names of the cluster are offered with what tells them apart", async (
   ]);
 });
 
-Deno.test("what a word may become depends on all that stands before it", async () => {
+Deno.test("completions depend on all preceding words", async () => {
   const commands = Object.keys(COMMANDS).join(" ");
   await compareWords([
     ["", commands],
@@ -114,7 +114,7 @@ Deno.test("arguments are counted without flags and their values, and after -- no
   ]);
 });
 
-Deno.test("a person who asks is the one that the flags before it name", async () => {
+Deno.test("roles are completed through the connected member", async () => {
   const { asked } = await runWith(["__complete", "role", "c"], cluster);
   assertEquals(asked.map(({ service, node }) => [service, node]), [["muster.security", idOf(0)]]);
 });

@@ -15,7 +15,7 @@ const CATALOG: Catalog = {
   aliases: {},
 };
 
-Deno.test("a shell reads what it needs no program for, in its own quotes", async () => {
+Deno.test("each script embeds the static completions, quoted for its shell", async () => {
   const table: Record<Shell, [first: RegExp, words: string, last: string]> = {
     bash: [
       /^# Completion of muster \S+ for bash, made by: muster completions bash$/,

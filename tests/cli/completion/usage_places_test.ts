@@ -36,7 +36,7 @@ Deno.test("what an argument may be follows from the forms of a usage", () => {
   assertEquals(places(2, "[--to NODE] KEY FILE"), ["keys", "files"]);
 });
 
-Deno.test("a placeholder stands for words, kinds of names, or something that nobody knows", () => {
+Deno.test("a placeholder yields literal words, kinds of names, or is unknown", () => {
   assertEquals(meaningOf("alive|dead"), { words: ["alive", "dead"], kinds: [], unknown: [] });
   assertEquals(meaningOf("ROLE[,…]", "-|@FILE", "ROLE"), {
     ...{ words: [], kinds: ["roles", "files"], unknown: [] },

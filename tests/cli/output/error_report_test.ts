@@ -12,14 +12,14 @@ function reported(thrown: unknown, asJson = false): string[] {
   return lines;
 }
 
-Deno.test("an error is told in a line, and no stranger's text adds another", () => {
+Deno.test("an error is one line, and remote text cannot add another", () => {
   const odd = "no\nway\x1b[2J";
   assertEquals(reported(new ClusterError("NO_QUORUM", odd)), ["muster: no\\x0away\\x1b[2J"]);
   assertEquals(reported(new UsageError(odd)), ["muster: no\nway\\x1b[2J"]);
   assertEquals(reported("a text"), ["muster: a text"]);
 });
 
-Deno.test("what may have been done all the same is said to, and what a worker wrote before", () => {
+Deno.test("an error mentions an unknown outcome, and includes the worker's last output", () => {
   const of = (details: Record<string, string | string[]>) =>
     reported(new ClusterError("TIMEOUT", "late", { details })).slice(1);
   assertEquals(of({ outcome: "unknown" }), ["The operation may still have taken effect"]);
@@ -37,7 +37,7 @@ Deno.test("an error that nobody foresaw has its stack, for the report", () => {
   assertEquals(reported(bare), ["muster: odd"]);
 });
 
-Deno.test("a program reads one object on one line", () => {
+Deno.test("with --json, an error is one object on one line", () => {
   const table: [thrown: unknown, line: string][] = [
     [
       new ClusterError("TIMEOUT", "late", { details: { after: 5 } }),

@@ -56,7 +56,7 @@ Deno.test("the help of a command has all that is known of it", async () => {
   ]);
 });
 
-Deno.test("a command of commands lists its own, and the program those that there are", async () => {
+Deno.test("help lists a command's subcommands, and the program's commands", async () => {
   const shelf = await helpOf(SHELF, CATALOG);
   assertStringIncludes(shelf, "\n\nCommands:\n  shelf list  what stands on it\n\nFlags:\n");
   assertStringIncludes(shelf, "\n\nAliases: muster board.\n\n");

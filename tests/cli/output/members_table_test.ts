@@ -16,7 +16,7 @@ Deno.test("a table shows the tags that people gave, and not the program's own", 
   assertEquals(tagsText({ "muster.folder": "true" }), "-");
 });
 
-Deno.test("a member is a line of what there is to say of it, and steers no terminal", () => {
+Deno.test("a member's line omits empty fields, and is sanitized", () => {
   const member = {
     ...{ id: "1", name: "ada", address: "a:1", state: "alive", role: "voter", since: "" },
     ...{ tags: {}, services: [] as string[] },
@@ -44,7 +44,7 @@ const VIEW = {
   ] as MemberView[],
 };
 
-Deno.test("members are a table, of which a narrow terminal keeps names and states longest", () => {
+Deno.test("a narrow terminal drops members' names and states last", () => {
   const now = Date.parse(SINCE) + 61_000;
   assertEquals(membersTable(VIEW, now, (_tone, text) => text).split("\n"), [
     "NAME   ADDRESS        STATE  ROLE    SINCE      RTT  TAGS    SERVICES",
@@ -61,7 +61,7 @@ Deno.test("members are a table, of which a narrow terminal keeps names and state
   ]);
 });
 
-Deno.test("the health of a cluster takes as many lines of a terminal as its sentence, in its colour", () => {
+Deno.test("the health summary wraps to the terminal, and is coloured by level", () => {
   const health = { level: "bad", sentence: "ada is dead, and nothing can be written" } as const;
   const linesAt = (columns?: number) =>
     healthLines(health as ClusterHealth, Object.assign(painted(), { columns }));
@@ -73,7 +73,7 @@ Deno.test("the health of a cluster takes as many lines of a terminal as its sent
   ]);
 });
 
-Deno.test("a member that is the master stands out, and each by its state", () => {
+Deno.test("the master is highlighted, and states are coloured", () => {
   const names = VIEW.members.map((member) => ({
     ...member,
     name: `${member.name}-of-the-whole-shop`,

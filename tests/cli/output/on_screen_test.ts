@@ -4,7 +4,7 @@ import { onScreen } from "../../../lib/cli/output/on_screen.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { PaperTerminal } from "../terminal/paper_terminal.ts";
 
-Deno.test("a command draws each second, and its error stands below what was there before", async () => {
+Deno.test("a full-screen command redraws each second, and restores the screen before an error", async () => {
   const clock = new ManualClock();
   const terminal = new PaperTerminal({ columns: 20, rows: 3 }, "$ muster top");
   let flushes = 0;

@@ -58,7 +58,7 @@ Deno.test("a member that gets no calls is shown with the callers that skip it, a
   assertEquals(membersServing(FOUND, "other"), []);
 });
 
-Deno.test("failures are counted by code, the most first, and nobody's code steers a terminal", () => {
+Deno.test("failures are counted by sanitized code, most frequent first", () => {
   const [served = "", called = ""] = statsTable(FOUND, PLAIN).split("\n\n");
   assertEquals(cells(served, 1)[3], `2 ${sanitize("\x1b[31m")}, 1 HANDLER_FAILED`);
   assertEquals(cells(called, 1), ["ada", "greet", "7", "93", "1"]);
@@ -68,7 +68,7 @@ Deno.test("failures are counted by code, the most first, and nobody's code steer
   );
 });
 
-Deno.test("numbers of an odd or later node are read as far as they are some", () => {
+Deno.test("statistics from a faulty or newer node are read as far as they are valid", () => {
   assertEquals(readMemberStats(null), { served: [], called: [] });
   const odd = stats([7 as never, { failures: [], latency: "no", replies: "3", more: 1 }], [{}]);
   assertEquals(odd.served[0]?.replies, 0);
@@ -96,7 +96,7 @@ const TWO = {
   silent: [],
 };
 
-Deno.test("numbers stand below each other, and texts begin together", () => {
+Deno.test("numbers align right, and text aligns left", () => {
   assertEquals(servicesTable(servicesOf(TWO), PLAIN).split("\n"), [
     "SERVICE  MEMBERS  WORKERS  CALLS/S  FAILED/S      P50      P99  RUNNING  WAITING",
     "greet          2        2      120       0.3  2.30 ms  2.30 ms        1        5",
@@ -116,7 +116,7 @@ Deno.test("numbers stand below each other, and texts begin together", () => {
   ]);
 });
 
-Deno.test("on a narrow terminal what says least of a service is left out first", () => {
+Deno.test("a narrow terminal drops the least useful service columns first", () => {
   assertEquals(heads((paint) => servicesTable(servicesOf(TWO), paint)), [
     "SERVICE MEMBERS WORKERS CALLS/S FAILED/S P50 P99 RUNNING WAITING",
     "SERVICE MEMBERS CALLS/S FAILED/S P50 P99 RUNNING WAITING",
@@ -148,7 +148,7 @@ Deno.test("on a narrow terminal what says least of a service is left out first",
   ]);
 });
 
-Deno.test("what is bad is painted so, and nothing else", () => {
+Deno.test("only failures are highlighted", () => {
   const bad: string[] = [];
   const paint: Paint = (tone, text) => {
     if (tone === "bad") bad.push(text);
@@ -175,7 +175,7 @@ Deno.test("callers that skip a member are listed in full, on however many lines"
   assertEquals(cutAt((paint) => servingTable(members as never, paint), 70), []);
 });
 
-Deno.test("the names of services and members take room, and their counters go for that", () => {
+Deno.test("long service and member names displace counter columns", () => {
   const long = "of-the-whole-shop-in-the-north";
   const { answers: [ada], silent } = TWO;
   const served = ada?.answer.served.map((each) => ({ ...each, service: `greet-${long}` })) ?? [];

@@ -25,7 +25,7 @@ const LEAD = {
 };
 const PLAIN = (_tone: unknown, text: string) => text;
 
-Deno.test("why a member leads: those before it are told, and what became of the last", () => {
+Deno.test("why master lists earlier masters, and the previous one's history", () => {
   const gap = " ".repeat(TIME.length - 4);
   assertEquals(leaderText(LEAD, NAMES, PLAIN).split("\n"), [
     "ada (a:1) is the master, term 4 (recorded by ada)",
@@ -43,7 +43,7 @@ Deno.test("why a member leads: those before it are told, and what became of the 
   assertEquals(first, "there is no master (recorded by ada)");
 });
 
-Deno.test("on any terminal times and causes are whole, and what says least is left out", () => {
+Deno.test("times and causes are never truncated, and the least useful columns are dropped", () => {
   const leads = (paint: Parameters<typeof leaderText>[2]) =>
     leaderText({ ...LEAD, predecessor: undefined }, NAMES, paint);
   const died = (paint: Parameters<typeof leaderText>[2]) => historyText(DEATH, NAMES, paint);
@@ -58,7 +58,7 @@ Deno.test("on any terminal times and causes are whole, and what says least is le
   assertEquals(tonesIn([leads(painted())]), ["name: ada (a:1)"]);
 });
 
-Deno.test("what an odd or later node answers is shown as far as it is some", () => {
+Deno.test("a reply from a faulty or newer node is shown as far as it is valid", () => {
   const odd = [{}, { member: 5, events: 5 }, { member: {}, events: ["odd"], predecessor: 5 }];
   for (const answer of odd as JsonObject[]) {
     const texts = [leaderText, historyText].map((textOf) => textOf(answer, NAMES, PLAIN));

@@ -21,7 +21,7 @@ function running(forMs?: number) {
   return { end, clock, listeners, send, readerGoes: reader.resolve };
 }
 
-Deno.test("a command ends of a signal, when its time is over, and when nobody reads on", async () => {
+Deno.test("a command ends on a signal, a timeout or closed output", async () => {
   const signalled = running();
   assertEquals([signalled.end.signal.aborted, signalled.clock.due], [false, []]);
   signalled.send("SIGINT");
@@ -41,7 +41,7 @@ Deno.test("a command ends of a signal, when its time is over, and when nobody re
   assertEquals([unread.listeners.size, unread.clock.due], [0, []]);
 });
 
-Deno.test("a program that it runs is told of every signal, until it has ended", () => {
+Deno.test("every signal is forwarded to a child until it exits", () => {
   const { end, send } = running();
   const told: string[] = [];
   const ended = end.passTo({ signal: (name) => void told.push(name) });

@@ -27,7 +27,7 @@ function machine() {
 const plan = (name: string, command: string, more: object = {}) =>
   readProgram(name, { command: [command], ...more });
 
-Deno.test("what cannot be run is told with the program that wants it, and once what signals miss", async () => {
+Deno.test("an unrunnable command names its program, and the signal warning appears once", async () => {
   const { context, said } = machine();
   const reasonOf = async (...plans: ReturnType<typeof plan>[]) =>
     (await assertRejects(() => runPrograms(context, plans), ClusterError)).message;

@@ -115,7 +115,7 @@ Deno.test("the ready line comes before what happened to members, and after the a
   ]);
 });
 
-Deno.test("as JSON those who were here are told of too, after the ready line", () => {
+Deno.test("a JSON log also reports the existing members, after the ready line", () => {
   const { paper, log } = logOn("json");
   log.event({ event: "member", change: "joined", member: GRACE, cause: "it was here", by: [] });
   log.ready(nodeOf(ADA, GRACE));
@@ -146,7 +146,7 @@ Deno.test("a log that nobody reads loses lines, and says how many", () => {
   assertEquals(paper.lines.length, 4);
 });
 
-Deno.test("what is to be known beside the events is a line, too", () => {
+Deno.test("notes are logged too", () => {
   const said = LOG_MODES.map((mode) => {
     const { paper, log } = logOn(mode);
     log.note("tokens are in a file");
@@ -178,7 +178,7 @@ Deno.test("a log that could not be written says how many lines that cost, and wh
   ]);
 });
 
-Deno.test("a collector of logs is told how much each line matters, and whose it is", () => {
+Deno.test("JSON log lines have a level, and identify the node", () => {
   const program = (change: string) => ({ event: "program", program: "x", change, message: "so" });
   const line = (level?: string) => ({ event: "line", program: "x", worker: 1, text: "so", level });
   const about = { member: GRACE, cause: "so", by: [] };

@@ -33,7 +33,7 @@ Deno.test("a node founds a secured cluster, or joins one by a token for machines
   for (const [typed, choice] of table) assertEquals(await chosen(typed), choice, typed);
 });
 
-Deno.test("a person who says two things at once is asked which of them is meant", async () => {
+Deno.test("conflicting security flags are refused", async () => {
   const old = "--new-admin-token needs an existing member: start it with its --data, and without";
   const one = "--insecure cannot be combined with --secure or --token";
   const client =

@@ -31,7 +31,7 @@ async function accessBy(typed: string): Promise<EtcdAccess | undefined> {
   return asked;
 }
 
-Deno.test("the state is with the members unless an etcd is named", async () => {
+Deno.test("the state backend is embedded unless etcd is named", async () => {
   assertEquals([await accessBy(""), await accessBy("--state embedded")], [undefined, undefined]);
   const plain = await accessBy("--state etcd://a:2379");
   assertEquals([plain?.endpoints.length, plain?.user, plain?.tls], [1, undefined, undefined]);
@@ -48,7 +48,7 @@ Deno.test("the password of a user is in a file, or in a variable", async () => {
   });
 });
 
-Deno.test("what is said of an etcd has to fit together", async () => {
+Deno.test("inconsistent etcd flags are refused", async () => {
   const table: [typed: string, says: string][] = [
     ["--state-password-file /password", "--state-password-file needs"],
     ["--state-user ada", "need --state"],

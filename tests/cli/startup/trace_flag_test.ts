@@ -30,7 +30,7 @@ async function spansOf(
   return collector.spans.splice(0).map(({ name }) => name);
 }
 
-Deno.test("--trace tells a collector of calls, and so does the variable that other programs know", async () => {
+Deno.test("--trace and the standard OpenTelemetry variable both enable tracing", async () => {
   await using collector = new OtelCollector();
   const variable = "OTEL_EXPORTER_OTLP_ENDPOINT";
   assertEquals(await spansOf(collector, ["--trace", `${collector.url},1`]), ["serve echo"]);
@@ -40,7 +40,7 @@ Deno.test("--trace tells a collector of calls, and so does the variable that oth
   assertEquals(await spansOf(collector, []), []);
 });
 
-Deno.test("a collector's address that makes no sense is an error of usage, by the name that gave it", async () => {
+Deno.test("an invalid collector address is a usage error that names its source", async () => {
   for (const command of [[], ["serve", "upper", "--", "cat"]]) {
     const { code, err } = await run([
       ...command.slice(0, 2),

@@ -8,7 +8,7 @@ import {
   wrapText,
 } from "../../../lib/cli/terminal/mod.ts";
 
-Deno.test("a text is cut to the columns that it takes, its colours are not", () => {
+Deno.test("truncating text keeps its colour codes", () => {
   const table: [text: string, columns: number, shown: string][] = [
     ["abc", 3, "abc"],
     ["abcd", 3, "ab…"],
@@ -64,7 +64,7 @@ Deno.test("a table that is too wide has shorter texts first, and then fewer colu
   }
 });
 
-Deno.test("the column that a person needs whole goes on below", () => {
+Deno.test("the wrap column continues on further lines", () => {
   assertEquals(formatTable(ROWS, [1], { columns: 50, leaveOut: [2], wrap: 3 }).split("\n"), [
     "NAME   COUNT  TEXT               NOTE",
     "ada       12  a text of some l…  good",
@@ -109,7 +109,7 @@ Deno.test("lines are as full as words let them be, whatever the lengths", () => 
   assertEquals(wrapText("a世b界", 2), ["a", "世", "b", "界"]);
 });
 
-Deno.test("the widest text gives way first, down to an address, and then the last column", () => {
+Deno.test("the widest column shrinks first, down to an address, and then the last is dropped", () => {
   const widths = (columns: number, whole: number[] = []) =>
     formatTable(ROWS, [1], { columns, whole }).split("\n")
       .map((line) => line.slice(14).split(/ {2,}/).map((cell) => cell.length));
@@ -121,7 +121,7 @@ Deno.test("the widest text gives way first, down to an address, and then the las
   assertEquals(widths(52, [2]), [[4], [21], [5]]);
 });
 
-Deno.test("an object within an object is shown however little there is in it", () => {
+Deno.test("empty values and nested objects get their rows", () => {
   const object = {
     ...{ none: null, empty: "", list: [], yes: true, many: [1, null, { a: 1 }] },
     ...{ nothing: {}, outer: { inner: { x: 1 } }, mixed: { a: 1, deep: {} } },

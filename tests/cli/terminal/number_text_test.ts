@@ -9,7 +9,7 @@ import {
 } from "../../../lib/cli/terminal/mod.ts";
 import { UsageError } from "../../../lib/cli/exit_code.ts";
 
-Deno.test("bytes are written in the largest unit of which there is one, with two digits at least", () => {
+Deno.test("bytes use the largest unit that fits, with at least two digits", () => {
   const [k, m, t] = [1_024, 1_024 ** 2, 1_024 ** 4];
   const table: [bytes: number | null, text: string][] = [
     [null, "-"],
@@ -32,7 +32,7 @@ Deno.test("bytes are written in the largest unit of which there is one, with two
   for (const [bytes, text] of table) assertEquals(formatBytes(bytes), text, `${bytes}`);
 });
 
-Deno.test("a rate below ten has a digit behind the point, and a time that nothing took none", () => {
+Deno.test("a rate below ten has one decimal, and a missing latency is a dash", () => {
   const table = [[0, "0"], [0.04, "0.0"], [0.25, "0.3"], [9.9, "9.9"], [10, "10"], [10.4, "10"], [
     99.6,
     "100",
@@ -41,7 +41,7 @@ Deno.test("a rate below ten has a digit behind the point, and a time that nothin
   assertEquals(formatLatency(null), "-");
 });
 
-Deno.test("a time has three digits that mean something, and is in seconds from one on", () => {
+Deno.test("a time has three significant digits, and is in seconds from one second up", () => {
   const table: [timeMs: number, text: string][] = [
     [0.2144, "0.214 ms"],
     [999.4, "999 ms"],
@@ -90,6 +90,6 @@ Deno.test("an age is shown in two units while the smaller means something", () =
   for (const [milliseconds, text] of table) assertEquals(formatAge(milliseconds), text);
 });
 
-Deno.test("a round-trip time has three digits that mean something", () => {
+Deno.test("a round-trip time has three significant digits", () => {
   assertEquals([0.2141, 1.06, 31.94].map(formatRoundTrip), ["0.214 ms", "1.06 ms", "31.9 ms"]);
 });

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { paletteFor } from "../../../lib/cli/terminal/mod.ts";
 import { getColorEnabled, setColorEnabled, stripAnsiCode } from "../../../lib/std/fmt/colors.ts";
 
-Deno.test("a terminal has colours and columns, a file has neither, and who wants no colours none", () => {
+Deno.test("only a terminal has colours and a width, and colours can be turned off", () => {
   const before = getColorEnabled();
   try {
     setColorEnabled(true);

@@ -33,7 +33,7 @@ Deno.test("progress says what is done, of how much, and how long the rest will t
   assertEquals(told.at(63_000, 12, 10), "backup: 100 %, about 1s left");
 });
 
-Deno.test("it is told from half a second on, five times a second, and the rest guessed after one", () => {
+Deno.test("progress starts after 0.5 s, updates five times a second, and estimates after 1 s", () => {
   const told = new Told(undefined);
   assertEquals(told.at(499, 1, 4), undefined);
   assertEquals(told.at(500, 1, 4), "backup: 25 %, 0s so far");
@@ -47,7 +47,7 @@ Deno.test("it is told from half a second on, five times a second, and the rest g
   assertEquals(told.at(11_000, 0, 0, "x".repeat(99))?.length, 79);
 });
 
-Deno.test("it is one line, which is gone at the end, and nothing where nobody looks", () => {
+Deno.test("progress is one line that is erased at the end, and absent without a terminal", () => {
   const told = new Told(20);
   assertEquals(told.at(2_000, 4, 10), "backup: 40 %, abou…");
   told.line[Symbol.dispose]();

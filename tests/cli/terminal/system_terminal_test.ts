@@ -11,7 +11,7 @@ function terminalWith(waitingCharacters = 0) {
   return { terminal: systemTerminal(out), written };
 }
 
-Deno.test("a terminal that does not say its size has that of the first ones", () => {
+Deno.test("a terminal that reports no size is 80 by 24", () => {
   const usual = { columns: 80, rows: 24 };
   const table: [said: typeof usual, size: typeof usual][] = [
     [{ columns: 132, rows: 43 }, { columns: 132, rows: 43 }],
@@ -34,7 +34,7 @@ Deno.test("it is behind while something of it is unread", () => {
 });
 
 Deno.test({
-  name: "another size and a return to the front are told, and a stop does nothing",
+  name: "SIGWINCH and SIGCONT call back, and SIGTSTP is ignored",
   ignore: !isPosix,
   fn() {
     using signals = new PlayedSignals();
@@ -51,7 +51,7 @@ Deno.test({
   },
 });
 
-Deno.test("where there are no such signals nobody listens for them", () => {
+Deno.test("no signal listeners are added on a platform without those signals", () => {
   using signals = new PlayedSignals();
   using _windows = played(Deno, { build: { ...Deno.build, os: "windows" } });
   const stop = terminalWith().terminal.onChange(() => {});
@@ -59,7 +59,7 @@ Deno.test("where there are no such signals nobody listens for them", () => {
   stop();
 });
 
-Deno.test("an error that nobody catches ends the program below what stood there before", () => {
+Deno.test("an uncaught error restores the screen", () => {
   using _signals = new PlayedSignals();
   const listeners = new Map<string, () => void>();
   using _events = played(globalThis, {
@@ -102,7 +102,7 @@ function keyboard(isTerminal = true) {
   return { modes, type, [Symbol.dispose]: () => input[Symbol.dispose]() };
 }
 
-Deno.test("keys are told as they are typed, and the keyboard is given back", async () => {
+Deno.test("keys are delivered as typed, and the terminal mode is restored", async () => {
   using keys = keyboard();
   const heard: string[] = [];
   const stop = terminalWith().terminal.onTyped((text) => heard.push(text));
@@ -119,7 +119,7 @@ Deno.test("keys are told as they are typed, and the keyboard is given back", asy
   assertEquals(heard.length, 3);
 });
 
-Deno.test("an input that ends is read no further, and one that is not a keyboard not at all", async () => {
+Deno.test("reading stops at the end of input, and never starts without a terminal", async () => {
   using keys = keyboard();
   const heard: string[] = [];
   terminalWith().terminal.onTyped((text) => heard.push(text));
@@ -132,7 +132,7 @@ Deno.test("an input that ends is read no further, and one that is not a keyboard
   assertEquals([heard, file.modes], [[], []]);
 });
 
-Deno.test("progress is told on the terminal of errors, where there is one", () => {
+Deno.test("progress goes to stderr if that is a terminal", () => {
   const errors: string[] = [];
   const stderr = (isTerminal: boolean) =>
     played(Deno.stderr, {

@@ -57,7 +57,7 @@ Deno.test("colours do not move the columns", () => {
   assertEquals(bare, membersTable(view, NOW, PLAIN));
 });
 
-Deno.test("what the network names cannot move the cursor of a terminal", () => {
+Deno.test("names from the network cannot move the cursor", () => {
   const evil = member("\x1b[2Jboo\r\n", { tags: { "\u202e": "\x07" }, services: ["\x9b31m"] });
   const table = membersTable(viewOf(evil), NOW, PLAIN);
   // deno-lint-ignore no-control-regex
@@ -95,7 +95,7 @@ Deno.test("a table of unequal rows is still aligned, and no line ends in spaces"
   assertEquals(formatTable([["a", "b"], ["long"], ["c", ""]]), "a     b\nlong\nc");
 });
 
-Deno.test("members are let through by state and by all tags", () => {
+Deno.test("members are filtered by state and by all tags", () => {
   const view = viewOf(
     member("a", { tags: { zone: "1", ssd: "yes" } }),
     member("b", { tags: { zone: "1" }, state: "dead" }),
@@ -110,7 +110,7 @@ Deno.test("members are let through by state and by all tags", () => {
   assertEquals(names(undefined, { constructor: "x" }), []);
 });
 
-Deno.test("an answer of the wire that is not what it should be is still a list of members", () => {
+Deno.test("a malformed reply still yields a member list", () => {
   assertEquals(readMembersView({ cluster: 5, members: "none" }), viewOfNothing());
   const view = readMembersView({ members: [{ name: 1, tags: [], services: null }, "x"], later: 1 });
   assertEquals(view.members.length, 1);

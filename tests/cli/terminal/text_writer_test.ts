@@ -49,7 +49,7 @@ Deno.test("a reader that has gone ends the writing without an error", async () =
   assertEquals(writer.waitingCharacters, 0);
 });
 
-Deno.test("a reader that stopped does not keep a flush with a limit", async () => {
+Deno.test("a stalled reader cannot block a flush with a limit", async () => {
   const writer = writerTo({ write: () => new Promise(() => {}) });
   writer.write("waits");
   assertEquals([writer.waitingCharacters, writer.isClosed], [5, false]);
@@ -70,7 +70,7 @@ class Disk {
   }
 }
 
-Deno.test("a write that fails ends the writing, and is no reader that has gone", async () => {
+Deno.test("a failed write closes the writer and, unlike EPIPE, is a failure", async () => {
   const disk = new Disk();
   disk.room = 3;
   const writer = writerTo(disk);
@@ -83,7 +83,7 @@ Deno.test("a write that fails ends the writing, and is no reader that has gone",
   );
 });
 
-Deno.test("lines of a log that a full disk takes are counted, and later ones tried again", async () => {
+Deno.test("log lines lost to a full disk are counted, and later ones are attempted", async () => {
   const disk = new Disk();
   const writer = writerTo(disk);
   const log = async (line: string, lines = 1) => {
@@ -140,7 +140,7 @@ Deno.test("a line that was cut short is ended before the next, once", async () =
   assertEquals([disk.text, writer.takeLost()?.lines], ["on\nthree\nfour\n", 2]);
 });
 
-Deno.test("a sink without room is tried again in a while, until nobody waits for it any more", async () => {
+Deno.test("a full sink is retried until the writer closes", async () => {
   const clock = new ManualClock();
   let tries = 0;
   const writer = new TextWriter({
@@ -194,7 +194,7 @@ Deno.test("what is read from the standard input has the same bytes as a text", a
   assertEquals(parseBody(await read([0xef, 0xbb, 0xbf, 0x5b, 0x31, 0x5d])), [1]);
 });
 
-Deno.test("bytes that are not text are refused, and not kept as others", async () => {
+Deno.test("invalid UTF-8 is refused, not replaced", async () => {
   for (const bytes of [[0xff, 0xfe], [0x61, 0xc3], [0xed, 0xa0, 0x80], [0xc0, 0x80]]) {
     await assertRejects(() => read(bytes), UsageError, "not valid UTF-8");
   }

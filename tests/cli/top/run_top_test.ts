@@ -3,7 +3,7 @@ import { ClusterEvents } from "../../../lib/cli/top/mod.ts";
 
 const member = (name: string, state: string) => ({ id: `id-${name}`, name, state, address: "a:1" });
 
-Deno.test("what happened while one member followed the other is told, once", () => {
+Deno.test("events missed during a failover are reported once", () => {
   const events = new ClusterEvents();
   const take = (message: { type: string; [field: string]: unknown }) =>
     events.take(message, 5).map(({ at, text }) => `${at} ${text}`);
@@ -23,7 +23,7 @@ Deno.test("what happened while one member followed the other is told, once", () 
   assertEquals(take({ ...after, members: [dead, bob, left] }), []);
 });
 
-Deno.test("a known member is reported by what became of it, and no master is not news", () => {
+Deno.test("a known member's missed change is reported by its state, and a missing master is not", () => {
   const events = new ClusterEvents();
   const take = (master: string | null, ...members: object[]) =>
     events.take({ type: "watch", master, term: 2, members }, 5).map(({ text }) => text);

@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { found, run, startProgram } from "../harness.ts";
 
-Deno.test("top prints one frame for who cannot see more, and documents for programs", async () => {
+Deno.test("top prints one frame without a terminal, and documents with --json", async () => {
   await using node = await found({ name: "ada" });
   const at = ["--clusterip", node.address];
   for (const flags of [[], ["--once"]]) {

@@ -52,7 +52,7 @@ Deno.test("top on a usual terminal", () => {
   assertEquals(lines.length, 24);
 });
 
-Deno.test("top says how many programs end again and again", () => {
+Deno.test("top counts crash-looping programs", () => {
   const view = numbersOf(
     numbered("ada", { crashLooping: ["bill"] }),
     numbered("bob", { crashLooping: ["bill", "pay"] }),
@@ -60,7 +60,7 @@ Deno.test("top says how many programs end again and again", () => {
   assertMatch(drawn({ ...STATE, view }, 80, 24)[1] ?? "", /^3 crash-looping \(muster ps\), /);
 });
 
-Deno.test("top on a small terminal has the members before all", () => {
+Deno.test("on a small terminal, top gives the members priority", () => {
   assertEquals(drawn(STATE, 40, 10).slice(0, 8), [
     "All 4 members are alive; ada has been",
     "the master for 3h0m; any one may fail",
@@ -110,7 +110,7 @@ Deno.test("why shows what led to a member's state, or why nobody says so", () =>
   assertEquals(of({ node: "x", answer: { member, events: [] } }), "eve (10.0.0.1:1): dead");
 });
 
-Deno.test("printed once it has all members, and no line that is for keys", () => {
+Deno.test("printed once, top has all members and no key hints", () => {
   const lines = plainTopLines(VIEW, paletteFor(false));
   assertEquals([lines.length, lines[3]?.startsWith("NAME"), lines[4]?.startsWith("ada")], [
     8,
@@ -175,7 +175,7 @@ Deno.test("before a member has answered there is a screen, and a way out", () =>
   assertEquals(small, ["…", heads, "", "", foot]);
 });
 
-Deno.test("colours say what is well, and what is not", () => {
+Deno.test("colours show what is healthy and what is not", () => {
   const tones = (totals: Partial<typeof VIEW.totals>) => {
     const view = { ...VIEW, totals: { ...VIEW.totals, ...totals } };
     return tonesIn(topLines({ ...STATE, view }, { rows: 24 }, NOW, painted(200)));
@@ -193,7 +193,7 @@ Deno.test("colours say what is well, and what is not", () => {
   assertEquals(tonesIn(topLines(why, { rows: 24 }, NOW, painted(200)))[1], "bad: No answer");
 });
 
-Deno.test("the last line tells what a person did to the screen, or types", () => {
+Deno.test("the footer shows the view's settings, or the filter being typed", () => {
   const table: [state: Partial<TopState>, line: string][] = [
     [{}, "q quits, ? shows the keys"],
     [{ isPaused: true }, "paused; q quits, ? shows the keys"],
@@ -253,7 +253,7 @@ Deno.test("keys scroll a page until its last line is seen", () => {
   }
 });
 
-Deno.test("why names members as the table does, and nobody is shown where none fits", () => {
+Deno.test("why uses member names, and a filter may match no member", () => {
   const member = { name: "eve", address: "10.0.0.1:1", state: "dead" };
   const events = [{
     time: "12:00",

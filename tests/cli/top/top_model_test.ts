@@ -40,7 +40,7 @@ function names(state: TopState): string[] {
 const UP = "\x1b[A";
 const DOWN = "\x1bOB";
 
-Deno.test("keys choose a member, and no further than there are some", () => {
+Deno.test("keys move the selection within the list", () => {
   const table: [typed: string, chosen: string][] = [
     ["", "ada"],
     ["j", "bob"],
@@ -60,14 +60,14 @@ Deno.test("keys choose a member, and no further than there are some", () => {
   }
 });
 
-Deno.test("what is chosen stays so when the order changes, and is the first when it is gone", () => {
+Deno.test("the selection survives sorting, and resets when its member is gone", () => {
   const { state } = after("js");
   assertEquals([names(state), chosenPlace(state, shownMembers(state))], [["bob", "ada", "eve"], 0]);
   const smaller = topStep(state, { type: "numbers", view: numbersOf(numbered("ada")) }).state;
   assertEquals(chosenPlace(smaller, shownMembers(smaller)), 0);
 });
 
-Deno.test("members stand in the order of what they do most, and at last as they joined", () => {
+Deno.test("sort orders cycle, and return to join order", () => {
   assertEquals(names(after("").state), ["ada", "bob", "eve"]);
   assertEquals(names(after("s").state), ["bob", "ada", "eve"]);
   assertEquals(names(after("ssss").state), ["ada", "bob", "eve"]);
@@ -109,7 +109,7 @@ Deno.test("Enter asks why, q and Escape lead back, and q ends from the members",
   assertEquals(after("\r", TOP_BEGINNING).wish, undefined, "there is nobody yet");
 });
 
-Deno.test("it is silent since the first question that nobody answered, until somebody does", () => {
+Deno.test("silence lasts from the first unanswered request until a reply", () => {
   let state = topStep(BEGUN, { type: "silence", since: 5 }).state;
   state = topStep(state, { type: "silence", since: 9 }).state;
   assertEquals(state.silentSince, 5);
@@ -124,7 +124,7 @@ Deno.test("events are kept, but not for ever", () => {
   assertEquals([state.events.length, state.events.at(-1)?.at], [100, 499]);
 });
 
-Deno.test("what a terminal sends are keys, and nothing else", () => {
+Deno.test("terminal input decodes to keys, and unknown sequences are dropped", () => {
   assertEquals(keysOf("a\x1b[A\r\x1b\x7fé世\x1b[1;5C\x01"), [
     { character: "a" },
     { name: "up" },
@@ -144,7 +144,7 @@ Deno.test("p pauses and goes on, and a key that means nothing changes nothing", 
   assertEquals([after("q").wish, after("?q").state.page], [{ type: "end" }, "members"]);
 });
 
-Deno.test("each order has those first that have most of it, and last who says nothing", () => {
+Deno.test("each order sorts descending, with silent members last", () => {
   const quiet = { callsPerSecond: 0, failuresPerSecond: 0, p99Ms: 0, residentBytes: 0, cpu: 0 };
   const view = numbersOf(
     numbered("dumb", null),
@@ -163,7 +163,7 @@ Deno.test("each order has those first that have most of it, and last who says no
   assertEquals(firsts, ["dumb", "calls", "fails", "slow", "large", "busy", "far"]);
 });
 
-Deno.test("a filter finds any word of a member, and only members that are some", () => {
+Deno.test("a filter matches any field of a member, and never a removed one", () => {
   const view = numbersOf(
     numbered("ada", {}, { address: "10.9.9.9:1", tags: { zone: "North" } }),
     numbered("bob", {}, { role: "voter", services: ["greet", "sum"], state: "suspect" }),
@@ -182,7 +182,7 @@ Deno.test("a filter finds any word of a member, and only members that are some",
   }
 });
 
-Deno.test("keys lead from page to page, and on each no further than to its ends", () => {
+Deno.test("keys switch pages, and scroll within their bounds", () => {
   const table: [typed: string, state: Partial<TopState>][] = [
     ["?k", { page: "help", scrolled: 0 }],
     ["?\x1b[6~k", { page: "help", scrolled: 9 }],

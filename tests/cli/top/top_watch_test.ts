@@ -61,7 +61,7 @@ function watching() {
   return { top, client, clock, terminal, ended, pass };
 }
 
-Deno.test("top looks each second, tells what happens, and leaves nothing behind", async () => {
+Deno.test("top polls each second, shows events, and cleans up", async () => {
   const { top, client, clock, terminal, pass } = watching();
   const running = top.onTerminal();
   await pass(0);
@@ -89,7 +89,7 @@ Deno.test("top looks each second, tells what happens, and leaves nothing behind"
   assertEquals([terminal.lines, terminal.isListenedTo, clock.due], [[BEFORE], false, []]);
 });
 
-Deno.test("a member that is slow or gone is told of, and another is asked on", async () => {
+Deno.test("a slow or lost member is reported while another is tried", async () => {
   const { top, client, terminal, ended, pass } = watching();
   const running = top.onTerminal();
   await pass(0);
@@ -115,7 +115,7 @@ Deno.test("a member that is slow or gone is told of, and another is asked on", a
   await running;
 });
 
-Deno.test("what does not pass ends it, below what stood on the terminal before", async () => {
+Deno.test("a permanent error ends top and restores the screen", async () => {
   const { top, client, clock, terminal, pass } = watching();
   client.answer = () => Promise.reject(new ClusterError("FORBIDDEN", "no"));
   const running = assertRejects(() => top.onTerminal(), ClusterError);
@@ -125,7 +125,7 @@ Deno.test("what does not pass ends it, below what stood on the terminal before",
   assertEquals([terminal.lines, terminal.isListenedTo, clock.due], [[BEFORE], false, []]);
 });
 
-Deno.test("what a member tells is shown, and when it tells no more another is asked", async () => {
+Deno.test("top shows a watch's events, and reopens the watch when it ends", async () => {
   const { top, client, terminal, ended, pass } = watching();
   const member = { id: "id-eve", name: "eve", state: "dead", address: "a:1" };
   const died = { event: "member", change: "dead", member, cause: "its connection broke" };
@@ -161,7 +161,7 @@ Deno.test("a page that was scrolled past its end goes back up with the next key"
   await running;
 });
 
-Deno.test("a member that cannot tell events now is asked again; one that may not ends the watch", async () => {
+Deno.test("a watch is retried after a transient error, and ends if forbidden", async () => {
   const { top, client, pass } = watching();
   client.refusal = new ClusterError("NO_CLUSTER", "nobody is there");
   const running = assertRejects(() => top.onTerminal(), ClusterError);
@@ -174,7 +174,7 @@ Deno.test("a member that cannot tell events now is asked again; one that may not
   await pass(0);
 });
 
-Deno.test("without a terminal each look is given, until it is ended or fails", async () => {
+Deno.test("without a terminal, each poll is delivered until an abort or failure", async () => {
   const { top, client, clock, ended, pass } = watching();
   const shown: NumbersView[] = [];
   const running = top.each((view) => shown.push(view));
