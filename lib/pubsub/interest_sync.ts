@@ -11,7 +11,7 @@ export interface SyncPartner {
   readonly isLive: boolean;
   /** Sends an update. A full one is answered with the member's own; changes with a boolean. */
   announce(update: InterestUpdate): Promise<Json>;
-  /** Takes its subscriptions. */
+  /** Records the member's subscriptions. */
   learn(update: InterestUpdate): boolean;
 }
 
@@ -42,7 +42,9 @@ export class InterestSync {
     else this.#changed?.add(id);
   }
 
-  /** Resolves when the member is up to date or could not be reached. It retries by itself. */
+  /**
+   * Resolves when the member is up to date or unreachable. Failures are retried in the background.
+   */
   sync(): Promise<void> {
     const { promise } = this.#next ??= Promise.withResolvers();
     if (!this.#isRunning) void this.#run();
@@ -54,7 +56,7 @@ export class InterestSync {
     return this.#updateOf([...this.#subscribers.all.keys()]);
   }
 
-  /** Retries no more. */
+  /** Stops retrying. */
   stop(): void {
     this.#timer?.cancel();
     this.#next?.resolve();
@@ -83,7 +85,7 @@ export class InterestSync {
         if (this.#partner.isLive) {
           const pauseMs = backoffMs(RESYNC_MS, SYNC_MS, this.#failures++);
           this.#timer = this.#clock.setTimer(pauseMs, () => void this.sync());
-          // The member is reachable, and will hear in a moment that this node has joined.
+          // The member is reachable, and will soon learn that this node has joined.
           if (ClusterError.from(error).code === "NOT_READY" && 2 * pauseMs < SYNC_MS) {
             round.resolve((this.#next ??= Promise.withResolvers<void>()).promise);
             break;

@@ -8,7 +8,7 @@ import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { askSecurity } from "../access/security_request.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 
-/** `muster role [NAME [RULE…]]`: what tokens allow. */
+/** `muster role [NAME [RULE…]]`: lists, defines or deletes roles. */
 export const roleCommand: Command = {
   name: "role",
   summary: "list, define or delete access control roles",
@@ -58,7 +58,7 @@ export const roleCommand: Command = {
   },
 };
 
-/** Says where a role that has just been stored allows less than it seems to. */
+/** Warns if a role that was just stored grants less than it appears to. */
 async function warningsOf(
   role: string,
   rules: readonly string[],
