@@ -24,7 +24,7 @@ import {
   type Messages,
 } from "../transport/mod.ts";
 
-/** What requests may ask of the node. */
+/** The node operations behind admin requests. */
 export interface RequestTarget {
   /** What `members` shows. */
   membersView(): MembersView;
@@ -32,23 +32,23 @@ export interface RequestTarget {
   statusView(): JsonObject;
   /** What `why` shows: of a member, or of `master`. */
   historyOf(nodeText: string): Answer;
-  /** Forces a member out, or forgets one that is gone. */
+  /** Evicts a member, or forgets one that is gone. */
   removeMember(nodeText: string, isForced?: boolean): Promise<JsonObject>;
   /** The round-trip time between two members, as the first of them measures it. */
   roundTrip(fromText: string | undefined, toText: string): Promise<JsonObject>;
-  /** `leaves` is called when it is certain. */
+  /** Leaves the cluster. `leaves` is called once the leave is accepted. */
   leave(
     reason: string,
     how?: { isForced: boolean; isRestart?: boolean; leaves: () => void },
   ): Promise<void>;
-  /** Tells what happens from now on; the returned function ends that. */
+  /** Subscribes to events, and returns the function that unsubscribes. */
   on(listener: EventListener): () => void;
 }
 
-/** An answer, or the promise of one. */
+/** A response, or a promise of one. */
 export type Answer = JsonObject | Promise<JsonObject>;
 
-/** What one connection has asked that goes on. */
+/** One connection's open requests and watches. */
 class UnderWay {
   /** Requests that wait for another member: at most `REQUESTS_PER_LINK`. */
   requests = 0;
@@ -57,14 +57,14 @@ class UnderWay {
 }
 
 /**
- * Answers the requests of clients and members: what people and programs ask of a node.
+ * Serves the admin requests of clients and members.
  *
- * An answer has the request's `type` and `id`; an error has `type: "error"` and that `id`.
+ * A response has the request's `type` and `id`; an error has `type: "error"` and that `id`.
  */
 export class AdminApi {
-  /** Its name among the parts. */
+  /** The component's name. */
   readonly name = "admin";
-  /** What people and programs ask. */
+  /** The request handlers. */
   readonly messages: Messages = {
     "members": this.#request((message) => {
       const after = message["after"] === undefined ? undefined : textOf(message, "after");
@@ -92,7 +92,7 @@ export class AdminApi {
       needs: SEE_NEEDS,
       receive: (connection, message) => this.#watch(connection, message),
     },
-    // Between members a `leave` is the sender's own.
+    // From a member, `leave` announces the sender's own departure.
     "leave": {
       from: "client",
       needs: OPERATE_NEEDS,
@@ -103,18 +103,18 @@ export class AdminApi {
   readonly #leadership: Pick<Leadership, "look">;
   #watchers = 0;
 
-  /** Answers for that node, whose state may have to be looked at before it is told of. */
+  /** `leadership.look`, if present, refreshes the backend's state before `status` is answered. */
   constructor(node: RequestTarget, leadership: Pick<Leadership, "look"> = {}) {
     this.#node = node;
     this.#leadership = leadership;
   }
 
-  /** How many clients watch. */
+  /** The number of open watches. */
   get watchers(): number {
     return this.#watchers;
   }
 
-  /** A request with one answer, which has the type of the request. */
+  /** The handler for a request with a single response. */
   #request(answerTo: (message: Message) => Answer, needs = SEE_NEEDS): MessageHandler {
     return {
       from: "anyone",
@@ -128,7 +128,7 @@ export class AdminApi {
       await this.#node.leave("asked to leave", {
         isForced: message["force"] === true,
         isRestart: message["restart"] === true,
-        // The answer goes out before the links close.
+        // Respond before the connections close.
         leaves: () => connection.send({ type: "leave", ...numberOf(message) }),
       });
     } catch (error) {
@@ -136,7 +136,7 @@ export class AdminApi {
     }
   }
 
-  /** Sends the state of now, then each change, until the link closes. */
+  /** Sends the member list, then each event, until the connection closes. */
   #watch(connection: Connection, message: Message): void {
     const id = numberOf(message);
     const underWay = connection.slot(UnderWay);
@@ -193,9 +193,9 @@ async function answer(
       throw new ClusterError("OVERLOADED", reason);
     }
     const given = answerTo(message);
-    // What is known at once is answered at once: a person who types reads answers in order.
+    // Respond synchronously if possible, so that typed requests are answered in order.
     const known = given instanceof Promise ? await waitFor(given, underWay) : given;
-    // A node's own `id` gives way to the request's, which a client waits for.
+    // The request's `id` overrides a node id in the response, because the client matches on it.
     connection.send({ ...known, type: message.type, ...numberOf(message) });
   } catch (error) {
     refuse(connection, message, error);

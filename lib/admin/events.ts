@@ -1,23 +1,19 @@
 import { checkCallback, EVENTS_WAITING } from "../core/mod.ts";
 import type { EventListener, EventSink, NodeEvent } from "../wire/mod.ts";
 
-/** Tells any number of listeners what happens. */
+/** Delivers a node's events to its listeners. */
 export class Events implements EventSink {
   readonly #listeners = new Set<EventListener>();
   #isOver = false;
 
-  /**
-   * Adds a listener; the returned function removes it.
-   *
-   * @throws {TypeError} when it is not a function.
-   */
+  /** Adds a listener, and returns the function that removes it. */
   listen(listener: EventListener): () => void {
     checkCallback("listener", listener);
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Tells all; nothing comes after `stopped`. */
+  /** Calls all listeners. Nothing is emitted after `stopped`. */
   emit(event: NodeEvent): void {
     if (this.#isOver) return;
     this.#isOver = event.event === "stopped";
@@ -25,7 +21,7 @@ export class Events implements EventSink {
       try {
         listener(event);
       } catch (error) {
-        // A program's mistake is its own to see, as an uncaught error; the protocols go on.
+        // Rethrow it as an uncaught error, so that a faulty listener cannot break the protocols.
         queueMicrotask(() => {
           throw error;
         });
@@ -33,7 +29,7 @@ export class Events implements EventSink {
     }
   }
 
-  /** The events from now on, until the loop over them ends or `stopped` came. */
+  /** Yields future events, until the loop ends or the node has stopped. */
   stream(): AsyncGenerator<NodeEvent, void, void> {
     const waiting: NodeEvent[] = [];
     const signal: { wake?: () => void } = {};
@@ -53,7 +49,7 @@ export class Events implements EventSink {
       return count;
     };
     const generator = follow(waiting, signal, isOver, takeDropped);
-    // A generator that nobody has begun to read does not see its own end.
+    // An unstarted generator would skip a `finally`, so unsubscribe in `return`.
     const end = generator.return.bind(generator);
     generator.return = (value) => {
       remove();

@@ -13,7 +13,6 @@ import { IncomingCalls, SUBSCRIBE_SERVICE } from "../rpc/mod.ts";
 import type { Connections, PeerPool } from "../transport/mod.ts";
 import { ISOLATED_MS, ISOLATION_NOTICES } from "./limits.ts";
 
-/** What shows that a node is cut off, and whom it tells. */
 interface IsolationParts {
   readonly membership: Pick<MembershipService, "onChange" | "record">;
   readonly consensus: Pick<Leadership, "view">;
@@ -33,12 +32,15 @@ export class Isolation implements Part {
   readonly #node: HostNode;
   readonly #clock: Clock;
   readonly #below: IsolationParts;
-  /** Voters whose host refuses connections: the network works, and no other member has them. */
+  /**
+   * Voters that refuse connections: they are down rather than partitioned, so moving would not
+   * help.
+   */
   readonly #down = new Set<NodeId>();
   /** Set while the node is cut off. */
   #timer: Timer | undefined;
 
-  /** Sets no timer while the node hears the voters. */
+  /** Sets no timer while a majority is reachable. */
   constructor(node: HostNode, below: IsolationParts) {
     this.#node = node;
     this.#clock = node.ports.clock;
@@ -69,7 +71,7 @@ export class Isolation implements Part {
     return silent.length > voters.length / 2 ? silent : [];
   }
 
-  /** It is repeated, ever more rarely, for clients whose next choice was this node again. */
+  /** Repeats the notice with backoff, for clients that reconnected to this node. */
   #schedule(notices: number): Timer {
     return this.#clock.setTimer(ISOLATED_MS * 2 ** notices, () => {
       const silent = this.#silentMajority();

@@ -7,11 +7,11 @@ import type { NodeContext } from "../part/mod.ts";
 import type { Rpc, SystemServices } from "../rpc/mod.ts";
 import type { MembersReport } from "./members_report.ts";
 
-/** Who leads and votes, and why, as people see it: told as it changes, and recorded. */
+/** Emits and records changes of the master and the voters, with their reasons. */
 export class LeaderReport {
-  /** Its name among the parts. */
+  /** The component's name. */
   readonly name = "leader";
-  /** What other members ask it. */
+  /** Lets other members fetch this node's history. */
   readonly services: SystemServices = {
     "muster.why": { from: "member", serve: () => this.history() as Json },
   };
@@ -22,14 +22,12 @@ export class LeaderReport {
   readonly #rpc: Rpc;
   readonly #history = new LeaderHistory();
   readonly #voterChanges = new VoterChangeFilter();
-  /** Whether the node has just come: it knows who votes, and has not found out who is there. */
+  /** Whether the node has just joined, and does not know yet which voters are alive. */
   #isNew = true;
   #settling: Timer | undefined;
 
   /**
-   * Tells from now on who leads.
-   *
-   * @param members what tells of a member before this tells what that means for who leads.
+   * `members` must be created first, so that a member's event precedes the resulting master event.
    */
   constructor(
     context: NodeContext,
@@ -52,7 +50,7 @@ export class LeaderReport {
     });
   }
 
-  /** Records who led when the node came. */
+  /** Records the master at the time of joining. */
   joined(): void {
     const { leader } = this.#consensus.view;
     if (leader !== undefined) this.#record(leader, "it was the master when we joined");
@@ -62,23 +60,23 @@ export class LeaderReport {
     });
   }
 
-  /** Tells nothing more by itself. */
+  /** Cancels the timer. */
   stop(): void {
     this.#settling?.cancel();
   }
 
-  /** The names of the voters, for people. */
+  /** The voters' names. */
   voterNames(): string[] {
     return this.#consensus.view.voters.map((id) => this.#consensus.nameOf(id));
   }
 
-  /** What a person should know of who votes, who cannot be dialled, and who has one name. */
+  /** Warnings about the voters, unreachable members and duplicate names. */
   notes(): string[] {
     const members = this.#membership.members();
     return [...this.#consensus.notes(), ...reachNotes(members), ...namesakeNotes(members)];
   }
 
-  /** Why the master is the master, as it recorded it itself, or else as this node did. */
+  /** The history of master changes, from the master if it answers, otherwise from this node. */
   async why(): Promise<JsonObject> {
     const { leader } = this.#consensus;
     if (leader === undefined || leader === this.#context.id) return this.history();
@@ -86,12 +84,12 @@ export class LeaderReport {
     try {
       return await this.#rpc.client.call(leader, question) as JsonObject;
     } catch {
-      // It may be on its way out: what this node saw of it is the second best.
+      // The master may be leaving or dead.
       return this.history();
     }
   }
 
-  /** The recorded changes of who leads, and what led to the present state of the master before. */
+  /** This node's record of master changes, with the previous master's membership history. */
   history(): JsonObject {
     const { leader } = this.#consensus;
     const member = leader === undefined ? undefined : this.#membership.member(leader);
@@ -144,7 +142,7 @@ export class LeaderReport {
 
   #tellVoters(): void {
     const { leader, view: { voters } } = this.#consensus;
-    // Between two masters there is none for a moment: that is not news while a majority lives.
+    // A brief gap between two masters is not worth a note while a majority is alive.
     const isPassing = leader === undefined && (this.#isNew || !this.#consensus.isMajorityDead());
     // With a master and several voters there is nothing to note: this keeps events cheap in a large
     // cluster.
@@ -157,27 +155,24 @@ export class LeaderReport {
   }
 }
 
-/** A change of who leads, as this node came to know of it. */
+/** A change of master, as this node observed it. */
 interface LeaderChange {
-  /** When, on the node's clock. */
+  /** On the node's monotonic clock. */
   readonly at: Millis;
-  /** `undefined`: there was none from then on. */
+  /** `undefined` if there was no master from then on. */
   readonly leader: NodeId | undefined;
-  /** The newest term that was known then. */
   readonly term: number;
   /** Why, as a fragment of a sentence. */
   readonly reason: string;
 }
 
-/** The last changes of who leads: what `why master` tells. */
+/** The recent changes of master, for `why master`. */
 export class LeaderHistory {
-  /** At most `LEADER_CHANGES`, the oldest first; no two in a row say the same. */
+  /** At most `LEADER_CHANGES`, oldest first, without consecutive duplicates. */
   readonly #changes: LeaderChange[] = [];
 
   /**
-   * Records a change.
-   *
-   * @returns whether it is news: that there is still no master, in a later term, is not.
+   * Records a change, and returns whether it is new. A later term that still has no master is not.
    */
   record(change: LeaderChange): boolean {
     const last = this.#changes.at(-1);
@@ -190,35 +185,27 @@ export class LeaderHistory {
     return true;
   }
 
-  /** What is recorded, the oldest first. */
   get changes(): readonly LeaderChange[] {
     return this.#changes;
   }
 
-  /**
-   * Who led before the present master, or before there was none; `undefined` when nobody is
-   * recorded.
-   */
+  /** The last recorded master other than `present`. */
   predecessorOf(present: NodeId | undefined): NodeId | undefined {
     return this.#changes.findLast(({ leader }) => leader !== undefined && leader !== present)
       ?.leader;
   }
 }
 
-/** Which changes of the voters are worth a line of a log: each is told once. */
+/** Decides which changes of the voters to log, so that each is logged once. */
 export class VoterChangeFilter {
   #voters: string | undefined;
   #notes = "";
 
-  /**
-   * Takes what is known now.
-   *
-   * @param notes what a person should know of it; that there is nothing any more is not news.
-   */
+  /** Whether the voters or the notes have changed. Notes that disappear do not count. */
   isNews(voters: readonly NodeId[], notes: readonly string[]): boolean {
     const present = [...voters].sort().join();
     const noted = notes.join();
-    // The voters that a new node finds are what it joined, and no change.
+    // The voters that a joining node first sees are not a change.
     const hasChanged = this.#voters !== undefined && this.#voters !== present;
     const isNoted = noted !== "" && noted !== this.#notes;
     if (present !== "") this.#voters = present;

@@ -15,23 +15,23 @@ import type { CallsUnderWay, Rpc } from "../rpc/mod.ts";
 import type { Connection, Connections } from "../transport/mod.ts";
 import type { HeldLeases } from "../state/mod.ts";
 
-/** Programs that end with their node. */
+/** The programs that stop with their node. */
 export interface LeavingWorkers {
-  /** Ends them in order, if there are any. */
+  /** Stops them gracefully, if there are any. */
   drain(): Promise<void> | undefined;
-  /** Ends what is left of them, at once. */
+  /** Kills those that are left. */
   stop(): Promise<void> | undefined;
-  /** The node has to stay: runs them again. */
+  /** Starts them again after a cancelled leave. */
   resume(): void;
 }
 
-/** The parts that drain when a member goes. */
+/** The components that drain when a member leaves. */
 export interface LeaveParts {
-  /** Its links. */
+  /** Its connections. */
   readonly connections: Connections;
-  /** Its calls, both ways. */
+  /** Its incoming and outgoing calls. */
   readonly rpc: Rpc;
-  /** Programs of this machine, which serve its calls. */
+  /** Its supervised programs. */
   readonly workers: LeavingWorkers;
   /** Its subscribers, and the events that it has yet to send. */
   readonly pubsub?: { dismiss(): void; drain(): Promise<void> | undefined };
@@ -43,50 +43,49 @@ export interface LeaveParts {
   readonly state: { readonly leases: HeldLeases };
   /** Its vote. */
   readonly consensus: Pick<Leadership, "departures" | "restart">;
-  /** Parts above all of these. */
+  /** Optional components above these, which drain first. */
   readonly more: readonly Pick<Part, "drain">[];
-  /** Its place among the members. */
+  /** Its membership. */
   readonly membership: Pick<MembershipService, "step">;
 }
 
 /**
- * How a member goes: its parts drain from the top, one after another, under one bound.
+ * A graceful leave. The components drain from the top down, within one timeout:
  *
- *     services ─ withdrawn, good-bye said, the calls under way answered ─► workers ─ ended
- *       └─► leases ─ released ─► vote ─ handed over ─► membership ─ "left" ─► the last links
+ *     withdraw services, send `bye`, finish calls ─► stop workers ─► release leases
+ *       └─► hand over the vote ─► gossip "left" ─► close the last connections
  *
- * Meanwhile it is read and answered: calls that come too late are `SHUTTING_DOWN`, unstarted. The
- * caller closes the link, so that no answer is lost; the node closes what is left 1 s after its
- * last answer.
+ * The node keeps reading meanwhile, and rejects late calls as unstarted with `SHUTTING_DOWN`.
+ * Callers close their own connections, so that no response is lost; the node closes the rest 1 s
+ * after its last response.
  *
- * The vote goes last but one: while calls are answered another voter may fail, and the one that
- * leaves is there to replace it. Should the others not be able to do without it then, and nobody
- * forces it, the node stays, and offers again what it did. That is asked once more before leases
- * are given up.
+ * The vote is handed over late, because another voter may fail during the drain. If the cluster
+ * then needs this one and the leave is not forced, the node stays and offers its services again.
+ * After draining calls it checks that first, before it gives up its workers and leases.
  */
 export class Leave {
-  /** Why it goes. */
+  /** Why the node leaves. */
   readonly reason: string;
-  /** Whether the node is no longer a member, and only its last links are open. */
+  /** Whether the node has left, and only its last connections are open. */
   isClosing = false;
   readonly #context: Pick<NodeContext, "ports" | "events">;
   readonly #below: LeaveParts;
   readonly #over: AbortSignal;
   readonly #boundMs: Millis;
   readonly #isRestart: boolean;
-  /** Whether nobody set the bound: jobs and programs may exceed it then, as on a reload. */
+  /** Whether the default timeout applies, which jobs and programs may exceed, as on a reload. */
   readonly #isLenient: boolean;
-  /** Moves on by the time that they exceed it. */
+  /** Advanced by the time that they exceed it. */
   #startedAt: Millis;
   readonly #isForced = () => this.#force;
   #force = false;
   #drained: Promise<void> | undefined;
 
   /**
-   * Has not begun yet; its time runs.
+   * Starts the timeout, but not the drain.
    *
-   * @param over aborted when the node is no longer a member, however that came.
-   * @param boundMs how long all of it may take; `undefined`: the defaults.
+   * @param over aborted when the node stops being a member, for any reason.
+   * @param boundMs the total timeout; `undefined` for the defaults.
    * @param isRestart whether the node will be started again: see `Leadership.restart`.
    */
   constructor(
@@ -108,11 +107,11 @@ export class Leave {
   }
 
   /**
-   * Drains everything down to membership, and begins to leave that; a second call waits for the
-   * first.
+   * Drains all components, and starts leaving the membership. A second call waits for the first,
+   * and can make it forced.
    *
-   * @param isForced whether it goes whatever that costs the others: somebody may say so only later.
-   * @throws {ClusterError} `NO_QUORUM` when the node has to stay: it offers its services again.
+   * @param isForced leave even if the cluster loses its quorum.
+   * @throws {ClusterError} `NO_QUORUM` if the node must stay; it then offers its services again.
    */
   run(isForced: boolean): Promise<void> {
     this.#force ||= isForced;
@@ -120,7 +119,7 @@ export class Leave {
       this.#below.rpc.offerAgain();
       this.#below.state.leases.resume();
       this.#below.workers.resume();
-      // A client that asked for it over the wire was told that the node leaves.
+      // Log it, because a remote client has already been told that the node is leaving.
       const { code, message } = ClusterError.from(error);
       this.#context.events.emit({ event: "warning", code, message });
       throw error;
@@ -152,7 +151,7 @@ export class Leave {
     const draining = workers.drain();
     if (draining !== undefined) {
       await this.#until(this.#startedAt + programsEndMs, draining);
-      // What a lock lets only one do must be over before another may have it.
+      // Work that a lock protects must have ended before the lock is released.
       await workers.stop();
     }
     if (this.#isLenient) this.#startedAt = Math.max(this.#startedAt, this.#now() - 0.8 * DRAIN_MS);
@@ -165,15 +164,12 @@ export class Leave {
     if (!this.#over.aborted) membership.step({ type: "leave" });
   }
 
-  /**
-   * The others have seen that it leaves: waits until callers have closed their links, or had the
-   * time to.
-   */
+  /** Once the departure is known, waits briefly for callers to close their connections. */
   async close(): Promise<void> {
     this.isClosing = true;
     const { rpc, connections } = this.#below;
     rpc.close();
-    // Links that were made since hear it only now.
+    // Connections opened during the drain have not had a `bye` yet.
     const links = connections.sendBye(this.reason, true).filter((connection) => !connection.isOver);
     let open: readonly Connection[] = links;
     const closed = Promise.withResolvers<void>();
@@ -212,7 +208,7 @@ export class Leave {
     return this.#context.ports.clock.now();
   }
 
-  /** Waits until something is done, the time has come, or the node is no longer a member. */
+  /** Waits until `done` resolves, `time` is reached, or the node is no longer a member. */
   #until(time: Millis, done: Promise<void>): Promise<void> {
     const { clock } = this.#context.ports;
     const signal = this.#over;
@@ -230,11 +226,7 @@ export class Leave {
   }
 }
 
-/**
- * Checks how long a leave may take.
- *
- * @throws {TypeError} when it makes no sense.
- */
+/** Throws a `TypeError` for an invalid drain timeout. */
 export function checkDrainTimeout(timeoutMs: Millis): void {
   if (isInteger(timeoutMs, 0, CALL_TIMEOUT_MAX_MS)) return;
   throw new TypeError(

@@ -1,21 +1,19 @@
-/** The bounds of what operators may ask, each with its unit and why that number. */
+/** Limits of admin requests and of leaving, each with its unit and reason. */
 
 /**
- * Requests of one link that wait for what another member says: more than a program asks at once,
- * and no link takes a member's time alone.
+ * Requests per connection that wait for another member: more than a program needs, yet too few to
+ * monopolize a member.
  */
 export const REQUESTS_PER_LINK = 64;
-/** Watches at one node, of all its clients. */
+/** Watches per node, over all its clients. */
 export const WATCHERS = 1_024;
-/** Watches over one link: more than a program needs, and no link takes them all. */
+/** Watches per connection: more than a program needs, yet one cannot take them all. */
 export const WATCHES_PER_LINK = 16;
-/**
- * Milliseconds that the master may take to say why it is; then the asked node tells what it knows.
- */
+/** Milliseconds for the master to answer `why master`; then the node reports its own record. */
 export const WHY_MASTER_MS = 1_000;
 /**
- * Milliseconds that leases and vote have in any case when calls took all of a leave's time: a node
- * that goes before its vote is handed over may leave a cluster that cannot write.
+ * Milliseconds reserved for leases and the vote, even if calls used up the drain timeout: leaving
+ * before the vote is handed over may cost the quorum.
  */
 export const DRAIN_REST_MS = 3_000;
 /**
@@ -23,21 +21,27 @@ export const DRAIN_REST_MS = 3_000;
  * `DRAIN_MS` and its daemons their stop timeout, and the service files allow 45 s in all.
  */
 export const PROGRAMS_END_MS = 28_000;
-/** Milliseconds beyond `DRAIN_MS` that it waits for jobs: aborted handlers get one to stop. */
+/**
+ * Milliseconds beyond `DRAIN_MS` that a leave waits for jobs: aborted handlers get a second to
+ * stop.
+ */
 export const JOB_RELEASE_MS = 2_000;
 /**
- * Milliseconds after its last answer for which a leaving node lets the callers close their links:
- * a part of what a leave may take.
+ * Milliseconds after its last response that a leaving node waits for callers to disconnect: a small
+ * part of the drain timeout.
  */
 export const LAST_ANSWER_MS = 1_000;
 /**
- * Milliseconds after it came for which a node logs of no voter that it is missing: it finds out
- * within one that nothing listens at an address, and machines that start together need as long.
+ * Milliseconds after joining during which a node does not log missing voters: detecting a closed
+ * port takes up to a second, and so does a simultaneous start.
  */
 export const MISSING_AFTER_MS = 2_000;
 /** Recorded changes of master, for `why master`: a bad night of elections, 8 kB. */
 export const LEADER_CHANGES = 64;
-/** Milliseconds that a majority of voters is suspected before clients are sent away: no hiccup. */
+/**
+ * Milliseconds that a majority of voters is suspected before clients are redirected: longer than a
+ * brief stall.
+ */
 export const ISOLATED_MS = 2_500;
-/** Times that they are, at doubling intervals: if the voters are really down, it only disturbs. */
+/** Redirects at doubling intervals: if the voters are really down, more would only disturb. */
 export const ISOLATION_NOTICES = 3;

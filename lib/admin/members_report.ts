@@ -6,19 +6,19 @@ import type { NodeContext } from "../part/mod.ts";
 import type { MemberRole, MembersView, MemberView } from "../wire/mod.ts";
 import { withoutPolicies } from "../services/mod.ts";
 
-/** The members as people and programs see them, with the part that each has in consensus. */
+/** The public view of the members, with each one's role in consensus. */
 export class MembersReport {
   /** Its section of `status`. */
   readonly name = "members";
   readonly #membership: MembershipService;
   readonly #consensus: Leadership;
   readonly #clock: Clock;
-  /** Since when the present master is known, on our clock. */
+  /** When this node learned of the current master, on its monotonic clock. */
   #ledSince: Millis | undefined;
-  /** Those that are listed and are not members. */
+  /** Sources of guests, which are listed but are not members. */
   readonly #guests: Array<() => MemberView[]> = [];
 
-  /** Tells from now on who comes, goes and changes. */
+  /** Emits an event for each membership change from now on. */
   constructor(context: NodeContext, membership: MembershipService, consensus: Leadership) {
     this.#membership = membership;
     this.#consensus = consensus;
@@ -38,12 +38,12 @@ export class MembersReport {
     );
   }
 
-  /** It is a member: the present leader has led before. */
+  /** Dates the current master from the join, unless its election was seen. */
   joined(): void {
     this.#ledSince ??= this.#clock.now();
   }
 
-  /** Lists others behind the members: a part that knows them says who they are. */
+  /** Adds a source of guests, which are listed after the members. */
   addGuests(guests: () => MemberView[]): void {
     this.#guests.push(guests);
   }
@@ -57,7 +57,7 @@ export class MembersReport {
       .toSorted((a, b) => (a.id < b.id ? -1 : 1))
       .map((member) => {
         const view = this.view(member);
-        // A vote of one that is gone is missed, whoever has its name now.
+        // A voter that is gone still counts, even if another member now has its name.
         const hasVote = view.role === "voter" || view.role === "master";
         const isEarlier = superseded.has(member.id) || (renewed.has(member.id) && !hasVote);
         return isEarlier ? { ...view, superseded: true as const } : view;
@@ -77,7 +77,7 @@ export class MembersReport {
     };
   }
 
-  /** How many there are of each state, without those that are gone for good. */
+  /** Counts by state, without superseded and removed members. */
   status(): Record<MemberView["state"], number> {
     const counts = { alive: 0, suspect: 0, dead: 0, left: 0, guest: 0 };
     for (const { state, superseded, removed } of this.all().members) {
@@ -86,7 +86,7 @@ export class MembersReport {
     return counts;
   }
 
-  /** One member as people see it. */
+  /** The public view of one member. */
   view(member: Member): MemberView {
     const role = this.#consensus.roleOf(member.id);
     return viewMember(member, role, (at) => this.#membership.wallTimeOf(at));
@@ -104,7 +104,7 @@ export class MembersReport {
   }
 }
 
-/** Shows a member; `toWallTime` turns the node's monotonic time into milliseconds since 1970. */
+/** The public view of a member. `toWallTime` converts monotonic time to Unix milliseconds. */
 export function viewMember(
   member: Member,
   role: MemberRole,

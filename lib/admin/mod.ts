@@ -1,21 +1,21 @@
 /**
- * What operators ask and do: members and their state, why and how far, who is removed, the way out.
+ * The server side of operator commands: reports, events, removing a member, and leaving.
  *
  *     Client ─ members, status, watch, why, rtt, leave, remove ──► AdminApi ──► RequestTarget (the node)
- *     node.leave ──► Leave ─ calls done, services withdrawn, vote released, farewell said ──► stopped
+ *     node.leave ──► Leave ─ withdraw services, drain calls, hand over the vote ──► stopped
  *
- * | owns                                | file                |
- * |-------------------------------------|---------------------|
- * | what a member answers, page by page | `admin_api.ts`      |
- * | the members, as people see them     | `members_report.ts` |
- * | who leads and votes, and why        | `leader_report.ts`  |
- * | the node itself, as people see it   | `status_report.ts`  |
- * | requests that a voter relays        | `relayed_requests.ts` |
- * | a member is removed                 | `remove_member.ts`  |
- * | who listens to what happens         | `events.ts`         |
- * | clients of a node that is cut off   | `isolation.ts`      |
- * | the way out, in order               | `leave.ts`          |
- * | bounds                              | `limits.ts`         |
+ * | owns                          | file                  |
+ * |-------------------------------|-----------------------|
+ * | admin requests                | `admin_api.ts`        |
+ * | the member list               | `members_report.ts`   |
+ * | master and voter changes      | `leader_report.ts`    |
+ * | `status` and `info`           | `status_report.ts`    |
+ * | requests that a voter relays  | `relayed_requests.ts` |
+ * | removing a member             | `remove_member.ts`    |
+ * | event listeners               | `events.ts`           |
+ * | clients of a partitioned node | `isolation.ts`        |
+ * | the graceful leave            | `leave.ts`            |
+ * | limits                        | `limits.ts`           |
  *
  * @module
  */

@@ -5,22 +5,22 @@ import { isLive } from "../membership/swim/mod.ts";
 import type { Part } from "../part/mod.ts";
 import type { MembersReport } from "./members_report.ts";
 
-/** The parts that a member is removed from. */
+/** The components that take part in removing a member. */
 export interface RemovingParts {
-  /** Who is here. */
+  /** The member list. */
   readonly membership: MembershipService;
-  /** Who votes. */
+  /** The voters. */
   readonly consensus: Pick<Leadership, "departures" | "view">;
-  /** The members as people see them. */
+  /** The public view of the members. */
   readonly members: MembersReport;
-  /** Parts above all of these. */
+  /** Optional components that keep data about members. */
   readonly more: readonly Pick<Part, "removing">[];
 }
 
 /**
- * Removes a member for an operator: its vote goes first, then what further parts know of it.
+ * Removes a member on an operator's request: first from the voters, then from other components.
  *
- * @throws {ClusterError} `UNKNOWN_MEMBER`, or `NO_QUORUM` when the others need its vote.
+ * @throws {ClusterError} `UNKNOWN_MEMBER`, or `NO_QUORUM` if the cluster needs its vote.
  */
 export async function removeMember(
   { membership, consensus: { departures, view }, members, more }: RemovingParts,
@@ -28,7 +28,7 @@ export async function removeMember(
   isForced: boolean,
 ): Promise<JsonObject> {
   const member = membership.directory.findOnly(nodeText);
-  // Where nobody votes, the master is needed all the same.
+  // With the etcd backend the master is not a voter, but must still hand over.
   const isNeeded = view.voters.includes(member.id) || view.leader === member.id;
   if (isLive(member.state) && isNeeded) {
     await departures.remove(member.id, isForced);

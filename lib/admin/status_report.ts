@@ -8,54 +8,54 @@ import type { Connections, OutOfFiles, PeerPool } from "../transport/mod.ts";
 import type { AdminApi } from "./admin_api.ts";
 import type { LeaderReport } from "./leader_report.ts";
 
-/** The node that is shown. */
+/** The node that `status` describes. */
 export interface ShownNode extends NodeContext {
-  /** What it was told to be. */
+  /** Its configuration. */
   readonly options: {
-    /** What other members see of it. */
+    /** Its tags. */
     readonly tags: Readonly<Record<string, string>>;
-    /** Its timing. */
+    /** Its timing profile. */
     readonly profile: ProfileName;
   };
-  /** When it was started, on its clock. */
+  /** When it started, on its monotonic clock. */
   readonly startedAt: Millis;
 }
 
-/** The parts that have a word in what stands above the sections. */
+/** The components behind the top-level fields of `status`. */
 export interface ShownParts {
-  /** All of them: each may have a section of its own name. */
+  /** All components; each may add a section under its name. */
   readonly all: readonly Part[];
-  /** Its open links. */
+  /** Open connections. */
   readonly connections: Connections;
-  /** Its links to members. */
+  /** Connections to members. */
   readonly peers: PeerPool;
   /** Its services. */
   readonly rpc: Rpc;
-  /** Who is here. */
+  /** The member list. */
   readonly membership: MembershipService;
-  /** Who leads. */
+  /** The master and the term. */
   readonly consensus: Leadership;
-  /** Who leads and votes, as people see it. */
+  /** Voter names and warnings. */
   readonly leader: LeaderReport;
-  /** Who watches. */
+  /** The number of watches. */
   readonly admin: AdminApi;
-  /** Other clusters that it met. */
+  /** Other clusters that the node has encountered. */
   readonly others: {
-    /** What a person should know of them. */
+    /** Warnings about them. */
     notes(): string[];
   };
-  /** Whether it has files left. */
+  /** Warns when file descriptors run out. */
   readonly outOfFiles: OutOfFiles;
 }
 
-/** What `status` shows: the node itself, and the section of each part that has one. */
+/** The response to `status`: the node's own fields, and its components' sections. */
 export function statusOf(node: ShownNode, parts: ShownParts): JsonObject {
   const { all, connections, peers, rpc, membership, consensus, leader } = parts;
   const { admin, others, outOfFiles } = parts;
   const { cluster = null } = membership;
   const { consensus: agreement = null, state = null, members, calls, ...further } = sectionsOf(all);
-  // The state stands where programs have always found it: within consensus. Where an engine keeps
-  // it that is not its members', there is no such thing, and no copies of theirs.
+  // For compatibility, `state` is nested in `consensus`. An external backend has neither, and no
+  // replicas on members.
   const kept = "engine" in further ? { engine: further["engine"] } : {
     copies: consensus.counts?.copies ?? null,
     disks: consensus.counts?.disks ?? null,
@@ -84,14 +84,13 @@ export function statusOf(node: ShownNode, parts: ShownParts): JsonObject {
   };
 }
 
-/** What each part says of itself, by its name. */
 function sectionsOf(parts: readonly Part[]): Record<string, JsonObject | null> {
   return Object.fromEntries(
     parts.flatMap((part) => part.status === undefined ? [] : [[part.name, part.status()]]),
   );
 }
 
-/** The part by which a node says who it is: the service `info`, of every member. */
+/** The component that serves `info`, which describes the node. */
 export function nodeInfo(node: ShownNode, registry: Pick<ServiceRegistry, "names">): Part {
   const info = () => {
     const { self: { id, name, address }, options: { tags, profile } } = node;

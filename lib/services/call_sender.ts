@@ -11,26 +11,26 @@ export class CallSender {
   readonly #peers: Pick<PeerPool, "loadOf">;
   readonly #rpc: Rpc;
 
-  /** Sends over the links that there are. */
+  /** Sends through `rpc`. */
   constructor(node: ServiceNode, peers: Pick<PeerPool, "loadOf">, rpc: Rpc) {
     this.#node = node;
     this.#peers = peers;
     this.#rpc = rpc;
   }
 
-  /** Sends a call of a service, which counts for the breaker of the member. */
+  /** Sends a balanced call, which is the probe if the member's breaker is not closed. */
   send({ breakers }: CalledService, node: NodeId, request: OutgoingRequest): Promise<Json> {
     if (!breakers.areClosed) breakers.of(node).sent(turnOf(this.#node.ports.clock));
     return request.fate === undefined ? this.sendTo(node, request) : this.passOn(node, request);
   }
 
-  /** Sends a call to the member that its caller named. */
+  /** Sends a call to a specific member, with tracing. */
   sendTo(node: NodeId, request: OutgoingRequest): Promise<Json> {
     const { client, registry: { tracer } } = this.#rpc;
     return client.call(node, tracer === undefined ? request : tracer.send(node, request));
   }
 
-  /** Sends a client's call on: what clients ask of one member leaves room for this node itself. */
+  /** Proxies a client's call, leaving room on the connection for this node's own calls. */
   passOn(node: NodeId, request: OutgoingRequest): Promise<Json> {
     if (node !== this.#node.id && this.#peers.loadOf(node) >= CALLS_PASSED_ON) {
       const reason = `${CALLS_PASSED_ON} calls are already queued for that member`;

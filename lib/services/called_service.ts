@@ -9,7 +9,7 @@ import {
   type ServicePolicy,
 } from "./routing/mod.ts";
 
-/** Says what the caller hears of a first try that failed. */
+/** Handles the failure of a call's first attempt, and returns the call's outcome. */
 export type FirstFailure = (
   service: CalledService,
   request: OutgoingRequest,
@@ -17,30 +17,30 @@ export type FirstFailure = (
   tried: FailedTry,
 ) => Promise<Json>;
 
-/** What this node knows of a service that it calls. */
+/** This node's routing state for a service that it calls. */
 export class CalledService {
-  /** What it is called by. */
+  /** The service's name. */
   readonly name: string;
-  /** How everybody is to call it. */
+  /** Its cluster-wide call policy. */
   policy: ServicePolicy = NO_POLICY;
-  /** What its retries cost. */
+  /** Limits its retries. */
   readonly budget: RetryBudget = new RetryBudget();
-  /** The members at which it fails. */
+  /** Its circuit breakers, one per member. */
   readonly breakers: ServiceBreakers = new ServiceBreakers();
-  /** How many of its calls were sent in turn: whose turn is next. */
+  /** The round-robin counter. */
   turns = 0;
-  /** How often one of its calls was made again. */
+  /** The number of retries so far. */
   retries = 0;
   readonly #members = new Map<NodeId, CalledMember>();
   readonly #failed: FirstFailure;
 
-  /** Nobody was called yet. */
+  /** Starts without history. */
   constructor(name: string, failed: FirstFailure) {
     this.name = name;
     this.#failed = failed;
   }
 
-  /** What follows the calls that go to a member. */
+  /** The follower for calls to a member. */
   at(node: NodeId): CalledMember {
     let member = this.#members.get(node);
     if (member === undefined) {
@@ -50,7 +50,7 @@ export class CalledService {
     return member;
   }
 
-  /** A member is gone: should it come back, it starts anew. */
+  /** Forgets a member that is gone, so that it starts afresh if it returns. */
   forget(node: NodeId): void {
     this.#members.delete(node);
     this.breakers.forget(node);
@@ -58,9 +58,8 @@ export class CalledService {
 }
 
 /**
- * Follows the first try of every call of one service that goes to one member. State of a single
- * call is kept only from its first failure on, so that a call that goes well costs no more than it
- * must.
+ * Observes the first attempts of all calls of one service to one member. Per-call state is created
+ * only after a failure, which keeps successful calls cheap.
  */
 export class CalledMember implements CallFollower {
   /** The member. */
@@ -69,7 +68,7 @@ export class CalledMember implements CallFollower {
   readonly #breaker: CircuitBreaker;
   readonly #failed: FirstFailure;
 
-  /** Follows nothing yet. */
+  /** Uses the service's breaker for that member. */
   constructor(service: CalledService, node: NodeId, failed: FirstFailure) {
     this.node = node;
     this.#service = service;
@@ -87,7 +86,7 @@ export class CalledMember implements CallFollower {
   }
 }
 
-/** A failure as the machines judge it. */
+/** Converts a failure to the form that the routing logic takes. */
 export function triedAt(node: NodeId, failure: CallFailure): FailedTry {
   const { error: { code, details }, isUnstarted, isAnswered } = failure;
   const hasTries = isAnswered && Array.isArray(details?.["tries"]);

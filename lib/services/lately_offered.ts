@@ -2,26 +2,24 @@ import type { Clock, Millis, NodeId } from "../core/mod.ts";
 import { MISSED_MS } from "./limits.ts";
 
 /**
- * The services that a member offered until lately. Most come back at once: a program that is a
- * client offers them through another member when its own leaves, one of a group starts elsewhere,
- * and a member that was suspected lives on. So calls wait for them a little, and later callers hear
- * that they may try again, where those of a name that nobody ever offered are refused.
+ * Remembers recently withdrawn services. Most return quickly: a client moves its offer to another
+ * member, a group starts elsewhere, or a suspect member recovers. So calls wait briefly for them,
+ * and later get a retryable error, whereas a name that was never offered is rejected at once.
  */
 export class LatelyOffered {
   readonly #clock: Pick<Clock, "now">;
   /** What each member offers. */
   readonly #offered = new Map<NodeId, readonly string[]>();
-  /** When a member ceased to offer each, the latest last. */
+  /** When each service was last withdrawn, oldest first. */
   readonly #withdrawnAt = new Map<string, Millis>();
-  /** Aborted when somebody offers a service again that calls wait for: one for all of them. */
+  /** One per awaited service, shared by its calls; aborted when the service is offered again. */
   readonly #returns = new Map<string, AbortController>();
 
-  /** Nobody has offered anything yet. */
   constructor(clock: Pick<Clock, "now">) {
     this.#clock = clock;
   }
 
-  /** A member offers these services from now on: none when it cannot be called. */
+  /** Records a member's current services: none if it cannot be called. */
   changed(node: NodeId, services: readonly string[]): void {
     const before = this.#offered.get(node) ?? [];
     if (services.length > 0) this.#offered.set(node, services);
@@ -42,7 +40,7 @@ export class LatelyOffered {
     }
   }
 
-  /** What is aborted when somebody offers the service anew. */
+  /** A signal that is aborted when a member starts to offer the service. */
   returnOf(service: string): AbortSignal {
     let returns = this.#returns.get(service);
     if (returns === undefined) this.#returns.set(service, returns = new AbortController());
@@ -55,7 +53,7 @@ export class LatelyOffered {
     returns?.abort();
   }
 
-  /** Whether a member offered it within that time. */
+  /** Whether a member withdrew the service within the last `withinMs`. */
   has(service: string, withinMs: Millis): boolean {
     const withdrawnAt = this.#withdrawnAt.get(service);
     return withdrawnAt !== undefined && this.#clock.now() - withdrawnAt < withinMs;

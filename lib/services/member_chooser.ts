@@ -7,15 +7,15 @@ import { LatelyOffered } from "./lately_offered.ts";
 import { MISSED_MS } from "./limits.ts";
 import { chooseMember, evidenceOf, type FailedTry, memberOfKey, RETURN_MS } from "./routing/mod.ts";
 
-/** What the choice of who serves needs of its node. */
+/** What routing needs from its node. */
 export interface ServiceNode {
-  /** Who the node is. */
+  /** The node's id. */
   readonly id: NodeId;
-  /** Its clock, and the chance with which it chooses. */
+  /** Its clock and source of randomness. */
   readonly ports: Pick<Ports, "clock" | "random">;
 }
 
-/** Knows which members may serve a call, and chooses one of them. */
+/** Finds the members that can serve a call, and chooses one. */
 export class MemberChooser {
   readonly #node: ServiceNode;
   readonly #membership: Pick<MembershipService, "directory">;
@@ -23,7 +23,7 @@ export class MemberChooser {
   readonly #registry: ServiceRegistry;
   readonly #lately: LatelyOffered;
 
-  /** Chooses among the members that membership knows. */
+  /** Follows membership and registry changes. */
   constructor(
     node: ServiceNode,
     membership: Pick<MembershipService, "directory" | "onChange">,
@@ -41,20 +41,20 @@ export class MemberChooser {
     registry.onChange((offered) => lately.changed(node.id, offered));
   }
 
-  /** The members that offer a service, without those that leave; none when nobody does. */
+  /** The members that offer a service, omitting those that are leaving if others remain. */
   offering(service: string): readonly NodeId[] {
     const offering = this.#membership.directory.offering(service);
-    // A member that says good-bye has withdrawn its services, which may not be known here yet.
+    // A member that has sent `bye` has withdrawn its services, though gossip may not show it yet.
     if (offering.some((node) => this.#peers.isLeaving(node))) {
       const staying = offering.filter((node) => !this.#peers.isLeaving(node));
       if (staying.length > 0) return staying;
     }
     if (offering.length > 0) return offering;
-    // Withdrawn for others: what serves the last calls here may still need it.
+    // A draining node's last handlers may still need its withdrawn services.
     return this.#registry.has(service) ? [this.#node.id] : offering;
   }
 
-  /** The members to which a call may go now: those at which the service fails are left out. */
+  /** The offering members whose circuit breakers allow a call now. */
   candidates(service: CalledService): readonly NodeId[] {
     const offering = this.offering(service.name);
     const { breakers, policy } = service;
@@ -62,12 +62,12 @@ export class MemberChooser {
     return breakers.passable(offering, this.#node.ports.clock.now());
   }
 
-  /** The same for a call that is made again; `undefined` when this node is no longer a member. */
+  /** Like `candidates`, for a retry; `undefined` if this node is no longer a member. */
   remaining(service: CalledService): readonly NodeId[] | undefined {
     return unlessLeft(() => this.candidates(service));
   }
 
-  /** Takes note of what a failed try says of its member. */
+  /** Reports a failed attempt to the member's circuit breaker. */
   failed({ name, breakers, policy }: CalledService, tried: FailedTry, failure: CallFailure): void {
     const { sentAt, deadline } = failure;
     const evidence = evidenceOf(tried, deadline - sentAt, policy.timeoutMs);
@@ -76,11 +76,10 @@ export class MemberChooser {
   }
 
   /**
-   * One of the members to which a first try may go; `undefined` when nobody offers it, and somebody
-   * did until just now (see {@linkcode LatelyOffered}) or will in a moment.
+   * Chooses the member for a first attempt. Returns `undefined` if there is none but the call
+   * should wait for one: see `checkOffered`.
    *
-   * @throws {ClusterError} as `missing` when nobody offers it, `CIRCUIT_OPEN` when it failed at all
-   * of them.
+   * @throws {ClusterError} as `missing`, or `CIRCUIT_OPEN` if all breakers are open.
    */
   first(service: CalledService, key: string | undefined): NodeId | undefined {
     const chosen = this.choose(service, this.candidates(service), key);
@@ -91,20 +90,15 @@ export class MemberChooser {
     return undefined;
   }
 
-  /**
-   * Checks that somebody offers a service, or did until just now, or will in a moment.
-   *
-   * @throws {ClusterError} as `missing`.
-   */
+  /** Throws `missing` unless a service is offered, was just withdrawn, or is starting here. */
   checkOffered(service: string): void {
     if (this.offering(service).length > 0 || this.#lately.has(service, RETURN_MS)) return;
     if (!this.#registry.isStarting(service)) throw this.missing(service);
   }
 
   /**
-   * The error of a service that nobody offers: `UNAVAILABLE` when somebody did lately, or a program
-   * of this node will, as one that goes from member to member in an upgrade; `UNKNOWN_SERVICE`
-   * otherwise.
+   * The error for a service that no member offers: `UNAVAILABLE` if it was recently withdrawn or a
+   * program on this node will offer it, otherwise `UNKNOWN_SERVICE`.
    */
   missing(service: string): ClusterError {
     return this.#registry.isExpected(service) || this.#lately.has(service, MISSED_MS)
@@ -115,12 +109,12 @@ export class MemberChooser {
       : new ClusterError("UNKNOWN_SERVICE", `No member offers a service "${service}"`);
   }
 
-  /** What is aborted when another member offers a service, or one offers it anew. */
+  /** A signal that is aborted when a member starts to offer the service. */
   returnOf(service: string): AbortSignal {
     return this.#lately.returnOf(service);
   }
 
-  /** One of these members, by the call's key or the service's policy. */
+  /** Chooses a candidate by the call's key, or else by the service's policy. */
   choose(
     service: CalledService,
     candidates: readonly NodeId[],
@@ -145,12 +139,12 @@ export class MemberChooser {
   }
 }
 
-/** The members that are found; `undefined` when this node is no longer a member. */
+/** Runs a lookup; `undefined` if this node is no longer a member. */
 function unlessLeft(find: () => readonly NodeId[]): readonly NodeId[] | undefined {
   try {
     return find();
   } catch {
-    // Its calls that are under way fail now, each with what became of it.
+    // Its calls in flight should fail with their own errors, not with this one.
     return undefined;
   }
 }

@@ -1,28 +1,28 @@
 /**
- * Calls of services wherever they are offered: who serves each, and what happens when that fails.
+ * Calls by service name: load balancing, retries and circuit breakers.
  *
- *     node.call, context.call ──► ServiceCalls ── whom? ──► RpcClient ──► the member, or this node
+ *     node.call, context.call ──► ServiceCalls ─ chooses ─► RpcClient ──► a member, or this node
  *     a client's call ─ RpcServer ──┘  ▲   │
- *                                      │   └─ went well: CalledMember counts it
- *                                      └───── failed: RepeatedCall tries elsewhere, or later
+ *                                      │   └─ success: CalledMember counts it
+ *                                      └───── failure: RepeatedCall retries elsewhere, or later
  *
- * Membership knows who offers what: a member's record names its services, so that a dead member's
- * services are gone with it. Only the node where a call begins, or that a client asked, chooses its
- * member and makes it again: a call that arrives from another member is served or refused.
+ * A member's gossip record lists its services, so they disappear when it dies. Only the node that
+ * makes a call, or receives it from a client, routes and retries it. A call from another member is
+ * served locally or rejected.
  *
- * | owns                                        | file                             |
- * |---------------------------------------------|----------------------------------|
- * | the decisions, as pure machines             | `routing/`                       |
- * | calls of this node, of handlers, of clients | `service_calls.ts`               |
- * | which members there are, and one of them    | `member_chooser.ts`              |
- * | what is known of a service that was called  | `called_service.ts`              |
- * | calls to the members that were chosen       | `call_sender.ts`                 |
- * | a call that is made again, or waits         | `repeated_call.ts`               |
- * | services that may be back in a moment       | `lately_offered.ts`              |
- * | policies and routes, cluster-wide           | `policies.ts`, `policy_table.ts` |
- * | a call to every member                      | `queries.ts`                     |
- * | what is counted of all that                 | `service_stats.ts`               |
- * | bounds                                      | `limits.ts`                      |
+ * | owns                                     | file                             |
+ * |------------------------------------------|----------------------------------|
+ * | pure routing logic                       | `routing/`                       |
+ * | calls of this node, handlers and clients | `service_calls.ts`               |
+ * | choosing a member                        | `member_chooser.ts`              |
+ * | per-service routing state                | `called_service.ts`              |
+ * | sending to the chosen member             | `call_sender.ts`                 |
+ * | retries, and waiting for a service       | `repeated_call.ts`               |
+ * | recently withdrawn services              | `lately_offered.ts`              |
+ * | policies and routes, cluster-wide        | `policies.ts`, `policy_table.ts` |
+ * | a call to every member                   | `queries.ts`                     |
+ * | statistics and metrics                   | `service_stats.ts`               |
+ * | limits                                   | `limits.ts`                      |
  *
  * @module
  */

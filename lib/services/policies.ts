@@ -32,28 +32,28 @@ import { checkPolicy, readPolicy, Route, type ServicePolicy } from "./routing/mo
 import { isLive } from "../membership/swim/mod.ts";
 
 /**
- * The tag by which the master says at which revision policies changed last: members without a copy
- * of the state then read them anew. A tag, as older members pass tags on.
+ * The tag in which the master announces the revision of the last policy change, so that members
+ * without a replica reread them. It is a tag because older members gossip unknown tags too.
  */
 export const POLICIES_TAG: string = `${RESERVED_TAG_PREFIX}policies`;
 /**
- * The service by which policies are changed: `{"op":"set","service","policy"}` or `{"op":"del",
- * "service"}`. They are read as the keys that they are.
+ * The service that changes policies: `{"op":"set","service","policy"}` or `{"op":"del","service"}`.
+ * They are read as ordinary keys.
  */
 export const POLICY_SERVICE = "muster.policy";
-/** Milliseconds between two tries to have a policy agreed on. */
+/** Milliseconds between attempts to propose a change. */
 const RETRY_MS = 50;
 
-/** Policies by the names of their services. */
+/** Policies by service name. */
 export type PoliciesByService = ReadonlyMap<string, ServicePolicy>;
 
 /** What policies need of their node. */
 export interface PolicyNode {
-  /** Who it is. */
+  /** The node's id. */
   readonly id: NodeId;
   /** Its clock. */
   readonly ports: Pick<Ports, "clock">;
-  /** Whom it warns. */
+  /** Receives warnings. */
   readonly events: EventSink;
 }
 
@@ -61,11 +61,11 @@ export interface PolicyNode {
 export interface SettingKind<Setting> {
   /** Names the service that changes them, and the field of its request. */
   readonly noun: string;
-  /** Its name is also that of the part, of the master's service, and of the tag. */
+  /** Its name is also that of the component, of the master's service, and of the tag. */
   readonly table: TableKind;
   /** What every member must support before one is set. */
   readonly requires?: Capability;
-  /** What a change takes of a member in a secured cluster. Default: nothing. */
+  /** The rights that a member needs for a change in a secured cluster. Default: none. */
   readonly memberNeeds?: readonly Need[];
   /** Throws `BAD_REQUEST` for one that cannot be set. Default: `read`. */
   check?(value: Json): void;
@@ -90,15 +90,18 @@ export const ROUTE_KIND: SettingKind<Route> = {
   read: (value, service) => new Route(service, value),
 };
 
-/** How services are called in this cluster, as this node heard last. */
+/** This node's current copy of the cluster's policies or routes. */
 export class Policies<Setting = ServicePolicy> implements Part {
   readonly name: string;
   readonly services: SystemServices;
-  /** Told of all of them whenever one has changed. */
+  /** Emits all settings whenever one has changed. */
   readonly onChange: Signal<[all: ReadonlyMap<string, Setting>]> = new Signal();
-  /** This node first hears of some that it has not read; the promise waits a while for them. */
+  /**
+   * Emits when this node first learns of settings that it has not read. The promise resolves once
+   * they are loaded, or after a timeout.
+   */
   readonly onLoading: Signal<[loaded: Promise<void>]> = new Signal();
-  /** Whether this node knew of some when it last ran. Set before it joins. */
+  /** Whether this node knew of any settings when it last ran. Set before it joins. */
   existedBeforeRestart = false;
   readonly #kind: SettingKind<Setting>;
   readonly #prefix: string;
@@ -110,11 +113,11 @@ export class Policies<Setting = ServicePolicy> implements Part {
   readonly #state: SharedState;
   readonly #table: AgreedTable<ReplicatedTable, PolicyCommand>;
   readonly #mirror: KeyMirror;
-  /** Those that are malformed, as they were warned of. */
+  /** The last warning for each malformed setting, so that it is not repeated. */
   readonly #malformed = new Map<string, string>();
   #count = 0;
 
-  /** Knows none before the node is a member. */
+  /** Reads nothing until the node has joined. */
   constructor(
     node: PolicyNode,
     membership: MembershipService,
@@ -153,7 +156,7 @@ export class Policies<Setting = ServicePolicy> implements Part {
     // There may be no master to announce them, to this node or to those that join through it.
     if (this.existedBeforeRestart) this.#setTag("1");
     for (const { tags } of this.#membership.members()) this.#hear(tags);
-    // Behind what the node does to become ready: until then nobody calls through it.
+    // Deferred until the node is ready; it routes no calls before that.
     const { clock } = this.#node.ports;
     clock.setTimer(0, () => void this.#mirror.start());
   }
@@ -167,7 +170,7 @@ export class Policies<Setting = ServicePolicy> implements Part {
     return { known: this.#count, malformed: [...this.#malformed.keys()] };
   }
 
-  /** What is wrong is said here, and not by a master that may be of another version. */
+  /** Validates locally, because the master may run a different version. */
   async #serve(body: Json): Promise<Json> {
     const command = commandOf(this.#kind, body);
     const { read, check = read, requires } = this.#kind;
@@ -181,7 +184,7 @@ export class Policies<Setting = ServicePolicy> implements Part {
     return await this.#state.leaderCalls.call(`muster.${this.name}`, body, CALL_TIMEOUT_MS);
   }
 
-  /** A voter that has just come takes a moment to say which tables it knows. */
+  /** Retries `NOT_READY`, since a new voter takes a moment to report which tables it knows. */
   async #propose(command: PolicyCommand): Promise<Json> {
     const { clock } = this.#node.ports;
     // A table's first command ends rollback even if it is refused, or deletes nothing.
@@ -221,7 +224,7 @@ export class Policies<Setting = ServicePolicy> implements Part {
     this.#announce();
   }
 
-  /** The leader says in its own record when policies changed last: so all hear of it, by gossip. */
+  /** The leader gossips the revision of the last change in its own record. */
   #announce(): void {
     if (this.#consensus.isLeading) this.#setTag(String(this.#mirror.changedAt));
   }
@@ -249,11 +252,7 @@ export class Policies<Setting = ServicePolicy> implements Part {
   }
 }
 
-/**
- * What a request to change a policy asks for.
- *
- * @throws {ClusterError} `BAD_REQUEST` that says what is wrong.
- */
+/** Parses a change request, or throws `BAD_REQUEST`. */
 function commandOf({ noun, table }: SettingKind<unknown>, body: Json): PolicyCommand {
   const { op, service, [noun]: policy = null } = (isJsonObject(body) ? body : {}) as Record<
     string,
@@ -271,7 +270,7 @@ function commandOf({ noun, table }: SettingKind<unknown>, body: Json): PolicyCom
     : { type: `${table.name}-delete`, service };
 }
 
-/** The tags of a member without that one, which means nothing to people. */
+/** A member's tags without the internal ones for policies and routes. */
 export function withoutPolicies(tags: Readonly<Record<string, string>>): Record<string, string> {
   const { [POLICIES_TAG]: _policies, [RESERVED_TAG_PREFIX + ROUTE_TABLE.name]: _routes, ...shown } =
     tags;

@@ -16,10 +16,10 @@ import {
 } from "../state/store/mod.ts";
 import { POLICIES, POLICY_BYTES } from "./limits.ts";
 
-/** Levels of a policy: a value of the state may have more, and those of all versions need fewer. */
+/** The maximum nesting of a policy: less than a state value's, and more than any version needs. */
 const LEVELS = 8;
 
-/** Where policies show as keys. */
+/** The key prefix of policies. */
 export const POLICY_PREFIX = "$policy/";
 
 /** Sets or deletes a policy or a route. Only the leader proposes it. */
@@ -28,14 +28,14 @@ export interface PolicyCommand {
   readonly type: string;
   /** Which service. */
   readonly service: string;
-  /** What is set: its meaning is up to those who read it, whose versions may differ. */
+  /** The new value. Its readers interpret it, and their versions may differ. */
   readonly policy?: Json;
 }
 
 /**
- * Policies of services: in the state they are the keys `$policy/NAME` and nothing else, so that
- * they show in lists, watches and backups. Keys that begin with `$` nobody writes but commands of
- * their own, and a command that older nodes do not know has to be of a further table.
+ * Policies are stored only as the keys `$policy/NAME`, so they appear in lists, watches and
+ * backups. They need a table because `$` keys are written only by dedicated commands, and a command
+ * that older nodes do not know must belong to a new table.
  */
 export const POLICY_TABLE: TableKind = tableOf("policies", "policy");
 /** Routes, stored in the same way as the keys `$route/NAME`. */
@@ -86,7 +86,7 @@ class PolicyTable implements ReplicatedTable {
     return executor.checkSpace() ?? executor.commit({ type: "policy", changed: true });
   }
 
-  /** The keys are all of it: that there is a section tells that the table is known. */
+  /** The keys hold all data. The empty section only records that the table is in use. */
   snapshot(): SnapshotSection[] {
     return [{ type: this.#name, count: 0, items: [] }];
   }

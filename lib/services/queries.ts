@@ -24,10 +24,10 @@ import {
 } from "../rpc/mod.ts";
 import { chunkOf } from "../streams/mod.ts";
 
-/** The share of its caller's time that a query waits, so that it can still name the silent. */
+/** The share of its caller's time that a query waits, leaving time to report timeouts. */
 const WAITED_SHARE = 0.9;
 
-/** The part that calls a service on every member that offers it. */
+/** The component that calls a service on every member that offers it. */
 export function queries(clock: Clock, membership: MembershipService, rpc: Rpc): Part {
   async function* answers(request: Json, context: ServedCall): AsyncGenerator<QueryAnswer> {
     const { service, body, timeoutMs: wantedMs } = parseQuery(request);

@@ -19,10 +19,7 @@ import { type CalledService, triedAt } from "./called_service.ts";
 import type { MemberChooser } from "./member_chooser.ts";
 import type { FailedTry, Retry } from "./routing/mod.ts";
 
-/**
- * A call whose first try failed, or had nobody to go to, and that may be made again: at other
- * members, or later.
- */
+/** A call whose first attempt failed or found no member, and that may be retried. */
 export class RepeatedCall implements CallFollower {
   readonly #clock: Clock;
   readonly #members: MemberChooser;
@@ -30,14 +27,10 @@ export class RepeatedCall implements CallFollower {
   readonly #service: CalledService;
   readonly #retry: Retry;
   readonly #deadline: Millis;
-  /** Who has the try that is under way; `undefined` until there is one. */
+  /** The member of the current attempt; `undefined` before the first. */
   #node: NodeId | undefined;
 
-  /**
-   * Follows a call from its first failure on.
-   *
-   * @param deadline when its caller gives it up, however often it is made.
-   */
+  /** `deadline` applies to all attempts together. */
   constructor(
     clock: Clock,
     members: MemberChooser,
@@ -65,12 +58,9 @@ export class RepeatedCall implements CallFollower {
   }
 
   /**
-   * Makes the call again, if it may be.
+   * Retries the call if that is allowed. `tried` describes the last attempt.
    *
-   * @param tried how the last try failed.
-   * @returns what the caller gets.
-   * @throws {ClusterError} what the last try failed with; its details tell of all `tries`, if there
-   * were several.
+   * @throws {ClusterError} the last attempt's error, with `details.tries` if there were several.
    */
   async next(request: OutgoingRequest, error: ClusterError, tried: FailedTry): Promise<Json> {
     if (request.pipe?.hasBegun === true) throw error;
@@ -82,10 +72,10 @@ export class RepeatedCall implements CallFollower {
   }
 
   /**
-   * Makes the call for the first time, as soon as somebody offers its service again.
+   * Makes the first attempt as soon as a member offers the service.
    *
-   * @returns what the caller gets.
-   * @throws {ClusterError} that nobody does in time, or what the last try failed with.
+   * @throws {ClusterError} `MemberChooser.missing` if none does in time, or the last attempt's
+   * error.
    */
   async whenOffered(request: OutgoingRequest): Promise<Json> {
     const waitMs = this.#retry.missed(this.#leftMs);
@@ -97,10 +87,9 @@ export class RepeatedCall implements CallFollower {
   }
 
   /**
-   * Finds a member for the next try, at first after that time.
-   *
-   * @param error of the last try; `undefined` before the first. Thousands of calls may wait, and an
-   * error for each, made in vain, would take as long as all else.
+   * Waits up to `waitMs`, then finds a member for the next attempt. `error` is `undefined` before
+   * the first attempt: creating one up front for thousands of waiting calls would double their
+   * cost.
    */
   async #wait(
     request: OutgoingRequest,
@@ -117,11 +106,11 @@ export class RepeatedCall implements CallFollower {
       }
       if (signal?.aborted) throw this.#end(request, cancelled(service.name, signal, false));
       const candidates = members.remaining(service);
-      // A busy machine wakes late.
+      // On a busy machine, the timer may fire after the deadline.
       if (this.#leftMs <= 0 || candidates === undefined) break;
       const member = members.choose(service, retry.others(candidates), key);
       if (member !== undefined) return member;
-      // Everybody has gone meanwhile.
+      // All candidates have gone meanwhile.
       waitMs = retry.missed(this.#leftMs);
     }
     throw this.#end(request, error ?? members.missing(service.name));
@@ -134,10 +123,10 @@ export class RepeatedCall implements CallFollower {
     return this.#sender.send(this.#service, member, again);
   }
 
-  /** The error that the caller gets, and what it may do about it. */
+  /** The caller's error, with all attempts and whether the outcome is unknown. */
   #end({ fate }: OutgoingRequest, error: ClusterError): ClusterError {
     const retry = this.#retry;
-    // The last member may have refused what one before it did.
+    // An earlier attempt may have started, even if the last one did not.
     if (fate !== undefined) fate.isUnstarted = retry.isUnstarted;
     const { code, message, retryable, cause } = error;
     const details = {

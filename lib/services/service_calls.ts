@@ -51,7 +51,7 @@ import {
 const NO_OPTIONS: CallOptions = {};
 const NEVER_READ: ReadonlyMap<string, Route> = new Map();
 
-/** Calls of services wherever they are offered: of this node itself, and of clients, passed on. */
+/** Routes calls by service name: this node's own, and those that it proxies for clients. */
 export class ServiceCalls implements ServiceChooser {
   readonly #node: ServiceNode;
   readonly #membership: Pick<MembershipService, "directory" | "onChange">;
@@ -59,7 +59,7 @@ export class ServiceCalls implements ServiceChooser {
   readonly #members: MemberChooser;
   readonly #sender: CallSender;
   readonly #yielder: RequestYielder;
-  /** The services that were called; the one that was looked at last is the last. */
+  /** The called services, least recently checked by `#review` first. */
   readonly #called = new Map<string, CalledService>();
   #policies: PoliciesByService = new Map();
   #routes: ReadonlyMap<string, Route> = NEVER_READ;
@@ -68,7 +68,7 @@ export class ServiceCalls implements ServiceChooser {
   /** Set while there are routes that this node has not read: the services that may have one. */
   #unread: Pick<ReadonlySet<string>, "has"> | undefined;
 
-  /** Chooses among the members that membership knows. */
+  /** Follows membership changes, and handles the forwards of `rpc`. */
   constructor(
     node: ServiceNode,
     membership: Pick<MembershipService, "directory" | "onChange">,
@@ -88,7 +88,7 @@ export class ServiceCalls implements ServiceChooser {
     });
   }
 
-  /** Calls services as these policies say from now on. */
+  /** Applies new policies. */
   follow(policies: PoliciesByService): void {
     this.#policies = policies;
     for (const service of this.#called.values()) {
@@ -96,7 +96,7 @@ export class ServiceCalls implements ServiceChooser {
     }
   }
 
-  /** Sends calls to variants as these routes say from now on. */
+  /** Applies new routes. */
   followRoutes(routes: ReadonlyMap<string, Route>): void {
     this.#routes = routes;
     this.#unread = undefined;
@@ -287,7 +287,7 @@ export class ServiceCalls implements ServiceChooser {
       timeoutMs: Math.min(ownMs, leftMs),
       signal: signal === undefined ? context.signal : AbortSignal.any([signal, context.signal]),
     };
-    // A call that is not traced begins no trace on its way.
+    // A nested call of an untraced call starts no trace.
     return this.#yielder.take(() =>
       this.#begin(
         service,
@@ -333,7 +333,7 @@ export class ServiceCalls implements ServiceChooser {
       const follow = (reply: Json | void) => this.#orForwarded(reply, context, fate, named);
       return result instanceof Promise ? result.then(follow) : follow(result);
     }
-    // Every member has them: there is nothing to choose.
+    // Every member has the system services, so serve it here.
     if (isClusterService(service)) return this.#serveOpen(body, context, fate);
     const called = this.#calledService(service);
     const member = this.#members.first(called, key);
@@ -357,7 +357,7 @@ export class ServiceCalls implements ServiceChooser {
       : this.#pass(context, () => this.#sender.send(called, member, requestOf()));
   }
 
-  /** What was counted of the services of programs that this node calls. */
+  /** Retry and breaker statistics of the application services that this node calls. */
   stats(): CalledStats[] {
     const now = this.#node.ports.clock.now();
     const called = [...this.#called.values()].filter(({ name }) => !isSystemService(name));
@@ -376,13 +376,13 @@ export class ServiceCalls implements ServiceChooser {
     return tx && this.#members.offering(service).length === 0 ? this.#node.id : undefined;
   }
 
-  /** Passes a client's call on, perhaps to this node itself. */
+  /** Proxies a client's call, possibly to this node itself. */
   #pass(context: ServedCall, send: () => Promise<Json>): ReturnType<ServiceHandler> {
     const { tracer } = this.#rpc.registry;
     return tracer?.takes(context) === true ? tracer.serve("pass", context, send) : send();
   }
 
-  /** A client's call that this node serves itself is not copied; what fails may go elsewhere. */
+  /** Serves a client's call locally without copying it. A failure may be retried elsewhere. */
   #serveHere(
     called: CalledService,
     body: Json,
@@ -418,14 +418,14 @@ export class ServiceCalls implements ServiceChooser {
     return this.#orForwarded(result, context, fate, requestOf);
   }
 
-  /** Serves a client's call, unless this node leaves. */
+  /** Serves a client's call, unless this node is leaving. */
   #serveOpen(body: Json, context: ServedCall, fate: CallFate): ReturnType<ServiceHandler> {
     const { registry } = this.#rpc;
     registry.checkOpen(context.service);
     return registry.serve(body, context, fate);
   }
 
-  /** A call's first try failed: only what may be made again is followed on. */
+  /** Handles a failed first attempt, and creates retry state only if it may be retried. */
   #failed(
     service: CalledService,
     request: OutgoingRequest,
@@ -437,7 +437,7 @@ export class ServiceCalls implements ServiceChooser {
     return this.#repeated(service, request, failure.deadline).next(request, failure.error, tried);
   }
 
-  /** Makes a call of a service that somebody offered until just now, as soon as somebody does. */
+  /** Makes a call as soon as a member offers its service. */
   #whenOffered(service: CalledService, request: OutgoingRequest): Promise<Json> {
     const deadline = this.#node.ports.clock.now() + (request.timeoutMs ?? CALL_TIMEOUT_MS);
     return this.#repeated(service, request, deadline).whenOffered(request);
@@ -456,10 +456,8 @@ export class ServiceCalls implements ServiceChooser {
   }
 
   /**
-   * What is known of a service.
-   *
-   * @throws {ClusterError} when nobody offers it: callers of invented names must not fill the
-   * memory.
+   * A service's routing state. Throws if no member offers it, so that invented names cannot fill
+   * the memory.
    */
   #calledService(name: string): CalledService {
     let called = this.#called.get(name);
@@ -473,8 +471,8 @@ export class ServiceCalls implements ServiceChooser {
   }
 
   /**
-   * With each service that is new, the two that were checked longest ago are checked again, and
-   * forgotten when nobody offers them: programs may give theirs a new name each time they start.
+   * For each new service, rechecks the two least recently checked, and forgets them if no member
+   * offers them. Programs may use a new service name on every start.
    */
   #review(): void {
     for (const [name, called] of [...this.#called.entries().take(2)]) {

@@ -15,20 +15,22 @@ import type { ServiceRegistry } from "../rpc/mod.ts";
 import type { MemberStats } from "../wire/mod.ts";
 import type { ServiceCalls } from "./service_calls.ts";
 
-/** The service that answers with the numbers of a member: see `MemberStats`. */
+/** The service that returns a member's `MemberStats`. */
 export const STATS_SERVICE = "muster.stats";
 
 /**
- * Services whose numbers have their names: as many as a node offers at once. Those of further ones
- * are added up, for a collector keeps each name for good.
+ * Services that get their own metric label: as many as a node can offer. Others are summed, because
+ * a collector keeps every label value indefinitely.
  */
 const SERVICES_NAMED = 64;
-/** Milliseconds after which the place of a service that is gone is another's: so names are few. */
+/**
+ * Milliseconds after which a withdrawn service's label is given to another: long, to limit churn.
+ */
 const NAME_KEPT_MS: Millis = 3_600_000;
-/** What stands for all others. */
+/** The label for all other services. */
 const OTHERS = "other";
 
-/** Tells what this node counted of the services that it offers, and of those that it calls. */
+/** Reports this node's statistics for the services that it offers and calls. */
 export class ServiceStats implements Part {
   readonly name = "services";
   readonly services: SystemServices = {
@@ -47,17 +49,17 @@ export class ServiceStats implements Part {
   readonly #clock: Clock;
   readonly #registry: ServiceRegistry;
   readonly #calls: ServiceCalls;
-  /** Those that are told by their names, and when each was offered last. */
+  /** The services that have a label, and when each was last seen offered. */
   readonly #named = new Map<string, Millis>();
 
-  /** Counts nothing itself. */
+  /** Reads the counters of `registry` and `calls`. */
   constructor(clock: Clock, registry: ServiceRegistry, calls: ServiceCalls) {
     this.#clock = clock;
     this.#registry = registry;
     this.#calls = calls;
   }
 
-  /** All numbers as they are now. */
+  /** The current statistics. */
   stats(): MemberStats {
     const now = this.#clock.now();
     const served = [...this.#registry.counted()].map(([service, counts, load]) => {
@@ -95,7 +97,7 @@ export class ServiceStats implements Part {
     return { errors };
   }
 
-  /** The same as metrics. */
+  /** The served calls' statistics, as metrics. */
   *metrics(): Iterable<Metric> {
     const now = this.#clock.now();
     const outcomes = new Map<string, Map<string, number>>();

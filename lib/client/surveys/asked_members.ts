@@ -10,37 +10,34 @@ import { type MemberView, readMembersView } from "../../wire/mod.ts";
 import { ASKED_MS, MEMBERS_ASKED } from "./limits.ts";
 import type { Client } from "../client.ts";
 
-/** A member, as answers name it. */
+/** Identifies a member in a survey. */
 export interface AskedMember {
-  /** Who it is. */
+  /** Its id. */
   readonly id: string;
-  /** What people call it. */
+  /** Its name. */
   readonly name: string;
 }
 
 /** A member that did not answer, and why. */
 export interface SilentMember {
-  /** Who it is. */
+  /** The member. */
   readonly member: AskedMember;
-  /** Why there is no answer. */
+  /** Why the request failed. */
   readonly error: ClusterError;
 }
 
-/** What members answered, and who did not. */
+/** The replies and failures of a survey. */
 export interface MemberAnswers<Answer> {
-  /** By name. */
+  /** Sorted by member name. */
   readonly answers: readonly { readonly member: AskedMember; readonly answer: Answer }[];
-  /** Who did not answer. */
+  /** The members that did not answer. */
   readonly silent: readonly SilentMember[];
 }
 
 /**
- * Asks all members that live, so many at once. One of an earlier version, which does not know the
- * service, is passed over.
+ * Runs `askEach` on all live members, or only on `node`.
  *
- * @param node the only one to ask; `undefined`: all.
- * @param ask asks one of them, in that time.
- * @throws {ClusterError} `UNKNOWN_MEMBER` when there is none of that name.
+ * @throws {ClusterError} `UNKNOWN_MEMBER` if `node` names no member.
  */
 export async function askMembers<Answer>(
   access: SurveyAccess,
@@ -52,7 +49,7 @@ export async function askMembers<Answer>(
   return await askEach(access, node === undefined ? living : [findMember(members, node)], ask);
 }
 
-/** Asks those members, so many at once, and passes over those that do not know the service. */
+/** Queries members, `MEMBERS_ASKED` at a time. Older versions that lack the service are omitted. */
 export async function askEach<Answer>(
   access: Pick<SurveyAccess, "timeoutMs">,
   members: readonly MemberView[],
@@ -75,12 +72,12 @@ export async function askEach<Answer>(
   return { answers, silent };
 }
 
-/** How a survey asks: all through one member, which passes on what is for others. */
+/** A survey's connection to one member, which proxies calls to the others. */
 export interface SurveyAccess {
   /** Calls services of any member. */
   readonly client: Pick<Client, "call">;
-  /** How long to wait for the next answer. */
+  /** The timeout of the next request. */
   readonly timeoutMs: Millis;
-  /** Asks the member something: its answer without the fields of the envelope. */
+  /** Sends a request to the connected member, and returns the response without `type` and `id`. */
   ask(message: Message): Promise<JsonObject>;
 }

@@ -13,40 +13,39 @@ import type { MembersView, MemberView } from "../../wire/mod.ts";
 import { Client } from "../client.ts";
 import { MEMBERS_ASKED } from "./limits.ts";
 
-/** One member, as it sees itself; what it did not say is `null`. */
+/** A member's own status. Unreported values are `null`. */
 export interface MemberStatus extends JsonObject {
-  /** Who it is. */
+  /** Its id. */
   readonly id: string;
-  /** What people call it. */
+  /** Its name. */
   readonly name: string;
-  /** Where others dial it. */
+  /** Its advertised address. */
   readonly address: string;
-  /** As the asked node sees it, as the role. */
+  /** Its state, as the connected member sees it. */
   readonly state: string;
-  /** Its part in the agreement on the master. */
+  /** Its role in consensus, as the connected member sees it. */
   readonly role: string;
-  /** The version of the program. */
+  /** Its version of Muster. */
   readonly version: string | null;
   /** The newest term that it knows. */
   readonly term: number | null;
-  /** The last entry of the log that its copy of the state has. */
+  /** The last log index applied to its replica. */
   readonly appliedIndex: number | null;
-  /** Entries that the master has and it has not. */
+  /** Log entries by which it is behind the master. */
   readonly lag: number | null;
-  /** 0: it keeps up. */
+  /** Its local health score; 0 is healthy. */
   readonly health: number | null;
-  /** Since it was started. */
+  /** Its uptime. */
   readonly uptimeMs: number | null;
   /** Why it did not answer; `null` when it did. */
   readonly error: string | null;
 }
 
 /**
- * Asks each member itself how it is, all at once: a member that does not answer has a row that says
- * so. The dead are not asked.
+ * Fetches the status of each member that is not dead, concurrently. Failures appear in `error`.
  *
- * @param timeoutMs for all together.
- * @param relay asks observers, which an admin token cannot reach directly.
+ * @param timeoutMs for all members together.
+ * @param relay reaches observers, which an admin token cannot connect to directly.
  */
 export async function clusterStatus(
   ports: Ports,
@@ -92,14 +91,14 @@ async function statusOf(
   }
 }
 
-/** What came of the member's one address: to name another is no advice for a row. */
+/** The bare connection failure, since the advice to try another address does not apply here. */
 function reasonOf(error: unknown): string | undefined {
   const tried = error instanceof ClusterError ? error.details?.["tried"] : undefined;
   const [only] = Array.isArray(tried) ? tried : [];
   return isJsonObject(only) && typeof only["reason"] === "string" ? only["reason"] : undefined;
 }
 
-/** Names of members, with the entries that they lack, as the master says. */
+/** Each member's lag in log entries by name, from the master's status. */
 function lagsOf(status: JsonObject): Record<string, Json> {
   const consensus = isJsonObject(status["consensus"]) ? status["consensus"] : {};
   return isJsonObject(consensus["lag"]) ? consensus["lag"] as Record<string, Json> : {};

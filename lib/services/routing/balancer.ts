@@ -3,8 +3,8 @@ import { type NodeId, type Random, randomBelow } from "../../core/mod.ts";
 /**
  * How a service's calls are spread over the members that offer it.
  *
- * `least`: this node when it would start the call at once, else the less loaded of two random
- * members. `round-robin` and `random`: over all of them alike, this node too.
+ * `least`: this node if it can start the call at once, otherwise the less loaded of two random
+ * members. `round-robin` and `random` treat all members alike, including this node.
  */
 export type Balance = "least" | "random" | "round-robin";
 
@@ -12,13 +12,12 @@ export type Balance = "least" | "random" | "round-robin";
 export const BALANCES: readonly Balance[] = ["least", "random", "round-robin"];
 
 /**
- * Chooses who serves a call: this node when it would start it at once, else the less loaded of two
- * random candidates, which keeps the longest queue exponentially shorter than one random choice
- * does (Mitzenmacher, "The Power of Two Choices", 2001).
+ * Chooses this node if it is free, otherwise the less loaded of two random candidates. That keeps
+ * the longest queue exponentially shorter than one random choice does (Mitzenmacher, "The Power of
+ * Two Choices", 2001).
  *
- * @param candidates the members that offer the service.
- * @param free this node, if it would start the call at once.
- * @param loadOf how many calls this node has outstanding at a member.
+ * @param free this node, if it can start the call at once.
+ * @param loadOf the number of calls that this node has in flight to a member.
  */
 export function chooseMember(
   candidates: readonly NodeId[],
@@ -37,18 +36,18 @@ export function chooseMember(
 }
 
 /**
- * The member that a key belongs to: the one whose hash with the key is the greatest (rendezvous
- * hashing; Thaler and Ravishankar, "Using Name-Based Mappings to Increase Hit Rates", 1998).
+ * The member whose hash with the key is highest (rendezvous hashing; Thaler and Ravishankar, "Using
+ * Name-Based Mappings to Increase Hit Rates", 1998).
  *
- * A member that comes or goes moves its own keys alone. Without that member every caller finds the
- * same next one: so the order of the hashes is the order of tries.
+ * Adding or removing a member moves only its own keys. Without that member, every caller picks the
+ * same next one, so retries also follow the order of the hashes.
  */
 export function memberOfKey(key: string, candidates: readonly NodeId[]): NodeId | undefined {
   const hashed = hashOf(key, 0);
   let [best, highest] = [undefined as NodeId | undefined, -Infinity];
   for (const node of candidates) {
     const hash = hashOf(node, hashed);
-    // Two that are equal are told apart by their ids, alike at every caller.
+    // Break ties by id, so that all callers agree.
     if (hash > highest || (hash === highest && node > (best as NodeId))) {
       best = node;
       highest = hash;
@@ -57,7 +56,7 @@ export function memberOfKey(key: string, candidates: readonly NodeId[]): NodeId 
   return best;
 }
 
-/** FNV-1a over the text's UTF-16 units, and MurmurHash3's last steps, which spread what differs. */
+/** FNV-1a over UTF-16 units, followed by MurmurHash3's finalizer for better mixing. */
 export function hashOf(text: string, seed: number): number {
   let hash = (0x811c9dc5 ^ seed) | 0;
   for (let at = 0; at < text.length; at++) {

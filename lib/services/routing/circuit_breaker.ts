@@ -10,26 +10,23 @@ import {
 import type { FailedTry } from "./retry.ts";
 
 /**
- * What an outcome says of the member that served.
+ * What a call's outcome shows about the member that served it.
  *
  * - `well`: it works, whatever it answered.
- * - `lost`: it, its link or its program is not there.
- * - `failed`: its handler threw, as perhaps everybody's would.
- * - `late`: it did not answer in time, as perhaps nobody would have.
- * - `nothing`: it says something of the call, of the caller or of the moment.
+ * - `lost`: the member, its connection or its program is gone.
+ * - `failed`: its handler threw, which might happen on any member.
+ * - `late`: it timed out, which might happen on any member.
+ * - `nothing`: the cause was the request, the caller or a passing condition.
  */
 export type Evidence = "well" | "lost" | "failed" | "late" | "nothing";
 
-/**
- * Milliseconds by which the time of a call may be off: it is reckoned from its deadline, which is
- * rounded.
- */
+/** The tolerance for a call's send time, which is derived from its deadline with rounding error. */
 const ROUNDING_MS: Millis = 0.001;
 
-/** What the counts are of; `POOR` are those that mean something beside other members alone. */
+/** Indexes into the counts. `POOR` outcomes matter only in comparison with other members. */
 const [CALLS, LOST, POOR] = [0, 1, 2];
 
-/** Codes that say nothing of the member. */
+/** Error codes that say nothing about the member's health. */
 const SAYING_NOTHING: ReadonlySet<string> = new Set([
   "BAD_REQUEST",
   "CANCELLED",
@@ -37,12 +34,7 @@ const SAYING_NOTHING: ReadonlySet<string> = new Set([
   "SHUTTING_DOWN",
 ]);
 
-/**
- * What a failed try says of its member.
- *
- * @param timeoutMs what the call had.
- * @param usualMs what the service's policy gives its calls, if it says so.
- */
+/** Classifies a failed attempt. `timeoutMs` is the call's timeout, and `usualMs` the policy's. */
 export function evidenceOf(
   { code, isUnstarted, isAnswered, hasTries }: FailedTry,
   timeoutMs: Millis,
@@ -57,81 +49,77 @@ export function evidenceOf(
   return timeoutMs >= Math.min(usualMs ?? Infinity, TIMEOUT_COUNTED_MS) ? "late" : "nothing";
 }
 
-/** How a breaker stands: `half-open`: one call at a time may try whether the member is well. */
+/** A breaker's state. While it is `half-open`, one trial call at a time is allowed. */
 export type BreakerState = "closed" | "open" | "half-open";
 
-/** The breakers of a service that are not closed: while there are none, nobody asks them. */
+/** A service's breakers that are not closed. While it is empty, calls skip all breaker checks. */
 export type Tripped = Set<CircuitBreaker>;
 
-/** What is known of a breaker while it is not closed. */
+/** The state of a breaker that is not closed. */
 interface Opening {
-  /** When it lets the first trial through. */
+  /** When it allows the first trial. */
   readonly until: Millis;
-  /** How long it was to be open. */
+  /** The length of this open period. */
   readonly lastingMs: Millis;
-  /** Whether the member was there when it opened, and only did worse than others. */
+  /** Whether it opened because the member did worse than others, rather than being unreachable. */
   readonly isOutlier: boolean;
-  /** When the trial that runs was sent; `undefined` while there is none. */
+  /** When the running trial was sent, if there is one. */
   trialAt?: Millis | undefined;
 }
 
 /**
- * Keeps the calls of one service away from a member at which they fail (Nygard, "Release It!",
- * 2007), by what the last ten seconds showed at this caller.
+ * Keeps one service's calls away from a member where they fail (Nygard, "Release It!", 2007), based
+ * on this caller's last ten seconds.
  *
- *     closed ── half of 20 calls or more were lost, or it does far worse than others ──► open
- *        ▲                                                                                │ 5 s
- *        └── well ── half-open: the next call is a trial ◄────────────────────────────────┘
- *                       └── not well: open for 5 s more than before, up to 60 s
+ *     closed ── half of at least 20 calls were lost, or the member is an outlier ──► open
+ *        ▲                                                                            │ 5 s
+ *        └── success ── half-open: the next call is a trial ◄─────────────────────────┘
+ *                          └── failure: open for 5 s longer than before, up to 60 s
  */
 export class CircuitBreaker {
   #tripped: Tripped;
   readonly #counts = new RollingCounts(3);
   /** `undefined` while it is closed. */
   #opening: Opening | undefined;
-  /** Calls that were sent before this say nothing of the member as it is now. */
+  /** Calls sent before the breaker last closed are ignored. */
   #countsFrom: Millis = -Infinity;
 
-  /**
-   * A closed one, which knows nothing of the member yet.
-   *
-   * @param tripped it is one of these from when it opens until it closes.
-   */
+  /** Starts closed. It is in `tripped` whenever it is not closed. */
   constructor(tripped: Tripped) {
     this.#tripped = tripped;
   }
 
-  /** Whether calls go to the member as if there were no breaker. */
+  /** Whether calls pass freely. */
   get isClosed(): boolean {
     return this.#opening === undefined;
   }
 
-  /** How it stands. */
+  /** Its state at a given time. */
   stateAt(now: Millis): BreakerState {
     if (this.#opening === undefined) return "closed";
     return now >= this.#opening.until ? "half-open" : "open";
   }
 
-  /** Milliseconds until a call may go to the member: 0 when one may now. */
+  /** Milliseconds until a call is allowed; 0 if one is allowed now. */
   waitMs(now: Millis): Millis {
     if (this.#opening === undefined) return 0;
     const { until, trialAt = -Infinity } = this.#opening;
     return Math.max(0, until - now, trialAt + BREAKER_TRIAL_MS - now);
   }
 
-  /** A call goes to the member: unless the breaker is closed it is the trial. */
+  /** Records that a call was sent. Unless the breaker is closed, it is the trial. */
   sent(now: Millis): void {
     if (this.#opening !== undefined) this.#opening.trialAt = now;
   }
 
-  /** A call was answered with a reply. */
+  /** Records a successful call. */
   answered(sentAt: Millis): void {
     if (this.#opening === undefined) {
       if (sentAt >= this.#countsFrom) this.#counts.add(CALLS, sentAt);
     } else if (isTrial(this.#opening, sentAt)) this.#close(sentAt);
   }
 
-  /** A call failed, which says that much of the member. */
+  /** Records a failed call. */
   failed(evidence: Evidence, sentAt: Millis, now: Millis): void {
     if (this.#opening !== undefined) {
       if (isTrial(this.#opening, sentAt)) this.#endTrial(this.#opening, evidence, now);
@@ -146,7 +134,7 @@ export class CircuitBreaker {
     if (calls >= BREAKER_CALLS && lost * 2 >= calls) this.#open(now, false);
   }
 
-  /** The calls of the last ten seconds, and those of them that failed in whatever way. */
+  /** The calls and failures of the last ten seconds. */
   recent(now: Millis): { calls: number; failed: number } {
     const counts = this.#counts;
     return {
@@ -155,19 +143,19 @@ export class CircuitBreaker {
     };
   }
 
-  /** Opens it, as the member does far worse than the others. */
+  /** Opens it because the member is an outlier. */
   trip(now: Millis): void {
     this.#open(now, true);
   }
 
-  /** Nobody asks it any more: what becomes of its calls changes nothing. */
+  /** Detaches it from its service, so that late outcomes have no effect. */
   retire(): void {
     this.#tripped.delete(this);
     this.#tripped = new Set();
   }
 
   #endTrial(opening: Opening, evidence: Evidence, now: Millis): void {
-    // A member that was lost, and now throws, is back.
+    // A member that was unreachable has recovered, even if its handler throws.
     const isWell = evidence === "well" || (evidence === "failed" && !opening.isOutlier);
     if (evidence === "nothing") opening.trialAt = undefined;
     else if (isWell) this.#close(now);
@@ -189,28 +177,27 @@ export class CircuitBreaker {
   }
 }
 
-/** Whether the call that was sent then is the trial, and none from before it. */
+/** Whether a call is the trial, rather than one that was sent earlier. */
 function isTrial({ trialAt = Infinity }: Opening, sentAt: Millis): boolean {
   return sentAt >= trialAt - ROUNDING_MS;
 }
 
-/** How the breaker of one member stands, for people. */
+/** The status of one member's breaker. */
 export interface BreakerView {
   /** The member. */
   readonly node: NodeId;
-  /** Whether calls go there. */
+  /** The breaker's state. */
   readonly state: BreakerState;
-  /** Milliseconds until the next call may. */
+  /** Milliseconds until the next call is allowed. */
   readonly retryAfterMs: Millis;
 }
 
 /**
- * The breakers of one service, one for each member that this node called.
+ * One service's breakers, one for each member that this node has called.
  *
- * Handlers that throw and calls that are late open a breaker only beside others that do better: a
- * bad caller, or a database that all of them need, would close a service whose members are well. A
- * member that fails fast has the fewest calls outstanding, and would draw all others: such a one is
- * an outlier.
+ * Handler errors and timeouts open a breaker only if other members do better. Otherwise a bad
+ * caller or a shared database could shut off a healthy service. Outliers must be detected because a
+ * member that fails fast has the fewest calls in flight, and would attract all the others.
  */
 export class ServiceBreakers {
   readonly #breakers = new Map<NodeId, CircuitBreaker>();
@@ -222,7 +209,7 @@ export class ServiceBreakers {
     return this.#tripped.size === 0;
   }
 
-  /** The breaker of a member, closed when it was never called. */
+  /** A member's breaker, created closed on first use. */
   of(node: NodeId): CircuitBreaker {
     let breaker = this.#breakers.get(node);
     if (breaker === undefined) {
@@ -231,13 +218,13 @@ export class ServiceBreakers {
     return breaker;
   }
 
-  /** A member is gone: should it come back, it starts anew. */
+  /** Forgets a member that is gone, so that it starts afresh if it returns. */
   forget(node: NodeId): void {
     this.#breakers.get(node)?.retire();
     this.#breakers.delete(node);
   }
 
-  /** Those of the members to which a call may go now. */
+  /** The candidates whose breakers allow a call now. */
   passable(candidates: readonly NodeId[], now: Millis): readonly NodeId[] {
     return candidates.filter((node) => this.waitMs(node, now) === 0);
   }
@@ -247,12 +234,7 @@ export class ServiceBreakers {
     return this.#breakers.get(node)?.waitMs(now) ?? 0;
   }
 
-  /**
-   * A call failed at a member.
-   *
-   * @param candidates the members that offer the service: never more than half of them are left out
-   * because others do better.
-   */
+  /** Records a failed call. At most half of the `candidates` are ever excluded as outliers. */
   failed(
     node: NodeId,
     evidence: Evidence,
@@ -260,7 +242,7 @@ export class ServiceBreakers {
     now: Millis,
     candidates: readonly NodeId[],
   ): void {
-    // Calls of a member that is gone fail behind its going: it is forgotten, and stays so.
+    // Late failures must not recreate the breaker of a member that is gone.
     if (!this.#breakers.has(node) && !candidates.includes(node)) return;
     const breaker = this.of(node);
     breaker.failed(evidence, sentAt, now);
@@ -271,7 +253,7 @@ export class ServiceBreakers {
     if (!isMany && this.#isOutlier(node, now, candidates)) breaker.trip(now);
   }
 
-  /** How those stand that are not closed. */
+  /** The status of the breakers that are not closed. */
   views(now: Millis): BreakerView[] {
     return [...this.#breakers].filter(([, breaker]) => !breaker.isClosed)
       .map(([node, breaker]) => ({

@@ -1,22 +1,22 @@
 /**
- * Which member serves a call, and what happens when it does not: pure decisions, of which the time
- * and the chance come in.
+ * Pure routing logic: which member serves a call, and what happens when it fails. Time and
+ * randomness are passed in.
  *
- *     policy ──► who offers it? ──► less open breakers ──► balance, or the call's key ──► a member
- *                     ▲                    ▲                                                │
- *                     └── once more? ◄── Retry, RetryBudget ◄────────────────── it failed ──┘
+ *     policy ──► offering members ──► minus open breakers ──► balancer, or key ──► a member
+ *                     ▲                    ▲                                          │
+ *                     └───── retry? ◄── Retry, RetryBudget ◄─────────────── failure ──┘
  *
- * | owns                                      | file                 |
- * |-------------------------------------------|----------------------|
- * | how a service is called, cluster-wide     | `policy.ts`          |
- * | one of several members, by load or by key | `balancer.ts`        |
- * | which variant of a service is called      | `route.ts`           |
- * | members at which calls fail               | `circuit_breaker.ts` |
- * | whether a call is made again, and when    | `retry.ts`           |
- * | bounds                                    | `limits.ts`          |
+ * | owns                                  | file                 |
+ * |---------------------------------------|----------------------|
+ * | cluster-wide call policies            | `policy.ts`          |
+ * | choosing a member, by load or by key  | `balancer.ts`        |
+ * | choosing a service's variant          | `route.ts`           |
+ * | avoiding members where calls fail     | `circuit_breaker.ts` |
+ * | whether and when a call is retried    | `retry.ts`           |
+ * | limits                                | `limits.ts`          |
  *
- * Where we depart from others: a breaker judges handlers that throw only beside those of other
- * members, and the budget of retries is spent when they are decided, not when they are sent.
+ * Two departures from common designs: handler errors open a breaker only in comparison with other
+ * members, and a retry spends its token when it is decided, not when it is sent.
  *
  * @module
  */

@@ -9,24 +9,24 @@ import {
 import { type Balance, BALANCES } from "./balancer.ts";
 import { TRIES } from "./limits.ts";
 
-/** How a service is called by everybody in the cluster, unless a call itself says otherwise. */
+/** Cluster-wide defaults for calls to a service. A call's own options override them. */
 export interface ServicePolicy {
-  /** When a call is given up. Default 5,000. */
+  /** The call timeout in milliseconds. Default: 5,000. */
   readonly timeoutMs?: Millis;
-  /** How calls are spread over the members. Default `least`. */
+  /** How calls are spread over the members. Default: `least`. */
   readonly balance?: Balance;
-  /** How often a call is made again that may have been done, if it is idempotent. Default 2. */
+  /** How often an idempotent call that may have run is retried. Default: 2. */
   readonly retries?: number;
-  /** Whether its calls are harmless when they are done twice. Default false. */
+  /** Whether its calls are safe to repeat. Default: false. */
   readonly idempotent?: boolean;
-  /** `null`: members at which it fails are called all the same. */
+  /** `null` disables the circuit breaker. */
   readonly breaker?: null;
 }
 
-/** What a service without a policy has. */
+/** The empty policy. */
 export const NO_POLICY: ServicePolicy = {};
 
-/** What each field has to be, in words, and whether something is that. */
+/** Each field's rule, as a description and a test. */
 const FIELDS: Readonly<Record<string, readonly [string, (value: unknown) => boolean]>> = {
   timeoutMs: [
     `1 to ${CALL_TIMEOUT_MAX_MS} milliseconds`,
@@ -38,12 +38,7 @@ const FIELDS: Readonly<Record<string, readonly [string, (value: unknown) => bool
   breaker: ["null, which switches it off", (value) => value === null],
 };
 
-/**
- * Reads what somebody wants to be a policy.
- *
- * @throws {ClusterError} `BAD_REQUEST` that names the field and what it has to be, or the nearest
- * one that there is.
- */
+/** Validates a new policy. Throws `BAD_REQUEST` for an invalid or unknown field. */
 export function checkPolicy(value: unknown): ServicePolicy {
   if (!isJsonObject(value)) throw wrong('A policy must be an object, like {"timeoutMs": 2000}');
   for (const name of Object.keys(value)) {
@@ -58,10 +53,9 @@ export function checkPolicy(value: unknown): ServicePolicy {
 }
 
 /**
- * Reads a policy that was set, perhaps by a later version: fields that are not known here mean
- * nothing.
+ * Reads a stored policy, ignoring unknown fields, which a later version may have set.
  *
- * @throws {ClusterError} `BAD_REQUEST` that names the field which is not what it has to be.
+ * @throws {ClusterError} `BAD_REQUEST` naming an invalid field.
  */
 export function readPolicy(value: unknown): ServicePolicy {
   if (!isJsonObject(value)) throw wrong("It is not an object");

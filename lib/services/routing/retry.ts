@@ -1,34 +1,34 @@
 import { type Millis, type NodeId, type Random, randomBetween } from "../../core/mod.ts";
 import { CALLS_PER_RETRY, RETRY_PAUSE_MS, RETRY_TOKENS, RETURN_MS, TRIES } from "./limits.ts";
 
-/** How one try of a call failed, as the node that chose the member knows it. */
+/** A failed attempt, as the routing node sees it. */
 export interface FailedTry {
-  /** The member that was to serve it. */
+  /** The member that was called. */
   readonly node: NodeId;
-  /** The code of the error. */
+  /** The error code. */
   readonly code: string;
-  /** Whether certainly nothing of the handler ran. */
+  /** Whether the handler certainly never started. */
   readonly isUnstarted: boolean;
-  /** Whether the member answered, with that error; else there was no answer. */
+  /** Whether the error is the member's response. */
   readonly isAnswered: boolean;
   /**
-   * Whether the error tells of tries already: it is that of a call which the handler made itself,
-   * and which was made again as often as it may be.
+   * Whether the error has `details.tries`: it comes from a nested call that has used up its
+   * retries.
    */
   readonly hasTries: boolean;
 }
 
 /**
- * What a failed try means for the next.
+ * What a failed attempt means for the next.
  *
- * - `gone`: the member cannot serve it, and nothing ran; another may, and it costs nothing.
- * - `busy`: nothing ran; another may be less busy, and the same one later.
- * - `unknown`: it may have been done, so that only a call which is harmless when repeated is.
- * - `final`: the next member would say the same, or there is no time left.
+ * - `gone`: nothing ran, and the member cannot serve the call. Trying another costs no token.
+ * - `busy`: nothing ran. Another member, or the same one later, may have capacity.
+ * - `unknown`: the call may have run, so it is retried only if it is idempotent.
+ * - `final`: a retry would fail in the same way, or there is no time left.
  */
 export type Verdict = "gone" | "busy" | "unknown" | "final";
 
-/** What a member refuses before any of the handler runs, and what that means. */
+/** The verdicts for errors that occur before the handler starts. */
 const REFUSALS: Readonly<Record<string, Verdict>> = {
   NOT_A_MEMBER: "gone",
   NOT_SUPPORTED: "gone",
@@ -40,94 +40,86 @@ const REFUSALS: Readonly<Record<string, Verdict>> = {
   UNREACHABLE: "gone",
 };
 
-/** What a failed try means for the next. */
+/** Classifies a failed attempt. */
 export function judgeFailure(failure: FailedTry): Verdict {
   const { code, isUnstarted, isAnswered, hasTries } = failure;
   if (hasTries) return "final";
   if (isUnstarted) return REFUSALS[code] ?? "final";
   if (code === "NOT_SUPPORTED") return "final";
   if (code === "WORKER_LOST") return "unknown";
-  // A handler that could not reach somebody says so too: only a link of ours that broke counts.
+  // In a response, it comes from the handler's nested call. Only our own broken connection counts.
   if (code === "UNREACHABLE") return isAnswered ? "final" : "unknown";
-  // Members of an older version do not say whether what they refuse was started.
+  // Older members do not report whether a rejected call started.
   return Object.hasOwn(REFUSALS, code) ? "unknown" : "final";
 }
 
 /** Which retries a call may have. */
 export interface RetryRules {
-  /** Whether it is harmless when it is done twice. */
+  /** Whether the call is safe to repeat. */
   readonly isIdempotent: boolean;
-  /** How often it is made again when it may have been done. */
+  /** How often it is retried after attempts that may have run. */
   readonly repeats: number;
 }
 
 /**
- * Decides whether a call that failed is made again, and when: a machine for one call, from its
- * first failure on.
+ * Decides whether and when one failed call is retried.
  *
- * | what became of the try | made again                                              | token |
- * |------------------------|---------------------------------------------------------|-------|
- * | `gone`                 | at another member, as soon as there is one              | no    |
- * | `busy`                 | at another; when all were tried, at any, after a pause  | yes   |
- * | `unknown`              | likewise, if idempotent, `repeats` times; after         | yes   |
- * |                        | `WORKER_LOST` once at the most: a body may kill workers |       |
- * | `final`                | never                                                   |       |
+ * | verdict   | retry                                                         | token |
+ * |-----------|---------------------------------------------------------------|-------|
+ * | `gone`    | on another member, as soon as there is one                    | no    |
+ * | `busy`    | on another; once all were tried, on any after a pause         | yes   |
+ * | `unknown` | likewise if idempotent, up to `repeats` times; only once      | yes   |
+ * |           | after `WORKER_LOST`, since the request may be killing workers |       |
+ * | `final`   | never                                                         |       |
  */
 export class Retry {
   readonly #rules: RetryRules;
   readonly #budget: RetryBudget;
   readonly #random: Random;
   readonly #tries: FailedTry[] = [];
-  /** Members that cannot serve it, and are not asked again. */
+  /** Members that cannot serve the call, and are not tried again. */
   readonly #gone = new Set<NodeId>();
-  /** Members that were asked since the last pause. */
+  /** Members tried since the last pause. */
   readonly #asked = new Set<NodeId>();
-  /** How many tries there may be in all. */
+  /** The limit on attempts. */
   #most = TRIES;
   #repeats = 0;
   #pauses = 0;
-  /** What is left until the deadline when nobody is waited for any more; set by the first wait. */
+  /** The time before the deadline at which waiting for a member ends; set by the first wait. */
   #leftAfterWait: Millis | undefined;
 
-  /**
-   * Waits for a call's first failure.
-   *
-   * @param budget that of the service at this node.
-   */
+  /** `budget` is shared by all of this node's calls to the service. */
   constructor(rules: RetryRules, budget: RetryBudget, random: Random) {
     this.#rules = rules;
     this.#budget = budget;
     this.#random = random;
   }
 
-  /** The tries that failed, in their order. */
+  /** The failed attempts, in order. */
   get tries(): readonly FailedTry[] {
     return this.#tries;
   }
 
-  /** Whether nothing of a handler ran in any of them. */
+  /** Whether no attempt started a handler. */
   get isUnstarted(): boolean {
     return this.#tries.every((failure) => failure.isUnstarted);
   }
 
-  /** Whether the call may have been done in one of them, or may still be. */
+  /** Whether some attempt's outcome is unknown. */
   get isUnknown(): boolean {
     return this.#tries.some((failure) =>
       !failure.isUnstarted && (!failure.isAnswered || judgeFailure(failure) === "unknown")
     );
   }
 
-  /** Those of the members that may be asked next. */
+  /** The candidates that may be tried next. */
   others(candidates: readonly NodeId[]): NodeId[] {
     return candidates.filter((node) => !this.#gone.has(node) && !this.#asked.has(node));
   }
 
   /**
-   * A try has failed.
-   *
-   * @param candidates the members that may serve the call now.
-   * @param leftMs until its deadline.
-   * @returns milliseconds to wait before the next try; `undefined`: there is none.
+   * Records a failed attempt, and returns the milliseconds to wait before the next, or `undefined`
+   * to give up. `leftMs` is the time until the deadline.
    */
   failed(
     failure: FailedTry,
@@ -136,7 +128,7 @@ export class Retry {
   ): Millis | undefined {
     const verdict = judgeFailure(failure);
     this.#tries.push(failure);
-    // Who does not offer it any more may do so again, when its program has come back.
+    // A member that has withdrawn the service may offer it again after its program restarts.
     const isGone = verdict === "gone" && failure.code !== "UNKNOWN_SERVICE";
     (isGone ? this.#gone : this.#asked).add(failure.node);
     if (failure.code === "WORKER_LOST") this.#most = Math.min(this.#most, this.#tries.length + 1);
@@ -151,13 +143,11 @@ export class Retry {
   }
 
   /**
-   * Nobody can serve the call at present: its program may be on the way to another member.
-   *
-   * @param leftMs until the call's deadline.
-   * @returns milliseconds to wait for somebody at most; `undefined`: nobody is expected any more.
+   * For a call that no member can serve now: returns how many milliseconds to wait for one at most,
+   * or `undefined` to give up. `leftMs` is the time until the deadline.
    */
   missed(leftMs: Millis): Millis | undefined {
-    // The wait is over before the deadline, so that the caller hears why.
+    // Stop before the deadline, so that the caller gets the real reason instead of a timeout.
     this.#leftAfterWait ??= leftMs - Math.min(RETURN_MS, 0.9 * leftMs);
     const waitMs = leftMs - this.#leftAfterWait;
     if (waitMs < 1) return undefined;
@@ -174,11 +164,11 @@ export class Retry {
     return this.#budget.take() ? 0 : undefined;
   }
 
-  /** Everybody was asked: those that are not gone may be asked again after a while. */
+  /** Once all members were tried, allows those that are not gone again after a backoff. */
   #afterPause(candidates: readonly NodeId[], leftMs: Millis): Millis | undefined {
     const pauseMs = RETRY_PAUSE_MS * 2 ** this.#pauses * randomBetween(this.#random, 0.5, 1);
     const isWorthIt = pauseMs < leftMs && candidates.some((node) => !this.#gone.has(node));
-    // The token is taken now: retries that wait would come in a storm otherwise.
+    // Take the token now, or waiting retries would arrive as a storm.
     if (!isWorthIt || !this.#budget.take()) return undefined;
     this.#pauses++;
     this.#asked.clear();
@@ -186,16 +176,15 @@ export class Retry {
   }
 }
 
-/** What a full budget holds, in calls that ended well. */
+/** A full budget, in successful calls. */
 const FULL = RETRY_TOKENS * CALLS_PER_RETRY;
 
 /**
- * How many retries a service may have at one node: each takes a token when it is decided, and ten
- * calls that ended well give one back. So a service that fails as a whole gets no storm of retries
- * on top (as gRPC's retry throttling sees to).
+ * A token bucket for one service's retries on one node, like gRPC's retry throttling. A retry takes
+ * a token, and ten successful calls earn one, so a failing service gets no retry storm.
  */
 export class RetryBudget {
-  /** In calls that ended well, `CALLS_PER_RETRY` to a token. Invariant: 0 <= #earned <= FULL. */
+  /** In successful calls, `CALLS_PER_RETRY` per token. Invariant: 0 <= #earned <= FULL. */
   #earned = FULL;
 
   /** How many retries are left. */
@@ -203,14 +192,14 @@ export class RetryBudget {
     return this.#earned / CALLS_PER_RETRY;
   }
 
-  /** Takes a token for a retry that is decided; whether there was one. */
+  /** Takes a token, and returns whether there was one. */
   take(): boolean {
     if (this.#earned < CALLS_PER_RETRY) return false;
     this.#earned -= CALLS_PER_RETRY;
     return true;
   }
 
-  /** A call ended well. */
+  /** Credits a successful call. */
   refund(): void {
     if (this.#earned < FULL) this.#earned++;
   }

@@ -6,7 +6,6 @@
  * |--------------------------------------|--------------------|
  * | `offer` and `withdraw` messages      | `client_offers.ts` |
  * | one service's clients and call queue | `offer_pool.ts`    |
- * | detecting unresponsive clients       | `offer_watch.ts`   |
  *
  * @module
  */
