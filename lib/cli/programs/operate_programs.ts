@@ -18,7 +18,7 @@ export const GROUP_FLAG = {
 } as const;
 
 /** An operation on a program or group. */
-export interface ProgramWish {
+export interface ProgramOperation {
   /** Sent to each member that runs it. */
   readonly request: Exclude<ServingRequest, { op: "ps" | "logs" }>;
   /** The word that reports success, like `reloaded`. */
@@ -55,7 +55,7 @@ export function orderPrograms(
 export async function operatePrograms(
   args: ParsedArguments,
   context: CommandContext,
-  { request, done, isOneByOne = false }: ProgramWish,
+  { request, done, isOneByOne = false }: ProgramOperation,
 ): Promise<ExitCode> {
   const { output } = context;
   const paint = paletteFor(output.isTerminal, output.columns);

@@ -2,7 +2,7 @@
  * `muster top`: a live, full-screen view of the cluster.
  *
  *     keys, numbers, events ─► topStep ─► TopState ─► topLines ─► Screen
- *                                 └─► TopWish: quit, or ask why
+ *                                 └─► TopEffect: quit, or ask why
  *
  * | owns                               | file                             |
  * |------------------------------------|----------------------------------|

@@ -14,7 +14,13 @@ import { onScreen } from "../output/on_screen.ts";
 import { outputRoom } from "../output/output_room.ts";
 import { keysOf, paletteFor } from "../terminal/mod.ts";
 import { pageEnd, topLines } from "./top_lines.ts";
-import { TOP_BEGINNING, type TopEvent, type TopInput, topStep, type TopWish } from "./top_model.ts";
+import {
+  INITIAL_TOP_STATE,
+  type TopEffect,
+  type TopEvent,
+  type TopInput,
+  topStep,
+} from "./top_model.ts";
 import { readMembersView } from "../../wire/mod.ts";
 import { describeEvent, MemberNames } from "../../client/events/mod.ts";
 
@@ -70,17 +76,17 @@ export class TopWatch {
     const { clock } = this.#context.ports();
     const ended = new AbortController();
     const signal = AbortSignal.any([ended.signal, this.#signal]);
-    let state = TOP_BEGINNING;
+    let state = INITIAL_TOP_STATE;
     await onScreen(this.#context, async (screen, terminal) => {
       const take = (input: TopInput) => {
         const next = topStep(state, input);
         state = next.state;
-        if (next.wish !== undefined) fulfil(next.wish);
+        if (next.effect !== undefined) perform(next.effect);
         screen.refresh();
       };
-      const fulfil = (wish: TopWish) => {
-        if (wish.type === "end") ended.abort();
-        else void this.#why(wish.node, signal).then((why) => take({ type: "why", why }));
+      const perform = (effect: TopEffect) => {
+        if (effect.type === "end") ended.abort();
+        else void this.#why(effect.node, signal).then((why) => take({ type: "why", why }));
       };
       screen.show((size) =>
         topLines(state, size, clock.wallTime(), paletteFor(true, size.columns))

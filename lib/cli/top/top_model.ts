@@ -62,7 +62,7 @@ export type TopInput =
   | { readonly type: "why"; readonly why: TopWhy };
 
 /** An effect that the caller of `topStep` must perform. */
-export type TopWish = { readonly type: "end" } | { readonly type: "why"; readonly node: NodeId };
+export type TopEffect = { readonly type: "end" } | { readonly type: "why"; readonly node: NodeId };
 
 /** The sort orders. Members sort by `of`, descending. */
 export const ORDERS: readonly {
@@ -79,7 +79,7 @@ export const ORDERS: readonly {
 ];
 
 /** The initial state. */
-export const TOP_BEGINNING: TopState = {
+export const INITIAL_TOP_STATE: TopState = {
   view: undefined,
   silentSince: undefined,
   events: [],
@@ -94,7 +94,7 @@ export const TOP_BEGINNING: TopState = {
 };
 
 /** Applies an input, and returns the new state and any effect. */
-export function topStep(state: TopState, input: TopInput): { state: TopState; wish?: TopWish } {
+export function topStep(state: TopState, input: TopInput): { state: TopState; effect?: TopEffect } {
   switch (input.type) {
     case "key":
       return state.isTyping ? { state: typed(state, input.key) } : pressed(state, input);
@@ -150,12 +150,12 @@ function typed(state: TopState, key: Key): TopState {
 function pressed(
   state: TopState,
   { key, end }: TopInput & { type: "key" },
-): { state: TopState; wish?: TopWish } {
+): { state: TopState; effect?: TopEffect } {
   const back: TopState = { ...state, page: "members", why: undefined, scrolled: 0 };
   const pressed = "character" in key ? key.character : key.name;
   switch (pressed) {
     case "q":
-      return state.page === "members" ? { state, wish: { type: "end" } } : { state: back };
+      return state.page === "members" ? { state, effect: { type: "end" } } : { state: back };
     case "escape":
       return { state: state.page === "members" ? { ...state, filter: "" } : back };
     case "enter":
@@ -199,13 +199,13 @@ function moved(state: TopState, by: number, end: number): TopState {
   return { ...state, chosen: shown[place]?.member.id };
 }
 
-function asked(state: TopState): { state: TopState; wish?: TopWish } {
+function asked(state: TopState): { state: TopState; effect?: TopEffect } {
   const shown = shownMembers(state);
   const node = shown[chosenPlace(state, shown)]?.member.id;
   if (node === undefined) return { state };
   const why: TopWhy = { node, answer: undefined };
   return {
     state: { ...state, page: "why", why, chosen: node, scrolled: 0 },
-    wish: { type: "why", node },
+    effect: { type: "why", node },
   };
 }

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { paletteFor } from "../../../lib/cli/terminal/mod.ts";
 import { topLines } from "../../../lib/cli/top/top_lines.ts";
-import { TOP_BEGINNING, topStep } from "../../../lib/cli/top/top_model.ts";
+import { INITIAL_TOP_STATE, topStep } from "../../../lib/cli/top/top_model.ts";
 import { queueNumbers } from "../../../lib/client/surveys/queue_numbers.ts";
 import { readMemberMetrics } from "../../../lib/wire/mod.ts";
 import { found, run } from "../harness.ts";
@@ -22,7 +22,7 @@ Deno.test("top shows the fullest queues in the room that is left, and all on req
     (await run(["top", "--once", "--clusterip", node.address, ...flags])).out;
   assertMatch(await top(), /\nQUEUE .*\nq7 \(paused\) +2 +1 +0 +0 +\d+s +- +- +0\nq0 /);
   const events = Array(10).fill({ at: 0, text: "an event" });
-  const state = { ...TOP_BEGINNING, events, view: JSON.parse(await top("--json")) };
+  const state = { ...INITIAL_TOP_STATE, events, view: JSON.parse(await top("--json")) };
   const screen = (rows: number, shown = state) =>
     topLines(shown, { rows }, 0, paletteFor(false, 80)).join("\n");
   for (let rows = 8; rows < 30; rows++) assertMatch(screen(rows), /> ada.*an event/s);

@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { displayWidth, paletteFor } from "../../../lib/cli/terminal/mod.ts";
 import {
+  INITIAL_TOP_STATE,
   pageEnd,
   plainTopLines,
-  TOP_BEGINNING,
   topLines,
   type TopState,
 } from "../../../lib/cli/top/mod.ts";
@@ -23,7 +23,7 @@ const VIEW = numbersOf(
   numbered("joe\x1b[2J", null, {}, "No answer"),
 );
 const STATE: TopState = {
-  ...TOP_BEGINNING,
+  ...INITIAL_TOP_STATE,
   view: VIEW,
   events: [{ at: NOW - 2_000, text: "eve is dead: its link broke", tone: "bad" }],
 };
@@ -169,7 +169,7 @@ Deno.test("events have the room that the members leave, and a few lines where th
 
 Deno.test("before a member has answered there is a screen, and a way out", () => {
   const heads = "  NAME  STATE  ROLE  RTT  CALLS/S  FAILED/S  P99  BUSY  LAG  MEMORY  CPU";
-  const [large, small] = [16, 5].map((rows) => drawn(TOP_BEGINNING, 80, rows));
+  const [large, small] = [16, 5].map((rows) => drawn(INITIAL_TOP_STATE, 80, rows));
   const foot = "q quits, ? shows the keys";
   assertEquals(large, ["…", "", heads, ...Array.from({ length: 12 }, () => ""), foot]);
   assertEquals(small, ["…", heads, "", "", foot]);

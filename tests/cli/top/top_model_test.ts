@@ -2,12 +2,12 @@ import { assertEquals } from "@std/assert";
 import { keysOf } from "../../../lib/cli/terminal/mod.ts";
 import {
   chosenPlace,
+  INITIAL_TOP_STATE,
   ORDERS,
   shownMembers,
-  TOP_BEGINNING,
+  type TopEffect,
   type TopState,
   topStep,
-  type TopWish,
 } from "../../../lib/cli/top/mod.ts";
 import { numbered, numbersOf } from "./numbers.ts";
 
@@ -17,20 +17,20 @@ const VIEW = numbersOf(
   numbered("eve", null, { state: "dead" }),
   numbered("old", null, { state: "dead", superseded: true }),
 );
-const BEGUN: TopState = { ...TOP_BEGINNING, view: VIEW };
+const BEGUN: TopState = { ...INITIAL_TOP_STATE, view: VIEW };
 
 /** Lines that the pages can be scrolled by. */
 const PAGE_END = 12;
 
 /** The state after some keys, and what was wished for last. */
-function after(typed: string, state = BEGUN): { state: TopState; wish: TopWish | undefined } {
-  let wish: TopWish | undefined;
+function after(typed: string, state = BEGUN): { state: TopState; effect: TopEffect | undefined } {
+  let effect: TopEffect | undefined;
   for (const key of keysOf(typed)) {
     const next = topStep(state, { type: "key", key, end: PAGE_END });
     ({ state } = next);
-    wish = next.wish;
+    effect = next.effect;
   }
-  return { state, wish };
+  return { state, effect };
 }
 
 function names(state: TopState): string[] {
@@ -86,27 +86,27 @@ Deno.test("a filter shows those that have the text, while it is typed", () => {
     ["/b\r\x1b", ["ada", "bob", "eve"], false],
   ];
   for (const [typed, shown, isTyping] of table) {
-    const { state, wish } = after(typed);
-    assertEquals([names(state), state.isTyping, wish], [shown, isTyping, undefined], typed);
+    const { state, effect } = after(typed);
+    assertEquals([names(state), state.isTyping, effect], [shown, isTyping, undefined], typed);
   }
 });
 
 Deno.test("Enter asks why, q and Escape lead back, and q ends from the members", () => {
   const asked = after("j\r");
-  assertEquals([asked.state.page, asked.wish], ["why", { type: "why", node: "id-bob" }]);
+  assertEquals([asked.state.page, asked.effect], ["why", { type: "why", node: "id-bob" }]);
   const answer = { member: { name: "bob" }, events: [] };
   const late = { type: "why", why: { node: "id-bob", answer } } as const;
   assertEquals(topStep(asked.state, late).state.why?.answer, answer);
   for (const back of ["q", "\x1b", "\r"]) {
-    const { state, wish } = after(back, asked.state);
-    assertEquals([state.page, wish], ["members", undefined]);
+    const { state, effect } = after(back, asked.state);
+    assertEquals([state.page, effect], ["members", undefined]);
     assertEquals(topStep(state, late).state, state, "it came too late");
   }
-  assertEquals(after("q").wish, { type: "end" });
+  assertEquals(after("q").effect, { type: "end" });
   assertEquals(after("?").state.page, "help");
   assertEquals(after("??").state.page, "members");
   assertEquals(after("?jjk").state.scrolled, 1);
-  assertEquals(after("\r", TOP_BEGINNING).wish, undefined, "there is nobody yet");
+  assertEquals(after("\r", INITIAL_TOP_STATE).effect, undefined, "there is nobody yet");
 });
 
 Deno.test("silence lasts from the first unanswered request until a reply", () => {
@@ -141,7 +141,7 @@ Deno.test("p pauses and goes on, and a key that means nothing changes nothing", 
   assertEquals(after("jx").state, after("j").state);
   const typing = after("/ad").state;
   assertEquals([typing.filter, after(`/ad${UP}`).state], ["ad", typing]);
-  assertEquals([after("q").wish, after("?q").state.page], [{ type: "end" }, "members"]);
+  assertEquals([after("q").effect, after("?q").state.page], [{ type: "end" }, "members"]);
 });
 
 Deno.test("each order sorts descending, with silent members last", () => {
