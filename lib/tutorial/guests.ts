@@ -5,6 +5,7 @@ import {
   isNonEmptyString,
   type Message,
   type NodeId,
+  setNewest,
 } from "../core/mod.ts";
 import { GUESTS, GUESTS_KNOWN } from "./limits.ts";
 
@@ -42,9 +43,7 @@ export class Guests {
     this.#guests.delete(guest.id);
     const ofHost = this.all().filter((each) => each.host === guest.host);
     if (ofHost.length >= GUESTS) this.#guests.delete((ofHost[0] as Guest).id);
-    const [oldest] = this.#guests.keys();
-    if (this.#guests.size >= GUESTS_KNOWN) this.#guests.delete(oldest as string);
-    this.#guests.set(guest.id, guest);
+    setNewest(this.#guests, guest.id, guest, GUESTS_KNOWN);
     return true;
   }
 

@@ -1,4 +1,4 @@
-import { type Millis, type Random, randomBetween } from "../../core/mod.ts";
+import { backoffMs, type Millis, type Random, randomBetween } from "../../core/mod.ts";
 import type { Context } from "./context.ts";
 import { CRASH_LOOP, RESTART_LONGEST_MS, RESTART_SHORTEST_MS } from "./limits.ts";
 import type { SupervisedWorker } from "./interface.ts";
@@ -73,6 +73,6 @@ export class Slot {
  * that workers that crashed together do not restart together.
  */
 export function restartDelayMs(crashes: number, random: Random): Millis {
-  const delayMs = Math.min(RESTART_LONGEST_MS, RESTART_SHORTEST_MS * 2 ** (crashes - 1));
+  const delayMs = backoffMs(RESTART_SHORTEST_MS, RESTART_LONGEST_MS, crashes - 1);
   return delayMs * randomBetween(random, 0.8, 1.2);
 }
