@@ -71,7 +71,7 @@ async function answered(): Promise<void> {
 
 const WARNING: NodeEvent = { event: "warning", code: "BAD_MESSAGE", message: "m" };
 
-Deno.test("an answer has the type and the number of its request, and a failure that number", async () => {
+Deno.test("a response has its request's type and id, and an error has that id", async () => {
   const node = new AskedNode();
   const api = new AdminApi(node);
   const { link, connection } = connect(api);
@@ -100,7 +100,7 @@ Deno.test("an answer has the type and the number of its request, and a failure t
   }
 });
 
-Deno.test("a text that a request needs has 1 to 300 characters", async () => {
+Deno.test("a required string field has 1 to 300 characters", async () => {
   const node = new AskedNode();
   const api = new AdminApi(node);
   const { link, connection } = connect(api);
@@ -121,7 +121,7 @@ Deno.test("a text that a request needs has 1 to 300 characters", async () => {
   assertEquals(node.asked, [["why", "a"], ["why", "x".repeat(300)]]);
 });
 
-Deno.test("a link has so many requests that wait for other members, and more when some are answered", async () => {
+Deno.test("requests that wait for other members are limited per connection", async () => {
   const node = new AskedNode();
   const api = new AdminApi(node);
   const { link, connection } = connect(api);
@@ -151,7 +151,7 @@ Deno.test("a link has so many requests that wait for other members, and more whe
   }
 });
 
-Deno.test("the status waits for a look at what keeps the state, where that is not the node", async () => {
+Deno.test("status refreshes an external state backend first", async () => {
   const looked = Promise.withResolvers<void>();
   const api = new AdminApi(new AskedNode(), { look: () => looked.promise });
   const { link, connection } = connect(api);
@@ -162,7 +162,7 @@ Deno.test("the status waits for a look at what keeps the state, where that is no
   assertEquals(link.take().map(({ type, id }) => [type, id]), [["status", 1]]);
 });
 
-Deno.test("a watcher gets what is, then each change, until its link is over", async () => {
+Deno.test("a watcher gets the member list, then each change, until it disconnects", async () => {
   const node = new AskedNode();
   const api = new AdminApi(node);
   const { link, connection } = connect(api);
@@ -196,7 +196,7 @@ Deno.test("a watcher that does not read is cut off at the next change", async ()
   assertEquals(api.watchers, 0);
 });
 
-Deno.test("a link has so many watches, and a node so many watchers, and not one more", async () => {
+Deno.test("watches are limited per connection and per node", async () => {
   const node = new AskedNode();
   const api = new AdminApi(node);
   const watch = async ({ link, connection }: ReturnType<typeof connect>) => {
@@ -218,7 +218,7 @@ Deno.test("a link has so many watches, and a node so many watchers, and not one 
   assertEquals([await watch(late), api.watchers], ["watch", WATCHERS]);
 });
 
-Deno.test("a watch that its program may have no more ends, and leaves its place to another", async () => {
+Deno.test("a watch ends when its client loses the right, and frees its slot", async () => {
   const api = new AdminApi(new AskedNode());
   const onChange: Signal = new Signal();
   let mayWatch = true;

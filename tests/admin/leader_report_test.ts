@@ -111,7 +111,7 @@ Deno.test("a master that goes leads no more, and one that comes back does again"
   assertEquals(take(), [[null, 3, "node c is dead: so"]]);
 });
 
-Deno.test("the leader at the time of joining is recorded, and is not news", () => {
+Deno.test("the leader at the time of joining is recorded without an event", () => {
   const { report, lead, take } = reporting();
   report.joined();
   assertEquals(report.history()["events"], []);
@@ -121,7 +121,7 @@ Deno.test("the leader at the time of joining is recorded, and is not news", () =
   assertEquals([take(), (report.history()["events"] as unknown[]).length > 0], [[], true]);
 });
 
-Deno.test("what is recorded names who led, and nobody where there was none", () => {
+Deno.test("the history names each master, and null where there was none", () => {
   const { report, lead } = reporting();
   lead("b", 2, "elected");
   lead(undefined, 2, "the link broke");
@@ -137,7 +137,7 @@ Deno.test("what is recorded names who led, and nobody where there was none", () 
   assertEquals([recordedBy, voters], ["node a", ["node a", "node b", "node c"]]);
 });
 
-Deno.test("why a master leads is for itself to say; when it is silent, or is this node, this one says it", async () => {
+Deno.test("why master asks the master, and falls back to the local history", async () => {
   const { report, asked, lead } = reporting();
   const recordedBy = async () => (await report.why())["recordedBy"];
   assertEquals([await recordedBy(), asked.splice(0)], ["node a", []]);
@@ -179,7 +179,7 @@ Deno.test("a change of voters is reported, with what a person should know of it"
   }
 });
 
-Deno.test("a node that comes back misses nobody at once, and says so later without any news", () => {
+Deno.test("a restarted node reports missing voters only after a delay", () => {
   const { report, see, consensus, clock, voters } = reporting();
   Object.assign(consensus, { isMajorityDead: () => true });
   report.joined();
@@ -193,7 +193,7 @@ Deno.test("a node that comes back misses nobody at once, and says so later witho
   assertEquals(clock.due, []);
 });
 
-Deno.test("that there is still no master is not news, and a later term of the same master is", () => {
+Deno.test("a later term is recorded for the same master, but not while there is none", () => {
   const history = new LeaderHistory();
   const news = [
     { leader: "a", term: 1 },
@@ -241,7 +241,7 @@ Deno.test("why master: any member has it from the master itself, with what becam
   assertEquals(/^elected by \d of \d voters: /.test(events.at(-1)?.reason ?? ""), true);
 });
 
-Deno.test("a stalled master that nobody replaced is told of again when it comes back", async () => {
+Deno.test("a stalled master that was not replaced is reported again when it recovers", async () => {
   const cluster = await SimCluster.of(2, 1);
   const [founder, other] = [cluster.member(1), cluster.member(2).node];
   const told: (string | null)[] = [];
@@ -257,7 +257,7 @@ Deno.test("a stalled master that nobody replaced is told of again when it comes 
   assertEquals([told, other.master], [[null, founder.node.name], founder.node.id]);
 });
 
-Deno.test("a change of the voters, and what to know of them, is news once", () => {
+Deno.test("a change of the voters or their notes is reported once", () => {
   const STEPS: [voters: string[], notes: string[], isNews: boolean][] = [
     [[], [], false],
     [["a"], [], false],

@@ -107,7 +107,7 @@ class LeavingStage {
   }
 }
 
-Deno.test("without calls the vote goes when the leases are released, and no word is said of waiting", async () => {
+Deno.test("without calls, a leave releases leases and then the vote, and logs no wait", async () => {
   const stage = new LeavingStage();
   const leaving = stage.leaving.run(false);
   assertEquals(await stage.at(0), []);
@@ -155,7 +155,7 @@ Deno.test("leases that are not released in time hold nothing up, and the vote ha
   assertEquals(await short.at(DRAIN_REST_MS), ["leave within 0 ms", "step: leave"]);
 });
 
-Deno.test("calls under way are waited for, nine tenths of the time and no more, then they are abandoned", async () => {
+Deno.test("calls in flight get nine tenths of the drain timeout, then are abandoned", async () => {
   const [answered, late] = [{}, {}];
   const stage = new LeavingStage([answered, late]);
   stage.released.resolve();
@@ -188,7 +188,7 @@ Deno.test("calls that are answered in time are not abandoned", async () => {
   ]);
 });
 
-Deno.test("a node that the others need stays, and offers again what it did", async () => {
+Deno.test("a node that the quorum needs stays, and offers its services again", async () => {
   const stage = new LeavingStage();
   stage.refusal = new ClusterError("NO_QUORUM", "They need it");
   stage.released.resolve();
@@ -203,7 +203,7 @@ Deno.test("a node that the others need stays, and offers again what it did", asy
   assertEquals(stage.events, [{ event: "warning", code: "NO_QUORUM", message: "They need it" }]);
 });
 
-Deno.test("a node that is no longer a member waits for nothing, and does not leave what it is not in", async () => {
+Deno.test("a node that is no longer a member waits for nothing, and announces no leave", async () => {
   const whenever: ((stage: LeavingStage) => void)[] = [
     // It ends while the leases are released, or before they are.
     (stage) => void stage.leaving.run(false).then(() => stage.done.push("run")),
@@ -222,7 +222,7 @@ Deno.test("a node that is no longer a member waits for nothing, and does not lea
   }
 });
 
-Deno.test("its last links stay open for one second after its last word, or until the callers close them", async () => {
+Deno.test("connections stay open for a second after the last response, or until callers close them", async () => {
   const member = { role: "member", node: "n", channel: "data" } as const;
   const links = [new FakeLink(), new FakeLink(), new FakeLink()];
   const stage = new LeavingStage();
@@ -270,7 +270,7 @@ Deno.test("its last links are open no longer than the whole leave may take", asy
   assertEquals(await ended.at(0), ["close the desk", "end: done"]);
 });
 
-Deno.test("parts above the calls drain first, from the top, and hold a leave up no longer than all may", async () => {
+Deno.test("higher components drain first, from the top, within the drain timeout", async () => {
   const stage = new LeavingStage();
   stage.released.resolve();
   const middle = Promise.withResolvers<void>();
@@ -292,7 +292,7 @@ Deno.test("parts above the calls drain first, from the top, and hold a leave up 
   assertEquals(await stage.at(BOUND_MS), [`leave within ${DRAIN_REST_MS} ms`, "step: leave"]);
 });
 
-Deno.test("a leave that goes on can still be forced", async () => {
+Deno.test("a leave in progress can still be forced", async () => {
   for (const isForced of [false, true]) {
     const stage = new LeavingStage();
     void stage.leaving.run(false);

@@ -92,7 +92,7 @@ Deno.test("a call that comes while its member leaves is refused unstarted, and a
   await left;
 });
 
-Deno.test("a client hears good-bye and is answered; what is new another member serves, or nobody", async () => {
+Deno.test("after bye, a client's calls in flight are answered, and new ones go to another member or fail", async () => {
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
   const [own, others] = [new Gate(a, "own"), new Gate(b, "others")];
@@ -186,7 +186,7 @@ Deno.test("a handler that has begun may call others, and this node, to its end",
   assertEquals((await a.kv.get("k"))?.value, 1);
 });
 
-Deno.test("calls of a node to itself are under way like any other", async () => {
+Deno.test("a node's calls to itself are drained like any other", async () => {
   await using cluster = new LocalCluster();
   const [a] = await cluster.start("a") as [Node];
   const gate = new Gate(a, "slow");
@@ -236,7 +236,7 @@ Deno.test("a voter keeps its vote until the calls under way are answered, forced
   }
 });
 
-Deno.test("past the bound the handlers are told, their callers know nothing, and the node is gone", async () => {
+Deno.test("after the drain timeout, handlers are aborted and their callers get an unknown outcome", async () => {
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
   const gate = new Gate(b, "never");
@@ -303,7 +303,7 @@ Deno.test("a watch of keys does not hold a leave up", async () => {
   await watching;
 });
 
-Deno.test("a leave takes a time that makes sense", async () => {
+Deno.test("an invalid drain timeout is rejected", async () => {
   await using cluster = new LocalCluster();
   const a = await cluster.found({ name: "a" });
   for (const drainTimeoutMs of [-1, 0.5, NaN, 3_600_001]) {

@@ -65,7 +65,7 @@ Deno.test("the leader at the time of joining has led at least since then, and gu
   assertEquals(report.status(), { alive: 1, suspect: 0, dead: 0, left: 0, guest: 1 });
 });
 
-Deno.test("what changes of a member is told with who it was before, why, and on whose word", () => {
+Deno.test("a member event has the previous state, the cause and who reported it", () => {
   const told: NodeEvent[] = [];
   const onChange = new Signal<[object]>();
   new MembersReport(
@@ -107,7 +107,7 @@ const VIEW: MemberView = {
   since: "1970-01-01T00:00:01.005Z",
 };
 
-Deno.test("a view says of a member what is so, and nothing of what is not", () => {
+Deno.test("a member's view omits the flags that do not apply", () => {
   const view = (changes: Partial<Member> = {}) =>
     viewMember({ ...MEMBER, ...changes }, "voter", (at) => 1_000 + at);
   assertEquals(view(), VIEW);

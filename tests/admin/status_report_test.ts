@@ -6,7 +6,7 @@ import { ManualClock } from "../support/manual_clock.ts";
 
 const ALONE = { port: 0, join: [], makeMasterOnError: true };
 
-Deno.test("what programs read of status stays where it is, and each part adds a section of its own", async () => {
+Deno.test("status keeps its field layout, and each component adds its own section", async () => {
   const silent = { name: "silent" };
   const idle = { name: "idle", status: () => null };
   const busy = { name: "busy", status: () => ({ jobs: 3 }) };

@@ -6,7 +6,7 @@ import { LocalCluster } from "../support/local_cluster.ts";
 /** Milliseconds for an answer on a busy machine. */
 const ANSWER_MS = 5_000;
 
-Deno.test("any member tells since when who leads, and who led before", async () => {
+Deno.test("any member reports since when the master has led, and its predecessor", async () => {
   await using cluster = new LocalCluster();
   const [ada, bob, eve] = await cluster.start("ada", "bob", "eve");
   assert(ada !== undefined && bob !== undefined && eve !== undefined);

@@ -29,7 +29,7 @@ function client() {
   return { times, clock, ask };
 }
 
-Deno.test("a client waits for an answer twice as long as the last took, and not for less than it has to", async () => {
+Deno.test("the timeout is twice the last latency, but at least the minimum", async () => {
   const { ask } = client();
   assertEquals([await ask(300), await ask(800), await ask(20)], [1_000, 1_000, 1_600]);
   assertEquals([await ask(20, { leftMs: 70 }), await ask(20, { leastMs: 3_000 })], [70, 3_000]);
@@ -39,14 +39,14 @@ Deno.test("a client waits for an answer twice as long as the last took, and not 
   assertEquals(later.at(-1), LEAST_MS, "what was slow once is forgotten");
 });
 
-Deno.test("a client that gets no answer in time waits twice as long for the next, and never without end", async () => {
+Deno.test("the timeout doubles after a timeout, up to a limit", async () => {
   const { ask } = client();
   const waits = [];
   for (let tries = 0; tries < 6; tries++) waits.push(await ask(Infinity));
   assertEquals(waits, [1_000, 2_000, 4_000, 8_000, LONGEST_TRY_MS, LONGEST_TRY_MS]);
 });
 
-Deno.test("requests that are late together are late once, and other errors say nothing of it", async () => {
+Deno.test("simultaneous timeouts count once, and other errors do not count", async () => {
   const { times, clock, ask } = client();
   const fail = Promise.withResolvers<never>();
   const asked = Array.from({ length: 9 }, () => times.ask(LEAST_MS, PLENTY_MS, () => fail.promise));

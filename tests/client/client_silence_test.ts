@@ -58,7 +58,7 @@ Deno.test("a stream of a member that fell silent ends within 10 s, with an error
   await client.close();
 });
 
-Deno.test("a member that answers, whatever it says, is asked now and then, and never given up", async () => {
+Deno.test("a member that sends anything is pinged occasionally, and never dropped", async () => {
   const played = await Played.connect();
   const { client, link, clock } = played;
   for (const type of ["pong", "event", "ping", "pong"]) {
@@ -86,7 +86,7 @@ Deno.test("a program that was suspended itself does not take its member for sile
   await client.close();
 });
 
-Deno.test("a member is given up after so long a silence, and not a moment before", async () => {
+Deno.test("a silent member is dropped exactly at the silence limit", async () => {
   const played = await Played.connect();
   played.pass(CLIENT_SILENCE_MS - 1);
   assertEquals(played.link.isClosed, false);
@@ -94,7 +94,7 @@ Deno.test("a member is given up after so long a silence, and not a moment before
   assertEquals(played.link.isClosed, true);
 });
 
-Deno.test("nobody waits for a silent member's link to be over", async () => {
+Deno.test("requests fail without waiting for a silent member's connection to close", async () => {
   // Its system takes what is sent, and never says that the link has closed.
   const link = new FakeLink();
   link.close = () => {};

@@ -57,7 +57,7 @@ Deno.test("a request is answered by its own number, and fails when the link is o
   assertEquals((await failureOf(client.request({ type: "members" }, 1))).code, "UNREACHABLE");
 });
 
-Deno.test("calls, requests and streams of one link are numbered in one row", async () => {
+Deno.test("calls, requests and streams on a connection share one id sequence", async () => {
   const link = new FakeLink();
   const client = await clientOn(link);
   const called = client.call({ service: "echo", body: 1 });
@@ -100,7 +100,7 @@ Deno.test("a member that says good-bye gets no further call, and its link closes
   assertEquals(link.isClosed, true);
 });
 
-Deno.test("a member that says good-bye is left when all have their answers, or had the time for them", async () => {
+Deno.test("after bye, the client disconnects once all requests are answered or have timed out", async () => {
   const [link, clock] = [new FakeLink(), new ManualClock()];
   const client = await clientOn(link, clock);
   const idle = clock.due;

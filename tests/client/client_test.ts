@@ -12,7 +12,7 @@ async function whole(first: Message, pages: Record<string, Omit<Message, "type">
   return { answer, asked };
 }
 
-Deno.test("an answer that comes in pages is made one", async () => {
+Deno.test("a paginated response is merged", async () => {
   const first = { type: "watch", term: 3, members: [1, 2], next: "b" };
   const { answer, asked } = await whole(first, {
     b: { members: [3], next: "c" },
@@ -31,7 +31,7 @@ Deno.test("an answer that has no pages is left as it is", async () => {
   ) assertEquals(await whole(first), { answer: first, asked: [] });
 });
 
-Deno.test("pages that make no way are refused, and not asked for without end", async () => {
+Deno.test("pagination that does not advance is rejected", async () => {
   for (const next of ["b", "a"]) {
     const error = await assertRejects(
       () => whole({ type: "members", members: [], next: "b" }, { b: { members: [], next } }),
@@ -41,7 +41,7 @@ Deno.test("pages that make no way are refused, and not asked for without end", a
   }
 });
 
-Deno.test("pages are asked for by ids alone, and have room for every member twice", async () => {
+Deno.test("only ids are accepted as cursors, and a list may have twice the member limit", async () => {
   const [id, none] = ["a".repeat(64), "a".repeat(65)];
   const page = { type: "members", members: [1] };
   assertEquals((await whole({ ...page, next: id }, { [id]: { members: [2] } })).asked, [id]);

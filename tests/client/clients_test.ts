@@ -133,7 +133,7 @@ Deno.test("a removed member is told so, stops, and is listed as left everywhere"
   assertStringIncludes(JSON.stringify(why["events"]), "an operator removed it");
 });
 
-Deno.test("a person who types lines has an answer to each, and a reason for what makes no sense", async () => {
+Deno.test("typed lines each get a response, and invalid ones get a reason", async () => {
   await using cluster = new LocalCluster();
   const a = await cluster.found({ name: "a" });
   const [members, call, unknown] = await typed(

@@ -144,7 +144,7 @@ Deno.test("a call that may have been started is not made again, one that was not
   assertEquals([begun, client.member], [1, "a"]);
 });
 
-Deno.test("what nobody answers is said so, and another cluster is not taken for its own", async () => {
+Deno.test("connecting fails clearly if no member answers, and a different cluster is rejected", async () => {
   const nobody = failureOf(connect({ clusterip: ["127.0.0.1:1"], timeoutMs: 2_000 }));
   assertEquals((await nobody).code, "NO_CLUSTER");
   for (
@@ -177,7 +177,7 @@ Deno.test("programs that write and go leave no sessions behind, of which the sta
   assertEquals([sessions, (await a.kv.get("k"))?.value], [0, 4]);
 });
 
-Deno.test("a client that watches keeps nothing of what it was told", async () => {
+Deno.test("a watching client does not retain past events", async () => {
   await using cluster = new LocalCluster();
   const [a] = await cluster.start("a") as [Node];
   await using client = await FailoverClient.connect(systemPorts(), [parseAddress(a.address)]);
@@ -193,7 +193,7 @@ Deno.test("a client that watches keeps nothing of what it was told", async () =>
   assertEquals(told.deref(), undefined);
 });
 
-Deno.test("a client that is closed holds nothing, ends its watches, and closes twice like once", async () => {
+Deno.test("closing a client releases everything, ends its watches, and is idempotent", async () => {
   await using cluster = new LocalCluster();
   const [a] = await cluster.start("a") as [Node];
   const client = await connected(a);

@@ -3,7 +3,7 @@ import { connectAs } from "../../lib/client/mod.ts";
 import { type TokenKind, tokenOf, tokenText } from "../../lib/security/rules/mod.ts";
 import { Street } from "../support/street.ts";
 
-Deno.test("a client that uses a node shows a token for programs, or none, and no other is ever sent", async () => {
+Deno.test("connectAs sends an access token or none, and never another kind", async () => {
   const street = new Street([{ kind: "refused", message: "nothing listens there" }]);
   const connect = connectAs(() => street.ports, () => Promise.reject(new Error("it is secured")));
   const text = (kind: TokenKind) =>

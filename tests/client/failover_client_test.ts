@@ -15,7 +15,7 @@ import { FakeLink } from "../support/fake_link.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { welcomeMessage } from "../../lib/transport/handshake.ts";
 
-Deno.test("a client that believes in something is told when the way to the cluster broke, and then no more", async () => {
+Deno.test("onLost fires when the connection breaks, until it is unsubscribed", async () => {
   await using cluster = new LocalCluster();
   const [founder] = await cluster.start("founder") as [Node];
   const doomed = await cluster.joinKillable(founder, { name: "doomed" });
@@ -38,7 +38,7 @@ Deno.test("a client that believes in something is told when the way to the clust
   assertEquals([told, ended], [1, 0]);
 });
 
-Deno.test("a node that founds where a member was is asked so often that a lock is lost at once", async () => {
+Deno.test("a node founding a cluster at a former member's address is polled, so a lock is lost at once", async () => {
   const [ours, theirs] = ["1", "2"].map((digit) => `01900000-0000-7000-8000-00000000000${digit}`);
   const ports = systemPorts();
   const pauses: number[] = [];
@@ -104,7 +104,7 @@ Deno.test("a last try without an answer does not hide that there is no majority"
   assertEquals((await refusedOnce("OVERLOADED")).code, "TIMEOUT");
 });
 
-Deno.test("a client that is closed by its owner tells nobody that anything broke", async () => {
+Deno.test("closing a client does not fire onLost", async () => {
   await using cluster = new LocalCluster();
   const [founder] = await cluster.start("founder") as [Node];
   let told = 0;

@@ -6,7 +6,7 @@ import { FakeLink } from "../support/fake_link.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { type House, Street } from "../support/street.ts";
 
-Deno.test("what a member says before it closes is why everything fails that it is asked", async () => {
+Deno.test("a member's error before it disconnects becomes the error of all requests", async () => {
   const link = new FakeLink();
   const client = await clientOn(link);
   const asked = failureOf(client.request({ type: "status" }, 1_000));
@@ -32,7 +32,7 @@ Deno.test("a member that says good-bye is left once it has answered, and not bef
   assertEquals([link.isClosed, (await Promise.all(answers)).length], [true, 2]);
 });
 
-Deno.test("a program that may not connect anywhere hears that, and else that nobody answers", async () => {
+Deno.test("a missing network permission is reported as such, and otherwise as no member answering", async () => {
   const denied: LinkFailure = { kind: "unpermitted", message: "--allow-net" };
   const refused: LinkFailure = { kind: "refused", message: "nothing listens there" };
   const table: [houses: LinkFailure[], code: string][] = [

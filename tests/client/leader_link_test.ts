@@ -102,7 +102,7 @@ class Played implements AsyncDisposable {
   }
 }
 
-Deno.test("a client that asks the state often asks the leader itself, for what only that can answer", async () => {
+Deno.test("a busy client sends leader requests directly to the leader", async () => {
   await using played = await Played.connect();
   assertEquals(await played.asks(GET, LEADER_LINK_AFTER - 1), Array(LEADER_LINK_AFTER - 1).fill(0));
   await played.members.pass(A_MOMENT_MS);
@@ -225,7 +225,7 @@ Deno.test("a client follows the leader: its earlier one says where the next is",
   assertEquals(street.dialled.map(([house]) => house), [0, 1, 2]);
 });
 
-Deno.test("the clients of a leader that has failed do not all come to the next at once", async () => {
+Deno.test("clients back off with jitter before connecting to a new leader", async () => {
   const came = new Set<number>();
   for (const seed of [1, 2, 3]) {
     await using played = await Played.connect(undefined, seed);
@@ -276,7 +276,7 @@ Deno.test("a client that is closed while it dials the leader leaves nothing behi
   assertEquals(played.members.street.dialled.length, 2);
 });
 
-Deno.test("a leader out of reach is tried seldom, and what is not an address never", async () => {
+Deno.test("an unreachable leader is retried with backoff, and an invalid address is never dialed", async () => {
   const gone: House = { kind: "refused", message: "nothing listens there" };
   await using played = await Played.connect([MEMBER, gone]);
   const dials = () => played.members.street.dialled.filter(([house]) => house === 1).length;
@@ -303,7 +303,7 @@ Deno.test("a leader out of reach is tried seldom, and what is not an address nev
   }
 });
 
-Deno.test("a command in doubt stays so, whatever is said of a later try", async () => {
+Deno.test("a command's unknown outcome is kept, whatever a later attempt returns", async () => {
   const refusal = { type: "error", code: "NO_QUORUM", message: "it said so", retryable: true };
   for (const hasLink of [true, false]) {
     await using played = await Played.connect();
@@ -321,7 +321,7 @@ Deno.test("a command in doubt stays so, whatever is said of a later try", async 
   }
 });
 
-Deno.test("a command in doubt whose session has ended is not taken for undone", async () => {
+Deno.test("a command with an unknown outcome is not reported as unapplied when its session ends", async () => {
   const error = { code: "SESSION_EXPIRED", message: "it has ended" };
   const expired = { type: "reply", body: { ok: false, revision: 1, error } };
   for (const hasLink of [true, false]) {
@@ -340,7 +340,7 @@ Deno.test("a command in doubt whose session has ended is not taken for undone", 
   }
 });
 
-Deno.test("what the leader refuses for good is asked of nobody else", async () => {
+Deno.test("a non-retryable error from the leader is not retried elsewhere", async () => {
   await using played = await Played.connect();
   await played.asksOften();
   const refusal = { type: "error", code: "FORBIDDEN", message: "no", retryable: false };

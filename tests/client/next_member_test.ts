@@ -34,7 +34,7 @@ function failure(fields: Record<string, unknown>): Message {
   return { type: "error", message: "it said so", retryable: true, ...fields };
 }
 
-Deno.test("a call is made at another member if it was not started, and nobody has tried them all", async () => {
+Deno.test("an unstarted call fails over, unless the member has already retried it", async () => {
   const table: [fields: Record<string, unknown>, asked: number[], comes: string][] = [
     [{ code: "SHUTTING_DOWN", started: false }, [0, 1], "done"],
     [{ code: "UNREACHABLE", started: false }, [0, 1], "done"],
@@ -56,7 +56,7 @@ Deno.test("a call is made at another member if it was not started, and nobody ha
   }
 });
 
-Deno.test("a silent member is given up for the next after its time, and all of them after the whole", async () => {
+Deno.test("a silent member is dropped after one attempt's timeout, and the request fails after the total", async () => {
   const table: [answering: number, timeoutMs: number, comes: string, from: number, to: number][] = [
     [1, 5_000, "done", 1_000, 1_200],
     [9, 1_500, "TIMEOUT", 1_490, 1_520],
@@ -76,7 +76,7 @@ Deno.test("a silent member is given up for the next after its time, and all of t
   }
 });
 
-Deno.test("of two silent members the error tells the time of the one that had it all", async () => {
+Deno.test("with two silent members, the error reports the attempt that had its full time", async () => {
   const { members, client } = await connected(() => undefined);
   const asking = client.request({ type: "status" }, { timeoutMs: 1_500, tryMs: 1_000 });
   const [message] = await members.comesTo(asking.catch((error) => error.message));
@@ -84,7 +84,7 @@ Deno.test("of two silent members the error tells the time of the one that had it
   await client[Symbol.asyncDispose]();
 });
 
-Deno.test("what is final is told as it is, whatever a member said of a majority before", async () => {
+Deno.test("a final error is reported unchanged, even after an earlier NO_QUORUM", async () => {
   const { members, client } = await connected((house) =>
     failure(house === 0 ? { code: "NO_QUORUM" } : { code: "FORBIDDEN", retryable: false })
   );
@@ -142,7 +142,7 @@ Deno.test("a member that hangs up as too many connect is tried again, one that i
   }
 });
 
-Deno.test("a client goes on through those that live, and remembers no more than it needs", async () => {
+Deno.test("a client fails over to live members, and keeps a bounded list of addresses", async () => {
   const houses: House[] = Array.from({ length: 2 * KNOWN_MEMBERS }, () => MEMBER);
   const members = new PlayedMembers(houses);
   members.listed = members.street.addresses.map(({ host, port }, house) => ({
@@ -219,7 +219,7 @@ Deno.test("a watch goes on at another member when its own cannot serve it, and e
   }
 });
 
-Deno.test("calls of programs go on at a member of which nothing more is asked", async () => {
+Deno.test("application calls continue on a member after failover", async () => {
   const slow: number[] = [];
   const { members, client } = await connected((house, { service, id }) => {
     if (service === "slow") slow.push(id as number);

@@ -18,7 +18,7 @@ Deno.test("a busy member is waited for as long as connecting may take", async ()
   assertEquals(at, 3_000);
 });
 
-Deno.test("a member has whole milliseconds, one at least, and no more than are left", async () => {
+Deno.test("an attempt's timeout is an integer from 1 up to the time left", async () => {
   const members = new PlayedMembers([{ afterMs: 10 }]);
   const [client] = await members.comesTo(
     FailoverClient.connect(members.ports, members.street.addresses),

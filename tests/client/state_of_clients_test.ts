@@ -30,7 +30,7 @@ function opensSession({ body }: Message): boolean {
   return isJsonObject(command) && command["type"] === "session-open";
 }
 
-Deno.test("what a program hears of the state says why, and whether a command may have been done", async () => {
+Deno.test("a state error gives its cause, and whether the command may have been applied", async () => {
   type Ask = (client: ClusterClient) => Promise<unknown>;
   const [get, put]: [Ask, Ask] = [({ kv }) => kv.get("k"), ({ kv }) => kv.put("k", 1)];
   const missing = { missing: ["ada"] };
@@ -73,7 +73,7 @@ Deno.test("a client that has written ends its session when it is closed, and wai
   }
 });
 
-Deno.test("what another member refuses may have been done by the one whose answer was lost", async () => {
+Deno.test("a rejection after a lost reply has an unknown outcome", async () => {
   const refused = (code: string): Message => ({
     type: "reply",
     body: { ok: false, revision: 1, error: { code, message: "it said so", retryable: false } },
@@ -116,7 +116,7 @@ Deno.test("a state that is not ready yet is waited for as long as an election ma
   await members.comesTo(client.close());
 });
 
-Deno.test("what a later version tells a watcher is passed over", async () => {
+Deno.test("a watcher ignores message types of later versions", async () => {
   const { members, client } = await connected(() => ({ type: "watch", members: [] }));
   const events = client.watch();
   const next = async () => (await members.comesTo(events.next()))[0].value?.event;
@@ -131,7 +131,7 @@ Deno.test("what a later version tells a watcher is passed over", async () => {
   await members.comesTo(client.close());
 });
 
-Deno.test("a member has a second for the state, and longer where it waits for news", async () => {
+Deno.test("a state request gets one second per member, and a watch longer", async () => {
   const timeouts: unknown[] = [];
   const client = {
     member: undefined as string | undefined,

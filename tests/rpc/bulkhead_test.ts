@@ -47,7 +47,7 @@ Deno.test("calls wait for their turn, and past the queue they are refused, unsta
   assertEquals([service.registry.isFree("narrow"), service.registry.loadOf("narrow")], [true, 0]);
 });
 
-Deno.test("a call that waits in vain hears in time that nothing of it was started", async () => {
+Deno.test("a call that expires in the queue is reported as unstarted before its deadline", async () => {
   const service = new Narrow();
   service.call("a", 60_000);
   service.call("b", 1_000);
@@ -77,7 +77,7 @@ Deno.test("a call waits for its turn until a fifth of its time is left, and 100 
   }
 });
 
-Deno.test("a caller that is refused, or has waited in vain, is told by which service, and what it has under way", async () => {
+Deno.test("overload and queue timeout errors name the service and its load", async () => {
   const { clock, registry } = new Narrow();
   const serve = async () => {
     const context = new ServedCall("narrow", "n", 1_000, null);
@@ -108,7 +108,7 @@ Deno.test("a call that its caller gave up is never started, and makes room", asy
   assertEquals(service.ended.find(([body]) => body === "b"), ["b", "CANCELLED", true]);
 });
 
-Deno.test("a call that is given up in whatever moment keeps its place from nobody", async () => {
+Deno.test("a call cancelled at any moment leaks no slot", async () => {
   // Between the end of a call and the start of the next lie a few turns of promises.
   for (let turns = 0; turns < 10; turns++) {
     const service = new Narrow();
@@ -188,7 +188,7 @@ interface Call {
   readonly deadline: number;
 }
 
-Deno.test("so many run, so many wait, and the next is refused", () => {
+Deno.test("the queue limits running and waiting calls, and rejects the next", () => {
   const queue = new CallQueue<Call>(2, 1);
   const entries = [1, 2, 3, 4].map((id) => queue.enter({ id, deadline: 10 }));
   assertEquals(entries, ["runs", "runs", "waits", "full"]);
@@ -210,7 +210,7 @@ Deno.test("a call that is given up, or whose time is over, makes room and never 
   assertEquals([queue.leave(), queue.earliest], [undefined, Infinity]);
 });
 
-Deno.test("whatever comes and goes: none waits while there is room, each that waits has its turn in order", () => {
+Deno.test("under random arrivals, no call waits while a slot is free, and waiting calls run in order", () => {
   const random = new SeededRandom(5);
   const queue = new CallQueue<Call>(3, 5);
   let [running, waiting]: [number, Call[]] = [0, []];

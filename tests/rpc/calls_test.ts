@@ -61,7 +61,7 @@ Deno.test("an error crosses the wire with its code, its details and whether it m
   }
 });
 
-Deno.test("what is not there is an error that names it", async () => {
+Deno.test("an unknown service or member is named in the error", async () => {
   await using cluster = new LocalCluster();
   const [a] = await pair(cluster);
   assertEquals((await failureOf(a.call("nope"))).code, "UNKNOWN_SERVICE");

@@ -25,7 +25,7 @@ Deno.test("without a call under way a node that leaves waits for nothing", async
   assertEquals(await hasEnded(calls), true);
 });
 
-Deno.test("a node that is told to stay, and leaves later, waits anew", async () => {
+Deno.test("a leave after a cancelled leave drains again", async () => {
   const calls = new CallsUnderWay();
   const call = {};
   calls.begin([]);

@@ -62,7 +62,7 @@ Deno.test("one timer serves all deadlines, each call fails at its own, and the o
   assertEquals(clock.due, []);
 });
 
-Deno.test("a call says how long it may take, and for whom it is, where that is not what everybody expects", () => {
+Deno.test("a call message has a timeout and a target only if they are not the defaults", () => {
   const { link, connection, calls } = caller();
   const ignored = (promise: Promise<Json>) => void promise.catch(() => {});
   ignored(calls.call(connection, { service: "s", body: 1 }));
@@ -80,7 +80,7 @@ Deno.test("a call says how long it may take, and for whom it is, where that is n
   link.end({ kind: "closed", message: "over" });
 });
 
-Deno.test("a link takes so many calls at once and no more, and takes more when some are answered", async () => {
+Deno.test("outstanding calls are limited per connection, and replies free capacity", async () => {
   const { link, connection, calls } = caller();
   const ignored = (promise: Promise<Json>) => void promise.catch(() => {});
   for (let i = 0; i < CALLS_PER_LINK; i++) {
@@ -198,7 +198,7 @@ Deno.test("after a good-bye a link for our calls is closed with the last answer,
   assertEquals(await Promise.all(under), [1, 2]);
 });
 
-Deno.test("a caller that follows a call hears when it was sent, and whether the member answered it", async () => {
+Deno.test("a follower learns when a call was sent, and whether the member answered", async () => {
   const { clock, link, connection, calls } = caller();
   const heard: unknown[] = [];
   const follower = {

@@ -43,7 +43,7 @@ async function endTurn(): Promise<void> {
   for (let step = 0; step < 10; step++) await null;
 }
 
-Deno.test("a handler sees of a call of its own node what it would see of another's", async () => {
+Deno.test("a handler gets the same context for a local call as for a remote one", async () => {
   const { rpc, ...node } = new Alone();
   const given = { principal: "client:c1", trace: "t", traceparent: "p" };
   rpc.registry.handle("s", (_, { from, deadline, principal, trace, traceparent }) => {
@@ -161,7 +161,7 @@ Deno.test("nobody listens any more to the signal of a caller whose call has ende
   }
 });
 
-Deno.test("a caller that follows a call of the node itself hears that what cannot travel was not started", async () => {
+Deno.test("a follower learns that a local call with an unserializable body never started", async () => {
   const node = new Alone();
   const body = JSON.parse("[".repeat(80) + "]".repeat(80));
   const told: unknown[] = [];
@@ -187,7 +187,7 @@ Deno.test("a member that passes a call on to itself learns that it was started",
   assertEquals([await node.call({ fate }), fate.isUnstarted, "context" in fate], [1, false, false]);
 });
 
-Deno.test("a node that goes gives up a call and what that has called in turn, each once", async () => {
+Deno.test("a leaving node abandons a call and its nested calls, each once", async () => {
   const node = new Alone();
   const abandoned: string[] = [];
   node.rpc.registry.handle("outer", (_, { signal }) => {
@@ -227,7 +227,7 @@ Deno.test("a body and a reply may be as large here as on a link, counted in byte
   }
 });
 
-Deno.test("a node that goes gives up what programs asked of it, and goes on with the cluster's own", async () => {
+Deno.test("a leaving node abandons local application calls, but not system calls", async () => {
   const node = new Alone();
   const answer = Promise.withResolvers<Json>();
   const serve = () => answer.promise;
@@ -245,7 +245,7 @@ Deno.test("a node that goes gives up what programs asked of it, and goes on with
   assertEquals(node.clock.due, []);
 });
 
-Deno.test("a caller that follows a node's call of itself hears of its end, and may have another answer", async () => {
+Deno.test("a follower sees a local call's outcome, and can replace it", async () => {
   const clock = new ManualClock();
   clock.time = 5;
   const heard: unknown[] = [];
@@ -265,7 +265,7 @@ Deno.test("a caller that follows a node's call of itself hears of its end, and m
   assertEquals([await answered.reply, await failed.reply], ["its own", "another's"]);
 });
 
-Deno.test("a node's call of itself that nobody follows fails as it did", async () => {
+Deno.test("a local call without a follower fails with its own error", async () => {
   const alone = new LocalCall({ service: "s", body: 1 }, new ManualClock());
   assertEquals([alone.timeoutMs, alone.deadline], [CALL_TIMEOUT_MS, CALL_TIMEOUT_MS]);
   alone.fail(new ClusterError("OVERLOADED", "no"), false);

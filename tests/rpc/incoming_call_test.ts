@@ -13,7 +13,7 @@ function incoming() {
   return { clock, counts, call };
 }
 
-Deno.test("a call is counted from when a service of this node takes it, and once, however often that is said", () => {
+Deno.test("a call is counted once, from when a local service takes it", () => {
   const { clock, counts, call } = incoming();
   call.begin();
   assertEquals(counts.underWay, 0, "nobody has taken it");

@@ -79,7 +79,7 @@ for (const [how, end, code, told] of ENDS) {
   });
 }
 
-Deno.test("what comes of a call that failed is waited for at once: a link may break under thousands", async () => {
+Deno.test("a failed call's promise gets its handlers synchronously, so mass failures stay cheap", async () => {
   /** What a follower answers with, and whether anybody waits for it. */
   const elsewhere = () => {
     let isAwaited = false;
@@ -109,7 +109,7 @@ Deno.test("what comes of a call that failed is waited for at once: a link may br
   assertEquals((await failureOf(local.reply)).code, "OVERLOADED");
 });
 
-Deno.test("a call that is late says what was asked of whom, and for how long", async () => {
+Deno.test("a timeout error names the service, the member and the duration", async () => {
   const { calls, connection, clock } = new Caller();
   const late = failureOf(calls.call(connection, REQUEST));
   clock.advance(NOW + 500);
@@ -154,7 +154,7 @@ Deno.test("a link that has said good-bye is closed too when the last call that w
   assertEquals([await waiting[1], caller.link.isClosed], ["TIMEOUT", true]);
 });
 
-Deno.test("however many calls wait for room on a link, it is asked for it once, and no more after they went", () => {
+Deno.test("queued calls share one drain callback, and set none once they are sent", () => {
   for (const count of [1, 3]) {
     const caller = new Caller();
     const { link } = caller;
@@ -173,7 +173,7 @@ Deno.test("however many calls wait for room on a link, it is asked for it once, 
   }
 });
 
-Deno.test("so many calls wait for room on a link, and one that is given up makes room for another", async () => {
+Deno.test("the send queue is bounded, and a cancelled call frees its place", async () => {
   const { calls, connection, link } = new Caller();
   link.isWritable = false;
   const abort = new AbortController();
@@ -195,7 +195,7 @@ Deno.test("so many calls wait for room on a link, and one that is given up makes
   link.end({ kind: "closed", message: "over" });
 });
 
-Deno.test("a short call has all of its time, however long this turn of its node has lasted", () => {
+Deno.test("a short timeout is not reduced by a long event-loop turn", () => {
   const { calls, connection, clock, link } = new Caller();
   const late = Object.assign(clock, { turn: () => NOW - 40 });
   const ask = (timeoutMs?: number) =>
@@ -245,7 +245,7 @@ Deno.test("only what was sent counts as made, and what cannot be sent takes no p
 
 type Failure = Parameters<NonNullable<OutgoingRequest["follower"]>["failed"]>[1];
 
-Deno.test("what chose the member of a call does not travel with it, unless that one is to choose again", () => {
+Deno.test("routing options are sent only if the receiver is to route the call", () => {
   const { calls, connection, link } = new Caller();
   const follower = { answered: () => {}, failed: () => Promise.resolve(null) };
   const wish = { key: "ada", idempotent: true };
@@ -257,7 +257,7 @@ Deno.test("what chose the member of a call does not travel with it, unless that 
   link.end({ kind: "closed", message: "over" });
 });
 
-Deno.test("a link that is over is kept by nobody, however long its calls might have taken", async () => {
+Deno.test("a closed connection is not retained until its calls' deadlines", async () => {
   const call = async () => {
     const caller = new Caller();
     const outcome = caller.ask({ timeoutMs: CALL_TIMEOUT_MAX_MS });

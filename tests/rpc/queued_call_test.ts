@@ -24,7 +24,7 @@ Deno.test("a call that waited is sent with the time that is left: whole millisec
   }
 });
 
-Deno.test("nobody listens to a caller's signal for a call that waits no more, and who gives it up knows that it was not sent", async () => {
+Deno.test("a call that leaves the queue removes its abort listener, and a cancelled one reports as unsent", async () => {
   const aborts = [1, 2, 3].map(() => new AbortController());
   const counts = aborts.map(({ signal }) => listenersOf(signal));
   const listeners = () => counts.map((count) => count());
@@ -41,7 +41,7 @@ Deno.test("nobody listens to a caller's signal for a call that waits no more, an
   assertEquals([(await outcome).code, (await outcome).details], ["CANCELLED", undefined]);
 });
 
-Deno.test("a caller that follows a call that waited in vain hears once that it was never sent, and may have another answer", async () => {
+Deno.test("a follower learns once that an expired queued call was never sent, and can replace the outcome", async () => {
   const clock = new ManualClock();
   clock.time = 7_000;
   const heard: unknown[] = [];

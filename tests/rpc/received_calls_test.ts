@@ -8,7 +8,7 @@ import {
 } from "../../lib/core/mod.ts";
 import { never, serverFor } from "./server_for.ts";
 
-Deno.test("what a call says may be as long as its limits are, and no longer", () => {
+Deno.test("a call's fields are accepted up to their limits", () => {
   const table: [change: Record<string, unknown>, code: string | undefined][] = [
     [{ id: 0 }, undefined],
     [{ timeoutMs: 1 }, undefined],
@@ -25,7 +25,7 @@ Deno.test("what a call says may be as long as its limits are, and no longer", ()
   }
 });
 
-Deno.test("members call what is among themselves, clients what is for them, and neither a node that leaves", () => {
+Deno.test("members-only services reject clients, and a leaving node rejects both", () => {
   for (const [role, inner] of [["member", undefined], ["client", "UNKNOWN_SERVICE"]] as const) {
     const { registry, link, receive } = serverFor(role);
     const services = { "muster.inner": { from: "member", serve: () => "inner" } } as const;
@@ -40,7 +40,7 @@ Deno.test("members call what is among themselves, clients what is for them, and 
   }
 });
 
-Deno.test("a program that asks for what only later versions have hears of which version the member is", () => {
+Deno.test("a call to an unknown system service reports the member's version", () => {
   const { link, receive } = serverFor("client");
   receive({ type: "call", id: 1, service: "muster.later" }, never);
   const [answer] = link.take();
@@ -70,7 +70,7 @@ Deno.test("only a call with a number is answered with that number, and with whet
   assertEquals(answers, [[undefined, undefined, "BAD_MESSAGE"], [1, false, "BAD_MESSAGE"]]);
 });
 
-Deno.test("a number is free again once its call is given up, and what that one answers is nobody's", async () => {
+Deno.test("a cancelled call's id can be reused, and its late reply is dropped", async () => {
   const { link, connection, receive, cancel } = serverFor();
   const [first, second] = [1, 2].map(() => Promise.withResolvers<Json>());
   const call = { type: "call", id: 1, service: "s" };

@@ -43,7 +43,7 @@ Deno.test("a client may have fewer calls under way than a member, so that no one
   link.end({ kind: "closed", message: "over" });
 });
 
-Deno.test("the calls under way on a link are bounded by their weight too", async () => {
+Deno.test("calls in flight on a connection are also limited by total size", async () => {
   const { link, receive } = serverFor();
   const answer = Promise.withResolvers<Json>();
   const half = CALL_CHARACTERS_PER_LINK / 2;
@@ -173,7 +173,7 @@ Deno.test("each call is counted when it ends, by what came of it, in its turn or
   assertEquals(server.counters, { served: 2, failed: 1, malformedTraceparents: 0 });
 });
 
-Deno.test("a link is owed what is under way, and a moment for an answer that came while the node leaves", async () => {
+Deno.test("a connection stays open for calls in flight, and briefly after a reply during a leave", async () => {
   const { connection, receive, underWay } = serverFor();
   const ends: ((reply: Json) => void)[] = [];
   for (const id of [1, 2]) {
@@ -217,7 +217,7 @@ Deno.test("only the node itself says that a call was not started, whatever a han
   assertEquals(link.take().map(({ started }) => started), [false, false, false]);
 });
 
-Deno.test("a client's wishes for the choice of a member are passed on, and malformed ones refused", async () => {
+Deno.test("a client's routing options are passed on, and malformed ones rejected", async () => {
   const { registry, link, receive } = serverFor("client");
   const wishes: ClientWish[] = [];
   registry.chooser = {
@@ -261,7 +261,7 @@ Deno.test("a client's wishes for the choice of a member are passed on, and malfo
   link.end({ kind: "closed", message: "over" });
 });
 
-Deno.test("a member says for whom it passes a call on, and a client cannot", () => {
+Deno.test("a member can name a call's principal, and a client cannot", () => {
   const heard = (role: "member" | "client", principal: unknown) => {
     const { link, receive } = serverFor(role);
     let said: string | undefined;

@@ -123,7 +123,7 @@ Deno.test("an answer that cannot travel is an error, which names the service", a
   ]);
 });
 
-Deno.test("a node that goes without waiting tells the handlers that it waited for, and no others", () => {
+Deno.test("a node that stops draining aborts only the handlers that it was draining", () => {
   const node = new Serving();
   const serve: ServiceHandler = (_, { signal }) => {
     signal.addEventListener("abort", () => node.abandoned.push("the cluster's"));
@@ -150,7 +150,7 @@ Deno.test("a node that is told to stay offers what it withdrew, and waits for no
   assertEquals(node.link.take()[0]?.["code"], "SHUTTING_DOWN");
 });
 
-Deno.test("a link that is over is kept by nobody, however long its caller would have waited", async () => {
+Deno.test("a closed connection is not retained until its callers' deadlines", async () => {
   const { registry, server } = new Rpc(
     { id: "self", self: { name: "here" }, ports: { clock: new ManualClock() } },
     {},
@@ -226,7 +226,7 @@ Deno.test("what a program may not call is refused, and not started", () => {
   assertEquals(seen, rights, "what is passed on for it can be judged, too");
 });
 
-Deno.test("what a program waits for ends when it may not call that any more, the rest goes on", async () => {
+Deno.test("pending calls are aborted when their client loses the right, and others continue", async () => {
   const may = new Set(["s", "other"]);
   const { node, onChange, subscribers } = program(may);
   node.receive(1);

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { ERROR_CODES_COUNTED } from "../../lib/rpc/limits.ts";
 import { ServiceCounts } from "../../lib/rpc/service_counts.ts";
 
-Deno.test("errors of so many codes are counted apart, and all others together", () => {
+Deno.test("error codes are counted separately up to a limit, and the rest together", () => {
   const counts = new ServiceCounts();
   for (let code = 0; code < ERROR_CODES_COUNTED + 2; code++) counts.failed(0, `CODE_${code}`);
   counts.failed(0, "CODE_0");

@@ -56,12 +56,12 @@ Deno.test("clients call what is for anyone, and of the cluster's own services no
   }
 });
 
-Deno.test("a service for programs says what it takes of them, or the node does not start", () => {
+Deno.test("a system service for clients must declare the rights that it needs", () => {
   const services = { "muster.odd": { from: "anyone", serve: () => 1 } } as const;
   assertThrows(() => registry().register({ name: "two", services }), TypeError, "muster.odd");
 });
 
-Deno.test("what a call takes is what its service says, and to call it where that is a program's", () => {
+Deno.test("a system service declares its rights, and an application service needs the right to call it", () => {
   const made = registry();
   const needs = (body: Json) => [{ action: "read", name: String(body) }] as const;
   made.register({ name: "x", services: { "muster.x": { from: "anyone", needs, serve: () => 1 } } });
@@ -83,7 +83,7 @@ Deno.test("clients call through a node that leaves, and not through one that has
   assertEquals(refusal(() => made.checkClient("shop")), "SHUTTING_DOWN");
 });
 
-Deno.test("a caller that follows what is offered here hears of each change, and of nothing else", () => {
+Deno.test("a listener is notified of each change to the offered services, and of nothing else", () => {
   const made = registry();
   const offered: string[][] = [];
   made.onChange((names) => offered.push(names));
@@ -99,7 +99,7 @@ Deno.test("a caller that follows what is offered here hears of each change, and 
   assertEquals([made.names, made.has("greet"), made.has("other")], [["greet"], true, false]);
 });
 
-Deno.test("the tags and services of a node take so many bytes together, and no more", () => {
+Deno.test("a node's tags and service names share one size limit", () => {
   const room = METADATA_BYTES - metadataBytes({ t: "" }, ["s"]);
   for (const [bytes, isTaken] of [[room, true], [room + 1, false]] as const) {
     // Two bytes each, but for an odd one.
@@ -110,7 +110,7 @@ Deno.test("the tags and services of a node take so many bytes together, and no m
   }
 });
 
-Deno.test("a service that comes back goes on with its numbers, unless too many were offered since", () => {
+Deno.test("a service that is offered again keeps its counters, unless they were evicted", () => {
   const made = registry();
   const countsOf = (service: string) => {
     const withdraw = made.handle(service, () => 1);
@@ -180,7 +180,7 @@ Deno.test("a service that lets calls wait says itself when each is started", () 
   assertEquals([made.serve(null, call, started), started.isUnstarted], ["waits", true]);
 });
 
-Deno.test("a handler of this process is always free, one of programs says whether, and what runs", () => {
+Deno.test("an in-process handler is always free, and a worker pool reports its own load", () => {
   const made = registry();
   let running = 0;
   made.handle("here", () => 1);
@@ -194,7 +194,7 @@ Deno.test("a handler of this process is always free, one of programs says whethe
   assertEquals([made.isFree("programs"), made.loadOf("programs")], [false, 5]);
 });
 
-Deno.test("a call that waits for changes of the state is a watch, whatever others call theirs", () => {
+Deno.test("only system calls that wait for changes count as watches", () => {
   const isWatch = (service: string, body: unknown) =>
     new ServedCall(service, "n", 1_000, body).isWatch;
   const table: [service: string, body: unknown, is: boolean][] = [
@@ -206,7 +206,7 @@ Deno.test("a call that waits for changes of the state is a watch, whatever other
   for (const [service, body, is] of table) assertEquals(isWatch(service, body), is, service);
 });
 
-Deno.test("a service's name is short and without spaces, and a node offers so many", () => {
+Deno.test("service names are short and have no spaces, and their number is limited", () => {
   const made = registry();
   for (const name of ["", "two words", "a\nb", "x".repeat(SERVICE_NAME_CHARACTERS + 1)]) {
     assertThrows(() => made.handle(name, () => 1), TypeError, "Invalid service name");
@@ -221,7 +221,7 @@ Deno.test("a service's name is short and without spaces, and a node offers so ma
   assertEquals(made.names.length, SERVICES_PER_NODE);
 });
 
-Deno.test("how many calls may run and wait is a whole number within what a link takes", () => {
+Deno.test("concurrency and queue must be integers within a connection's limit", () => {
   const made = registry();
   const handle = (options: HandleOptions) => made.handle("bounded", () => 1, options);
   for (const concurrency of [0, 1.5, CALLS_PER_LINK + 1]) {

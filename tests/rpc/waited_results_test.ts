@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { connect, type Json, type Node } from "../../lib/mod.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 
-Deno.test("a handler may give whatever can be waited for, as query builders do", async (t) => {
+Deno.test("a handler may return any thenable, such as a query builder", async (t) => {
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
   await using client = await connect({ clusterip: [a.address] });

@@ -11,7 +11,7 @@ function callOf(id: number, more: Record<string, Json> = {}) {
   return { type: "call", id, service: "s", ...more };
 }
 
-Deno.test("a policy holds from when it is heard of until it is gone, also of services in use", () => {
+Deno.test("a policy applies from its arrival until its deletion, also to services in use", () => {
   const node = new CallingNode("a");
   const timeoutMs = () => {
     void node.services.call("s");
@@ -38,7 +38,7 @@ Deno.test("clients' calls leave room for this node's own, whoever chose the memb
   assertEquals(node.only().call["body"], "passed on");
 });
 
-Deno.test("what a handler calls has what is left in whole milliseconds, and is not made without", async () => {
+Deno.test("a nested call gets the remaining time as an integer, and is not made if none is left", async () => {
   const node = new CallingNode("a");
   const contexts: CallContext[] = [];
   node.rpc.registry.handle("outer", (_, context) => {
@@ -105,7 +105,7 @@ Deno.test("a node that leaves starts nothing for a client that names it, and say
   ]);
 });
 
-Deno.test("a handler here that could reach nobody has answered: no other member is asked", async () => {
+Deno.test("UNREACHABLE from a local handler is its answer, and is not retried elsewhere", async () => {
   const node = new CallingNode("self", "a");
   node.rpc.registry.handle("s", () => {
     throw new ClusterError("UNREACHABLE", "its database is gone");

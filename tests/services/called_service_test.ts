@@ -6,7 +6,7 @@ import { ServiceStats } from "../../lib/services/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { CallingNode, settle } from "./calling_node.ts";
 
-Deno.test("what follows the calls to a member is made once, and anew when it comes back", () => {
+Deno.test("a member's follower is created once, and again after the member returns", () => {
   const service = new CalledService("s", () => Promise.reject(new Error("unused")));
   const first = service.at("a");
   assertStrictEquals(service.at("a"), first);
@@ -28,7 +28,7 @@ async function spendRetry(node: CallingNode): Promise<void> {
   await answer;
 }
 
-Deno.test("ten calls that go well give a retry back, those that were made again among them", async () => {
+Deno.test("ten successful calls earn a retry token, including retried ones", async () => {
   const node = new CallingNode("a");
   const stats = () =>
     node.services.stats().map(({ retries, retriesLeft }) => [retries, retriesLeft]);

@@ -39,7 +39,7 @@ Deno.test("a policy's time bounds a client that named none, also where this node
   assertEquals(await heardAt(150), [[1, "TIMEOUT"]]);
 });
 
-Deno.test("a call that is made again says what is left in whole milliseconds, and never none", async () => {
+Deno.test("a retry gets the remaining time as a positive integer", async () => {
   const node = new CallingNode("a");
   void failureOf(node.services.call("s", null, { timeoutMs: 30 }));
   node.fail("a", node.only().call, "OVERLOADED", false);
@@ -49,7 +49,7 @@ Deno.test("a call that is made again says what is left in whole milliseconds, an
   assertEquals(node.only().call["timeoutMs"], 1);
 });
 
-Deno.test("what is counted of called services is of those of programs alone", async () => {
+Deno.test("call statistics cover only application services", async () => {
   const node = new CallingNode("a", "b");
   for (const service of ["info", "muster.kv", "s"]) {
     const answer = node.services.call(service);
@@ -69,7 +69,7 @@ async function failUntilOpen(fail: () => Promise<string>): Promise<void> {
   assert(false, "it is asked for ever");
 }
 
-Deno.test("a member that failed is tried with one call, and the others wait for what comes of it", async () => {
+Deno.test("a failed member gets one trial call, and no others until that ends", async () => {
   const node = new CallingNode("a");
   await failUntilOpen(async () => {
     const failed = failureOf(node.services.call("s"));
@@ -108,7 +108,7 @@ Deno.test("this node's own service is tried with one call of a client after it f
   assertEquals(await ask(), ["reply"]);
 });
 
-Deno.test("a service whose policy switches that off is asked however often it fails", async () => {
+Deno.test("a policy that disables the breaker keeps calling a failing service", async () => {
   const node = new CallingNode("a");
   const fail = async () => {
     const failed = failureOf(node.services.call("s"));

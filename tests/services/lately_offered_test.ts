@@ -4,7 +4,7 @@ import { failureOf } from "../support/local_cluster.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 import { CallingNode, settle } from "./calling_node.ts";
 
-Deno.test("it is known for a minute when a service was offered last", () => {
+Deno.test("a withdrawn service is remembered for a minute", () => {
   const clock = new ManualClock();
   const lately = new LatelyOffered(clock);
   const has = () => ["a", "b", "x"].filter((service) => lately.has(service, 2_000));
@@ -72,7 +72,7 @@ Deno.test("a call that the only member refuses since it leaves waits for the nex
   assertEquals(await answer, "done");
 });
 
-Deno.test("for a service that does not come back one may try again, and for one that never was not", async () => {
+Deno.test("a withdrawn service fails as retryable, and one that never existed does not", async () => {
   const node = new CallingNode();
   assertEquals((await failureOf(node.services.call("s"))).code, "UNKNOWN_SERVICE");
   node.offeredBy("a");

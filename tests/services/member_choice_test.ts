@@ -61,7 +61,7 @@ Deno.test("this node serves its own calls while it is free, and else by its load
   for (let call = 0; call < 20; call++) assertEquals(await node.services.call("s"), "here");
 });
 
-Deno.test("what this node offers to others no more it serves itself only when nobody else does", async () => {
+Deno.test("a withdrawn service is served locally only if no other member offers it", async () => {
   const node = calling({}, "a");
   node.rpc.registry.handle("s", () => "here");
   assertEquals(await askedBy(node, 1), ["a"]);
@@ -77,7 +77,7 @@ Deno.test("a service that was called and that nobody offers any more is unknown"
   assertEquals([code, message], ["UNKNOWN_SERVICE", 'No member offers a service "s"']);
 });
 
-Deno.test("a service whose program starts here, or runs elsewhere at other times, may be asked for again", async () => {
+Deno.test("a service whose program is starting, or runs elsewhere at times, fails as retryable", async () => {
   for (const wasCalled of [false, true]) {
     const node = calling({}, "a");
     if (wasCalled) await askedBy(node, 1);
@@ -105,7 +105,7 @@ async function lose(node: CallingNode, member: string): Promise<void> {
   node.offering = offering;
 }
 
-Deno.test("when calls fail at all members it is said of how many, and when the first is tried", async () => {
+Deno.test("CIRCUIT_OPEN gives the number of members, and when a retry is allowed", async () => {
   const node = calling({}, "a", "b");
   await lose(node, "a");
   node.clock.advance(1_000.5);
@@ -124,7 +124,7 @@ Deno.test("when calls fail at all members it is said of how many, and when the f
   );
 });
 
-Deno.test("a member that is there, if suspected, is not forgiven what failed at it", async () => {
+Deno.test("a suspect member keeps its breaker's history", async () => {
   const node = calling({}, "a");
   await lose(node, "a");
   for (const state of ["alive", "suspect"]) {
@@ -135,7 +135,7 @@ Deno.test("a member that is there, if suspected, is not forgiven what failed at 
   assertEquals(await askedBy(node, 1), ["a"]);
 });
 
-Deno.test("a member that failed at calls that were made again is left out, too", async () => {
+Deno.test("failed retries also open a member's breaker", async () => {
   const node = calling({ idempotent: true, retries: 1 }, "a", "b");
   for (let call = 0; call < 20; call++) {
     const failed = failureOf(node.services.call("s", null, { key: "k" }));

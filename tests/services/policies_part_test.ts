@@ -108,7 +108,7 @@ Deno.test("a policy that a later version made malformed is ignored, with one war
   assertEquals(part.status(), { known: 2, malformed: [] });
 });
 
-Deno.test("a node hears by the members' tags at which revision policies changed, if that is one", () => {
+Deno.test("a node learns the policy revision from members' tags, and ignores invalid ones", () => {
   const { part, mirror, onMember, tags, clock } = new PoliciesNode();
   tags["leader"] = { [POLICIES_TAG]: "7" };
   part.joined();
@@ -124,7 +124,7 @@ Deno.test("a node hears by the members' tags at which revision policies changed,
   assertEquals(mirror.isRunning, false);
 });
 
-Deno.test("the leader alone says when policies changed, once for each time, and keeps its tags", () => {
+Deno.test("only the leader announces a policy change, once, and keeps its other tags", () => {
   const node = new PoliciesNode();
   const change = (revision: number) => {
     node.mirror.changedAt = revision;
@@ -169,7 +169,7 @@ Deno.test("what is not a change of a policy never gets to the leader", async () 
   assertEquals(node.asked, right);
 });
 
-Deno.test("the leader waits for a voter that is still to say that it knows policies, so long", async () => {
+Deno.test("the leader waits a limited time for a voter to report that it supports policies", async () => {
   const node = new PoliciesNode();
   const commands: object[] = [];
   let answer = (): Promise<unknown> => Promise.reject(new ClusterError("NOT_READY", "b is older"));

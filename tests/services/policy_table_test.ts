@@ -55,7 +55,7 @@ Deno.test("what is not a policy of a service is refused alike on every replica",
   assertEquals(outcomeOf(state, set("s", { long: `${longest.long}x` })), "TOO_LARGE");
 });
 
-Deno.test("there are so many policies and no more, but those that there are can be changed", () => {
+Deno.test("the number of policies is limited, but existing ones can still be changed", () => {
   const state = new State(registry);
   for (let at = 0; at < POLICIES; at++) outcomeOf(state, set(`s${at}`, {}));
   assertEquals(outcomeOf(state, set("another", {})), "TOO_MANY");

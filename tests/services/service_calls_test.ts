@@ -52,7 +52,7 @@ Deno.test("a link that breaks ends a call, unless it may be done twice: then ano
   assertEquals([await twice, second.node !== first.node], ["done", true]);
 });
 
-Deno.test("what a handler answered is the answer, as it was, and is not asked again", async () => {
+Deno.test("a handler's error is returned unchanged, and not retried", async () => {
   const node = new CallingNode("a", "b");
   const failed = failureOf(node.services.call("s", null, { idempotent: true }));
   const { node: asked, call } = node.only();
@@ -79,7 +79,7 @@ Deno.test("busy members are asked again after a pause, with the time that is lef
   }]);
 });
 
-Deno.test("with a member named, no other is asked, and the same not again", async () => {
+Deno.test("a call to a named member is never retried", async () => {
   const node = new CallingNode("a", "b");
   const failed = failureOf(node.services.call("s", null, { node: "a", idempotent: true }));
   node.fail("a", node.only().call, "SHUTTING_DOWN", false);
@@ -150,7 +150,7 @@ Deno.test("calls with one key go to one member, and without it to the next in it
   assertEquals(node.only().node, next);
 });
 
-Deno.test("a member at which calls are lost gets none for a while, and no member at all is said at once", async () => {
+Deno.test("a member that loses calls is skipped for a while, and if all are, calls fail at once", async () => {
   const node = new CallingNode("a", "b");
   for (let call = 0; call < 20; call++) {
     const failed = failureOf(node.services.call("s", null, { key: "k" }));

@@ -25,7 +25,7 @@ function metricsOf(served: [service: string, replies: number, failures: number][
       .map(([, value, labels]) => [Object.values(labels ?? {}).join(" "), value]);
 }
 
-Deno.test("calls are counted by service and outcome, and what goes on of all together", () => {
+Deno.test("calls are counted by service and outcome, and calls in flight in total", () => {
   const of = metricsOf([["greet", 20, 10], ["bye", 10, 0]]);
   assertEquals(of("muster_calls_total"), [["greet ok", 20], ["greet TIMEOUT", 10], ["bye ok", 10]]);
   assertEquals(of("muster_calls_per_second"), [["ok", 3], ["failed", 1]]);

@@ -42,7 +42,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a worker that heeds neither the end of its input nor SIGTERM is killed",
+  name: "a worker that ignores both the end of its input and SIGTERM is killed",
   ignore: isWindows,
   async fn() {
     await using cluster = new LocalCluster();

@@ -67,7 +67,7 @@ Deno.test.each(EVENTS)("an event is one sentence: %j", (event, text, tone) => {
   assertEquals(describeEvent(event, new MemberNames()), { text, tone } as never);
 });
 
-Deno.test("what changed of a member is said with who saw it, unless its cause names them", () => {
+Deno.test("a member event names its reporters, unless its cause already does", () => {
   const names = new MemberNames();
   const told = (change: string, more: JsonObject = {}) => {
     const { text, tone } = describeEvent({ event: "member", change, member: ADA, ...more }, names);
@@ -107,7 +107,7 @@ Deno.test("what changed of a member is said with who saw it, unless its cause na
   assertEquals(names.of(ID), "01890000-0000");
 });
 
-Deno.test("a name that is the address is said once, and nobody is named for nothing", () => {
+Deno.test("a name that equals the address is shown once, and an empty reporter list is omitted", () => {
   assertEquals(nameAndAddress({ name: "a:1", address: "a:1" }), "a:1");
   assertEquals([byText([], new MemberNames()), byText(undefined, new MemberNames())], ["", ""]);
 });

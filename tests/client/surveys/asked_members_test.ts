@@ -15,7 +15,7 @@ function accessTo(states: Readonly<Record<string, string>>, timeoutMs = 1_000): 
   return { timeoutMs, ask: () => Promise.resolve({ members }), client: undefined as never };
 }
 
-Deno.test("those that live are asked, or the one that is named, whatever it is", async () => {
+Deno.test("a survey queries the live members, or the named one in any state", async () => {
   const states = { eve: "alive", bob: "suspect", ida: "dead", kim: "left", "42": "guest" };
   const access = accessTo(states);
   const ask = ({ name }: { name: string }) => Promise.resolve(`I am ${name}`);
@@ -39,7 +39,7 @@ Deno.test("a member that fails is told apart from one too old to know the questi
   assertEquals([answers.length, silent.map(({ member }) => member.name)], [1, ["eve"]]);
 });
 
-Deno.test("a member has no longer than all that asks, and so many are asked at once", async () => {
+Deno.test("a survey limits each member's timeout and its own concurrency", async () => {
   const names = Array.from({ length: MEMBERS_ASKED + 6 }, (_, at) => [`n${at}`, "alive"]);
   for (const [timeoutMs, each] of [[ASKED_MS - 1, ASKED_MS - 1], [ASKED_MS + 1, ASKED_MS]]) {
     let [underWay, most] = [0, 0];

@@ -117,7 +117,7 @@ Deno.test("a cluster's health is one sentence", async (t) => {
   }
 });
 
-Deno.test("who left, was removed or is a guest is not counted", () => {
+Deno.test("members that left or were removed, and guests, are not counted", () => {
   const view = viewOf("ada", ["ada", "master"], ["bob", "member", "left"], ["g", "guest", "guest"]);
   const [ada, bob, guest] = view.members as [MemberView, MemberView, MemberView];
   const old: MemberView = { ...ada, id: "old", state: "dead", superseded: true };
@@ -134,7 +134,7 @@ Deno.test("three of many absent members are named", () => {
   );
 });
 
-Deno.test("one more that is gone is one", () => {
+Deno.test("one further absent member is reported in the singular", () => {
   const gone = ["b", "c", "d", "e"].map((name): Given => [name, "member", "dead"]);
   const { sentence } = clusterHealth(viewOf("ada", ["ada", "master"], ...gone), NOW);
   assertEquals(

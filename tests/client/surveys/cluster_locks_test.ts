@@ -36,7 +36,7 @@ Deno.test("locks and leases are told alike by every member, also by one without 
   await (await waiting).release();
 });
 
-Deno.test("pages are put together, and those of an odd node have an end", async () => {
+Deno.test("lock pages are merged, and endless pagination is cut off", async () => {
   const asked: unknown[] = [];
   const lock = (name: string) => ({ name, token: 1, holder: { lease: 1 }, waiters: [] });
   const pages: Record<string, Json> = {
@@ -57,7 +57,7 @@ Deno.test("pages are put together, and those of an odd node have an end", async 
   assertEquals([error.code, calls], ["BAD_MESSAGE", LOCK_PAGES]);
 });
 
-Deno.test("a program is told whose the locks are, and the names of those keys that it may read", async () => {
+Deno.test("a client sees lock owners, and only the key names that it may read", async () => {
   const cluster = await SecuredWorld.of(1, 0, 7);
   const { world } = cluster;
   await cluster.operate({ op: "role-put", name: "shop", rules: ["see", "read:shop/*", "lock:*"] });

@@ -63,7 +63,7 @@ Deno.test("the members of a secured cluster tell how old their policy is, and th
   assertEquals((await look({ 1: answer(9, 0, 0) })).totals.policyAgeMs, null);
 });
 
-Deno.test("rates are of the time between two looks, at first of the last ten seconds", async () => {
+Deno.test("rates cover the time between polls, or the last ten seconds at first", async () => {
   const numbers = new ClusterNumbers(new ManualClock());
   const first = await numbers.look(accessTo({ 1: answer(100, 10, 0) }));
   const { callsPerSecond, failuresPerSecond, p50Ms, cpu } = numbersOf(first) ?? {};
@@ -137,7 +137,7 @@ Deno.test("a member of an earlier version has no numbers, and a silent one has a
   assert(Math.abs((view.totals.p50Ms ?? 0) - 100) < 13);
 });
 
-Deno.test("three nodes tell what they do, and the master how fast it agrees", async () => {
+Deno.test("three nodes report their statistics, and the master its commit latency", async () => {
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b", "c");
   assert(a !== undefined && b !== undefined);
@@ -170,7 +170,7 @@ Deno.test("three nodes tell what they do, and the master how fast it agrees", as
   assertEquals([view.health.level, view.master, ofB.version], ["good", a.id, ofA?.version]);
 });
 
-Deno.test("what no member tells is not known, and not nothing; what some tell is summed up", async () => {
+Deno.test("a value that no member reports is null rather than 0, and partial reports are summed", async () => {
   const look = (answers: Readonly<Record<string, Json>>) =>
     new ClusterNumbers(new ManualClock()).look(accessTo(answers));
   const silent = await look({ 1: answer(9, 0, 0) });
@@ -189,7 +189,7 @@ Deno.test("what no member tells is not known, and not nothing; what some tell is
   assertEquals([totals.loopLagMs, totals.residentBytes], [500, 120]);
 });
 
-Deno.test("a client that may live is asked, and nobody else", async () => {
+Deno.test("only members that are alive or suspect are polled", async () => {
   const answers = {
     1: answer(9, 0, 0),
     2: answer(9, 0, 0),
@@ -214,7 +214,7 @@ Deno.test("calls that run are told from those that wait, and the versions from o
   assertEquals([running, waiting, version, uptimeMs], [5, 4, "0.0.9, 0.1.0", 20_000]);
 });
 
-Deno.test("how fast the master agrees is of what it did since the last look, or else of all before", async () => {
+Deno.test("commit latency covers the time since the last poll, or else all commits", async () => {
   const commits = (slow: number, fast: number, isMaster = 1): Json => {
     const latency = new LatencyHistogram();
     for (let commit = 0; commit < slow; commit++) latency.add(100);
@@ -233,7 +233,7 @@ Deno.test("how fast the master agrees is of what it did since the last look, or 
   assertEquals(await look(commits(9, 5, 0)), 0, "another is the master");
 });
 
-Deno.test("two looks in one moment have no time between them, and rates as the first", async () => {
+Deno.test("two polls at the same instant give the same rates as a first poll", async () => {
   const numbers = new ClusterNumbers(new ManualClock());
   const look = async () => numbersOf(await numbers.look(accessTo({ 1: answer(100, 10, 0) })));
   assertEquals((await look())?.callsPerSecond, 10);

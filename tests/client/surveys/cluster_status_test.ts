@@ -45,7 +45,7 @@ Deno.test("each member says how it is, and who does not has a row that says why"
   assertEquals(late.map(({ error }) => error), Array(2).fill("it was not asked in time"));
 });
 
-Deno.test("what a member of another version says otherwise is not known", async () => {
+Deno.test("status fields of an unexpected type are null", async () => {
   const odd = [
     { version: 5, term: "3", health: null, uptimeMs: "long", consensus: "later" },
     { consensus: { appliedIndex: "7", lag: null } },
@@ -73,7 +73,7 @@ Deno.test("what a member of another version says otherwise is not known", async 
   }
 });
 
-Deno.test("all members together have the time for one, from the first dial to the last answer", async () => {
+Deno.test("one timeout covers all members, from the first dial to the last response", async () => {
   const members = new PlayedMembers(
     [{ afterMs: 300 }, "silent", { afterMs: 10 }],
     (house) =>

@@ -15,7 +15,7 @@ const VIEW = {
   ],
 } as unknown as MembersView;
 
-Deno.test("a person sees the members that are asked for, and earlier lives only when they are", () => {
+Deno.test("the filter selects members, and shows superseded ones only on request", () => {
   const table: [filter: Partial<MemberFilter>, names: string][] = [
     [{}, "ada,bob,eve,gone"],
     [{ isAll: false }, "ada,bob,eve,gone"],

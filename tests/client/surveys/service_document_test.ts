@@ -50,7 +50,7 @@ function accessTo(
   };
 }
 
-Deno.test("a client that asks for a service that nobody offers hears which was meant, or which there are", async () => {
+Deno.test("an unknown service gets a suggestion, or the list of services", async () => {
   const ps = "; muster ps shows programs that are not ready";
   const table: [offers: string[], words: string][] = [
     [["greet", "sum"], 'No member offers a service "gret": did you mean "greet"?'],
@@ -67,7 +67,7 @@ Deno.test("a client that asks for a service that nobody offers hears which was m
   assertEquals([document.members, silent.map(({ member }) => member.name)], [[], ["n1"]]);
 });
 
-Deno.test("a service is told with its policy, and with what a program says of it that serves it", async () => {
+Deno.test("a service's report has its policy and its program's description", async () => {
   const programs = [
     { program: "a", workers: [], services: ["sum"], description: "adds" },
     { program: "b", workers: [], services: ["greet"] },
@@ -127,7 +127,7 @@ function told(...answers: [AskedMember, ServedStats[], CalledStats[]?][]) {
   };
 }
 
-Deno.test("the numbers of several members are added up, and their times as of one", () => {
+Deno.test("several members' counts are summed, and their latencies merged", () => {
   const { p50Ms, p99Ms, ...sums } = addedUp([
     servedOf("a", 1),
     servedOf("a", 1),

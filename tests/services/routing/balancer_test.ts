@@ -17,7 +17,7 @@ function longestQueue(choose: (loads: Map<string, number>) => string | undefined
   return Math.max(...loads.values());
 }
 
-Deno.test("nobody is chosen of nobody, and the only one of one, however loaded", () => {
+Deno.test("no candidates give no member, and a single one is chosen however loaded", () => {
   const random = new SeededRandom(1);
   assertEquals(chooseMember([], "self", () => 0, random), undefined);
   assertEquals(chooseMember(["m1"], "self", () => 1_000, random), "m1");

@@ -126,7 +126,7 @@ Deno.test("one trial at a time, and a new one when the first takes five seconds"
   assertEquals(breaker.isClosed, true);
 });
 
-Deno.test("a trial is known by when it was sent, but for what its deadline was rounded by", () => {
+Deno.test("a trial is recognized by its send time, allowing for rounding", () => {
   for (const [sentAt, isClosed] of [[5_000, true], [4_999.999, true], [4_999.9, false]] as const) {
     const { breaker, tripped } = onTrial();
     breaker.answered(sentAt);
@@ -134,7 +134,7 @@ Deno.test("a trial is known by when it was sent, but for what its deadline was r
   }
 });
 
-Deno.test("one that is called all the same, and answers, is closed at once", () => {
+Deno.test("a successful call to an open breaker's member closes it at once", () => {
   const { breaker } = breaking();
   breaker.sent(0);
   assertEquals([breaker.stateAt(0), breaker.waitMs(0)], ["closed", 0]);
@@ -144,7 +144,7 @@ Deno.test("one that is called all the same, and answers, is closed at once", () 
   assertEquals([breaker.stateAt(200), breaker.waitMs(200)], ["closed", 0]);
 });
 
-Deno.test("a trial that says nothing makes room for the next at once", () => {
+Deno.test("an inconclusive trial allows the next one at once", () => {
   const { breaker } = onTrial();
   breaker.failed("nothing", 5_000, 5_100);
   assertEquals([breaker.isClosed, breaker.waitMs(5_100)], [false, 0]);
@@ -171,7 +171,7 @@ Deno.test("each failed trial keeps it open for five seconds more, up to a minute
   assertEquals(breaker.waitMs(now), 5_000);
 });
 
-Deno.test("a lost member that throws again is there; one that throws more than others still does", () => {
+Deno.test("a trial that throws closes a lost member's breaker, but not an outlier's", () => {
   const lost = onTrial();
   lost.breaker.failed("failed", 5_000, 5_100);
   assertEquals(lost.breaker.isClosed, true);
@@ -185,7 +185,7 @@ Deno.test("a lost member that throws again is there; one that throws more than o
   assertEquals(breaker.waitMs(5_100), 10_000);
 });
 
-Deno.test("calls that were sent before it closed again say nothing", () => {
+Deno.test("calls sent before the breaker closed are ignored", () => {
   const { breaker } = onTrial();
   for (let call = 0; call < 50; call++) breaker.failed("lost", 0, 5_050);
   assertEquals(breaker.waitMs(5_050), 4_950);
@@ -265,7 +265,7 @@ for (const [own, other, isLeftOut] of SHARES) {
   });
 }
 
-Deno.test("how the others do is looked at ten times a second at most", () => {
+Deno.test("outliers are checked at most ten times a second", () => {
   const breakers = new ServiceBreakers();
   call(breakers, "b", 1_000, 0);
   const failAt = (now: number) => {

@@ -25,7 +25,7 @@ const WRONG: readonly [value: unknown, message: string][] = [
   ],
 ];
 
-Deno.test("a policy is what its fields say, and nothing at all is one", () => {
+Deno.test("a policy has the given fields, and an empty one is valid", () => {
   assertEquals([checkPolicy(FULL), checkPolicy({})], [FULL as never, {}]);
 });
 

@@ -62,7 +62,7 @@ function retrying(rules: RetryRules = ONCE): { retry: Retry; budget: RetryBudget
   return { retry: new Retry(rules, budget, new SeededRandom(1)), budget };
 }
 
-Deno.test("what a member cannot serve goes to the others at once and for nothing", () => {
+Deno.test("a call that a member cannot serve moves to another at once, without a token", () => {
   const { retry, budget } = retrying();
   const members = ["a", "b", "c"];
   assertEquals(retry.failed(refused("a", "SHUTTING_DOWN"), members, LONG_MS), 0);
@@ -72,7 +72,7 @@ Deno.test("what a member cannot serve goes to the others at once and for nothing
   assertEquals([budget.tokens, retry.isUnstarted, retry.isUnknown], [100, true, false]);
 });
 
-Deno.test("when everybody has gone somebody is waited for, for two seconds, and not to the deadline", () => {
+Deno.test("with no member left, a call waits up to two seconds, and stops before its deadline", () => {
   const { retry, budget } = retrying();
   assertEquals(retry.failed(refused("a", "SHUTTING_DOWN"), ["a"], LONG_MS), 2_000);
   assertEquals([retry.missed(LONG_MS - 500), retry.missed(LONG_MS - 2_000)], [1_500, undefined]);
@@ -129,7 +129,7 @@ Deno.test("no pause is longer than what is left, and one that would be costs not
   }
 });
 
-Deno.test("a call that may have been done is made again only if it is idempotent, so often", () => {
+Deno.test("a call that may have run is retried only if idempotent, a limited number of times", () => {
   const members = ["a", "b", "c", "d"];
   assertEquals(retrying().retry.failed(broken("a"), members, LONG_MS), undefined);
   const { retry, budget } = retrying(IDEMPOTENT);
@@ -139,7 +139,7 @@ Deno.test("a call that may have been done is made again only if it is idempotent
   assertEquals(never.retry.failed(broken("a"), members, LONG_MS), undefined);
 });
 
-Deno.test("a body that kills a program gets one more, and no third, whatever becomes of that try", () => {
+Deno.test("a request that kills a worker is retried only once", () => {
   for (const second of [answered("b", "WORKER_LOST"), refused("b", "SHUTTING_DOWN")]) {
     const { retry } = retrying(IDEMPOTENT);
     const members = ["a", "b", "c"];
@@ -148,7 +148,7 @@ Deno.test("a body that kills a program gets one more, and no third, whatever bec
   }
 });
 
-Deno.test("nothing is certain after one try that may have been done, whatever the last one said", () => {
+Deno.test("the outcome stays unknown after any attempt that may have run", () => {
   const { retry } = retrying(IDEMPOTENT);
   retry.failed(broken("a"), ["a", "b"], LONG_MS);
   retry.failed(refused("b", "OVERLOADED"), ["a", "b"], LONG_MS);

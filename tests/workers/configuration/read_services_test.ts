@@ -181,7 +181,7 @@ for (const [what, file, ...words] of WRONG) {
   });
 }
 
-Deno.test("each program stands behind those that it comes after, else as in the file", () => {
+Deno.test("programs are sorted by dependency, and otherwise keep the file's order", () => {
   const programs = {
     web: { ...greet, after: ["cache", "db"] },
     cache: { ...greet, after: ["db"] },
@@ -191,7 +191,7 @@ Deno.test("each program stands behind those that it comes after, else as in the 
   assertEquals(readServices({ programs }).map(({ name }) => name), ["db", "cache", "web", "mail"]);
 });
 
-Deno.test("a program that only runs serves nothing, and a filter one call at a time", () => {
+Deno.test("a daemon serves nothing, and a filter one call at a time", () => {
   const read = (options: object) => {
     const { services, supervision: { concurrency } } = readProgram("p", { ...greet, ...options });
     return [services, concurrency];
@@ -201,7 +201,7 @@ Deno.test("a program that only runs serves nothing, and a filter one call at a t
   assertEquals(read({ protocol: "plain" }), [["p"], 1]);
 });
 
-Deno.test("programs that all come after others are read at once, however many ways lead there", () => {
+Deno.test("a dense dependency graph is sorted quickly", () => {
   const programs = Object.fromEntries(
     Array.from({ length: PROGRAMS }, (_, at) => {
       const after = [at - 1, at - 2].filter((each) => each >= 0).map((each) => `p${each}`);

@@ -55,7 +55,7 @@ Deno.test("clients that offer one service share its calls and one queue; who is 
   assertEquals(late.code, "TIMEOUT");
 });
 
-Deno.test("a withdrawal is answered behind the last answer that the client owes", async () => {
+Deno.test("withdraw is answered after the client's last pending reply", async () => {
   await using cluster = new LocalCluster();
   const a = await cluster.found();
   using client = await offering(a, "work");

@@ -87,7 +87,7 @@ function member() {
   };
 }
 
-Deno.test("a call goes to the program that has the fewest, and waits once each has all that it takes", async () => {
+Deno.test("a call goes to the least loaded client, and is queued once all are full", async () => {
   const { registry, ended, program, call } = member();
   const [wide, narrow] = [program(), program()];
   assertEquals([wide.offer({ concurrency: 2 }), narrow.offer()], ["offer", "offer"]);
@@ -116,7 +116,7 @@ Deno.test("a program says once how many calls it takes, within bounds", () => {
   }
 });
 
-Deno.test("so many calls wait for programs, each until its deadline or until it is given up", async () => {
+Deno.test("the queue is bounded, and a call leaves it at its deadline or when cancelled", async () => {
   const { clock, registry, ended, program, call } = member();
   const busy = program();
   busy.offer();
@@ -134,7 +134,7 @@ Deno.test("so many calls wait for programs, each until its deadline or until it 
   assertEquals(ended[0], ["late", "TIMEOUT"]);
 });
 
-Deno.test("what waits is refused when the last program has gone, or the member says good-bye to it", async () => {
+Deno.test("queued calls are rejected when the last client has gone, or has been sent bye", async () => {
   for (const isLeaving of [false, true]) {
     const { registry, ended, program, call } = member();
     const only = program();
@@ -250,7 +250,7 @@ Deno.test("a withdrawal takes what is named, or all, and is answered when no cal
   assertEquals(two.take().map(({ body }) => body), ["d"]);
 });
 
-Deno.test("a program that offers gets its answer first, and then what has waited", () => {
+Deno.test("an offer is acknowledged before queued calls are dispatched", () => {
   const { registry, program, call } = member();
   const [busy, other] = [program(), program()];
   busy.offer();

@@ -14,7 +14,7 @@ Deno.test("a worker is started with its folder and variables, and with the token
   });
 });
 
-Deno.test("a program whose memory is bounded needs somebody who can tell how much it has", async () => {
+Deno.test("a memory limit needs a way to measure memory", async () => {
   const checked: unknown[] = [];
   const machine = (canTell: boolean) => ({
     check: (...what: unknown[]) => {

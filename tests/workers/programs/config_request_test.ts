@@ -19,7 +19,7 @@ async function ask(
   return sent[0] as JsonObject;
 }
 
-Deno.test("a node reads its file of programs at the word of its own machine alone", async () => {
+Deno.test("a node reloads its configuration only on a request from its own machine", async () => {
   const done = { type: "reload-config", id: 7, added: [], replaced: [], scaled: [] };
   for (const own of ["127.0.0.1", "::1", "10.0.0.1"]) {
     assertEquals(await ask(own), { ...done, removed: ["old"] });
@@ -33,7 +33,7 @@ Deno.test("a node reads its file of programs at the word of its own machine alon
   assertEquals([code, id, isRead], ["NOT_PERMITTED", 7, false]);
 });
 
-Deno.test("a node whose file is wrong says what is, and one without a file how to give it one", async () => {
+Deno.test("reloading reports what is wrong with the file, or how to provide one", async () => {
   const wrong = await ask("127.0.0.1", () => Promise.reject(new TypeError("programs.a is 1")));
   assertEquals([wrong["code"], wrong["message"]], [
     "BAD_REQUEST",

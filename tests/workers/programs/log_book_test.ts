@@ -19,7 +19,7 @@ function book(): { clock: ManualClock; logs: LogBook; told: string[] } {
 
 const texts = ({ lines }: { lines: { text: string }[] }) => lines.map(({ text }) => text);
 
-Deno.test("lines are read by program and worker, the last first asked for, and then on from there", () => {
+Deno.test("lines are read by program and worker: first the tail, then from a cursor", () => {
   const { logs } = book();
   logs.add("a", 1, "one");
   logs.add("b", 1, "two");
@@ -91,7 +91,7 @@ Deno.test("lines fill an answer to the last character, and a long one is split",
   assertEquals(logs.read({ after: 0, lines: 1_000 }).lines.length, count);
 });
 
-Deno.test("a line has its level and trace, and what became of a worker is read but told to nobody", () => {
+Deno.test("a line keeps its level and trace, and a supervision note is stored without an event", () => {
   const { logs, told } = book();
   logs.add("a", 1, "plain");
   logs.add("a", 1, "rich", "warning", "0af7");
@@ -105,7 +105,7 @@ Deno.test("a line has its level and trace, and what became of a worker is read b
   assertEquals(told, ["plain", "rich"]);
 });
 
-Deno.test("a caller that waits for news is woken by a line, or by its time", async () => {
+Deno.test("a long poll is woken by a line or by its timeout", async () => {
   const { clock, logs } = book();
   const woken = logs.news(0, 1_000);
   logs.add("a", 1, "one");
@@ -115,7 +115,7 @@ Deno.test("a caller that waits for news is woken by a line, or by its time", asy
   await timed;
 });
 
-Deno.test("the last words of a worker are the last lines of its own, each cut short", () => {
+Deno.test("a failure report quotes the worker's own last lines, truncated", () => {
   const { logs } = book();
   assertEquals(logs.lastWords("a", 1), []);
   for (let n = 0; n < LAST_WORDS_LINES + 2; n++) logs.add("a", 1, `line ${n}`);
@@ -129,7 +129,7 @@ Deno.test("the last words of a worker are the last lines of its own, each cut sh
   assertEquals(logs.lastWords("a", undefined), []);
 });
 
-Deno.test("what the last worker wrote stays while those behind it write nothing", () => {
+Deno.test("a worker's lines are kept while its successors write nothing", () => {
   const { logs } = book();
   logs.add("a", 1, "why it ended");
   for (let life = 0; life < 3; life++) logs.begin("a", 1);
@@ -138,7 +138,7 @@ Deno.test("what the last worker wrote stays while those behind it write nothing"
   assertEquals(texts(logs.read({ lines: 999 }))[0], "why it ended");
 });
 
-Deno.test("what a worker wrote too much of is told behind its own lines, also when another follows", () => {
+Deno.test("the count of dropped lines follows the worker's own lines, even after a restart", () => {
   const { logs } = book();
   for (let n = 0; n < WORKER_LINES_PER_SECOND + 2; n++) logs.add("a", 1, "x");
   logs.begin("a", 1);
@@ -146,7 +146,7 @@ Deno.test("what a worker wrote too much of is told behind its own lines, also wh
   assertEquals(lines.map(({ text }) => text), ["2 lines were dropped: over 1000 a second"]);
 });
 
-Deno.test("nobody waits for lines that are there, or for a book that is closed", async () => {
+Deno.test("a long poll returns at once if lines are available, or when the log closes", async () => {
   const { clock, logs } = book();
   logs.add("a", 1, "one");
   await logs.news(0, 1_000);

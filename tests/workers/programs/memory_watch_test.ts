@@ -28,7 +28,7 @@ function program(pids: Map<number, number>): BoundedProgram & { told: unknown[] 
   };
 }
 
-Deno.test("programs are told what their workers have, all by one look, as long as they have any", () => {
+Deno.test("one check reports memory use to all programs, while they have workers", () => {
   const clock = new ManualClock();
   const machine = new Machine();
   const watch = new MemoryWatch(clock, machine as unknown as Processes);
@@ -69,7 +69,7 @@ Deno.test("a program hears nothing of a worker that has just ended", () => {
   watch.stop();
 });
 
-Deno.test("a watch that was stopped looks no more, and hears no answer that was under way", () => {
+Deno.test("a stopped watch checks no more, and ignores a result in flight", () => {
   const clock = new ManualClock();
   const watch = new MemoryWatch(clock, new Machine() as unknown as Processes);
   watch.add(program(new Map([[1, 100]])));

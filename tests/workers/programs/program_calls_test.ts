@@ -103,7 +103,7 @@ Deno.test("all calls are handed out once each has a worker, or waits no more", a
   await calls.handedOut();
 });
 
-Deno.test("a caller that was answered, or gave up, is told nothing more, and neither is the machine", async () => {
+Deno.test("a call that was answered or cancelled causes no further results or inputs", async () => {
   const { calls, call, told } = program();
   const [answered, gone] = [call(), call()];
   calls.dispatch(7, 1);
@@ -129,7 +129,7 @@ Deno.test("all calls are handed out as soon as the last caller that waits has go
   assertEquals(isHandedOut, true);
 });
 
-Deno.test("a worker has a millisecond at least: no time at all would be none to be told of", () => {
+Deno.test("a worker's timeout is at least one millisecond", () => {
   const { clock, calls, call } = program();
   call(1_000);
   clock.time = 1_000;

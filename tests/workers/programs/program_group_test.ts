@@ -103,7 +103,7 @@ Deno.test("programs of a group start in order when its lock is held, and not bef
   assertEquals([told, group.view().token], [["a runs under 1", "b runs under 1"], 1]);
 });
 
-Deno.test("a lost lock kills in the very turn, and the next tenure has a greater token", async () => {
+Deno.test("a lost lock kills the programs synchronously, and the next holder has a greater token", async () => {
   const { group, locks, told, a } = stage();
   await group.want(a);
   const lose = locks.give();
@@ -138,7 +138,7 @@ Deno.test("when the last program is stopped the lock goes to the next, once it h
   assertEquals([locks.released, told.at(-1), locks.waiting.length], [[1], "a ends", 1]);
 });
 
-Deno.test("a turn that comes when nobody wants it any more is given back at once", async () => {
+Deno.test("a lock that is acquired when no program is wanted is released at once", async () => {
   const { group, locks, told, a } = stage();
   await group.want(a);
   await group.unwant(a);
@@ -178,7 +178,7 @@ Deno.test("a program does not start any more when its turn to start comes too la
   }
 });
 
-Deno.test("while there is no majority the lock is asked for again, and not for nobody", async () => {
+Deno.test("without a quorum the lock is requested again, but only while a program is wanted", async () => {
   const { group, locks, news, clock, a } = stage();
   await group.want(a);
   locks.waiting.shift()?.reject(new ClusterError("NO_QUORUM", "There is no majority"));

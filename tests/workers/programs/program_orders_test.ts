@@ -43,7 +43,7 @@ Deno.test("a caller that has a program restarted, reloaded or stopped is answere
   assertEquals(machine.take(), ["-web"]);
 });
 
-Deno.test("an order that fails says why, with the last words of the worker that did", async () => {
+Deno.test("a failed command gives its reason, with the failed worker's last lines", async () => {
   const { machine, program } = await running("web", { command: ["bad", "web"], workers: 2 });
   const error = await machine.done(program.restart()) as ClusterError;
   assertEquals([error.code, error.message], ["UNAVAILABLE", "it exited with code 3"]);
@@ -58,7 +58,7 @@ Deno.test("an order that fails says why, with the last words of the worker that 
   for (const each of [machine, good.machine]) await each.done(each.programs.kill(100));
 });
 
-Deno.test("people read why a worker ended between the lines that it wrote", async () => {
+Deno.test("the reason why a worker ended appears among its log lines", async () => {
   const { machine } = await running("web", { command: ["bad", "web"] });
   const [worker] = machine.programs.find("web").view().workers;
   assertEquals([worker?.worker, worker?.state], [1, "waiting"]);

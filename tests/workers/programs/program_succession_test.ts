@@ -8,7 +8,7 @@ const BEFORE = {
   greet: { command: ["greet"], after: ["db"], env: { A: "1", B: "2" }, workers: 2 },
 };
 
-Deno.test("only what a file says anew of programs is done", () => {
+Deno.test("a reload applies only what has changed in the file", () => {
   const { db, greet } = BEFORE;
   const nothing = { added: [], replaced: [], scaled: [], removed: [] };
   const table: [what: string, programs: object, changes: object][] = [

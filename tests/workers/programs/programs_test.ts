@@ -137,7 +137,7 @@ Deno.test("other programs take over without losing a call, and those that stay a
   await machine.done(programs.kill(100));
 });
 
-Deno.test("when one of the new programs is no good nothing has changed", async () => {
+Deno.test("if a new program fails, nothing changes", async () => {
   const machine = new ProgramMachine();
   const { programs } = machine;
   for (const name of ["db", "web"]) await machine.run(name);
@@ -165,7 +165,7 @@ Deno.test("when one of the new programs is no good nothing has changed", async (
   await machine.done(programs.kill(100));
 });
 
-Deno.test("what may hold a port ends before its successor starts", async () => {
+Deno.test("a daemon stops before its successor starts", async () => {
   const machine = new ProgramMachine();
   const { programs } = machine;
   const daemon = { protocol: "none", command: ["daemon", "ntp"] } as const;
@@ -266,14 +266,14 @@ Deno.test("a node that leaves waits for a program that has lost its place, and s
   assertEquals(lost, []);
 });
 
-Deno.test("what is left of programs is asked by a signal first, and ends at that", async () => {
+Deno.test("remaining programs get SIGTERM first", async () => {
   const machine = new ProgramMachine();
   await machine.run("web", { command: ["deaf", "web"] });
   await machine.done(machine.programs.kill(5_000), 50);
   assertEquals(machine.processes.count, 0);
 });
 
-Deno.test("what does not end when it is asked to is killed after a while, and nobody waits on", async () => {
+Deno.test("a program that ignores SIGTERM is killed after the grace period", async () => {
   const machine = new ProgramMachine();
   const { programs } = machine;
   await machine.run("web", { command: ["stubborn", "web"], maxMemory: "1G" });

@@ -68,7 +68,7 @@ class Echo {
   }
 }
 
-Deno.test("a program that another has taken the place of serves all that came to it, and ends", async () => {
+Deno.test("a replaced program serves the calls that it accepted, then stops", async () => {
   const echo = new Echo();
   void echo.program.order("start");
   await echo.pass(5_000);
@@ -96,7 +96,7 @@ Deno.test("a program has as many workers as the plan says that it follows", asyn
   assertEquals(counts, [1, 3, 3, 2]);
 });
 
-Deno.test("a program that heeds nothing is ended by the signal that nobody can ignore", async () => {
+Deno.test("a program that ignores everything gets SIGKILL", async () => {
   const echo = new Echo(true);
   void echo.program.order("start");
   await echo.pass(5_000);

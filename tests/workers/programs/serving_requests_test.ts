@@ -36,7 +36,7 @@ function running(logs = {} as LogBook) {
   return { told, ask };
 }
 
-Deno.test("programs are listed, ordered about and given workers, one by one", async () => {
+Deno.test("programs are listed, controlled and scaled individually", async () => {
   const { told, ask } = running();
   assertEquals(await ask({ op: "ps" }), { programs: ["web", "mail"], groups: ["shop"] });
   for (const op of ["start", "stop", "restart", "reload"]) {
@@ -77,7 +77,7 @@ Deno.test("the programs of a group start in order, and stop the other way round"
   assertEquals(message, '"group" must be a group name');
 });
 
-Deno.test("lines are those of the program and worker that was asked for, or what comes of it", async () => {
+Deno.test("logs returns the lines of the requested program and worker, or waits for them", async () => {
   const clock = new ManualClock();
   const logs = new LogBook(clock, () => {});
   const { ask } = running(logs);
@@ -98,7 +98,7 @@ Deno.test("lines are those of the program and worker that was asked for, or what
   assertEquals([await coming, await read({ after: 3 })], [["four"], ["four"]]);
 });
 
-Deno.test("lines are asked for up to their bounds, and waited for only when somebody says so", async () => {
+Deno.test("logs enforces its limits, and waits only on request", async () => {
   const clock = new ManualClock();
   const { ask } = running(new LogBook(clock, () => {}));
   const none = { lines: [], next: 0 };

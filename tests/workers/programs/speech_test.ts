@@ -81,7 +81,7 @@ function messages() {
   };
 }
 
-Deno.test("a worker is greeted, and told of calls, of who gives up, and of its end", () => {
+Deno.test("a worker is sent hello, calls, cancellations and drain", () => {
   const { speech, sent } = messages();
   speech.begin();
   speech.call(7, CALL);
@@ -118,7 +118,7 @@ Deno.test("a worker says what it serves and how many calls it takes, and no more
   }
 });
 
-Deno.test("a worker's answers, errors and lines for people are understood, whatever they lack", () => {
+Deno.test("a worker's replies, errors and log messages are parsed, even with missing fields", () => {
   const { say } = messages();
   const table: [message: JsonObject | string, heard: unknown][] = [
     [{ type: "reply", id: 3, body: [1] }, ["answered", 3, [1]]],
@@ -162,7 +162,7 @@ Deno.test("a reply that is not JSON fails its call with the place, and not any o
   assertEquals(say(other), [["stray", other]]);
 });
 
-Deno.test("what a worker calls for others is given up with them, and all of it with the worker", () => {
+Deno.test("a worker's nested calls are cancelled with their parent, and all when the worker ends", () => {
   const { speech, say, givenUp } = messages();
   say({ type: "ready" });
   say({ type: "call", id: 1, service: "other", parent: 1 });
@@ -173,7 +173,7 @@ Deno.test("what a worker calls for others is given up with them, and all of it w
   assertEquals(givenUp(), [true, true]);
 });
 
-Deno.test("a worker calls others once it is ready, and gives up what it called for who gave it up", () => {
+Deno.test("a worker may call once it is ready, and its nested calls are cancelled with their parent", () => {
   const { speech, say, sent, made } = messages();
   say({ type: "call", id: 1, service: "other" });
   assertEquals([sent().map(({ code }) => code), made], [["BAD_REQUEST"], []]);
@@ -216,7 +216,7 @@ Deno.test("the line that a plain program writes answers the line that it read", 
   assertEquals(heard.take(), [["faulty", reason, 3]]);
 });
 
-Deno.test("a line too many would be the answer to another: a plain program that writes it is faulty", async () => {
+Deno.test("a plain program that writes a surplus line is faulty", async () => {
   const reason = (line: string) => `it wrote more than a line for a call (jq needs -c): ${line}`;
   const early = plain();
   early.speech.line("x".repeat(201));
@@ -255,7 +255,7 @@ Deno.test("a plain program that has never answered in time is told, once, that i
   assertEquals(answering.heard.take(), [["answered", 1, 1]]);
 });
 
-Deno.test("whatever a program writes that nobody calls is for people", () => {
+Deno.test("all of a daemon's output is logged", () => {
   const heard = new Heard();
   new SilentSpeech(heard).line('{"type":"ready"}');
   assertEquals(heard.take(), [["log", '{"type":"ready"}', undefined, undefined]]);

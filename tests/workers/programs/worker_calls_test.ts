@@ -23,7 +23,7 @@ async function ask(message: JsonObject): Promise<unknown> {
   return { key, idempotent, trace, timeoutMs };
 }
 
-Deno.test("a worker says of a call what a client may", async () => {
+Deno.test("a worker's call accepts the same options as a client's", async () => {
   const nothing = { key: undefined, idempotent: undefined, trace: undefined, timeoutMs: 5_000 };
   assertEquals(await ask({}), nothing);
   assertEquals(await ask({ key: "k", idempotent: true, trace: "own", parent: 1 }), {
@@ -70,7 +70,7 @@ function calling() {
   return { calls, call, made, sent, given };
 }
 
-Deno.test("what a worker calls for who gave up is given up, and all with the worker", () => {
+Deno.test("nested calls are cancelled with their parent, and all when the worker ends", () => {
   const { calls, call, given } = calling();
   call({ id: 1, parent: 1 });
   call({ id: 2 });
@@ -82,7 +82,7 @@ Deno.test("what a worker calls for who gave up is given up, and all with the wor
   assertEquals(given(), [true, true]);
 });
 
-Deno.test("a worker has so many calls under way, each with a number of its own", async () => {
+Deno.test("a worker's calls in flight are limited, and need distinct ids", async () => {
   const { calls, call, made, sent } = calling();
   call({});
   for (let id = 0; id <= CALLS_OF_WORKER; id++) call({ id });

@@ -48,7 +48,7 @@ Deno.test("a worker is known by its process, is greeted, and tells of its end", 
   assertEquals(take(), [["end of input"], ["kill", "KILL"], ["silent"], ["ended", 7, how]]);
 });
 
-Deno.test("a worker that leaves so much unread is stalled, until it has read all of it", () => {
+Deno.test("a worker with too much unread input is stalled until it has read all of it", () => {
   const { worker, system, take, begin } = started();
   begin();
   take();
@@ -77,7 +77,7 @@ Deno.test("a worker that leaves so much unread is stalled, until it has read all
   assertEquals(take(), [stalled]);
 });
 
-Deno.test("what a worker says is told with its numbers: for the machine, and for people", () => {
+Deno.test("a worker's events carry its id, and its log lines its slot number", () => {
   const { worker, take } = started();
   const about = { version: "1", description: null };
   worker.ready({ isPinged: true, about });

@@ -12,7 +12,7 @@ const STEPS = fc.array(
   { maxLength: 200 },
 );
 
-Deno.test("a queue of calls does what a list does, and knows the earliest deadline", () => {
+Deno.test("the call queue matches a simple list, and knows the earliest deadline", () => {
   fc.assert(fc.property(STEPS, (steps) => {
     const queue = new CallQueue();
     let list: { call: number; deadline: number }[] = [];

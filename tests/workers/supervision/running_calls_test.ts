@@ -18,7 +18,7 @@ const STEPS = fc.array(
   { maxLength: 200 },
 );
 
-Deno.test("the calls of a worker are known as a list knows them, and no deadline is missed", () => {
+Deno.test("a worker's running calls match a simple list, and no deadline is missed", () => {
   fc.assert(fc.property(STEPS, (steps) => {
     const calls = new RunningCalls(HUNG_AFTER_MS);
     let list: { call: number; deadline: number; isAwaited: boolean }[] = [];
