@@ -6,7 +6,7 @@
  * | owns                                            | file               |
  * |-------------------------------------------------|--------------------|
  * | the part: service, metrics, traces | `queues_part.ts`, `queue_metrics.ts` |
- * | the rights that each request takes              | `authorization.ts` |
+ * | callers, and the rights of definers             | `authorization.ts` |
  * | queues that feed a service | `service_dispatch.ts`, `service_runner.ts` |
  * | queues that store events | `topic_bindings.ts` |
  * | cron and interval arithmetic                    | `timetable.ts`     |
@@ -20,7 +20,7 @@
  *
  * @module
  */
-export { needsOfEffects, withoutHint } from "./authorization.ts";
+export { withoutHint } from "./authorization.ts";
 export { type QueueDependencies, Queues } from "./queues_part.ts";
 export { QUEUE_TABLE } from "./table/mod.ts";
 export type { ServiceDispatch } from "./service_dispatch.ts";

@@ -20,12 +20,13 @@ import {
   type SystemServices,
 } from "../rpc/mod.ts";
 import type { SharedState } from "../state/mod.ts";
-import { callerOf, needsOfQueueRequest, withoutHint } from "./authorization.ts";
+import { callerOf, withoutHint } from "./authorization.ts";
 import { QueueClient } from "./client/mod.ts";
 import { createQueue, setSchedule } from "./definitions.ts";
 import { EmbeddedQueues } from "./embedded/mod.ts";
 import type { ExternalContext, ExternalEngine } from "./external_engine.ts";
 import {
+  needsOfQueueRequest,
   parseQueueRequest,
   QUEUE_SERVICE,
   type QueueCaller,

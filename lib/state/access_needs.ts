@@ -1,4 +1,4 @@
-import type { Action, Need, Rights } from "../core/mod.ts";
+import type { Need, Rights } from "../core/mod.ts";
 import {
   askEngine,
   type AskOptions,
@@ -10,29 +10,15 @@ import {
 import {
   type Command,
   type ListResult,
-  lockOf,
-  type Operation,
+  needOfOperation,
+  needOfReading,
   type Outcome,
   type ReadOutcome,
-  type Selector,
   type Transaction,
 } from "./store/mod.ts";
 
 /** The prefix of Muster's own keys: locks and service policies. */
 const SYSTEM_PREFIX = "$";
-
-/**
- * The rights needed to read a key or prefix. The right to a lock also allows reading its holder and
- * waiters, and `see` allows reading Muster's other system keys.
- */
-export function needOfReading(name: string, isPrefix = false): Need {
-  const reading = { action: "read", name, isPrefix } as const;
-  // A request without a key is rejected later, by validation.
-  if (typeof name !== "string" || !name.startsWith("$")) return reading;
-  const lock = lockOf(name);
-  if (lock === undefined) return { ...reading, or: { action: "see" } };
-  return lock === "" ? reading : { ...reading, or: { action: "lock", name: lock } };
-}
 
 /**
  * The rights that a request needs in a secured cluster: to read or write every key and prefix that
@@ -64,7 +50,7 @@ function needsOfCommand(command: Command): readonly Need[] {
       // A failed comparison returns the current value.
       return [{ action: "write", name: command.key }, { action: "read", name: command.key }];
     case "delete":
-      return [selected("write", command)];
+      return [needOfOperation(command)];
     case "transaction": {
       const { if: compares = [], then = [], else: otherwise = [] } = command;
       return [
@@ -89,23 +75,6 @@ function needsOfCommand(command: Command): readonly Need[] {
       // Commands of extension tables: a role must name them explicitly.
       return [{ action: "write", name: `$${(command as Command).type}` }];
   }
-}
-
-function needOfOperation(operation: Operation): Need {
-  switch (operation.type) {
-    case "put":
-      return { action: "write", name: operation.key };
-    case "delete":
-      return selected("write", operation);
-    case "get":
-      return needOfReading(operation.key);
-    case "list":
-      return needOfReading(operation.prefix, true);
-  }
-}
-
-function selected(action: Action, { key, prefix }: Selector | { key?: string; prefix?: string }) {
-  return key === undefined ? { action, name: prefix ?? "", isPrefix: true } : { action, name: key };
 }
 
 interface Keyed {

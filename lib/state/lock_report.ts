@@ -10,11 +10,16 @@ import {
 import type { ConsensusService } from "../consensus/mod.ts";
 import type { ServedCall, SystemServices } from "../rpc/mod.ts";
 import type { LeaseView, LeaseWithKeys, LockView } from "../wire/mod.ts";
-import { needOfReading } from "./access_needs.ts";
 import type { LeaderCalls } from "./leader_calls.ts";
 import { LEASE_KEYS_SHOWN, LOCKS_PAGE_BYTES } from "./limits.ts";
 import type { StateReplica } from "./state_replica.ts";
-import { holderKey, type LeaseStanding, lockOf, type LockStanding } from "./store/mod.ts";
+import {
+  holderKey,
+  type LeaseStanding,
+  lockOf,
+  type LockStanding,
+  needOfReading,
+} from "./store/mod.ts";
 
 /** The service that lists locks and leases. */
 export const LOCKS_SERVICE = "muster.locks";

@@ -1,15 +1,14 @@
+import { isId, isJsonObject, type Json, type Need, NO_NEEDS, OPERATE_NEEDS } from "../core/mod.ts";
 import {
-  isId,
-  isJsonObject,
-  type Json,
-  type Need,
-  NO_NEEDS,
-  OPERATE_NEEDS,
-  SEE_NEEDS,
-} from "../core/mod.ts";
-import { boolean, expect, object, oneOf, string, tagged } from "../core/shapes/mod.ts";
-import { needsOfEffects } from "../queues/mod.ts";
-import { SHAPES } from "../queues/protocol/mod.ts";
+  boolean,
+  expect,
+  needsOfOperation,
+  object,
+  oneOf,
+  string,
+  tagged,
+} from "../core/shapes/mod.ts";
+import { fields } from "../queues/protocol/mod.ts";
 import type { TxCaller } from "./master_requests.ts";
 import { type HostRequest, MEMBER_SERVICE, type MemberRequest } from "./members.ts";
 import {
@@ -17,6 +16,7 @@ import {
   isTransactionId,
   parseGid,
   parseTxRequest,
+  TX_OPERATIONS,
   type TxRequest,
 } from "./protocol/mod.ts";
 
@@ -29,7 +29,7 @@ export interface MasterEnvelope extends TxCaller {
   readonly request: TxRequest | HostRequest;
 }
 
-const { batch, id: name } = SHAPES;
+const { batch, id: name } = fields;
 const gid = expect("a branch id", (value) => parseGid(value) !== undefined);
 const resource = expect("a resource name", (value) => value === null || isResourceName(value));
 const decision = oneOf("commit", "abort");
@@ -51,11 +51,13 @@ const HOST_REQUESTS = {
 };
 const hostRequest = tagged("op", HOST_REQUESTS);
 
+function isHostRequest(value: unknown): value is HostRequest {
+  return isJsonObject(value) && Object.keys(HOST_REQUESTS).includes(value["op"] as string);
+}
+
 const envelope = object({
   request: (value, field) =>
-    isJsonObject(value) && Object.keys(HOST_REQUESTS).includes(value["op"] as string)
-      ? hostRequest(value, field)
-      : parseTxRequest(value),
+    isHostRequest(value) ? hostRequest(value, field) : parseTxRequest(value),
 }, { principal: name, isOperator: boolean, traceparent: name });
 
 const memberRequest = tagged("op", {
@@ -80,23 +82,7 @@ export function parseMemberRequest(body: Json): MemberRequest {
 
 /** The rights that a request takes in a secured cluster. */
 export function needsOfTxRequest({ request, isOperator }: MasterEnvelope): readonly Need[] {
-  switch (request.op) {
-    case "begin":
-      return [{ action: "transact" }];
-    case "commit": {
-      const { effects = {} } = request;
-      const done = effects.done?.map(({ queue }): Need => ({ action: "consume", name: queue }));
-      return [{ action: "transact" }, ...needsOfEffects(effects), ...done ?? []];
-    }
-    case "abort":
-      return isOperator ? OPERATE_NEEDS : [{ action: "transact", or: { action: "operate" } }];
-    case "list":
-    case "show":
-      return SEE_NEEDS;
-    case "resolve":
-    case "forget":
-      return OPERATE_NEEDS;
-    default:
-      return NO_NEEDS;
-  }
+  if (isHostRequest(request)) return NO_NEEDS;
+  if (request.op === "abort" && isOperator) return OPERATE_NEEDS;
+  return needsOfOperation(TX_OPERATIONS[request.op], request);
 }

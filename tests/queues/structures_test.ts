@@ -3,8 +3,7 @@ import { Catalog } from "../../lib/queues/table/catalog.ts";
 import { captureCatalog } from "../../lib/queues/table/queue_snapshot.ts";
 import { Blobs } from "../../lib/state/store/blobs.ts";
 import { ClusterError, randomBelow, sample, SeededRandom } from "../../lib/core/mod.ts";
-import { needsOfQueueRequest } from "../../lib/queues/authorization.ts";
-import { parseQueueRequest } from "../../lib/queues/protocol/mod.ts";
+import { needsOfQueueRequest, parseQueueRequest } from "../../lib/queues/protocol/mod.ts";
 import { DedupWindow, digestOf } from "../../lib/queues/table/dedup_window.ts";
 import { type Row, SortedRows } from "../../lib/queues/table/sorted_rows.ts";
 

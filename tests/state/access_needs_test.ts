@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import type { Need, Rights } from "../../lib/core/mod.ts";
-import { askShown, needOfReading, needsOf } from "../../lib/state/access_needs.ts";
+import { askShown, needsOf } from "../../lib/state/access_needs.ts";
+import { needOfReading } from "../../lib/state/store/mod.ts";
 import type { ListRequest, StateEngine, StateRequest } from "../../lib/state/access/mod.ts";
 
 const read = (name: string, isPrefix = false): Need => ({ action: "read", name, isPrefix });

@@ -109,6 +109,11 @@ export function object<Required, Optional = Record<never, never>>(
   });
 }
 
+/** The JSON Schemas of an object's fields, by name. */
+export function fieldsOf({ schema }: Shape): Record<string, JsonObject> {
+  return (schema?.["properties"] ?? {}) as Record<string, JsonObject>;
+}
+
 /** An object that has at most one of two fields; if `isRequired`, exactly one. */
 export function either<Value>(
   first: string,

@@ -9,10 +9,11 @@ import {
 } from "../../core/mod.ts";
 import type { SystemServices } from "../../rpc/mod.ts";
 import { Doubt, type LeaderCalls } from "../../state/mod.ts";
-import { callerOf, needsOfQueueRequest } from "../authorization.ts";
+import { callerOf } from "../authorization.ts";
 import {
   afterLostAttempt,
   isUrgent,
+  needsOfQueueRequest,
   parseQueueRequest,
   type QueueCaller,
   type QueueEngine,

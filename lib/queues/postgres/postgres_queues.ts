@@ -13,6 +13,7 @@ import {
   DEFAULT_QUEUE_OPTIONS,
   type JobInfo,
   type JobPage,
+  QUEUE_OPERATIONS,
   type QueueCaller,
   type QueueInfo,
   type QueueReply,
@@ -51,10 +52,6 @@ import { THROTTLE_MS, Wakeups } from "./wakeups.ts";
 const RETRY = { pauseMs: 20, longestPauseMs: 250 };
 /** The part of a caller's time that a poll leaves for its last look and its reply. */
 const REPLY_MS = 500;
-/** The operations after which a waiting take or result request may have its answer. */
-const CHANGES: ReadonlySet<string> = new Set(
-  "put settle complete close cancel retry move purge alter resume delete".split(" "),
-);
 
 /** What each try of one request uses. */
 interface Attempt {
@@ -129,7 +126,9 @@ export class PostgresQueues implements ExternalEngine {
         reject(database.error("TIMEOUT", `no answer in time${cause}`, OUTCOME_UNKNOWN.details));
       });
       retry(clock, once, { ...RETRY, giveUpAt, signals, mayPass }).then((reply) => {
-        if (CHANGES.has(request.op) && "queue" in request) this.#wakeups.changed(request.queue);
+        if (QUEUE_OPERATIONS[request.op].wakes && "queue" in request) {
+          this.#wakeups.changed(request.queue);
+        }
         resolve(reply as never);
       }, async (error) => reject(doubt.explain(await this.#reword(error, request))))
         .finally(() => {

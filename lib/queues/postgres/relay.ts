@@ -11,6 +11,7 @@ import {
 import type { MembershipService } from "../../membership/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { MemberCalls, SystemServices } from "../../rpc/mod.ts";
+import { queueOpsWhere } from "../protocol/mod.ts";
 import type { Database } from "./database.ts";
 import { type Operation, SILENCE_MS } from "./session.ts";
 
@@ -21,11 +22,11 @@ const CANDIDATES = 4;
 const PROBE_MS = 1_000;
 /** The pause before others are asked, when none of them does. */
 const REST_MS = 250;
-/** The operations that need no right to operate. */
-const UNPRIVILEGED: ReadonlySet<unknown> = new Set(
-  `now notify put bindings publish open heartbeat close take settle complete save job
-  result ended peek cancel retry show list queue-names schedule-list`.split(/\s+/),
-);
+/** The operations that need no right to operate, and the engine's own steps for them. */
+const UNPRIVILEGED: ReadonlySet<unknown> = new Set([
+  ...queueOpsWhere(({ rights }) => !rights.includes("operate") && !rights.includes("admin")),
+  ...["now", "notify", "bindings", "ended", "queue-names"],
+]);
 
 /** Has another member execute this one's operations while it cannot reach the database. */
 export class Relay {

@@ -1,4 +1,4 @@
-import type { Json, Millis } from "../../core/mod.ts";
+import type { ErrorData, Json, Millis } from "../../core/mod.ts";
 import type { Compare, Delete, Put } from "../../state/store/mod.ts";
 
 /** The settings of a queue. */
@@ -217,4 +217,50 @@ export interface ScheduleInfo extends ScheduleOptions {
   lastMiss?: { at: Millis; reason: string };
   /** Why it enqueues nothing, if its definer lacks the right. */
   problem?: string;
+}
+
+/** How a consumer ends one delivery. */
+export type Settlement =
+  & { token: string }
+  & (
+    | { action: "done"; result?: Json }
+    | { action: "fail" | "dead"; error?: string }
+    | { action: "release"; delayMs?: Millis }
+    // `alone` overrides the engine's knowledge of whether the job had its worker to itself.
+    | { action: "crash"; error?: string; alone?: boolean }
+  );
+
+/** The settlements that were refused, by token, or the puts, by index. */
+export type Refusals = Record<string, ErrorData>;
+
+/** Selects jobs for a bulk operation: by id, or the first `limit` in a state. */
+export interface JobSelection {
+  /** The queue. */
+  queue: string;
+  /** These jobs. */
+  ids?: string[];
+  /** The jobs in this state. */
+  state?: "ready" | "delayed" | "dead";
+  /** At most this many. Default and maximum: 1,000. */
+  limit?: number;
+  /** A repeated request with this id changes nothing, and returns the first count. */
+  requestId?: string;
+}
+
+/** The outcome of one batch of a bulk operation. */
+export interface BulkResult {
+  /** Jobs affected. */
+  count: number;
+  /** Jobs still in the selected state. */
+  remaining: number;
+}
+
+/** The outcome of one step of a migration to PostgreSQL. */
+export interface MigrationProgress {
+  /** Jobs moved. */
+  count: number;
+  /** Jobs still in the embedded engine. */
+  remaining: number;
+  /** Whether all queues and schedules have been moved. */
+  done: boolean;
 }

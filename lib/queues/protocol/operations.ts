@@ -1,172 +1,387 @@
-import type { ErrorData, Json, Millis } from "../../core/mod.ts";
+import type { Millis, Need } from "../../core/mod.ts";
+import {
+  boolean,
+  integer,
+  matching,
+  nullable,
+  object,
+  oneOf,
+  reply,
+  type RightsRule,
+  type ServiceOperation,
+  shape,
+  type Signatures,
+  string,
+} from "../../core/shapes/mod.ts";
+import { checkName, needToPublish, needToSubscribe } from "../../pubsub/fanout/mod.ts";
+import {
+  batch,
+  body,
+  EFFECT_FIELDS,
+  id,
+  job,
+  json,
+  limit,
+  name,
+  needsOfEffects,
+  options,
+  result,
+  schedule,
+  selection,
+  service,
+  settle,
+} from "./fields.ts";
+import { MAX_WAIT_MS, PROGRESS_BYTES } from "./limits.ts";
 import type {
+  BulkResult,
   Delivery,
   EnqueuedJob,
   JobEffects,
   JobInfo,
   JobPage,
-  NewJob,
+  MigrationProgress,
   QueueInfo,
   QueueOptions,
+  Refusals,
   ScheduleInfo,
-  ScheduleOptions,
 } from "./model.ts";
 
-/** How a consumer ends one delivery. */
-export type Settlement =
-  & { token: string }
-  & (
-    | { action: "done"; result?: Json }
-    | { action: "fail" | "dead"; error?: string }
-    | { action: "release"; delayMs?: Millis }
-    // `alone` overrides the engine's knowledge of whether the job had its worker to itself.
-    | { action: "crash"; error?: string; alone?: boolean }
-  );
-
-/** The settlements that were refused, by token, or the puts, by index. */
-export type Refusals = Record<string, ErrorData>;
-
-/** Selects jobs for a bulk operation: by id, or the first `limit` in a state. */
-export interface JobSelection {
-  /** The queue. */
-  queue: string;
-  /** These jobs. */
-  ids?: string[];
-  /** The jobs in this state. */
-  state?: "ready" | "delayed" | "dead";
-  /** At most this many. Default and maximum: 1,000. */
-  limit?: number;
-  /** A repeated request with this id changes nothing, and returns the first count. */
-  requestId?: string;
+/** A row of {@linkcode QUEUE_OPERATIONS}. */
+export interface QueueOperation<Request = unknown, Reply = unknown>
+  extends ServiceOperation<Request, Reply> {
+  /** It overtakes a backlog, so that consumers keep their leases and drain it. */
+  readonly urgent?: true;
+  /** A consumer sends it for jobs that it holds. Over HTTP, such requests have their own limit. */
+  readonly holdsJobs?: true;
+  /** Afterwards, a request that waits on its queue may have an answer. */
+  readonly wakes?: true;
+  /** It may store a batch of new jobs, so it uses PostgreSQL's connections for puts. */
+  readonly enqueues?: true;
+  /** The field of the reply that comes in pages. HTTP returns them all at once. */
+  readonly listing?: string;
 }
 
-/** The outcome of one batch of a bulk operation. */
-export interface BulkResult {
-  /** Jobs affected. */
-  count: number;
-  /** Jobs still in the selected state. */
-  remaining: number;
+function operation<Request, Reply>(row: QueueOperation<Request, Reply>): typeof row {
+  return row;
 }
 
-/** The outcome of one step of a migration to PostgreSQL. */
-export interface MigrationProgress {
-  /** Jobs moved. */
-  count: number;
-  /** Jobs still in the embedded engine. */
-  remaining: number;
-  /** Whether all queues and schedules have been moved. */
-  done: boolean;
-}
+const queue = name;
+const waitMs = integer(0, MAX_WAIT_MS);
+const topic = shape<string>({ type: "string" }, (value) => checkName("topic", value));
+const traceparent = matching(
+  "a W3C traceparent",
+  /^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/,
+);
+
+const ENQUEUED = "`{jobs: [{id, duplicate}]}`";
+const theQueue = reply<QueueInfo>("the queue");
+const theSchedule = reply<ScheduleInfo>("the schedule");
+const bulkResult = reply<BulkResult>("`{count, remaining}`");
+const nothing = reply<Record<never, never>>("`{}`");
+
+const forOptions: RightsRule<{ queue: string; options?: Partial<QueueOptions> }> = {
+  description: "`subscribe` on `topics`; with `to`, `consume` and `call`",
+  needs({ queue, options: { topics, to } = {} }): Need[] {
+    const needs = topics?.map(needToSubscribe) ?? [];
+    if (typeof to !== "string") return needs;
+    return [...needs, { action: "consume", name: queue }, { action: "call", name: to }];
+  },
+};
+
+/**
+ * Every queue operation. Validation, types, rights, HTTP routes and the manual derive from it.
+ *
+ * @internal Its type is inferred.
+ */
+export const QUEUE_OPERATIONS = {
+  create: operation({
+    description: "Creates a queue; succeeds if it exists with the given options.",
+    request: object({ queue }, { options }),
+    reply: theQueue,
+    rights: ["operate", forOptions],
+    http: "PUT /queues/:queue",
+    audited: true,
+  }),
+  alter: operation({
+    description: "Changes the given options of a queue.",
+    request: object({ queue, options }),
+    reply: theQueue,
+    rights: ["operate", forOptions],
+    http: "PATCH /queues/:queue",
+    audited: true,
+    wakes: true,
+  }),
+  pause: operation({
+    description: "Stops deliveries.",
+    request: object({ queue }),
+    reply: theQueue,
+    rights: ["operate"],
+    http: "POST /queues/:queue/pause",
+    audited: true,
+  }),
+  resume: operation({
+    description: "Resumes deliveries.",
+    request: object({ queue }),
+    reply: theQueue,
+    rights: ["operate"],
+    http: "POST /queues/:queue/resume",
+    audited: true,
+    wakes: true,
+  }),
+  delete: operation({
+    description: "Deletes a queue; one with unfinished or dead jobs only with `force`.",
+    request: object({ queue }, { force: boolean }),
+    reply: reply<{ count: number }>("`{count}` of deleted jobs"),
+    rights: ["operate"],
+    http: "DELETE /queues/:queue?force",
+    audited: true,
+    wakes: true,
+  }),
+  show: operation({
+    description: "Describes a queue.",
+    request: object({ queue }),
+    reply: theQueue,
+    rights: [["see", "enqueue", "consume"]],
+    http: "GET /queues/:queue",
+  }),
+  list: operation({
+    description: "Lists the queues by name.",
+    request: object({}, { after: string }),
+    reply: reply<{ queues: QueueInfo[]; next?: string }>("`{queues}`"),
+    rights: ["see"],
+    http: "GET /queues",
+    listing: "queues",
+  }),
+  put: operation({
+    description: "Enqueues all the jobs or none.",
+    request: object({ queue, jobs: batch(job({ body })) }, {
+      requestId: id,
+      // Every job is enqueued or refused as if it came alone: `refused` has the errors by index.
+      // Without jobs, it fails unless all members can do that, and `withIds` says whether jobs
+      // with an `id` should be sent that way.
+      each: boolean,
+      // Each job's own trace context, which a member that traces adds.
+      traceparents: batch(nullable(traceparent)),
+    }),
+    reply: reply<{ jobs: EnqueuedJob[]; refused?: Refusals; withIds?: boolean }>(ENQUEUED),
+    rights: ["enqueue"],
+    http: "POST /queues/:queue/put",
+    wakes: true,
+    enqueues: true,
+  }),
+  publish: operation({
+    description: "For members only: enqueues events in the queues bound to their topics.",
+    request: object({ events: batch(object({ topic, body })) }, { requestId: id }),
+    reply: reply<{ jobs: number; topics?: string[] }>(
+      "`{jobs}`; without events, the bound `topics`",
+    ),
+    rights: [{
+      description: "`publish` on each topic",
+      needs: ({ events }: { events: { topic: string }[] }) =>
+        events.map(({ topic }) => needToPublish(topic)),
+    }],
+    enqueues: true,
+  }),
+  job: operation({
+    description: "Describes a job.",
+    request: object({ queue, id }),
+    reply: reply<JobInfo>("the job"),
+    rights: ["consume"],
+    http: "GET /queues/:queue/jobs/:id",
+  }),
+  result: operation({
+    description: "Waits until a job is done, dead or cancelled, or the wait is over.",
+    request: object({ queue, id }, { waitMs }),
+    reply: reply<JobInfo>("the job, without its body"),
+    rights: [["enqueue", "consume"]],
+    http: "GET /queues/:queue/jobs/:id/result?wait",
+    waits: true,
+  }),
+  peek: operation({
+    description: "Lists the jobs in a state, by default `ready`; `done` includes cancelled ones.",
+    request: object({ queue }, {
+      state: oneOf("ready", "delayed", "running", "dead", "done"),
+      after: id,
+      limit,
+    }),
+    reply: reply<JobPage>("`{jobs, next}`"),
+    rights: ["consume"],
+    http: "GET /queues/:queue/jobs?state&after&limit",
+  }),
+  cancel: operation({
+    description: "Cancels a job.",
+    request: object({ queue, id }),
+    reply: reply<Pick<JobInfo, "state">>("`{state}` of the job afterwards"),
+    rights: [["consume", "operate"]],
+    http: "DELETE /queues/:queue/jobs/:id",
+    audited: true,
+    wakes: true,
+  }),
+  retry: operation({
+    description: "Makes dead or delayed jobs ready now.",
+    request: selection({ queue }),
+    reply: bulkResult,
+    rights: [["consume", "operate"]],
+    http: "POST /queues/:queue/retry",
+    audited: true,
+    wakes: true,
+  }),
+  move: operation({
+    description: "Moves jobs to another queue, where dead ones become ready.",
+    request: selection({ queue, to: queue }, "ready"),
+    reply: bulkResult,
+    rights: ["operate", "consume", {
+      description: "`enqueue` on `to`",
+      needs: ({ to }: { to: string }) => [{ action: "enqueue", name: to }],
+    }],
+    http: "POST /queues/:queue/move",
+    audited: true,
+    wakes: true,
+  }),
+  purge: operation({
+    description: "Deletes jobs.",
+    request: selection({ queue }, "ready"),
+    reply: bulkResult,
+    rights: ["operate"],
+    http: "POST /queues/:queue/purge",
+    audited: true,
+    wakes: true,
+  }),
+  migrate: operation({
+    description: "Moves one batch from the embedded engine to PostgreSQL.",
+    request: object({}),
+    reply: reply<MigrationProgress>("`{count, remaining, done}`"),
+    rights: ["operate"],
+  }),
+  open: operation({
+    description: "Opens a consumer. With `service`, it ends when the queue's `to` changes.",
+    request: object({ queue }, { service }),
+    reply: reply<{ consumer: string; leaseMs: Millis }>("`{consumer, leaseMs}`"),
+    rights: ["consume"],
+    http: "POST /queues/:queue/open",
+  }),
+  heartbeat: operation({
+    description: "Renews a consumer's lease.",
+    request: object({ queue, consumer: id }),
+    reply: reply<{ cancelled: string[] }>("`{cancelled: [token]}`"),
+    rights: ["consume"],
+    http: "POST /queues/:queue/heartbeat",
+    urgent: true,
+    holdsJobs: true,
+  }),
+  close: operation({
+    description: "Closes a consumer and releases its jobs.",
+    request: object({ queue, consumer: id }),
+    reply: nothing,
+    rights: ["consume"],
+    http: "POST /queues/:queue/close",
+    holdsJobs: true,
+    wakes: true,
+  }),
+  take: operation({
+    description: "Applies `settle`, then delivers up to `max` jobs. Waits only if it settles none.",
+    request: object({ queue, consumer: id, cursor: integer(0), max: limit }, { waitMs, settle }),
+    reply: reply<{ jobs: Delivery[]; cursor: number; runTimeoutMs: Millis; refused: Refusals }>(
+      "`{jobs, cursor, runTimeoutMs, refused}`",
+    ),
+    rights: ["consume"],
+    http: "POST /queues/:queue/take",
+    waits: true,
+    urgent: true,
+  }),
+  settle: operation({
+    description: "Ends deliveries, each independently.",
+    request: object({ queue, settle }),
+    reply: reply<{ refused: Refusals }>("`{refused: {token: error}}`"),
+    rights: ["consume"],
+    http: "POST /queues/:queue/settle",
+    holdsJobs: true,
+    wakes: true,
+  }),
+  complete: operation({
+    description: "Marks a job done and applies `then`, or does nothing.",
+    request: object({ queue, token: id, then: object({}, EFFECT_FIELDS) }, { result }),
+    reply: reply<{ jobs: EnqueuedJob[] }>(ENQUEUED),
+    rights: ["consume", {
+      description: "those of each part of `then`",
+      needs: ({ then }: { then: JobEffects }) => needsOfEffects(then),
+    }],
+    http: "POST /queues/:queue/complete",
+    holdsJobs: true,
+    wakes: true,
+    enqueues: true,
+  }),
+  save: operation({
+    description: "Stores a checkpoint or progress, unless a later `version` is stored.",
+    request: object({ queue, token: id }, {
+      checkpoint: result,
+      progress: json(PROGRESS_BYTES),
+      version: integer(1),
+    }),
+    reply: nothing,
+    rights: ["consume"],
+    http: "POST /queues/:queue/save",
+    holdsJobs: true,
+  }),
+  "schedule-set": operation({
+    description: "Creates or replaces a schedule.",
+    request: object({ name, options: schedule }),
+    reply: theSchedule,
+    rights: ["operate"],
+    http: "PUT /schedules/:name",
+    audited: true,
+  }),
+  "schedule-show": operation({
+    description: "Describes a schedule.",
+    request: object({ name }),
+    reply: theSchedule,
+    rights: ["operate"],
+    http: "GET /schedules/:name",
+  }),
+  "schedule-list": operation({
+    description: "Lists the schedules by name.",
+    request: object({}, { after: string }),
+    reply: reply<{ schedules: ScheduleInfo[]; next?: string }>("`{schedules}`"),
+    rights: ["see"],
+    http: "GET /schedules",
+    listing: "schedules",
+  }),
+  "schedule-run": operation({
+    description: "Enqueues a schedule's job now.",
+    request: object({ name }, { requestId: id }),
+    reply: reply<EnqueuedJob>("`{id, duplicate}`"),
+    rights: ["operate"],
+    http: "POST /schedules/:name/run",
+    audited: true,
+  }),
+  "schedule-pause": operation({
+    description: "Stops a schedule.",
+    request: object({ name }),
+    reply: theSchedule,
+    rights: ["operate"],
+    http: "POST /schedules/:name/pause",
+    audited: true,
+  }),
+  "schedule-resume": operation({
+    description: "Restarts a schedule, with its next occurrence computed from now.",
+    request: object({ name }),
+    reply: theSchedule,
+    rights: ["operate"],
+    http: "POST /schedules/:name/resume",
+    audited: true,
+  }),
+  "schedule-remove": operation({
+    description: "Deletes a schedule.",
+    request: object({ name }),
+    reply: nothing,
+    rights: ["operate"],
+    http: "DELETE /schedules/:name",
+    audited: true,
+  }),
+};
 
 /** Every queue operation by name, as a pair of its arguments and its reply. */
-export interface QueueOperations {
-  /** Creates a queue; succeeds if it exists with the given options. */
-  create: [{ queue: string; options?: Partial<QueueOptions> }, QueueInfo];
-  /** Changes the given options. */
-  alter: [{ queue: string; options: Partial<QueueOptions> }, QueueInfo];
-  /** Stops deliveries. */
-  pause: [{ queue: string }, QueueInfo];
-  /** Resumes deliveries. */
-  resume: [{ queue: string }, QueueInfo];
-  /** Deletes a queue; one with unfinished or dead jobs only with `force`. */
-  delete: [{ queue: string; force?: boolean }, { count: number }];
-  /** Describes a queue. */
-  show: [{ queue: string }, QueueInfo];
-  /** Describes all queues, sorted by name. With `after`, a page of them: `next` continues it. */
-  list: [{ after?: string }, { queues: QueueInfo[]; next?: string }];
-  /**
-   * Enqueues all the jobs or none. A repeated `requestId` returns the first reply.
-   *
-   * With `each`, every job is enqueued or refused as if it came alone: `refused` has the errors by
-   * index, and `jobs` the others. With `each` and no jobs, it fails unless all members can do that,
-   * and `withIds` tells whether jobs with an `id` should be sent that way.
-   */
-  put: [
-    {
-      queue: string;
-      jobs: NewJob[];
-      requestId?: string;
-      each?: boolean;
-      /** Each job's own trace context, which a member that traces adds. */
-      traceparents?: (string | null)[];
-    },
-    { jobs: EnqueuedJob[]; refused?: Refusals; withIds?: boolean },
-  ];
-  /**
-   * For members only. Enqueues each event in every queue that is bound to its topic, all or none,
-   * once for each `requestId`. Without events, it returns patterns that cover all bindings.
-   */
-  publish: [
-    { events: { topic: string; body: Json }[]; requestId?: string },
-    { jobs: number; topics?: string[] },
-  ];
-  /** Describes a job. */
-  job: [{ queue: string; id: string }, JobInfo];
-  /** Describes a job without its payload, once it is done, dead or cancelled, or after `waitMs`. */
-  result: [{ queue: string; id: string; waitMs?: Millis }, JobInfo];
-  /** Lists the jobs in a state, by default `ready`; `done` includes cancelled ones. */
-  peek: [
-    { queue: string; state?: keyof QueueInfo["counts"]; after?: string; limit?: number },
-    JobPage,
-  ];
-  /** Cancels a job, and tells its state afterwards. */
-  cancel: [{ queue: string; id: string }, Pick<JobInfo, "state">];
-  /** Makes dead or delayed jobs ready now. */
-  retry: [JobSelection, BulkResult];
-  /** Moves jobs to another queue, where dead ones become ready. */
-  move: [JobSelection & { to: string }, BulkResult];
-  /** Deletes jobs. */
-  purge: [JobSelection, BulkResult];
-  /** Moves a batch from the embedded engine to the one that replaces it. */
-  migrate: [Record<never, never>, MigrationProgress];
-  /** Opens a consumer. With `service`, it ends when the queue's `to` changes. */
-  open: [{ queue: string; service?: string }, { consumer: string; leaseMs: Millis }];
-  /** Renews a consumer's lease, and returns the tokens of its cancelled jobs. */
-  heartbeat: [{ queue: string; consumer: string }, { cancelled: string[] }];
-  /** Closes a consumer and releases its jobs. */
-  close: [{ queue: string; consumer: string }, Record<never, never>];
-  /**
-   * Applies `settle`, then delivers up to `max` jobs. `cursor` is that of the last reply received,
-   * at first 0, so that a lost reply is sent again. It waits only if it settles nothing.
-   */
-  take: [
-    {
-      queue: string;
-      consumer: string;
-      cursor: number;
-      max: number;
-      waitMs?: Millis;
-      settle?: Settlement[];
-    },
-    { jobs: Delivery[]; cursor: number; runTimeoutMs: Millis; refused: Refusals },
-  ];
-  /** Ends deliveries, each independently. */
-  settle: [{ queue: string; settle: Settlement[] }, { refused: Refusals }];
-  /** Marks a job done and applies `then`, or does nothing. */
-  complete: [
-    { queue: string; token: string; result?: Json; then: JobEffects },
-    { jobs: EnqueuedJob[] },
-  ];
-  /** Stores a checkpoint or progress. One with a lower `version` than the last is ignored. */
-  save: [
-    { queue: string; token: string; checkpoint?: Json; progress?: Json; version?: number },
-    Record<never, never>,
-  ];
-  /** Creates or replaces a schedule. */
-  "schedule-set": [{ name: string; options: ScheduleOptions }, ScheduleInfo];
-  /** Describes a schedule. */
-  "schedule-show": [{ name: string }, ScheduleInfo];
-  /** Describes all schedules, sorted by name, and in pages as `list`. */
-  "schedule-list": [{ after?: string }, { schedules: ScheduleInfo[]; next?: string }];
-  /** Enqueues a schedule's job now. */
-  "schedule-run": [{ name: string; requestId?: string }, EnqueuedJob];
-  /** Stops a schedule. */
-  "schedule-pause": [{ name: string }, ScheduleInfo];
-  /** Restarts a schedule, with its next occurrence computed from now. */
-  "schedule-resume": [{ name: string }, ScheduleInfo];
-  /** Deletes a schedule. */
-  "schedule-remove": [{ name: string }, Record<never, never>];
-}
+export type QueueOperations = Signatures<typeof QUEUE_OPERATIONS>;
 
 /** The name of an operation. */
 export type QueueOp = keyof QueueOperations;

@@ -76,38 +76,6 @@ export interface TxDetails extends TxSummary {
   advice: string;
 }
 
-/** Every operation by name, as a pair of its arguments and its reply. */
-export interface TxOperations {
-  /** Starts a transaction. `tx` is `null` if one with that `idempotencyId` has committed. */
-  begin: [
-    { timeoutMs?: Millis; idempotencyId?: string | undefined; acknowledged?: string[] },
-    { id: string; tx: string | null; finished: boolean },
-  ];
-  /** Collects the votes and decides. It may be repeated. */
-  commit: [{ id: string; effects?: TxEffects }, TxOutcome];
-  /** Aborts a transaction unless it is decided, and returns its outcome. */
-  abort: [{ id: string; reason?: string }, TxOutcome];
-  /** Lists the oldest unfinished transactions. */
-  list: [
-    { inDoubt?: boolean; resource?: string | undefined },
-    { transactions: TxSummary[]; total: number },
-  ];
-  /** Describes a transaction. */
-  show: [{ id: string }, TxDetails];
-  /** Decides a transaction that is in doubt. */
-  resolve: [{ id: string; decision: Decision }, TxOutcome];
-  /** Stops trying to finish a decided transaction. */
-  forget: [{ id: string }, TxOutcome];
-}
-
-/** A request, as it travels. */
-export type TxRequest = {
-  [Op in keyof TxOperations]: { op: Op } & TxOperations[Op][0];
-}[keyof TxOperations];
-
-/** The reply to a request. */
-export type TxReply<Request extends TxRequest> = TxOperations[Request["op"]][1];
-
 /** What a node asks of a participant. `release` drops its connections without finishing. */
 export interface BranchRequest {
   /** What to do. */

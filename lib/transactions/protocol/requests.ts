@@ -1,32 +1,112 @@
-import { ClusterError } from "../../core/mod.ts";
-import { boolean, expect, integer, object, oneOf, string, tagged } from "../../core/shapes/mod.ts";
-import { EFFECT_FIELDS, SHAPES } from "../../queues/protocol/mod.ts";
+import { ClusterError, type Need } from "../../core/mod.ts";
+import {
+  boolean,
+  expect,
+  integer,
+  object,
+  oneOf,
+  operation,
+  reply,
+  requestsOf,
+  type Shape,
+  type Signatures,
+  string,
+  tagged,
+} from "../../core/shapes/mod.ts";
+import { fields } from "../../queues/protocol/mod.ts";
 import { isResourceName, isTransactionId } from "./ids.ts";
 import { DECISION_OPERATIONS, TX_TIMEOUT_MAX_MS, TX_TIMEOUT_MIN_MS } from "./limits.ts";
-import type { AbortReason, TxEffects, TxRequest } from "./model.ts";
+import type { AbortReason, TxDetails, TxEffects, TxOutcome, TxSummary } from "./model.ts";
 
 /** The system service that takes a {@linkcode TxRequest} at any member. */
 export const TX_SERVICE = "muster.tx";
 /** The service by which a node sends a `BranchRequest` to one of its participants. */
 export const BRANCH_SERVICE = "muster.branch";
 
-const { batch } = SHAPES;
+const { batch, EFFECT_FIELDS, needsOfEffects } = fields;
 const id = expect("a transaction id, as muster tx list prints it", isTransactionId);
-const done = batch(object({ queue: SHAPES.name, token: SHAPES.id }, { result: SHAPES.result }));
-
-const request = tagged("op", {
-  begin: object({}, {
-    timeoutMs: integer(TX_TIMEOUT_MIN_MS, TX_TIMEOUT_MAX_MS),
-    idempotencyId: SHAPES.id,
-    acknowledged: batch(id),
-  }),
-  commit: object({ id }, { effects: object({}, { ...EFFECT_FIELDS, done }) }),
-  abort: object({ id }, { reason: string }),
-  list: object({}, { inDoubt: boolean, resource: expect("a resource name", isResourceName) }),
-  show: object({ id }),
-  resolve: object({ id, decision: oneOf("commit", "abort") }),
-  forget: object({ id }),
+const effects: Shape<TxEffects> = object({}, {
+  ...EFFECT_FIELDS,
+  done: batch(object({ queue: fields.name, token: fields.id }, { result: fields.result })),
 });
+const outcome = reply<TxOutcome>("an outcome");
+
+/**
+ * Every transaction operation. Validation, types, rights and the manual derive from it.
+ *
+ * @internal Its type is inferred.
+ */
+export const TX_OPERATIONS = {
+  begin: operation({
+    description: "Starts a transaction.",
+    request: object({}, {
+      timeoutMs: integer(TX_TIMEOUT_MIN_MS, TX_TIMEOUT_MAX_MS),
+      idempotencyId: fields.id as Shape<string | undefined>,
+      acknowledged: batch(id),
+    }),
+    // `tx` is `null` if a transaction with that `idempotencyId` has committed.
+    reply: reply<{ id: string; tx: string | null; finished: boolean }>("`{id, tx, finished}`"),
+    rights: ["transact"],
+  }),
+  commit: operation({
+    description: "Collects the votes and decides. Only the owner may.",
+    request: object({ id }, { effects }),
+    reply: outcome,
+    rights: ["transact", {
+      description: "those of each effect",
+      needs: ({ effects = {} }: { effects?: TxEffects }) => [
+        ...needsOfEffects(effects),
+        ...effects.done?.map(({ queue }): Need => ({ action: "consume", name: queue })) ?? [],
+      ],
+    }],
+  }),
+  abort: operation({
+    description: "Aborts a transaction unless it is decided. Only the owner or an operator may.",
+    request: object({ id }, { reason: string }),
+    reply: outcome,
+    rights: [["transact", "operate"]],
+  }),
+  list: operation({
+    description: "Lists the oldest unfinished transactions.",
+    request: object({}, {
+      inDoubt: boolean,
+      resource: expect<string | undefined>("a resource name", isResourceName),
+    }),
+    reply: reply<{ transactions: TxSummary[]; total: number }>("`{transactions, total}`"),
+    rights: ["see"],
+  }),
+  show: operation({
+    description: "Describes a transaction. Only the owner and operators see error messages.",
+    request: object({ id }),
+    reply: reply<TxDetails>("as `muster tx show --json`"),
+    rights: ["see"],
+  }),
+  resolve: operation({
+    description: "Decides a transaction that is in doubt: `commit` or `abort`.",
+    request: object({ id, decision: oneOf("commit", "abort") }),
+    reply: outcome,
+    rights: ["operate"],
+  }),
+  forget: operation({
+    description: "Stops trying to finish a decided transaction.",
+    request: object({ id }),
+    reply: outcome,
+    rights: ["operate"],
+  }),
+};
+
+/** Every operation by name, as a pair of its arguments and its reply. */
+export type TxOperations = Signatures<typeof TX_OPERATIONS>;
+
+/** A request, as it travels. */
+export type TxRequest = {
+  [Op in keyof TxOperations]: { op: Op } & TxOperations[Op][0];
+}[keyof TxOperations];
+
+/** The reply to a request. */
+export type TxReply<Request extends TxRequest> = TxOperations[Request["op"]][1];
+
+const request = tagged("op", requestsOf(TX_OPERATIONS));
 
 /**
  * Validates a request that came as JSON.
