@@ -1,12 +1,12 @@
 import type { MiddlewareHandler } from "npm:hono@5.0.3";
 import { isJsonObject, type Millis } from "../core/mod.ts";
 import type { EventSink, NodeEvent } from "../wire/mod.ts";
+import { routesWhere } from "./operation_routes.ts";
 
 /** What operators do, as opposed to the routine requests of producers and consumers. */
 const ACTIONS: readonly RegExp[] = [
-  /^(?:PUT|PATCH|DELETE) \/api\/v1\/(?:queues|schedules)\//,
-  /^POST \/api\/v1\/queues\/[^/]+\/(?:pause|resume|retry|move|purge)$/,
-  /^POST \/api\/v1\/(?:schedules|programs)\//,
+  routesWhere(({ audited }) => audited, true),
+  /^POST \/api\/v1\/programs\//,
 ];
 /** The fields that say what an action applies to, the longest last. Job bodies are never logged. */
 const LOGGED_FIELDS = ["state", "to", "workers", "ids"];

@@ -74,6 +74,11 @@ export class Gateway {
       const { id, name } = caller.client.target;
       return jsonAnswer({ ...await grantOf(req.raw), node: { id, name }, version: VERSION });
     });
+    app.get(
+      "/api/v1/openapi.json",
+      taking(),
+      async () => jsonAnswer((await import("./openapi.ts")).openApiDocument()),
+    );
     addProgramRoutes(app, sources.clock);
     addViewRoutes(app, sources);
     addKeyRoutes(app, sources.clock);

@@ -10,6 +10,7 @@ import {
   parsePeriod,
   readListing,
 } from "../core/mod.ts";
+import { fieldsOf } from "../core/shapes/mod.ts";
 import {
   type EnqueuedJob,
   MAX_WAIT_MS,
@@ -21,77 +22,30 @@ import {
 } from "../queues/protocol/mod.ts";
 import { jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
+import { API, PUT_JOB, QUEUE_ROUTES, type Route } from "./operation_routes.ts";
 import { booleanField, integerField, taking } from "./query_fields.ts";
 import { jsonOf } from "./request_body.ts";
 
-const QUEUES = "/api/v1/queues";
-const SCHEDULES = "/api/v1/schedules";
-// Path parameters have the names of the request fields that they fill.
-const QUEUE = `${QUEUES}/:queue`;
-const JOB = `${QUEUE}/jobs/:id`;
-const SCHEDULE = `${SCHEDULES}/:name`;
-
-/** The operations at `POST QUEUE/OP`, whose body has the fields of the queue protocol. */
-const ACTIONS: readonly QueueOp[] = [
-  ...["put", "pause", "resume", "retry", "move", "purge"] as const,
-  ...["open", "heartbeat", "take", "settle", "complete", "save", "close"] as const,
-];
-
-/** For each query parameter, the request fields that it sets. */
-const PARAMETERS: Readonly<Record<string, (text: string) => JsonObject>> = {
-  id: (id) => ({ id }),
-  key: (key) => ({ key }),
-  state: (state) => ({ state }),
-  after: (after) => ({ after }),
-  force: (text) => ({ force: booleanField("force", text) }),
-  limit: (text) => ({ limit: integerField("limit", text) }),
-  priority: (text) => ({ priority: integerField("priority", text) }),
-  at: (text) => ({ at: integerField("at", text) }),
-  delay: (text) => ({ delayMs: parsePeriod(text) }),
-  ttl: (text) => ({ ttlMs: parsePeriod(text) }),
-  wait: (text) => ({ waitMs: Math.min(parsePeriod(text), MAX_WAIT_MS) }),
-};
-
 /** Adds the routes for queues, jobs and schedules. Each is one request of the queue protocol. */
 export function addQueueRoutes(app: Hono<WithCaller>, clock: Clock): void {
-  const route = (method: string, path: string, op: QueueOp, ...parameters: string[]): void => {
-    app.on(method, path, taking(...parameters), async (context: Context<WithCaller>) => {
+  const add = (route: Route, handler: (context: Context<WithCaller>) => Promise<Response>) =>
+    app.on(route.method, API + route.path, taking(...route.query), handler);
+  for (const route of QUEUE_ROUTES) {
+    const { method, operation: { listing } } = route;
+    const op = route.op as QueueOp;
+    add(route, async (context) => {
+      if (listing !== undefined) {
+        return jsonAnswer(await readListing(listing, (page) => execute(context, op, page)));
+      }
       const body = await jsonOf(context.req.raw, clock) ?? {};
       const fields = method === "PUT" || method === "PATCH" ? { options: body } : body;
       if (!isJsonObject(fields)) {
         throw new ClusterError("BAD_REQUEST", "The body must be an object");
       }
-      return jsonAnswer(await execute(context, op, { ...fields, ...queryOf(context) }));
+      return jsonAnswer(await execute(context, op, { ...fields, ...queryOf(context, route) }));
     });
-  };
-  const list = (path: string, op: QueueOp, field: string): void => {
-    app.get(
-      path,
-      taking(),
-      async (context: Context<WithCaller>) =>
-        jsonAnswer(await readListing(field, (page) => execute(context, op, page))),
-    );
-  };
-  list(QUEUES, "list", "queues");
-  route("GET", QUEUE, "show");
-  route("PUT", QUEUE, "create");
-  route("PATCH", QUEUE, "alter");
-  route("DELETE", QUEUE, "delete", "force");
-  for (const op of ACTIONS) route("POST", `${QUEUE}/${op}`, op);
-  route("GET", `${QUEUE}/jobs`, "peek", "state", "after", "limit");
-  route("GET", JOB, "job");
-  route("GET", `${JOB}/result`, "result", "wait");
-  route("DELETE", JOB, "cancel");
-  list(SCHEDULES, "schedule-list", "schedules");
-  route("GET", SCHEDULE, "schedule-show");
-  route("PUT", SCHEDULE, "schedule-set");
-  route("DELETE", SCHEDULE, "schedule-remove");
-  for (const action of ["run", "pause", "resume"] as const) {
-    route("POST", `${SCHEDULE}/${action}`, `schedule-${action}`);
   }
-
-  const jobOptions = taking("id", "key", "priority", "delay", "at", "ttl");
-  app.post(`${QUEUE}/jobs`, jobOptions, async (context: Context<WithCaller>) => {
+  add(PUT_JOB, async (context) => {
     const body = await jsonOf(context.req.raw, clock);
     if (body === undefined) {
       throw new ClusterError(
@@ -99,7 +53,8 @@ export function addQueueRoutes(app: Hono<WithCaller>, clock: Clock): void {
         "Missing job: send any JSON as the body, including null",
       );
     }
-    const { jobs } = await execute(context, "put", { jobs: [{ body, ...queryOf(context) }] });
+    const options = queryOf(context, PUT_JOB);
+    const { jobs } = await execute(context, "put", { jobs: [{ body, ...options }] });
     const job = jobs[0] as EnqueuedJob;
     // Relative, so that it stays under a proxy's path.
     const headers = { Location: `jobs/${job.id}` };
@@ -107,11 +62,18 @@ export function addQueueRoutes(app: Hono<WithCaller>, clock: Clock): void {
   });
 }
 
-function queryOf({ req }: Context<WithCaller>): JsonObject {
-  const fields = {};
-  for (const [name, text] of Object.entries(req.query())) {
+/** The request fields that the query sets. The parameter for a field `NAMEMs` is a duration. */
+function queryOf({ req }: Context<WithCaller>, { operation }: Route): JsonObject {
+  const schemas = fieldsOf(operation.request);
+  const fields: JsonObject = {};
+  for (const [name, text] of Object.entries(req.query() as Record<string, string>)) {
+    const type = schemas[name]?.["type"];
     try {
-      Object.assign(fields, PARAMETERS[name]?.(String(text)));
+      if (type === "boolean") fields[name] = booleanField(name, text);
+      else if (type === "integer") fields[name] = integerField(name, text);
+      else if (name === "wait") fields["waitMs"] = Math.min(parsePeriod(text), MAX_WAIT_MS);
+      else if (`${name}Ms` in schemas) fields[`${name}Ms`] = parsePeriod(text);
+      else if (Object.hasOwn(schemas, name)) fields[name] = text;
     } catch (cause) {
       if (cause instanceof ClusterError) throw cause;
       throw new ClusterError("BAD_REQUEST", `?${name}: ${messageOf(cause)}`, { cause });

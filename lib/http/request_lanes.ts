@@ -1,5 +1,6 @@
 import { ClusterError } from "../core/mod.ts";
 import { HTTP_POLLS, HTTP_REQUESTS, POLL_BODY_BYTES } from "./limits.ts";
+import { routesWhere } from "./operation_routes.ts";
 
 /** Requests that share a limit. */
 export interface Lane {
@@ -21,10 +22,9 @@ const CONSUMERS: Lane = {
 const SCRAPES: Lane = { name: "scrapes", limit: HTTP_REQUESTS, mayWait: false };
 const OTHERS: Lane = { name: "requests", limit: HTTP_REQUESTS, mayWait: false };
 
-const POLL =
-  /^\/api\/v1\/(?:queues\/[^/]+\/(?:take|jobs\/[^/]+\/result)$|subscribe(?:\/|$)|stream$)/;
+const POLL = routesWhere(({ waits }) => waits);
 const CALL = /^\/api\/v1\/(?:call(?:\/|$)|programs\/[^/]+\/(?:reload|restart|scale)$)/;
-const CONSUMER = /^\/api\/v1\/queues\/[^/]+\/(?:heartbeat|settle|complete|save|close)$/;
+const CONSUMER = routesWhere(({ holdsJobs }) => holdsJobs);
 
 /** What a request's lane depends on: it is chosen before the body is read. */
 interface RequestHead {
@@ -40,7 +40,8 @@ export function laneOf(request: RequestHead): Lane {
   if (path === "/metrics") return SCRAPES;
   if (CONSUMER.test(path)) return CONSUMERS;
   if (CALL.test(path)) return CALLS;
-  if (!POLL.test(path) && request.query("wait") === undefined) return OTHERS;
+  const isPoll = POLL.test(path) || path === "/api/v1/stream";
+  if (!isPoll && request.query("wait") === undefined) return OTHERS;
   const isLarge = request.header("transfer-encoding") !== undefined ||
     Number(request.header("content-length")) > POLL_BODY_BYTES;
   return isLarge || path.startsWith("/api/v1/publish/") ? CALLS : POLLS;

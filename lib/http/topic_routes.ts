@@ -5,18 +5,22 @@ import { PUBLISH_SERVICE } from "../rpc/mod.ts";
 import { failureOf } from "../wire/mod.ts";
 import { jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
+import { API, PUBLISH, type Route, SUBSCRIBE } from "./operation_routes.ts";
 import { booleanField, durationIn, taking } from "./query_fields.ts";
 import { jsonOf, restOf } from "./request_body.ts";
 import { acceptsSse, type RecordSource, sseEvent, streamedAnswer } from "./streamed_answer.ts";
 
-const PUBLISH = "/api/v1/publish/";
-const SUBSCRIBE = "/api/v1/subscribe/";
+/** The path of a route before its topic or pattern. */
+function prefixOf({ path }: Route): string {
+  return API + path.slice(0, path.indexOf("*"));
+}
 
 /** `POST /api/v1/publish/TOPIC` and `GET /api/v1/subscribe/PATTERN`. */
 export function addTopicRoutes(app: Hono<WithCaller>, clock: Clock): void {
-  app.post(`${PUBLISH}*`, taking("wait", "timeout"), async ({ req, var: { caller } }) => {
+  const [publish, subscribe] = [prefixOf(PUBLISH), prefixOf(SUBSCRIBE)];
+  app.post(`${publish}*`, taking(...PUBLISH.query), async ({ req, var: { caller } }) => {
     const { wait, timeout } = req.query();
-    const event = { topic: restOf(req.url, PUBLISH), body: await jsonOf(req.raw, clock) ?? null };
+    const event = { topic: restOf(req.url, publish), body: await jsonOf(req.raw, clock) ?? null };
     return jsonAnswer(
       await caller.client.call({
         service: PUBLISH_SERVICE,
@@ -27,12 +31,12 @@ export function addTopicRoutes(app: Hono<WithCaller>, clock: Clock): void {
       }),
     );
   });
-  app.get(`${SUBSCRIBE}*`, taking("group"), async ({ req, var: { caller } }) => {
+  app.get(`${subscribe}*`, taking(...SUBSCRIBE.query), async ({ req, var: { caller } }) => {
     const isHead = req.raw.method === "HEAD";
     const isSse = isHead || acceptsSse(req.raw.headers);
     // A HEAD request must not take a group's events.
     const group = isHead ? undefined : req.query("group");
-    const pattern = restOf(req.url, SUBSCRIBE);
+    const pattern = restOf(req.url, subscribe);
     const abort = new AbortController();
     const stopListening = onAbort(req.raw.signal, () => abort.abort());
     if (req.raw.signal.aborted) abort.abort();

@@ -3,12 +3,9 @@ import {
   isInteger,
   isJsonObject,
   isNonEmptyString,
-  type Json,
   type JsonObject,
 } from "../core/mod.ts";
 import {
-  checkName,
-  CLIENT_PREFIX,
   countOf,
   type EventRun,
   type Interest,
@@ -67,61 +64,12 @@ export interface Receipt {
   stale?: true;
 }
 
-function fieldsOf(what: string, value: unknown, known: readonly string[]): JsonObject {
-  const expected = `expected an object with the fields ${known.join(", ")}`;
-  if (!isJsonObject(value)) throw new ClusterError("BAD_REQUEST", `Invalid ${what}: ${expected}`);
-  for (const field in value) {
-    if (known.includes(field)) continue;
-    const shown = JSON.stringify(field.slice(0, 64));
-    throw new ClusterError("BAD_REQUEST", `Unknown field ${shown} in the ${what}: ${expected}`);
-  }
-  return value;
-}
-
 function isArrayOf(value: unknown, most: number, isItem: (item: unknown) => boolean): boolean {
   return Array.isArray(value) && value.length <= most && value.every((item) => isItem(item));
 }
 
 function isName(value: unknown): boolean {
   return isNonEmptyString(value, TOPIC_CHARACTERS);
-}
-
-const EVENT_FIELDS = ["topic", "body", "bodies"];
-
-/** Reads a publish request. Its topics and bodies are validated when they are encoded. */
-export function parsePublish(body: Json): { runs: EventRun[]; wait: boolean } {
-  const { events, wait = false } = fieldsOf("publish request", body, ["events", "wait"]);
-  if (typeof wait !== "boolean") throw new ClusterError("BAD_REQUEST", '"wait" must be a boolean');
-  const runs = Array.isArray(events) && events.length <= REQUEST_EVENTS && events.map(runOf);
-  if (runs && countOf(runs) <= REQUEST_EVENTS) return { runs, wait };
-  const reason = `"events" must be an array of at most ${REQUEST_EVENTS} events`;
-  throw new ClusterError("BAD_REQUEST", reason);
-}
-
-function runOf(event: unknown): EventRun {
-  const { topic, body, bodies } = fieldsOf("event", event, EVENT_FIELDS);
-  if (bodies === undefined) return { topic, bodies: [body] } as EventRun;
-  if (Array.isArray(bodies) && body === undefined) return { topic, bodies } as EventRun;
-  throw new ClusterError("BAD_REQUEST", 'An event has either a "body" or an array of "bodies"');
-}
-
-/** Reads a subscribe request. An inbox's topic names its principal, so no other can read it. */
-export function parseSubscribe(
-  body: unknown,
-  principal = "-",
-): { pattern: string; group: string | null } {
-  const fields = fieldsOf("subscribe request", body, ["pattern", "group", "inbox"]);
-  const { pattern, group = null, inbox } = fields;
-  if (group !== null) checkName("group", group);
-  if (inbox === undefined) {
-    checkName("pattern", pattern);
-    return { pattern, group };
-  }
-  if (pattern === undefined && typeof inbox === "string" && /^[\w-]{16,48}$/.test(inbox)) {
-    return { pattern: `${CLIENT_PREFIX}${principal}.${inbox}`, group };
-  }
-  const rule = 'a random id of 16 to 48 letters, digits and dashes, given instead of "pattern"';
-  throw new ClusterError("BAD_REQUEST", `"inbox" must be ${rule}`);
 }
 
 /** Reads what a member says of its subscriptions. */

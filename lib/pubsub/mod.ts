@@ -9,6 +9,7 @@
  * | job                                          | file                                    |
  * |----------------------------------------------|-----------------------------------------|
  * | the part, and its requests                   | `pubsub_part.ts`, `messages.ts`         |
+ * | what clients can ask, and its rights         | `operations.ts`                         |
  * | fan-out to members                           | `mesh.ts`                               |
  * | one other member, and what waits for it      | `remote_member.ts`, `delivery_queue.ts` |
  * | announcing this node's subscriptions         | `interest_sync.ts`                      |
@@ -16,4 +17,5 @@
  *
  * @module
  */
+export { EVENT_OPERATIONS } from "./operations.ts";
 export { type EventStore, PubSub } from "./pubsub_part.ts";

@@ -4,10 +4,10 @@ import {
   type Json,
   type JsonObject,
   type Metric,
-  type Need,
   OUTCOME_UNKNOWN,
   RequestYielder,
 } from "../core/mod.ts";
+import { needsOfOperation } from "../core/shapes/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext, Part } from "../part/mod.ts";
 import {
@@ -20,15 +20,7 @@ import {
 } from "../rpc/mod.ts";
 import { ClientSilence, RateLimitedWarnings } from "../transport/mod.ts";
 import { EventClient, type Publication, type TopicHandler } from "./client/mod.ts";
-import {
-  checkName,
-  CLIENT_PREFIX,
-  EventEncoder,
-  expand,
-  needToPublish,
-  needToSubscribe,
-  traced,
-} from "./fanout/mod.ts";
+import { CLIENT_PREFIX, EventEncoder, expand, traced } from "./fanout/mod.ts";
 import { localFeed, streamFeed } from "./feeds.ts";
 import { Mesh } from "./mesh.ts";
 import {
@@ -36,11 +28,10 @@ import {
   INTEREST_SERVICE,
   parseDelivery,
   parseInterest,
-  parsePublish,
   parseRoom,
-  parseSubscribe,
   ROOM_SERVICE,
 } from "./messages.ts";
+import { EVENT_OPERATIONS, parsePublish, parseSubscribe } from "./operations.ts";
 import type { Subscriber } from "./subscribers.ts";
 
 /** Subscribers that the status and the metrics name. */
@@ -66,15 +57,12 @@ export class PubSub implements Part {
   readonly services: SystemServices = {
     [PUBLISH_SERVICE]: {
       from: "anyone",
-      needs: needsToPublish,
+      needs: (body) => needsOfOperation(EVENT_OPERATIONS.publish, body),
       serve: (body, call) => this.#servePublish(body, call),
     },
     [SUBSCRIBE_SERVICE]: {
       from: "anyone",
-      needs: (body) => {
-        const { pattern } = parseSubscribe(body);
-        return [pattern.startsWith(CLIENT_PREFIX) ? { action: "call" } : needToSubscribe(pattern)];
-      },
+      needs: (body) => needsOfOperation(EVENT_OPERATIONS.subscribe, body),
       serve: (body, call) => this.#serveSubscribe(body, call),
     },
     [INTEREST_SERVICE]: {
@@ -291,13 +279,6 @@ export class PubSub implements Part {
   #leaving(): ClusterError {
     return new ClusterError("SHUTTING_DOWN", `${this.#node.self.name} is leaving the cluster`);
   }
-}
-
-function needsToPublish(request: Json): Need[] {
-  return Array.from(new Set(parsePublish(request).runs.map(({ topic }) => topic)), (topic) => {
-    checkName("topic", topic);
-    return needToPublish(topic);
-  });
 }
 
 function spanName(topic: string): string {

@@ -11,6 +11,7 @@ import {
   Signal,
   sleep,
 } from "../../core/mod.ts";
+import { queueOpsWhere } from "../protocol/mod.ts";
 import type { DatabaseAddress } from "./address.ts";
 import { type Operation, Session } from "./session.ts";
 
@@ -24,7 +25,7 @@ const MAX_WAITING = 10_000;
 const RECONNECT_MS = 250;
 
 /** The operations that use the connections for puts. */
-const ENQUEUES = /^(put|publish|complete)$/;
+const ENQUEUES = queueOpsWhere(({ enqueues }) => enqueues);
 /** SQLSTATEs of a rolled-back transaction that may succeed when repeated. */
 const TRANSIENT = /^(40|23505)/;
 /** SQLSTATEs that leave the connection usable, and that waiting does not cure. */
@@ -92,7 +93,7 @@ export class Database {
       // Two members must not wait for each other's slots.
       if (isRelayed && this.#primary === undefined) throw this.#unavailable(this.#failure);
     }
-    const slots = ENQUEUES.test(op) ? this.#puts : this.#others;
+    const slots = ENQUEUES.has(op) ? this.#puts : this.#others;
     if (slots.waiting >= MAX_WAITING) {
       throw new ClusterError("OVERLOADED", "too many requests are waiting");
     }

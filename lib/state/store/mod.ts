@@ -119,6 +119,7 @@
  * | the table interface and registry             | `replicated_table.ts`, `table_registry.ts` |
  * | the built-in tables' commands                | `replicated_keys.ts`, `replicated_leases.ts`, `replicated_locks.ts`, `replicated_sessions.ts` |
  * | the built-in tables' data                    | `key_space.ts`, `lease_table.ts`, `lock_table.ts`, `session_table.ts` |
+ * | the rights to read and write keys | `key_rights.ts` |
  * | listings of locks and leases                 | `lock_standings.ts`                        |
  * | applying one command atomically              | `command_executor.ts`, `batch.ts`          |
  * | transactions                                 | `transaction.ts`                           |

@@ -1,0 +1,93 @@
+import { type JsonObject, VERSION } from "../core/mod.ts";
+import { describeRights, fieldsOf } from "../core/shapes/mod.ts";
+import { PUBLISH, PUT_JOB, type Route, ROUTES, SUBSCRIBE } from "./operation_routes.ts";
+
+const PATH_PARAMETER = /[:*](\w+)/g;
+const STRING = { type: "string" };
+const DURATION = { ...STRING, description: "a duration, such as 20s or 10m" };
+const ERROR = {
+  description: "An error. After 429 or 503, retry as `Retry-After` says. If `details.outcome` is " +
+    "`unknown`, the request may have taken effect.",
+  content: asJson({
+    type: "object",
+    properties: {
+      code: STRING,
+      message: STRING,
+      retryable: { type: "boolean" },
+      details: { type: "object" },
+    },
+    required: ["code", "message", "retryable"],
+  }),
+};
+
+/** The OpenAPI 3.1 description of the routes for queues, schedules and events. */
+export function openApiDocument(): object {
+  const paths: Record<string, Record<string, object>> = {};
+  for (const route of ROUTES) {
+    const item = paths[route.path.replace(PATH_PARAMETER, "{$1}")] ??= {};
+    item[route.method.toLowerCase()] = describe(route);
+  }
+  return {
+    openapi: "3.1.0",
+    info: { title: "Muster queues, schedules and events", version: VERSION },
+    // Relative to this document, so that it holds under a proxy's path.
+    servers: [{ url: "../v1" }],
+    // Only a secured cluster needs a token.
+    security: [{ token: [] }, {}],
+    paths,
+    components: {
+      securitySchemes: { token: { type: "http", scheme: "bearer" } },
+      responses: { error: ERROR },
+    },
+  };
+}
+
+function describe(route: Route): object {
+  const { op, operation, path, query } = route;
+  const fields = fieldsOf(operation.request);
+  const inPath = Array.from(path.matchAll(PATH_PARAMETER), ([, name]) => name as string);
+  const schema = bodySchema(route, inPath);
+  const success = {
+    description: `Returns ${operation.reply.description}.`,
+    content: route === SUBSCRIBE
+      ? { "application/x-ndjson": {}, "text/event-stream": {} }
+      : asJson({ type: "object" }),
+  };
+  return {
+    operationId: op,
+    summary: operation.description,
+    description: `Rights in a secured cluster: ${describeRights(operation)}.`,
+    parameters: [
+      ...inPath.map((name) => ({
+        name,
+        in: "path",
+        required: true,
+        schema: fields[name] ?? STRING,
+      })),
+      ...query.map((name) => ({ name, in: "query", schema: fields[name] ?? DURATION })),
+    ],
+    // Required even if it is empty: a POST without the content type is refused.
+    requestBody: schema && { required: true, content: asJson(schema) },
+    responses: {
+      200: success,
+      201: route === PUT_JOB ? success : undefined,
+      default: { $ref: "#/components/responses/error" },
+    },
+  };
+}
+
+function bodySchema(route: Route, inPath: string[]): JsonObject | undefined {
+  const { method, operation: { request } } = route;
+  if (route === PUT_JOB || route === PUBLISH) return { description: "any JSON" };
+  if (method === "PUT" || method === "PATCH") return fieldsOf(request)["options"];
+  if (method !== "POST") return undefined;
+  const properties = Object.entries(fieldsOf(request)).filter(([name]) => !inPath.includes(name));
+  const required = (request.schema?.["required"] as string[]).filter((name) =>
+    !inPath.includes(name)
+  );
+  return { ...request.schema, properties: Object.fromEntries(properties), required };
+}
+
+function asJson(schema: JsonObject): object {
+  return { "application/json": { schema } };
+}
