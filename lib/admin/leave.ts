@@ -11,7 +11,7 @@ import { DRAIN_REST_MS, JOB_RELEASE_MS, LAST_ANSWER_MS, PROGRAMS_END_MS } from "
 import type { Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext, Part } from "../part/mod.ts";
-import type { CallsUnderWay, Rpc } from "../rpc/mod.ts";
+import type { DrainingCalls, Rpc } from "../rpc/mod.ts";
 import type { Connection, Connections } from "../transport/mod.ts";
 import type { HeldLeases } from "../state/mod.ts";
 
@@ -187,7 +187,7 @@ export class Leave {
     }
   }
 
-  async #finishCalls(underWay: CallsUnderWay): Promise<void> {
+  async #finishCalls(underWay: DrainingCalls): Promise<void> {
     if (underWay.size === 0) return;
     const { rpc } = this.#below;
     // The rest is for leases, votes and membership, which take tens of milliseconds.

@@ -268,7 +268,7 @@ export class Client implements AsyncDisposable {
     const reason = `Switched from ${this.node.name} to another member`;
     this.#failure ??= new ClusterError("UNREACHABLE", reason);
     this.#failRequests();
-    this.#calls.yieldOwn(this.#connection, reason);
+    this.#calls.failSystemCalls(this.#connection, reason);
     this.#hearBye();
   }
 

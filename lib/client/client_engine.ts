@@ -20,7 +20,7 @@ import type {
   WatchOutcome,
   WatchRequest,
 } from "../state/access/mod.ts";
-import type { AskTimeouts } from "./answer_times.ts";
+import type { AskTimeouts } from "./adaptive_timeout.ts";
 import type { FailoverClient } from "./failover_client.ts";
 
 /** Milliseconds to wait for one member before trying another. */

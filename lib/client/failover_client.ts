@@ -21,7 +21,7 @@ import {
   retry,
   turnOf,
 } from "../core/mod.ts";
-import { AnswerTimes, type AskTimeouts } from "./answer_times.ts";
+import { AdaptiveTimeout, type AskTimeouts } from "./adaptive_timeout.ts";
 import { LeaderLink } from "./leader_link.ts";
 import { JOINING_MS, JOINING_RETRY_MS, KNOWN_MEMBERS } from "./limits.ts";
 import { readMembersView } from "../wire/mod.ts";
@@ -64,7 +64,7 @@ export class FailoverClient implements AsyncDisposable {
   readonly #ports: Ports;
   readonly #cluster: PinnedCluster;
   readonly #leader: LeaderLink;
-  readonly #times: AnswerTimes;
+  readonly #times: AdaptiveTimeout;
   readonly #window: RequestWindow;
   /** Until then the member counts as busy, not silent, because it has answered a probe. */
   #busyUntil: Millis = -Infinity;
@@ -83,7 +83,7 @@ export class FailoverClient implements AsyncDisposable {
     this.#ports = ports;
     this.#cluster = new PinnedCluster(ports);
     this.#leader = new LeaderLink(ports, this.#cluster);
-    this.#times = new AnswerTimes(ports.clock);
+    this.#times = new AdaptiveTimeout(ports.clock);
     this.#window = new RequestWindow(ports.clock, () => this.#probe());
     this.#addresses = [...addresses];
   }
@@ -162,7 +162,7 @@ export class FailoverClient implements AsyncDisposable {
         isForLeader(request)
           ? this.#times.ask(tryMs, leftMs, (ms) => this.#leader.ask(client, call, ms, doubt))
           : call(client, Math.min(tryMs, leftMs));
-      return this.#anew(whole, attempt, undefined, doubt) as Promise<unknown>;
+      return this.#withFailover(whole, attempt, undefined, doubt) as Promise<unknown>;
     };
     const answer = isWrite(request)
       ? sendInDoubt(send as (doubt: Doubt) => Promise<Outcome>)
@@ -194,7 +194,7 @@ export class FailoverClient implements AsyncDisposable {
         ? call(client, Math.min(leftMs, waitMs + SILENT_MS))
         : this.#times.ask(tryMs, leftMs, (ms) => this.#leader.ask(client, call, ms, doubt));
     try {
-      return await this.#anew(
+      return await this.#withFailover(
         { timeoutMs, tryMs: timeoutMs, signal, isPaced },
         attempt,
         undefined,
@@ -224,7 +224,7 @@ export class FailoverClient implements AsyncDisposable {
    * @throws {ClusterError} as `ask`.
    */
   async request(message: Message, patience: AskTimeouts): Promise<JsonObject> {
-    return await this.#anew(patience, async (client, timeoutMs) => {
+    return await this.#withFailover(patience, async (client, timeoutMs) => {
       const { type: _type, id: _id, ...answer } = await client.request(message, timeoutMs);
       return answer;
     });
@@ -240,7 +240,7 @@ export class FailoverClient implements AsyncDisposable {
     patience: AskTimeouts,
     ask: (client: Client, timeoutMs: Millis) => Promise<T>,
   ): Promise<T> {
-    return this.#anew(patience, ask);
+    return this.#withFailover(patience, ask);
   }
 
   /**
@@ -261,7 +261,7 @@ export class FailoverClient implements AsyncDisposable {
     const attempt = (client: Client, leftMs: Millis) =>
       client.call(Object.assign({}, request, { timeoutMs: leftMs, fate }));
     const withFailover = (leftMs: Millis) =>
-      this.#anew({ timeoutMs: leftMs, tryMs: leftMs, signal }, attempt, isOver);
+      this.#withFailover({ timeoutMs: leftMs, tryMs: leftMs, signal }, attempt, isOver);
     const client = this.#client;
     if (client === undefined || signal?.aborted === true) return withFailover(timeoutMs);
     // Nearly every call succeeds at once, and so skips the cost of the retry loop.
@@ -287,7 +287,7 @@ export class FailoverClient implements AsyncDisposable {
     const stopListening = onAbort(signal, () => ending.come());
     try {
       while (signal?.aborted !== true) {
-        const client = await this.#anew(patience, (connected) => Promise.resolve(connected))
+        const client = await this.#withFailover(patience, (connected) => Promise.resolve(connected))
           .catch((error) => {
             if (signal?.aborted !== true) throw error;
           });
@@ -320,7 +320,7 @@ export class FailoverClient implements AsyncDisposable {
    * @param isOver whether a retryable error is final anyway.
    * @param doubt is set if a failed attempt may have taken effect.
    */
-  async #anew<T>(
+  async #withFailover<T>(
     patience: AskTimeouts,
     attempt: (client: Client, timeoutMs: Millis) => Promise<T>,
     isOver: (error: ClusterError) => boolean = () => false,

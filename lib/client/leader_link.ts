@@ -79,19 +79,19 @@ export class LeaderLink {
     const { clock } = this.#ports;
     const leader = this.#client;
     this.#usedAt = clock.now();
-    if (leader === undefined) return this.#heed(await call(member, timeoutMs), member);
+    if (leader === undefined) return this.#takeLeaderHint(await call(member, timeoutMs), member);
     const giveUpAt = this.#usedAt + timeoutMs;
     try {
       const answer = await call(leader, timeoutMs);
       this.#failures = 0;
-      return this.#heed(answer, member);
+      return this.#takeLeaderHint(answer, member);
     } catch (error) {
       if (!(error instanceof ClusterError) || !error.retryable) throw error;
       this.#drop(leader);
       const leftMs = Math.floor(giveUpAt - clock.now());
       if (leftMs < 1) throw error;
       doubt.isUnknown ||= isInDoubt(error);
-      return this.#heed(await call(member, leftMs), member);
+      return this.#takeLeaderHint(await call(member, leftMs), member);
     }
   }
 
@@ -104,7 +104,7 @@ export class LeaderLink {
   }
 
   /** Removes the leader's address from a forwarded reply, and connects to it when worthwhile. */
-  #heed(answer: Json, member: Client): Json {
+  #takeLeaderHint(answer: Json, member: Client): Json {
     const now = this.#ports.clock.now();
     this.#usedAt = now;
     if (!isJsonObject(answer) || answer["master"] === undefined) return answer;
@@ -128,7 +128,7 @@ export class LeaderLink {
   /** Drops a failed connection, and backs off. */
   #drop(client: Client): void {
     if (client !== this.#client) return;
-    this.#rest();
+    this.#backOff();
     this.#leave();
   }
 
@@ -136,7 +136,7 @@ export class LeaderLink {
    * Backs off with jitter, because all clients lose a leader at once, and exponentially, because
    * the leader may be permanently unreachable from here.
    */
-  #rest(): void {
+  #backOff(): void {
     const { clock, random } = this.#ports;
     const restMs = backoffMs(LEADER_LINK_REST_MS, LEADER_LINK_LONGEST_REST_MS, this.#failures++);
     this.#restsUntil = clock.now() + randomBetween(random, restMs, 2 * restMs);
@@ -156,7 +156,7 @@ export class LeaderLink {
     } catch (error) {
       // The leader may be unreachable from this client, though the members can reach it.
       if (!(error instanceof ClusterError || error instanceof TypeError)) throw error;
-      this.#rest();
+      this.#backOff();
     }
   }
 

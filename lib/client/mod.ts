@@ -15,7 +15,7 @@
  * | connecting with a token             | `connect_as.ts`                           |
  * | detecting an unresponsive member    | `silence_watch.ts`                        |
  * | a direct connection to the leader   | `leader_link.ts`                          |
- * | adaptive timeouts                   | `answer_times.ts`                         |
+ * | adaptive timeouts                   | `adaptive_timeout.ts`                     |
  * | options, variables and saved logins | `connect_options.ts`, `saved_clusters.ts` |
  * | offered services, and workers       | `serving/mod.ts`                          |
  * | limits                              | `limits.ts`                               |
@@ -25,7 +25,7 @@
 export { Client, type ClientPorts, type ConnectBounds, type Referral } from "./client.ts";
 export * from "./cluster_client.ts";
 export * from "./connect_as.ts";
-export type { AskTimeouts } from "./answer_times.ts";
+export type { AskTimeouts } from "./adaptive_timeout.ts";
 export * from "./failover_client.ts";
 export * from "./client_engine.ts";
 export * from "./pinned_cluster.ts";

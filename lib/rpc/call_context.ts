@@ -77,7 +77,7 @@ export interface CallFate {
 }
 
 /** The options of a client's call that affect routing and retries. */
-export interface ClientWish extends Pick<CallOptions, "node" | "key" | "idempotent"> {
+export interface ClientCallOptions extends Pick<CallOptions, "node" | "key" | "idempotent"> {
   /** Whether the client set a timeout. If not, the service's policy may shorten the default. */
   readonly hasTimeout: boolean;
 }

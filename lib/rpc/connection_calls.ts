@@ -21,7 +21,7 @@ import {
   type SlotState,
 } from "../transport/mod.ts";
 import { checkBody, isClusterService, unsendable } from "./call_context.ts";
-import { CallsUnderWay } from "./calls_under_way.ts";
+import { DrainingCalls } from "./draining_calls.ts";
 import { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
 import {
   cancelled,
@@ -69,17 +69,17 @@ export class ConnectionCalls implements MessageHandler {
   readonly from = "anyone";
   readonly needs: readonly Need[] = NO_NEEDS;
   readonly #clock: Clock;
-  readonly #underWay: CallsUnderWay;
+  readonly #draining: DrainingCalls;
   readonly #sweep: DeadlineSweep<OutgoingCalls>;
   /** The number of calls sent. */
   made = 0;
   /** Set on a node; a client leaves forwards to its member. */
   followForward: FollowForward | undefined;
 
-  /** `underWay` is notified of each call that ends, for draining. */
-  constructor(clock: Clock, underWay: CallsUnderWay = new CallsUnderWay()) {
+  /** `draining` is notified of each call that ends, for draining. */
+  constructor(clock: Clock, draining: DrainingCalls = new DrainingCalls()) {
     this.#clock = clock;
-    this.#underWay = underWay;
+    this.#draining = draining;
     this.#sweep = new DeadlineSweep(clock, (calls, now) => this.#expire(calls, now));
   }
 
@@ -229,7 +229,7 @@ export class ConnectionCalls implements MessageHandler {
   }
 
   #ended({ connection }: OutgoingCalls, call: OutgoingCall): void {
-    this.#underWay.over(call);
+    this.#draining.over(call);
     connection.settled?.();
   }
 
@@ -247,7 +247,7 @@ export class ConnectionCalls implements MessageHandler {
    * Fails the pending system calls other than streams, since any member can answer them.
    * Application calls continue: they may have started, and would not be retried.
    */
-  yieldOwn(connection: Connection, reason: string): void {
+  failSystemCalls(connection: Connection, reason: string): void {
     const { sent } = connection.slot(OutgoingCalls);
     const own = sent.takeSome(({ service, pipe }) =>
       isClusterService(service) && pipe === undefined
@@ -265,7 +265,7 @@ export class ConnectionCalls implements MessageHandler {
         new ClusterError("UNREACHABLE", reason, OUTCOME_UNKNOWN);
       if (isClusterService(call.service)) shared.set(call.service, error);
       failCall(call, error);
-      this.#underWay.over(call);
+      this.#draining.over(call);
     }
   }
 

@@ -17,7 +17,7 @@ import {
   isClusterService,
   unsendable,
 } from "./call_context.ts";
-import type { CallsUnderWay } from "./calls_under_way.ts";
+import type { DrainingCalls } from "./draining_calls.ts";
 import { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
 import {
   cancelled,
@@ -42,15 +42,15 @@ export class InProcessCalls implements Swept {
   readonly #clock: Clock;
   readonly #self: NodeId;
   readonly #registry: ServiceRegistry;
-  readonly #underWay: CallsUnderWay;
+  readonly #draining: DrainingCalls;
   readonly #running = new RenewedMap<ServedCall, LocalCall>();
   readonly #sweep: DeadlineSweep<InProcessCalls>;
 
-  constructor(clock: Clock, self: NodeId, registry: ServiceRegistry, underWay: CallsUnderWay) {
+  constructor(clock: Clock, self: NodeId, registry: ServiceRegistry, draining: DrainingCalls) {
     this.#clock = clock;
     this.#self = self;
     this.#registry = registry;
-    this.#underWay = underWay;
+    this.#draining = draining;
     this.#sweep = new DeadlineSweep(clock, (_calls, now) => this.#expire(now));
   }
 
@@ -137,7 +137,7 @@ export class InProcessCalls implements Swept {
   /** Unregisters a call, and returns whether its caller was still waiting. */
   #finish(context: ServedCall): boolean {
     this.#running.get(context)?.release?.();
-    this.#underWay.over(context);
+    this.#draining.over(context);
     return this.#running.delete(context);
   }
 

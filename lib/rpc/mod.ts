@@ -34,7 +34,7 @@
  * | per-service concurrency limits     | `bulkhead.ts`                             |
  * | the tracing interface              | `call_tracer.ts`                          |
  * | call counters                      | `incoming_call.ts`, `service_counts.ts`   |
- * | deadlines; draining                | `deadline_sweep.ts`, `calls_under_way.ts` |
+ * | deadlines; draining                | `deadline_sweep.ts`, `draining_calls.ts`  |
  * | limits                             | `limits.ts`                               |
  *
  * @module
@@ -45,7 +45,7 @@ export {
   type CallOptions,
   checkBody,
   checkCall,
-  type ClientWish,
+  type ClientCallOptions,
   type InternalCallOptions,
   isClusterService,
   lateForward,
@@ -58,7 +58,7 @@ export {
   unsendable,
 } from "./call_context.ts";
 export * from "./call_tracer.ts";
-export * from "./calls_under_way.ts";
+export * from "./draining_calls.ts";
 export * from "./connection_calls.ts";
 export type * from "./handle_options.ts";
 export { endHere, IncomingCall } from "./incoming_call.ts";

@@ -9,7 +9,7 @@ import {
   type Ports,
 } from "../core/mod.ts";
 import { type Connection, type Messages, oneHandler, type PeerPool } from "../transport/mod.ts";
-import { CallsUnderWay } from "./calls_under_way.ts";
+import { DrainingCalls } from "./draining_calls.ts";
 import { ConnectionCalls } from "./connection_calls.ts";
 import { InProcessCalls } from "./in_process_calls.ts";
 import { relayServices } from "./relay.ts";
@@ -46,15 +46,15 @@ export class Rpc {
   /** Forwards that this node has followed. */
   forwards = 0;
   readonly #inProcess: InProcessCalls;
-  readonly #underWay = new CallsUnderWay();
+  readonly #draining = new DrainingCalls();
 
   /** `tags` are the node's tags, which share one size limit with its service names. */
   constructor(node: CallingNode, tags: Readonly<Record<string, string>>, peers: PeerPool) {
     const { id, ports: { clock } } = node;
     this.registry = new ServiceRegistry(node, tags, clock);
-    this.calls = new ConnectionCalls(clock, this.#underWay);
-    this.server = new RpcServer(clock, this.registry, this.#underWay);
-    this.#inProcess = new InProcessCalls(clock, id, this.registry, this.#underWay);
+    this.calls = new ConnectionCalls(clock, this.#draining);
+    this.server = new RpcServer(clock, this.registry, this.#draining);
+    this.#inProcess = new InProcessCalls(clock, id, this.registry, this.#draining);
     this.client = new RpcClient(id, clock, peers, this.calls, this.#inProcess);
     this.services = {
       echo: { from: "anyone", needs: () => NO_NEEDS, serve: (body) => body },
@@ -100,16 +100,16 @@ export class Rpc {
    *
    * @returns the calls now in flight, in both directions.
    */
-  withdraw(): CallsUnderWay {
+  withdraw(): DrainingCalls {
     this.registry.withdraw();
     const { server, calls } = this;
-    this.#underWay.begin([...this.#inProcess.ofPrograms, ...server.waitedFor, ...calls.ofPrograms]);
-    return this.#underWay;
+    this.#draining.begin([...this.#inProcess.ofPrograms, ...server.waitedFor, ...calls.ofPrograms]);
+    return this.#draining;
   }
 
   /** Offers the services again after a cancelled leave. */
   offerAgain(): void {
-    this.#underWay.stay();
+    this.#draining.stay();
     this.registry.offerAgain();
   }
 

@@ -35,12 +35,12 @@ import { errorMessage, failureOf } from "../wire/mod.ts";
 import {
   type CallFate,
   checkBody,
-  type ClientWish,
+  type ClientCallOptions,
   longestTimeoutMs,
   type ServiceHandler,
 } from "./call_context.ts";
 import { isTraceparent, tracestateOf } from "./call_tracer.ts";
-import type { CallsUnderWay } from "./calls_under_way.ts";
+import type { DrainingCalls } from "./draining_calls.ts";
 import { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
 import { IncomingCall } from "./incoming_call.ts";
 import { type ReplyBudget, ReplyQueue } from "./reply_queue.ts";
@@ -101,15 +101,15 @@ export class RpcServer implements MessageHandler {
   readonly counters = { served: 0, failed: 0, malformedTraceparents: 0 };
   readonly #clock: Clock;
   readonly #registry: ServiceRegistry;
-  readonly #underWay: CallsUnderWay;
+  readonly #draining: DrainingCalls;
   readonly #sweep: DeadlineSweep<IncomingCalls>;
   readonly #budget: ReplyBudget = { characters: WAITING_REPLY_CHARACTERS };
 
-  /** `underWay` is notified of each call that ends, for draining. */
-  constructor(clock: Clock, registry: ServiceRegistry, underWay: CallsUnderWay) {
+  /** `draining` is notified of each call that ends, for draining. */
+  constructor(clock: Clock, registry: ServiceRegistry, draining: DrainingCalls) {
     this.#clock = clock;
     this.#registry = registry;
-    this.#underWay = underWay;
+    this.#draining = draining;
     this.#sweep = new DeadlineSweep(clock, (calls, now) => this.#expire(calls, now));
   }
 
@@ -124,7 +124,7 @@ export class RpcServer implements MessageHandler {
   abandon(reason: ClusterError): void {
     for (const { waitedFor } of this.#sweep.watched) {
       for (const context of waitedFor.values()) {
-        if (this.#underWay.has(context)) context.abandon(reason);
+        if (this.#draining.has(context)) context.abandon(reason);
       }
     }
   }
@@ -247,7 +247,7 @@ export class RpcServer implements MessageHandler {
     context.tracestate = tracestateOf(context.traceparent, message["tracestate"]);
     const { chooser } = this.#registry;
     // The client may not know yet that this node is leaving; another member can serve the call.
-    if (chooser !== undefined) return chooser.serve(body, context, fate, wishOf(message));
+    if (chooser !== undefined) return chooser.serve(body, context, fate, clientOptionsOf(message));
     this.#registry.checkOpen(context.service);
     return this.#registry.serve(body, context, fate);
   }
@@ -284,7 +284,7 @@ export class RpcServer implements MessageHandler {
     if (calls.waitedFor.get(id) !== context) return;
     calls.waitedFor.delete(id);
     context.abandon(error);
-    this.#underWay.over(context);
+    this.#draining.over(context);
     this.counters.failed++;
     calls.replies.send(errorMessage(error, { id }), this.#budget);
   }
@@ -307,7 +307,7 @@ export class RpcServer implements MessageHandler {
     const end = (answer: () => void) => {
       if (finish(calls, call, context)) answer();
       else call.end(this.#clock, context.abandonedBy);
-      this.#underWay.over(context);
+      this.#draining.over(context);
     };
     result.then(
       (body) => end(() => this.#reply(calls, call, body)),
@@ -338,7 +338,7 @@ export class RpcServer implements MessageHandler {
   }
 
   #answeredAt(calls: IncomingCalls): void {
-    if (!this.#underWay.isLeaving) return;
+    if (!this.#draining.isLeaving) return;
     this.lastAnswerAt = this.#clock.now();
     calls.isAnsweredLate = true;
   }
@@ -350,7 +350,7 @@ export class RpcServer implements MessageHandler {
     if (context === undefined) return;
     waitedFor.delete(message["id"] as number);
     context.abandon(new ClusterError("CANCELLED", "The caller cancelled the call"));
-    this.#underWay.over(context);
+    this.#draining.over(context);
   }
 
   /** Abandons the calls of a closed connection. */
@@ -369,7 +369,7 @@ export class RpcServer implements MessageHandler {
   #abandonInTurns(contexts: ServedCall[], reason: ClusterError): void {
     for (const context of contexts.splice(0, ABANDONED_PER_TURN)) {
       context.abandon(reason);
-      this.#underWay.over(context);
+      this.#draining.over(context);
     }
     if (contexts.length > 0) this.#clock.setTimer(0, () => this.#abandonInTurns(contexts, reason));
   }
@@ -385,7 +385,7 @@ export class RpcServer implements MessageHandler {
       if (context.deadline <= now) {
         waitedFor.delete(id);
         context.abandon(new ClusterError("TIMEOUT", "The caller's deadline passed"));
-        this.#underWay.over(context);
+        this.#draining.over(context);
       } else earliest = Math.min(earliest, context.deadline);
     }
     return earliest;
@@ -444,7 +444,7 @@ function objectionToText(name: string, text: unknown, most: number): ClusterErro
 }
 
 /** Reads a client's routing options. Throws `BAD_REQUEST` for an invalid `key` or `node`. */
-function wishOf({ node, key, idempotent, timeoutMs, stream }: Message): ClientWish {
+function clientOptionsOf({ node, key, idempotent, timeoutMs, stream }: Message): ClientCallOptions {
   const objection = objectionToText("key", key, CALL_KEY_CHARACTERS) ??
     objectionToText("node", node, MEMBER_CHARACTERS);
   if (objection !== undefined) throw objection;

@@ -13,7 +13,7 @@ import {
   type CallContext,
   type CallFate,
   type CallOptions,
-  type ClientWish,
+  type ClientCallOptions,
   PUBLISH_SERVICE,
   type ServiceHandler,
   type StreamOptions,
@@ -32,7 +32,7 @@ export interface ServiceChooser {
     body: Json,
     context: ServedCall,
     fate: CallFate,
-    wish: ClientWish,
+    options: ClientCallOptions,
   ): ReturnType<ServiceHandler>;
   /** Whether the service has a route. */
   isRouted?(service: string): boolean;

@@ -11,7 +11,7 @@ import {
   type CallFate,
   type CallOptions,
   checkCall,
-  type ClientWish,
+  type ClientCallOptions,
   endHere,
   Forward,
   inheritedTracestate,
@@ -302,18 +302,18 @@ export class ServiceCalls implements ServiceChooser {
     body: Json,
     context: ServedCall,
     fate: CallFate,
-    wish: ClientWish,
+    options: ClientCallOptions,
   ): ReturnType<ServiceHandler> {
     if (this.#loading !== undefined && !isClusterService(context.service)) {
       return this.#loading.then(() => {
         context.signal.throwIfAborted();
-        return this.serve(body, context, fate, wish);
+        return this.serve(body, context, fate, options);
       });
     }
-    context.service = this.#variantFor(context.service, body, wish, context.tx);
+    context.service = this.#variantFor(context.service, body, options, context.tx);
     const { service, trace, principal, pipe, tx } = context;
     pipe?.watchIdle(this.#node.ports.clock, service);
-    const { node = this.#fallback(service, tx), key, idempotent, hasTimeout } = wish;
+    const { node = this.#fallback(service, tx), key, idempotent, hasTimeout } = options;
     const leftMs = Math.max(1, Math.ceil(context.deadline - this.#node.ports.clock.now()));
     if (node !== undefined) {
       const member = this.#membership.directory.find(node).id;

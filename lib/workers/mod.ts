@@ -1,9 +1,9 @@
 /**
  * Runs any local program as a supervised, load-balanced service.
  *
- *     call ─► ServiceRegistry ─► ProgramCalls ─► Program picks a worker ─► Speech ─► stdin
+ *     call ─► ServiceRegistry ─► ProgramCalls ─► Program picks a worker ─► Codec ─► stdin
  *                                     ▲
- *                                     └────────────── reply ────────────── Speech ◄─ stdout
+ *                                     └────────────── reply ────────────── Codec ◄─ stdout
  *
  * Only `workers.ts` is loaded at startup; the rest loads lazily.
  *

@@ -5,7 +5,7 @@ import { Leave, type LeaveParts } from "../../lib/admin/leave.ts";
 import { Events } from "../../lib/admin/mod.ts";
 import type { NodeEvent } from "../../lib/wire/mod.ts";
 import type { NodeContext } from "../../lib/part/mod.ts";
-import { CallsUnderWay } from "../../lib/rpc/mod.ts";
+import { DrainingCalls } from "../../lib/rpc/mod.ts";
 import { Connections } from "../../lib/transport/mod.ts";
 import { DAEMON_STOP_MS } from "../../lib/workers/limits.ts";
 import { FakeLink } from "../support/fake_link.ts";
@@ -26,7 +26,7 @@ class LeavingStage {
   readonly connections: Connections;
   readonly events: NodeEvent[] = [];
   readonly leaving: Leave;
-  readonly underWay = new CallsUnderWay();
+  readonly underWay = new DrainingCalls();
   /** Why the others cannot do without its vote; they can when there is none. */
   refusal: ClusterError | undefined;
 

@@ -4,7 +4,7 @@ import { ClusterError, type Json, Signal } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { Lifecycle, type LivingParts } from "../../lib/node/mod.ts";
 import type { ClusterIdentity, Part } from "../../lib/part/mod.ts";
-import { CallsUnderWay } from "../../lib/rpc/mod.ts";
+import { DrainingCalls } from "../../lib/rpc/mod.ts";
 import type { NodeEvent } from "../../lib/wire/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { ManualClock } from "../support/manual_clock.ts";
@@ -49,7 +49,7 @@ function living(isKept = false) {
     acceptor: { stop: () => Promise.resolve(void done.push("door shut")) },
     connections: { sendBye: () => [] },
     rpc: {
-      ...{ withdraw: () => new CallsUnderWay(), offerAgain: note("offered again") },
+      ...{ withdraw: () => new DrainingCalls(), offerAgain: note("offered again") },
       ...{ close: note("calls refused"), lastAnswerAt: -Infinity },
     },
     workers: { drain: () => undefined, resume: () => {} },

@@ -7,7 +7,7 @@ import {
   type Json,
 } from "../../lib/core/mod.ts";
 import { LocalCall } from "../../lib/rpc/in_process_calls.ts";
-import { CallsUnderWay, ConnectionCalls, type OutgoingRequest } from "../../lib/rpc/mod.ts";
+import { ConnectionCalls, DrainingCalls, type OutgoingRequest } from "../../lib/rpc/mod.ts";
 import { Connection } from "../../lib/transport/mod.ts";
 import { collectGarbage } from "../support/collect_garbage.ts";
 import { FakeLink } from "../support/fake_link.ts";
@@ -23,7 +23,7 @@ const REQUEST = { service: "s", body: 1, timeoutMs: 500 };
 class Caller {
   readonly clock = new ManualClock();
   readonly link = new FakeLink();
-  readonly underWay = new CallsUnderWay();
+  readonly underWay = new DrainingCalls();
   readonly calls = new ConnectionCalls(this.clock, this.underWay);
   readonly connection: Connection;
 

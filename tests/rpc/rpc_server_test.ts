@@ -13,7 +13,7 @@ import {
   CALLS_PER_LINK,
   MEMBER_CHARACTERS,
 } from "../../lib/rpc/limits.ts";
-import type { ClientWish } from "../../lib/rpc/call_context.ts";
+import type { ClientCallOptions } from "../../lib/rpc/call_context.ts";
 import type { ServiceCounts } from "../../lib/rpc/service_counts.ts";
 import { never, serverFor } from "./server_for.ts";
 
@@ -219,7 +219,7 @@ Deno.test("only the node itself says that a call was not started, whatever a han
 
 Deno.test("a client's routing options are passed on, and malformed ones rejected", async () => {
   const { registry, link, receive } = serverFor("client");
-  const wishes: ClientWish[] = [];
+  const wishes: ClientCallOptions[] = [];
   registry.chooser = {
     serve: (_body, _context, _fate, wish) => {
       wishes.push(wish);
@@ -227,7 +227,7 @@ Deno.test("a client's routing options are passed on, and malformed ones rejected
     },
     callWithin: () => Promise.reject(new Error("no handler calls anything here")),
   };
-  const table: [wish: Record<string, unknown>, heard: ClientWish | string][] = [
+  const table: [wish: Record<string, unknown>, heard: ClientCallOptions | string][] = [
     [{}, { node: undefined, key: undefined, idempotent: undefined, hasTimeout: false }],
     [
       { node: "b".repeat(MEMBER_CHARACTERS), key: "ada", idempotent: true, timeoutMs: 50 },

@@ -1,6 +1,6 @@
 import type { Json, Message } from "../../lib/core/mod.ts";
 import {
-  CallsUnderWay,
+  DrainingCalls,
   RpcServer,
   type ServiceHandler,
   ServiceRegistry,
@@ -15,7 +15,7 @@ export interface Server {
   clock: ManualClock;
   link: FakeLink;
   connection: Connection;
-  underWay: CallsUnderWay;
+  underWay: DrainingCalls;
   server: RpcServer;
   /** Gives the node a call of the other side, and what serves it if it is of the service "s". */
   receive(message: Message, handler: ServiceHandler, characters?: number): void;
@@ -27,7 +27,7 @@ export function serverFor(role: "member" | "client" = "member"): Server {
   const clock = new ManualClock();
   const link = new FakeLink();
   const registry = new ServiceRegistry({ self: { name: "here" } }, {}, new ManualClock());
-  const underWay = new CallsUnderWay();
+  const underWay = new DrainingCalls();
   const server = new RpcServer(clock, registry, underWay);
   let serve: ServiceHandler = never;
   registry.handle("s", (body, context) => serve(body, context));

@@ -5,9 +5,9 @@ import { ServedCall } from "../../lib/rpc/served_call.ts";
 import { type Span, Tracer } from "../../lib/tracing/mod.ts";
 import { TracedTry } from "../../lib/tracing/tracer.ts";
 import { Connection } from "../../lib/transport/mod.ts";
-import { LogBook } from "../../lib/workers/programs/log_book.ts";
-import { type Greeting, MessageSpeech } from "../../lib/workers/programs/message_speech.ts";
-import type { Listener } from "../../lib/workers/programs/speech.ts";
+import { WorkerLogs } from "../../lib/workers/programs/worker_logs.ts";
+import { type Greeting, MessageCodec } from "../../lib/workers/programs/message_codec.ts";
+import type { Listener } from "../../lib/workers/programs/codec.ts";
 import { WorkerCalls } from "../../lib/workers/programs/worker_calls.ts";
 import { FakeLink } from "../support/fake_link.ts";
 import { ManualClock } from "../support/manual_clock.ts";
@@ -141,7 +141,7 @@ Deno.test("what a worker calls for a call belongs to its trace, and begins none"
 
 Deno.test("what a worker logs about a call is found by the trace of that", () => {
   const lines: unknown[] = [];
-  const book = new LogBook(
+  const book = new WorkerLogs(
     new ManualClock(),
     ({ seq: _seq, at: _at, ...line }) => lines.push(line),
   );
@@ -151,9 +151,9 @@ Deno.test("what a worker logs about a call is found by the trace of that", () =>
     log: (text: string, level?: string, trace?: string) => book.add("greet", 1, text, level, trace),
     heard: () => {},
   } as unknown as Listener;
-  const speech = new MessageSpeech({} as Greeting, () => {}, listener, own, new ManualClock());
+  const codec = new MessageCodec({} as Greeting, () => {}, listener, own, new ManualClock());
   for (const parent of [1, 2, "odd"]) {
-    speech.line(JSON.stringify({ type: "log", message: "hi", parent }));
+    codec.line(JSON.stringify({ type: "log", message: "hi", parent }));
   }
   const line = { program: "greet", worker: 1, level: "info", text: "hi" };
   assertEquals(lines, [{ ...line, trace: GIVEN.split("-")[1] }, line, line]);

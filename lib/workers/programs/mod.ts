@@ -1,20 +1,20 @@
 /**
  * Runs a node's programs by performing the effects of `supervision`. Loaded lazily.
  *
- * | owns                                 | file                                         |
- * |--------------------------------------|----------------------------------------------|
- * | a node's programs; preflight checks  | `programs.ts`, `check_program.ts`            |
- * | one program and its status           | `running_program.ts`, `program_view.ts`      |
- * | a program's incoming calls           | `program_calls.ts`                           |
- * | one process; the protocol interface  | `worker.ts`, `speech.ts`                     |
- * | the protocols                        | `message_speech.ts`, `plain_speech.ts`       |
- * | matching a garbled line to its call  | `envelope.ts`                                |
- * | calls that a worker makes            | `worker_calls.ts`                            |
- * | worker logs                          | `log_book.ts`                                |
- * | singleton groups                     | `program_group.ts`                           |
- * | memory checks                        | `memory_watch.ts`                            |
- * | operator requests                    | `serving_requests.ts`                        |
- * | reloading the configuration          | `config_request.ts`, `program_succession.ts` |
+ * | owns                                | file                                         |
+ * |-------------------------------------|----------------------------------------------|
+ * | a node's programs; preflight checks | `programs.ts`, `check_program.ts`            |
+ * | one program and its status          | `running_program.ts`, `program_view.ts`      |
+ * | a program's incoming calls          | `program_calls.ts`                           |
+ * | one process; the protocol interface | `worker.ts`, `codec.ts`                      |
+ * | the protocols                       | `message_codec.ts`, `plain_codec.ts`         |
+ * | matching a garbled line to its call | `envelope.ts`                                |
+ * | calls that a worker makes           | `worker_calls.ts`                            |
+ * | worker logs                         | `worker_logs.ts`                             |
+ * | singleton groups                    | `program_group.ts`                           |
+ * | memory checks                       | `memory_watch.ts`                            |
+ * | operator requests                   | `serving_requests.ts`                        |
+ * | reloading the configuration         | `config_request.ts`, `program_succession.ts` |
  *
  * @module
  */

@@ -17,7 +17,7 @@ import type {
   ServedCall,
 } from "../../rpc/mod.ts";
 import type { CallNumber, ProgramEffect, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
-import type { WorkerCall } from "./speech.ts";
+import type { WorkerCall } from "./codec.ts";
 import type { ParentCall } from "./worker_calls.ts";
 
 interface UnansweredCall {

@@ -1,7 +1,7 @@
 import type { Millis, UsageOfGroups } from "../../core/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import type { ProgramNews, SupervisedProgram, WorkerNumber } from "../supervision/mod.ts";
-import type { WorkerAbout } from "./speech.ts";
+import type { WorkerAbout } from "./codec.ts";
 import type { NodeEvent, ProgramView } from "../../wire/mod.ts";
 
 /**

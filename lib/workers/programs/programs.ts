@@ -13,7 +13,7 @@ import type { ProgramPlan, ServedProgram } from "../program_options.ts";
 import type { ProgramView } from "../../wire/mod.ts";
 import type { GroupView } from "../views.ts";
 import { checkProgram } from "./check_program.ts";
-import { LogBook } from "./log_book.ts";
+import { WorkerLogs } from "./worker_logs.ts";
 import { MemoryWatch } from "./memory_watch.ts";
 import {
   changesBetween,
@@ -22,13 +22,13 @@ import {
   ProgramSuccession,
 } from "./program_succession.ts";
 import { type AcquireLock, ProgramGroup } from "./program_group.ts";
-import { type ProgramWorld, RunningProgram } from "./running_program.ts";
+import { type ProgramHost, RunningProgram } from "./running_program.ts";
 import { answerServing, type OperatedProgram, type OperatedPrograms } from "./serving_requests.ts";
 import type { CallForWorker } from "./worker_calls.ts";
 
 /** The programs that one node runs. */
 export class Programs implements OperatedPrograms {
-  readonly #world: ProgramWorld;
+  readonly #host: ProgramHost;
   /** In dependency order. */
   #programs = new Map<string, RunningProgram>();
   readonly #succession: ProgramSuccession;
@@ -48,13 +48,13 @@ export class Programs implements OperatedPrograms {
     lock: AcquireLock,
   ) {
     const { ports: { clock }, events } = node;
-    const logs = new LogBook(
+    const logs = new WorkerLogs(
       clock,
       ({ seq: _seq, at: _at, ...line }) => events.emit({ event: "line", ...line }),
     );
     this.#lock = lock;
     const memory = new MemoryWatch(clock, processes);
-    this.#world = { node, processes, registry, call, logs, memory };
+    this.#host = { node, processes, registry, call, logs, memory };
     this.#succession = new ProgramSuccession(clock, (plan) => this.#programOf(plan, true));
     const programsOf = (service: string) =>
       [...this.#programs.values()].map((program) => program.view())
@@ -69,7 +69,7 @@ export class Programs implements OperatedPrograms {
 
   /** Serves `muster.serving`. Throws `BAD_REQUEST` for an invalid request. */
   answer(request: Json): Promise<Json> {
-    return answerServing(this, this.#world.logs, request);
+    return answerServing(this, this.#host.logs, request);
   }
 
   /**
@@ -82,7 +82,7 @@ export class Programs implements OperatedPrograms {
    */
   async run(plan: ProgramPlan): Promise<ServedProgram> {
     const { name, after } = plan;
-    const { processes } = this.#world;
+    const { processes } = this.#host;
     if (this.#programs.has(name)) throw new TypeError(`This node already runs a program "${name}"`);
     if (this.#programs.size >= PROGRAMS) {
       throw new TypeError(`This node already runs ${PROGRAMS} programs, which is the limit`);
@@ -124,10 +124,10 @@ export class Programs implements OperatedPrograms {
     const running = [...this.#programs.values()].map(({ plan }) => plan);
     const changes = changesBetween(running, plans);
     for (const plan of [...changes.added, ...changes.replaced]) {
-      await checkProgram(this.#world.processes, plan);
+      await checkProgram(this.#host.processes, plan);
     }
     await this.#succession.run(this.#programs, plans, changes, (next) => this.#programs = next);
-    this.#world.logs.keep(new Set(this.#programs.keys()));
+    this.#host.logs.keep(new Set(this.#programs.keys()));
     return changes;
   }
 
@@ -142,7 +142,7 @@ export class Programs implements OperatedPrograms {
       : names.length === 0
       ? "it runs none"
       : `it runs ${names.join(", ")}`;
-    const where = this.#world.node.self.name;
+    const where = this.#host.node.self.name;
     throw new ClusterError("BAD_REQUEST", `${where} runs no program "${name}": ${hint}`);
   }
 
@@ -150,7 +150,7 @@ export class Programs implements OperatedPrograms {
   findGroup(name: string): OperatedProgram[] {
     const found = [...this.#programs.values()].filter(({ plan }) => plan.group === name);
     if (found.length > 0) return found;
-    const where = this.#world.node.self.name;
+    const where = this.#host.node.self.name;
     throw new ClusterError("BAD_REQUEST", `${where} runs no program in the group "${name}"`);
   }
 
@@ -160,7 +160,7 @@ export class Programs implements OperatedPrograms {
     const leaders = programs.flatMap(({ pids }) => [...pids.values()]);
     const { promise, resolve } = Promise.withResolvers<UsageOfGroups | ClusterError>();
     if (leaders.length === 0) resolve(new Map());
-    else this.#world.processes.usage(leaders, resolve);
+    else this.#host.processes.usage(leaders, resolve);
     const usage = await promise;
     return programs.map((program) =>
       program.view(usage instanceof ClusterError ? undefined : usage)
@@ -183,11 +183,11 @@ export class Programs implements OperatedPrograms {
 
   #programOf(plan: ProgramPlan, isAside = false): RunningProgram {
     const { group } = plan;
-    if (group === undefined) return new RunningProgram(plan, this.#world, undefined, isAside);
-    const { ports: { clock }, events } = this.#world.node;
+    if (group === undefined) return new RunningProgram(plan, this.#host, undefined, isAside);
+    const { ports: { clock }, events } = this.#host.node;
     const known = this.#groups.get(group) ?? new ProgramGroup(group, clock, events, this.#lock);
     this.#groups.set(group, known);
-    return new RunningProgram(plan, this.#world, known, isAside);
+    return new RunningProgram(plan, this.#host, known, isAside);
   }
 
   #closeGroups(): void {
@@ -221,13 +221,13 @@ export class Programs implements OperatedPrograms {
     // `leave` keeps the killed workers from being restarted.
     const gone = Promise.all(programs.map((program) => program.leave()));
     for (const program of programs) program.kill("TERM");
-    const killing = this.#world.node.ports.clock.setTimer(graceMs, () => {
+    const killing = this.#host.node.ports.clock.setTimer(graceMs, () => {
       for (const program of programs) program.kill("KILL");
     });
     await gone;
     killing.cancel();
     for (const program of programs) program.close();
-    this.#world.logs.close();
-    this.#world.memory.stop();
+    this.#host.logs.close();
+    this.#host.memory.stop();
   }
 }

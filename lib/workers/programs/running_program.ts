@@ -22,33 +22,33 @@ import {
   type WorkerNumber,
 } from "../supervision/mod.ts";
 import { startOf } from "./check_program.ts";
-import type { LogBook } from "./log_book.ts";
+import type { WorkerLogs } from "./worker_logs.ts";
 import type { MemoryWatch } from "./memory_watch.ts";
 import type { HeldGroup, ProgramGroup } from "./program_group.ts";
-import { MessageSpeech } from "./message_speech.ts";
-import { PlainSpeech, SilentSpeech } from "./plain_speech.ts";
+import { MessageCodec } from "./message_codec.ts";
+import { DaemonCodec, PlainCodec } from "./plain_codec.ts";
 import { ProgramCalls } from "./program_calls.ts";
 import { doneEvent, messageOfNews, viewOf } from "./program_view.ts";
 import type { OperatedProgram, ProgramOrder } from "./serving_requests.ts";
-import type { Speech } from "./speech.ts";
+import type { Codec } from "./codec.ts";
 import { Worker, type WorkerHandler } from "./worker.ts";
 import { type CallForWorker, WorkerCalls } from "./worker_calls.ts";
 
 /** What programs need from their node. */
-export interface ProgramWorld {
+export interface ProgramHost {
   readonly node: NodeContext;
   readonly processes: Processes;
   readonly registry: Pick<ServiceRegistry, "handle" | "has" | "invalidate" | "transactions">;
   /** Calls a service for a worker. */
   readonly call: CallForWorker;
-  readonly logs: LogBook;
+  readonly logs: WorkerLogs;
   readonly memory: MemoryWatch;
 }
 
 /** One supervised program. It performs the effects of its `Program` state machine. */
 export class RunningProgram implements WorkerHandler, ServedProgram, OperatedProgram {
   #plan: ProgramPlan;
-  readonly #world: ProgramWorld;
+  readonly #host: ProgramHost;
   readonly #program: Program;
   readonly #machine: MachineRunner<ProgramInput, ProgramEffect>;
   readonly #calls: ProgramCalls;
@@ -71,13 +71,13 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   readonly #gone = new Set<() => void>();
 
   /** With `isAside`, it offers nothing until `takeOver`. */
-  constructor(plan: ProgramPlan, world: ProgramWorld, group?: ProgramGroup, isAside = false) {
+  constructor(plan: ProgramPlan, host: ProgramHost, group?: ProgramGroup, isAside = false) {
     this.#plan = plan;
     this.#group = group;
     this.#isAside = isAside;
-    this.#world = world;
+    this.#host = host;
     this.#served = plan.services;
-    const { ports } = world.node;
+    const { ports } = host.node;
     this.#program = new Program(plan.supervision, ports.random);
     this.#calls = new ProgramCalls(ports.clock, (input) => this.input(input));
     this.#machine = new MachineRunner<ProgramInput, ProgramEffect>(
@@ -204,7 +204,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
 
   /** Its status. `usage` gives resource use by process id. */
   view(usage?: UsageOfGroups): ProgramView {
-    const supervised = this.#program.view(this.#world.node.ports.clock.now());
+    const supervised = this.#program.view(this.#host.node.ports.clock.now());
     const isWaiting = this.#held === undefined && this.#group?.wants(this) === true;
     return viewOf(this.plan, supervised, this.#workers, isWaiting, usage);
   }
@@ -227,7 +227,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   }
 
   holds(worker: WorkerNumber, prepared: unknown): void {
-    this.#world.registry.transactions?.recover(
+    this.#host.registry.transactions?.recover(
       this.#calls.channelTo(worker),
       this.#served,
       prepared,
@@ -269,7 +269,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   }
 
   log(slot: number, text: string, level?: string, trace?: string): void {
-    this.#world.logs.add(this.plan.name, slot, text, level, trace);
+    this.#host.logs.add(this.plan.name, slot, text, level, trace);
   }
 
   strayLine(slot: number, text: string): void {
@@ -290,14 +290,14 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
       case "dispatch":
         return this.#dispatch(effect.worker, effect.call);
       case "cancel":
-        return this.#speechOf(effect.worker)?.cancel(effect.call, effect.reason);
+        return this.#codecOf(effect.worker)?.cancel(effect.call, effect.reason);
       case "fail":
         return this.#calls.fail(effect, this.plan.name);
       case "ping":
-        return this.#speechOf(effect.worker)?.ping();
+        return this.#codecOf(effect.worker)?.ping();
       case "drain":
         this.#calls.draining(effect.worker);
-        return this.#speechOf(effect.worker)?.drain();
+        return this.#codecOf(effect.worker)?.drain();
       case "end-input":
         return this.#workers.get(effect.worker)?.endInput();
       case "kill":
@@ -313,8 +313,8 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   }
 
   #dispatch(worker: WorkerNumber, call: CallNumber): void {
-    const speech = this.#speechOf(worker);
-    const missing = this.#calls.missingFor(call, speech?.capabilities);
+    const codec = this.#codecOf(worker);
+    const missing = this.#calls.missingFor(call, codec?.capabilities);
     if (missing !== undefined) {
       this.#calls.refuse(
         call,
@@ -327,35 +327,35 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     const concurrency = this.#workers.get(worker)?.concurrency ?? this.plan.supervision.concurrency;
     if (this.#calls.grant(worker, call, concurrency)) return;
     const what = this.#calls.dispatch(worker, call);
-    if (what !== undefined) speech?.call(call, what);
+    if (what !== undefined) codec?.call(call, what);
   }
 
-  #speechOf(worker: WorkerNumber): Speech | undefined {
-    return this.#workers.get(worker)?.speech;
+  #codecOf(worker: WorkerNumber): Codec | undefined {
+    return this.#workers.get(worker)?.codec;
   }
 
   #spawn(number: WorkerNumber, slot: number): void {
-    const { logs, processes } = this.#world;
+    const { logs, processes } = this.#host;
     logs.begin(this.plan.name, slot, this.plan.supervision.protocol === "none");
     const worker = new Worker(number, slot, this);
     this.#workers.set(number, worker);
     try {
       worker.began(
         processes.spawn(startOf(this.plan, this.#held?.token), worker),
-        this.#speak(worker),
+        this.#codecFor(worker),
       );
-      if (this.plan.supervision.maxMemoryBytes !== undefined) this.#world.memory.add(this);
+      if (this.plan.supervision.maxMemoryBytes !== undefined) this.#host.memory.add(this);
     } catch (error) {
       this.#workers.delete(number);
       this.input({ type: "not-spawned", worker: number, reason: messageOf(error) });
     }
   }
 
-  #speak(worker: Worker): Speech {
+  #codecFor(worker: Worker): Codec {
     const { name, services, supervision: { protocol, concurrency } } = this.plan;
-    if (protocol === "none") return new SilentSpeech(worker);
-    if (protocol === "plain") return new PlainSpeech(worker.write, worker, this.plan.command[0]);
-    const { node: { self, ports }, call } = this.#world;
+    if (protocol === "none") return new DaemonCodec(worker);
+    if (protocol === "plain") return new PlainCodec(worker.write, worker, this.plan.command[0]);
+    const { node: { self, ports }, call } = this.#host;
     const parentOf = (call: CallNumber) => this.#calls.servedBy(worker.worker, call);
     const greeting = {
       program: name,
@@ -366,7 +366,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
       ...(this.#held === undefined ? {} : { group: this.#held }),
     };
     const own = new WorkerCalls(parentOf, call, worker.write);
-    return new MessageSpeech(greeting, worker.write, worker, own, ports.clock);
+    return new MessageCodec(greeting, worker.write, worker, own, ports.clock);
   }
 
   /** Updates the registry to match the services that its workers serve. */
@@ -386,7 +386,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     };
     for (const service of wanted) {
       if (this.#withdrawals.has(service)) continue;
-      const { registry, node } = this.#world;
+      const { registry, node } = this.#host;
       try {
         const options = {
           ...this.plan.features?.[service],
@@ -408,17 +408,17 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   #done(order: ProgramOrder, error: string | undefined): void {
     const asked = this.#asked.get(order);
     this.#asked.delete(order);
-    for (const service of this.#withdrawals.keys()) this.#world.registry.invalidate(service);
+    for (const service of this.#withdrawals.keys()) this.#host.registry.invalidate(service);
     if (error === undefined) {
       // No event for a start or for a group that moves: workers and groups emit their own.
       const hasMoved = order === "stop" && this.#group?.wants(this) === true;
       if (asked && order !== "start" && !hasMoved) {
-        this.#world.node.events.emit(doneEvent(this.plan.name, order));
+        this.#host.node.events.emit(doneEvent(this.plan.name, order));
       }
       return asked?.resolve();
     }
     const code = order === "reload" ? "RELOAD_FAILED" : "UNAVAILABLE";
-    const log = this.#world.logs.lastWords(this.plan.name, this.#lastEnded);
+    const log = this.#host.logs.lastWords(this.plan.name, this.#lastEnded);
     const message = order === "reload" ? error + this.#downtime() : error;
     asked?.reject(new ClusterError(code, message, log.length === 0 ? {} : { details: { log } }));
   }
@@ -435,7 +435,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   #tell(news: ProgramNews): void {
     const { name } = this.plan;
     const worker = "worker" in news ? this.#workers.get(news.worker)?.slot : undefined;
-    const { logs, node } = this.#world;
+    const { logs, node } = this.#host;
     const message = messageOfNews(news);
     // Operators look in the worker's log for why it ended.
     if (worker !== undefined) logs.note(name, worker, message);

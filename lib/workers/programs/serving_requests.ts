@@ -12,7 +12,7 @@ import { LOG_ANSWER_LINES, LOG_WAIT_MS } from "../limits.ts";
 import { workerRange, WORKERS_RULE } from "../configuration/mod.ts";
 import type { ProgramView } from "../../wire/mod.ts";
 import type { GroupView } from "../views.ts";
-import type { LogBook } from "./log_book.ts";
+import type { WorkerLogs } from "./worker_logs.ts";
 
 /** An operator's command for a program. */
 export type ProgramOrder = "start" | "stop" | "restart" | "reload";
@@ -45,7 +45,7 @@ const LINES = 20;
 /** Serves a `ServingRequest`. Throws `BAD_REQUEST` if it is invalid or names no program here. */
 export async function answerServing(
   programs: OperatedPrograms,
-  logs: LogBook,
+  logs: WorkerLogs,
   request: Json,
 ): Promise<Json> {
   const asked: JsonObject = isJsonObject(request) ? request : {};
@@ -97,7 +97,7 @@ async function orderGroup(
 
 async function readLogs(
   programs: OperatedPrograms,
-  logs: LogBook,
+  logs: WorkerLogs,
   asked: JsonObject,
 ): Promise<JsonObject> {
   const { worker, after, lines = LINES, waitMs = 0 } = asked;

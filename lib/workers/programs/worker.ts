@@ -7,7 +7,7 @@ import type {
 } from "../../core/mod.ts";
 import { WORKER_INPUT_CHARACTERS } from "../limits.ts";
 import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
-import type { Listener, ReadyWorker, Speech, WorkerAbout } from "./speech.ts";
+import type { Codec, Listener, ReadyWorker, WorkerAbout } from "./codec.ts";
 
 /** Receives a worker's events. */
 export interface WorkerHandler {
@@ -40,7 +40,7 @@ export class Worker implements ProcessHandler, Listener {
   readonly slot: number;
   readonly #handler: WorkerHandler;
   #process: RunningProcess | undefined;
-  #speech: Speech | undefined;
+  #codec: Codec | undefined;
   /** Characters written since its input was last drained. */
   #unread = 0;
   #isStalled = false;
@@ -56,19 +56,19 @@ export class Worker implements ProcessHandler, Listener {
   }
 
   /** Attaches the spawned process, and starts the protocol. */
-  began(process: RunningProcess, speech: Speech): void {
+  began(process: RunningProcess, codec: Codec): void {
     this.#process = process;
-    this.#speech = speech;
+    this.#codec = codec;
     this.#handler.input({ type: "spawned", worker: this.worker, pid: process.pid });
-    speech.begin();
+    codec.begin();
   }
 
   get pid(): number | undefined {
     return this.#process?.pid;
   }
 
-  get speech(): Speech | undefined {
-    return this.#speech;
+  get codec(): Codec | undefined {
+    return this.#codec;
   }
 
   /** Writes a line, and reports `stalled` once when too much input is unread. */
@@ -95,7 +95,7 @@ export class Worker implements ProcessHandler, Listener {
   // ProcessHandler
 
   line(text: string, isMalformed?: boolean): void {
-    this.#speech?.line(text, isMalformed);
+    this.#codec?.line(text, isMalformed);
   }
 
   tooLong(characters: number): void {
@@ -104,7 +104,7 @@ export class Worker implements ProcessHandler, Listener {
 
   errorLine(text: string): void {
     this.log(text);
-    this.#speech?.errorLine?.(text);
+    this.#codec?.errorLine?.(text);
   }
 
   leaderEnded(how: ProgramEnd): void {
@@ -119,7 +119,7 @@ export class Worker implements ProcessHandler, Listener {
   }
 
   ended(how: ProgramEnd): void {
-    this.#speech?.ended();
+    this.#codec?.ended();
     this.#handler.ended(this.worker, how);
   }
 

@@ -10,11 +10,8 @@ import {
 } from "../../../lib/simulation/mod.ts";
 import { readProgram } from "../../../lib/workers/configuration/mod.ts";
 import type { ProgramGroup } from "../../../lib/workers/programs/program_group.ts";
-import { LogBook } from "../../../lib/workers/programs/log_book.ts";
-import {
-  type ProgramWorld,
-  RunningProgram,
-} from "../../../lib/workers/programs/running_program.ts";
+import { WorkerLogs } from "../../../lib/workers/programs/worker_logs.ts";
+import { type ProgramHost, RunningProgram } from "../../../lib/workers/programs/running_program.ts";
 
 function planOf(workers: number) {
   return readProgram("say", { command: ["it"], protocol: "plain", workers });
@@ -46,9 +43,9 @@ class Echo {
     };
     const ports = portsOf(host);
     const node = { ports, self: {}, events: { emit: () => {} } };
-    const logs = new LogBook(ports.clock, () => {});
+    const logs = new WorkerLogs(ports.clock, () => {});
     const around = { node, processes: this.processes, registry, logs };
-    const world = around as unknown as ProgramWorld;
+    const world = around as unknown as ProgramHost;
     this.program = new RunningProgram(planOf(1), world, group as ProgramGroup | undefined);
   }
 

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { ClusterError, type Json } from "../../../lib/core/mod.ts";
 import { LOG_ANSWER_LINES, LOG_WAIT_MS } from "../../../lib/workers/limits.ts";
-import { LogBook } from "../../../lib/workers/programs/log_book.ts";
+import { WorkerLogs } from "../../../lib/workers/programs/worker_logs.ts";
 import {
   answerServing,
   type OperatedPrograms,
@@ -10,7 +10,7 @@ import { failureOf } from "../../support/local_cluster.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
 /** A member that runs `web` and `mail`, both of the group `shop`, and what they were told. */
-function running(logs = {} as LogBook) {
+function running(logs = {} as WorkerLogs) {
   const told: string[] = [];
   const programOf = (name: string) => ({
     order: (order: string) => {
@@ -79,7 +79,7 @@ Deno.test("the programs of a group start in order, and stop the other way round"
 
 Deno.test("logs returns the lines of the requested program and worker, or waits for them", async () => {
   const clock = new ManualClock();
-  const logs = new LogBook(clock, () => {});
+  const logs = new WorkerLogs(clock, () => {});
   const { ask } = running(logs);
   logs.add("web", 1, "one");
   logs.add("web", 2, "two");
@@ -100,7 +100,7 @@ Deno.test("logs returns the lines of the requested program and worker, or waits 
 
 Deno.test("logs enforces its limits, and waits only on request", async () => {
   const clock = new ManualClock();
-  const { ask } = running(new LogBook(clock, () => {}));
+  const { ask } = running(new WorkerLogs(clock, () => {}));
   const none = { lines: [], next: 0 };
   for (const more of [{}, { lines: 0 }, { lines: LOG_ANSWER_LINES }, { waitMs: 0 }]) {
     assertEquals<unknown>(await ask({ op: "logs", ...more }), none);

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import type { RunningProcess } from "../../../lib/core/mod.ts";
 import { WORKER_INPUT_CHARACTERS } from "../../../lib/workers/limits.ts";
-import type { Speech } from "../../../lib/workers/programs/speech.ts";
+import type { Codec } from "../../../lib/workers/programs/codec.ts";
 import { Worker, type WorkerHandler } from "../../../lib/workers/programs/worker.ts";
 
 /** Worker 7, which people know as 2, and all that is told of it. */
@@ -25,10 +25,10 @@ function started() {
     end: note("end of input"),
     kill: note("kill"),
   };
-  const speech = { begin: note("greeted"), ended: note("silent") } as unknown as Speech;
+  const codec = { begin: note("greeted"), ended: note("silent") } as unknown as Codec;
   const worker = new Worker(7, 2, handler);
   const take = () => told.splice(0);
-  return { worker, system, take, begin: () => worker.began(process, speech) };
+  return { worker, system, take, begin: () => worker.began(process, codec) };
 }
 
 Deno.test("a worker is known by its process, is greeted, and tells of its end", () => {

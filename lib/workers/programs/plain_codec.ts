@@ -1,6 +1,6 @@
 import { ClusterError, type Json } from "../../core/mod.ts";
 import type { CallNumber } from "../supervision/mod.ts";
-import { type Listener, type Speech, valueFaultIn, type WorkerCall } from "./speech.ts";
+import { type Codec, type Listener, valueFaultIn, type WorkerCall } from "./codec.ts";
 
 /** Characters of a line that an error shows. */
 const SHOWN_CHARACTERS = 200;
@@ -15,7 +15,7 @@ const JQ_ERROR = /^jq: error \(at <stdin>:(\d+)\)/;
  * The n-th output line answers the n-th input line. A worker that writes more or fewer lines would
  * give one caller another's reply, so it is restarted.
  */
-export class PlainSpeech implements Speech {
+export class PlainCodec implements Codec {
   readonly #write: (line: string) => void;
   readonly #listener: Listener;
   /** The unanswered call, even if it was abandoned. */
@@ -95,7 +95,7 @@ function shown(line: string): string {
 }
 
 /** The protocol `none`: the program gets no messages, and all its output is logged. */
-export class SilentSpeech implements Speech {
+export class DaemonCodec implements Codec {
   readonly #listener: Listener;
 
   constructor(listener: Listener) {

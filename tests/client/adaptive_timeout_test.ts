@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { AnswerTimes } from "../../lib/client/answer_times.ts";
+import { AdaptiveTimeout } from "../../lib/client/adaptive_timeout.ts";
 import { LONGEST_TRY_MS } from "../../lib/client/limits.ts";
 import { ClusterError } from "../../lib/core/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
@@ -10,7 +10,7 @@ const PLENTY_MS = 60_000;
 /** A client whose requests take as long as the test says. */
 function client() {
   const clock = new ManualClock();
-  const times = new AnswerTimes(clock);
+  const times = new AdaptiveTimeout(clock);
   /** Asks once, and tells for how long it would have waited. */
   const ask = async (tookMs: number, { leastMs = LEAST_MS, leftMs = PLENTY_MS } = {}) => {
     let withinMs = 0;

@@ -32,7 +32,7 @@ const FORGOTTEN_PART = 1 / 16;
  * time. So, like TCP's retransmission timeout (RFC 6298), this one is twice the observed latency,
  * and doubles after a timeout.
  */
-export class AnswerTimes {
+export class AdaptiveTimeout {
   readonly #clock: Pick<Clock, "now">;
   #bearableMs: Millis = 0;
 

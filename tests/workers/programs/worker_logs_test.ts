@@ -7,14 +7,14 @@ import {
   WORKER_LINES_PER_SECOND,
   WORKER_LOG_LINES,
 } from "../../../lib/workers/limits.ts";
-import { LogBook } from "../../../lib/workers/programs/log_book.ts";
+import { WorkerLogs } from "../../../lib/workers/programs/worker_logs.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
 /** A book, its clock, and the texts that were told as they came. */
-function book(): { clock: ManualClock; logs: LogBook; told: string[] } {
+function book(): { clock: ManualClock; logs: WorkerLogs; told: string[] } {
   const clock = new ManualClock();
   const told: string[] = [];
-  return { clock, told, logs: new LogBook(clock, ({ text }) => void told.push(text)) };
+  return { clock, told, logs: new WorkerLogs(clock, ({ text }) => void told.push(text)) };
 }
 
 const texts = ({ lines }: { lines: { text: string }[] }) => lines.map(({ text }) => text);
@@ -159,7 +159,7 @@ Deno.test("a long poll returns at once if lines are available, or when the log c
 });
 
 Deno.test("a follower that has fallen behind is told so, once", () => {
-  const book = new LogBook(new ManualClock(), () => {});
+  const book = new WorkerLogs(new ManualClock(), () => {});
   for (let line = 0; line < 300; line++) book.add("web", 1, String(line));
   const { lines, next } = book.read({ after: 0, lines: 1_000 });
   assertEquals([lines[0]?.level, lines[1]?.text], ["warning", "100"]);

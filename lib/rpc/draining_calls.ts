@@ -1,5 +1,5 @@
 /** The calls that a leaving node drains: those in flight when it starts to leave. */
-export class CallsUnderWay {
+export class DrainingCalls {
   /** Undefined unless the node is leaving. */
   #calls: Set<object> | undefined;
   #ended = Promise.withResolvers<void>();

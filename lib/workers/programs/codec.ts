@@ -67,7 +67,7 @@ export interface Listener {
 }
 
 /** Encodes messages to one worker and parses its output. There is one for each `WorkerProtocol`. */
-export interface Speech {
+export interface Codec {
   /** The protocol extensions that the worker named in `ready`. Default: none. */
   readonly capabilities?: readonly Capability[];
   /** Called once the process has been spawned. */

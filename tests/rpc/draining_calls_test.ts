@@ -1,13 +1,13 @@
 import { assertEquals } from "@std/assert";
-import { CallsUnderWay } from "../../lib/rpc/mod.ts";
+import { DrainingCalls } from "../../lib/rpc/mod.ts";
 
 /** Whether a node that leaves has nothing more to wait for. */
-async function hasEnded(calls: CallsUnderWay): Promise<boolean> {
+async function hasEnded(calls: DrainingCalls): Promise<boolean> {
   return await Promise.race([calls.ended.then(() => true), Promise.resolve().then(() => false)]);
 }
 
 Deno.test("a node that leaves waits for the calls that were under way, and for no others", async () => {
-  const calls = new CallsUnderWay();
+  const calls = new DrainingCalls();
   const [first, second, other] = [{}, {}, {}];
   assertEquals([calls.isLeaving, calls.size, calls.has(first)], [false, 0, false]);
   calls.begin([first, second]);
@@ -20,13 +20,13 @@ Deno.test("a node that leaves waits for the calls that were under way, and for n
 });
 
 Deno.test("without a call under way a node that leaves waits for nothing", async () => {
-  const calls = new CallsUnderWay();
+  const calls = new DrainingCalls();
   calls.begin([]);
   assertEquals(await hasEnded(calls), true);
 });
 
 Deno.test("a leave after a cancelled leave drains again", async () => {
-  const calls = new CallsUnderWay();
+  const calls = new DrainingCalls();
   const call = {};
   calls.begin([]);
   calls.stay();

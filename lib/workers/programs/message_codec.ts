@@ -16,7 +16,7 @@ import {
 import type { CallNumber } from "../supervision/mod.ts";
 import { ABOUT_CHARACTERS, CALLS_PER_WORKER, LINE_DEPTH, STRAY_REPLY_MS } from "../limits.ts";
 import { envelopeOf } from "./envelope.ts";
-import { type Listener, type Speech, valueFaultIn, type WorkerCall } from "./speech.ts";
+import { type Codec, type Listener, valueFaultIn, type WorkerCall } from "./codec.ts";
 import type { WorkerCalls } from "./worker_calls.ts";
 import { CALLER_MESSAGES, HANDLER_MESSAGES, type Pipe } from "../../streams/mod.ts";
 import { Forward } from "../../rpc/mod.ts";
@@ -47,7 +47,7 @@ export interface Greeting {
  * The worker protocol: JSON lines, as on a client connection. Both sides ignore unknown fields and
  * types.
  */
-export class MessageSpeech implements Speech {
+export class MessageCodec implements Codec {
   capabilities: readonly Capability[] = [];
   /** The streams that the worker serves. */
   readonly #pipes = new Map<unknown, Pipe>();

@@ -49,7 +49,7 @@ interface Pages {
 }
 
 /** The recent log lines of a node's workers. */
-export class LogBook {
+export class WorkerLogs {
   readonly #clock: Clock;
   readonly #told: (line: LogLine) => void;
   readonly #pages = new Map<string, Pages>();

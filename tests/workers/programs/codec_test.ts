@@ -1,9 +1,9 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import type { ClusterError, JsonObject } from "../../../lib/core/mod.ts";
 import { ABOUT_CHARACTERS } from "../../../lib/workers/limits.ts";
-import { MessageSpeech } from "../../../lib/workers/programs/message_speech.ts";
-import { PlainSpeech, SilentSpeech } from "../../../lib/workers/programs/plain_speech.ts";
-import type { Listener, WorkerCall } from "../../../lib/workers/programs/speech.ts";
+import { MessageCodec } from "../../../lib/workers/programs/message_codec.ts";
+import { DaemonCodec, PlainCodec } from "../../../lib/workers/programs/plain_codec.ts";
+import type { Listener, WorkerCall } from "../../../lib/workers/programs/codec.ts";
 import { WorkerCalls } from "../../../lib/workers/programs/worker_calls.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
@@ -66,15 +66,15 @@ function messages() {
   );
   const node = { id: "n1", name: "ada", address: "127.0.0.1:8001" };
   const greeting = { program: "greeter", services: ["greet", "bye"], worker: 1, concurrency: 4 };
-  const speech = new MessageSpeech({ ...greeting, node }, write, heard, own, new ManualClock());
+  const codec = new MessageCodec({ ...greeting, node }, write, heard, own, new ManualClock());
   return {
-    speech,
+    codec,
     made,
     /** Which of the calls that it made were given up. */
     givenUp: () => given.map(({ aborted }) => aborted),
     /** The worker writes that. */
     say: (message: JsonObject | string) => {
-      speech.line(typeof message === "string" ? message : JSON.stringify(message));
+      codec.line(typeof message === "string" ? message : JSON.stringify(message));
       return heard.take();
     },
     sent: () => sent.splice(0).map((line) => JSON.parse(line)),
@@ -82,12 +82,12 @@ function messages() {
 }
 
 Deno.test("a worker is sent hello, calls, cancellations and drain", () => {
-  const { speech, sent } = messages();
-  speech.begin();
-  speech.call(7, CALL);
-  speech.cancel(7, "timeout");
-  speech.ping();
-  speech.drain();
+  const { codec, sent } = messages();
+  codec.begin();
+  codec.call(7, CALL);
+  codec.cancel(7, "timeout");
+  codec.ping();
+  codec.drain();
   const [{ type, program, services, concurrency }, ...rest] = sent();
   assertEquals([type, program, services, concurrency], ["hello", "greeter", ["greet", "bye"], 4]);
   assertEquals(rest, [
@@ -163,18 +163,18 @@ Deno.test("a reply that is not JSON fails its call with the place, and not any o
 });
 
 Deno.test("a worker's nested calls are cancelled with their parent, and all when the worker ends", () => {
-  const { speech, say, givenUp } = messages();
+  const { codec, say, givenUp } = messages();
   say({ type: "ready" });
   say({ type: "call", id: 1, service: "other", parent: 1 });
   say({ type: "call", id: 2, service: "other" });
-  speech.cancel(1, "cancelled");
+  codec.cancel(1, "cancelled");
   assertEquals(givenUp(), [true, false]);
-  speech.ended();
+  codec.ended();
   assertEquals(givenUp(), [true, true]);
 });
 
 Deno.test("a worker may call once it is ready, and its nested calls are cancelled with their parent", () => {
-  const { speech, say, sent, made } = messages();
+  const { codec, say, sent, made } = messages();
   say({ type: "call", id: 1, service: "other" });
   assertEquals([sent().map(({ code }) => code), made], [["BAD_REQUEST"], []]);
   say({ type: "ready" });
@@ -185,33 +185,33 @@ Deno.test("a worker may call once it is ready, and its nested calls are cancelle
   say({ type: "cancel", id: 1 });
   say({ type: "call", id: 1, service: "again" });
   assertEquals([sent(), made], [[], ["other", "again"]]);
-  speech.ended();
+  codec.ended();
 });
 
 /** A filter that writes a line for a line. */
 function plain() {
   const heard = new Heard();
   const sent: string[] = [];
-  const speech = new PlainSpeech((line) => void sent.push(line), heard);
+  const codec = new PlainCodec((line) => void sent.push(line), heard);
   /** It gets a call, and has the time to read it. */
   const call = async (id: number) => {
-    speech.call(id, CALL);
+    codec.call(id, CALL);
     await null;
   };
-  return { speech, heard, sent, call };
+  return { codec, heard, sent, call };
 }
 
 Deno.test("the line that a plain program writes answers the line that it read", async () => {
-  const { speech, heard, sent, call } = plain();
-  speech.begin();
+  const { codec, heard, sent, call } = plain();
+  codec.begin();
   for (const id of [1, 2]) {
     await call(id);
-    speech.line(`{"id":${id}}`);
+    codec.line(`{"id":${id}}`);
   }
   assertEquals(sent, [CALL.body, CALL.body]);
   assertEquals(heard.take(), [["answered", 1, { id: 1 }], ["answered", 2, { id: 2 }]]);
   await call(3);
-  speech.line("no JSON");
+  codec.line("no JSON");
   const reason = "it answered with a line that is not JSON (jq needs -c): no JSON";
   assertEquals(heard.take(), [["faulty", reason, 3]]);
 });
@@ -219,44 +219,44 @@ Deno.test("the line that a plain program writes answers the line that it read", 
 Deno.test("a plain program that writes a surplus line is faulty", async () => {
   const reason = (line: string) => `it wrote more than a line for a call (jq needs -c): ${line}`;
   const early = plain();
-  early.speech.line("x".repeat(201));
+  early.codec.line("x".repeat(201));
   assertEquals(early.heard.take(), [["faulty", reason(`${"x".repeat(200)}…`), undefined]]);
-  early.speech.line("x".repeat(200));
+  early.codec.line("x".repeat(200));
   assertEquals(early.heard.take(), [["faulty", reason("x".repeat(200)), undefined]]);
   const twice = plain();
   await twice.call(1);
-  for (const line of ["1", "2"]) twice.speech.line(line);
+  for (const line of ["1", "2"]) twice.codec.line(line);
   assertEquals(twice.heard.take(), [["answered", 1, 1], ["faulty", reason("2"), undefined]]);
   const late = plain();
   await late.call(1);
-  late.speech.line("1");
+  late.codec.line("1");
   // The next call goes out in the very turn in which a second line for the first one comes.
-  late.speech.call(2, CALL);
-  late.speech.line("2");
+  late.codec.call(2, CALL);
+  late.codec.line("2");
   assertEquals(late.heard.take(), [["answered", 1, 1], ["faulty", reason("2"), undefined]]);
 });
 
 Deno.test("a plain program that has never answered in time is told, once, that it may buffer", async () => {
-  const { speech, heard, call } = plain();
+  const { codec, heard, call } = plain();
   await call(1);
-  speech.cancel(1, "cancelled");
+  codec.cancel(1, "cancelled");
   assertEquals(heard.take(), []);
-  speech.cancel(1, "timeout");
-  speech.cancel(1, "timeout");
+  codec.cancel(1, "timeout");
+  codec.cancel(1, "timeout");
   const told = heard.take() as string[][];
   assertEquals(told.map(([what, text, level]) => [what, text?.slice(0, 20), level]), [
     ["log", "no line came before ", "warning"],
   ]);
   const answering = plain();
   await answering.call(1);
-  answering.speech.line("1");
+  answering.codec.line("1");
   await answering.call(2);
-  answering.speech.cancel(2, "timeout");
+  answering.codec.cancel(2, "timeout");
   assertEquals(answering.heard.take(), [["answered", 1, 1]]);
 });
 
 Deno.test("all of a daemon's output is logged", () => {
   const heard = new Heard();
-  new SilentSpeech(heard).line('{"type":"ready"}');
+  new DaemonCodec(heard).line('{"type":"ready"}');
   assertEquals(heard.take(), [["log", '{"type":"ready"}', undefined, undefined]]);
 });
