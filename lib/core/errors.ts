@@ -235,6 +235,11 @@ export function isClusterError(thrown: unknown): thrown is ClusterError {
   }
 }
 
+/** The error for a request that only the master serves. It names the master, if one is known. */
+export function otherMaster(leader: string | null = null): ClusterError {
+  return new ClusterError("NOT_MASTER", "Another member is the master", { details: { leader } });
+}
+
 /** The message of any thrown value. */
 export function messageOf(thrown: unknown): string {
   try {

@@ -1,4 +1,4 @@
-import { ClusterError, OPERATE_NEEDS, type Ports } from "../core/mod.ts";
+import { ClusterError, OPERATE_NEEDS, otherMaster, type Ports } from "../core/mod.ts";
 import type { Leadership } from "../consensus/mod.ts";
 import type { CallTracer, MemberCalls, SystemServices } from "../rpc/mod.ts";
 import {
@@ -115,9 +115,7 @@ export class EtcdState implements SharedState {
       apply,
       propose: async (command) => {
         if (leadership.isLeading) return await apply(command);
-        throw new ClusterError("NOT_MASTER", "Another member is the master", {
-          details: { leader: leadership.leader ?? null },
-        });
+        throw otherMaster(leadership.leader);
       },
     };
   }

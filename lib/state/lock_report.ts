@@ -4,6 +4,7 @@ import {
   isJsonObject,
   type Json,
   type JsonObject,
+  otherMaster,
   SEE_NEEDS,
   utf8Bytes,
 } from "../core/mod.ts";
@@ -65,11 +66,7 @@ export class LockReport {
   /** @throws {ClusterError} `NOT_MASTER` or `NO_QUORUM`. */
   async #answer({ op, prefix, after }: LocksRequest): Promise<Json> {
     const { raft, leader } = this.#consensus;
-    if (!raft.isLeader) {
-      throw new ClusterError("NOT_MASTER", "Another member is the master", {
-        details: { leader: leader ?? null },
-      });
-    }
+    if (!raft.isLeader) throw otherMaster(leader);
     await raft.read();
     raft.readiness.check();
     const { state } = this.#replica;

@@ -4,6 +4,7 @@ import {
   type Json,
   type JsonObject,
   onAbort,
+  otherMaster,
   type Random,
   randomId,
   WATCH_POLL_MS,
@@ -77,11 +78,7 @@ export class StateService {
    */
   #refuseNewer({ type }: Command): never {
     const { raft, leader } = this.#consensus;
-    if (!raft.isLeader || leader === undefined) {
-      throw new ClusterError("NOT_MASTER", "Another member is the master", {
-        details: { leader: leader ?? null },
-      });
-    }
+    if (!raft.isLeader || leader === undefined) throw otherMaster(leader);
     throw olderLeader(this.#consensus.nameOf(leader), String(type).slice(0, 64));
   }
 

@@ -7,6 +7,7 @@ import {
   invariant,
   InvariantError,
   messageOf,
+  otherMaster,
 } from "../../lib/core/mod.ts";
 
 Deno.test("an error is retryable as its code is, unless it says otherwise", () => {
@@ -82,4 +83,10 @@ Deno.test("a broken invariant throws at once, and one that holds does nothing", 
   for (const broken of [false, undefined, 0, ""]) {
     assertThrows(() => invariant(broken, "does not hold"), InvariantError, "does not hold");
   }
+});
+
+Deno.test("the error for another master names it, or says that none is known", () => {
+  assertEquals(otherMaster("ada").code, "NOT_MASTER");
+  assertEquals(otherMaster("ada").details, { leader: "ada" });
+  assertEquals(otherMaster(undefined).details, { leader: null });
 });

@@ -7,6 +7,7 @@ import {
   messageOf,
   type Millis,
   type NodeId,
+  otherMaster,
   Signal,
   sleep,
 } from "../../core/mod.ts";
@@ -117,11 +118,7 @@ export class LeaderKey {
    */
   async transfer(to: NodeId | undefined): Promise<NodeId> {
     const { self } = this.#options;
-    if (!this.isLeading) {
-      throw new ClusterError("NOT_MASTER", "Another member is the master", {
-        details: { leader: this.#view.leader ?? null },
-      });
-    }
+    if (!this.isLeading) throw otherMaster(this.#view.leader);
     if (to === self.id) return to;
     const { promise, resolve } = Promise.withResolvers<NodeId>();
     const stop = this.onChange.subscribe(({ leader }) => {
