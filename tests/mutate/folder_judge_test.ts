@@ -16,9 +16,10 @@ export function spoils(): void { kept.pop(); }
 export function hangs(done: () => void): void { done(); }
 export function blocks(isOver: () => boolean): void { while (!isOver()); }
 export function last(): boolean { return true; }
+export function warm(): boolean { return true; }
 `,
   "tests/core/a_test.ts": `
-import { blocks, hangs, kept, last, seen, spoils, unseen } from "../../lib/core/a.ts";
+import { blocks, hangs, kept, last, seen, spoils, unseen, warm } from "../../lib/core/a.ts";
 function assert(condition: boolean): void { if (!condition) throw new Error("wrong"); }
 Deno.test("a limit on both sides", () => assert(seen(8) && !seen(9)));
 Deno.test("a limit on one side", () => assert(unseen(8)));
@@ -28,6 +29,11 @@ Deno.test("what holds the program up without any slip is not asked", () => { whi
 Deno.test("the last", () => assert(last()));
 Deno.test("a list", () => { kept.push(1); spoils(); assert(kept.length === 0); });
 Deno.test("what fails in any case is not asked", () => { hangs(() => {}); assert(false); });
+Deno.test("a timeout that does not recur", async () => {
+  if (warm() || await Deno.stat("stalled").catch(() => false)) return;
+  await Deno.writeTextFile("stalled", "");
+  await new Promise(() => {});
+});
 console.log("a line that is no answer");
 `,
 };
@@ -61,6 +67,7 @@ Deno.test("slips of a folder are judged in one program, which begins anew where 
       "done(); -> ;: timed out",
       "!isOver() -> isOver(): timed out",
       "true -> false: failed",
+      "true -> false: passed",
     ]);
     assertEquals([judge.openFolders(), await copy.read(path)], [[], file.text]);
   } finally {

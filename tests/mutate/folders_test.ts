@@ -24,6 +24,8 @@ Deno.test("what is not a code of ours is not mutated", () => {
     ["lib/rpc/rpc_server.ts", "rpc"],
     ["lib/cli/commands/kv_command.ts", "cli"],
     ["lib/state/store/key_space.ts", "state/store"],
+    ["lib/queues/table/catalog.ts", "queues/table"],
+    ["lib/queues/embedded/embedded_queues.ts", "queues"],
     ["lib/wire/mod.ts", undefined],
     ["lib/mod.ts", undefined],
     ["lib/std/cli/parse_args.ts", undefined],

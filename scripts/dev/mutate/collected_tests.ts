@@ -60,6 +60,8 @@ export async function outcomeOf({ name, run }: CollectedTest, limitMs: number): 
   const done = (async (): Promise<Outcome> => {
     try {
       await run({ name, step });
+      // A synchronous test that was slow has passed, although its timer is overdue.
+      clearTimeout(timer);
       // What it left to be thrown comes with the next turn.
       await new Promise((resolve) => setTimeout(resolve, 0));
       return stray === undefined ? "passed" : "failed";

@@ -25,33 +25,31 @@ export interface MutateFlags {
 
 /** What `--help` prints. */
 export const HELP =
-  `Plants slips of one point in lines drawn by chance, and tells which the tests do not see.
+  `Makes small random changes (mutants) in lib/, and lists those that no test detects.
 
 Usage: deno task mutate [--seed N] [--mutants N] [--only PATH[,PATH]] [--jobs N] [--quick]
                         [--journal FILE] [--minutes N] [--list] [--json]
 
-Slips are tried in copies of the tree. First the tests of its folder are asked about each: all slips
-of a folder are in one program, which makes one after another, so that a hundred take a minute or
-two. Of these tests those are asked that reach the place of a slip, and take half a second at most.
-What they do not see, the whole suite is asked about, file by file: each runs once without a slip
-before, and those that fail without any are not asked at all. A failure counts when it comes twice.
-What takes much longer with a slip than without counts as seen, and is marked "timed out".
+Mutants run in copies of the tree. Each first faces the tests of its directory that reach it and take
+at most half a second: tests/queues/table for lib/queues/table. A failure or a timeout counts only if
+it happens twice. Survivors then face the whole suite, except files that fail without any mutant.
+The report lists the mutants that were killed by a timeout separately.
 
-  --seed N      another draw; the same seed draws the same slips from the same tree (default: 1)
-  --mutants N   about how many, shared out over the folders by their size (default: 100)
-  --least N     how many of each folder at least (default: 8)
-  --only PATH   only files whose paths begin so (lib/wire, lib/state/store/command.ts); several with commas
-  --jobs N      how many folders, and then slips, are tried at once, each in a copy (default: 2)
-  --quick       only the tests of its folder, without the whole suite
+  --seed N      the same seed draws the same mutants from the same tree (default: 1)
+  --mutants N   about how many, divided among the directories by size (default: 100)
+  --least N     the minimum for each directory (default: 8)
+  --only PATH   only files with this prefix (lib/wire, lib/state/store/command.ts); several with commas
+  --jobs N      how many directories, and then mutants, run at once (default: 2)
+  --quick       only the tests of each directory, without the whole suite
   --journal FILE
-                keeps there what was found; the same command goes on from where it was ended
-  --minutes N   begins nothing further after so long (default: 600)
-  --list        only list what was drawn
+                records results there, so that the same command resumes after an interruption
+  --minutes N   start nothing new after this time (default: 600)
+  --list        only list the mutants
   --json        one JSON document instead of tables
   -h, --help    this text
 
-Exit code 1 when a folder falls short of what is promised: 85 % of the slips in a pure folder, 75 % elsewhere; 2 when
-the arguments make no sense; 3 when time was over before all were judged.`;
+Exit code 1 if a directory misses its target (85 % for pure code and the queue client, 75 % elsewhere),
+2 for invalid arguments, 3 if time ran out.`;
 
 /**
  * Reads the arguments.

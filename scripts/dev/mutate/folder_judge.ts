@@ -56,7 +56,10 @@ export class FolderJudge {
   ): Promise<void> {
     const { tests: all, journal, silentMs = SILENT_MS } = this.#options;
     const tests = all.filter((test) => test.startsWith(`tests/${folder}/`));
+    const timedOut = new Set<number>();
     const note = async (slip: number, outcome: SlipNote["outcome"]) => {
+      // A busy machine causes timeouts too, so one counts only if it recurs in a new process.
+      if (outcome === "timed out" && !timedOut.has(slip)) return void timedOut.add(slip);
       const found = { slip, asked: "folder", outcome } as const;
       await journal.add(found);
       judged(found);
@@ -68,7 +71,7 @@ export class FolderJudge {
         if (slips.length === 0) return;
         const question: Question = { tests, slips, measured };
         let begun: number | undefined;
-        let loaded = 0;
+        let loaded: number | undefined;
         for await (const line of copy.ask(PROGRAM, question, silentMs)) {
           if (isOver()) return;
           if (!line.startsWith(ANSWER)) continue;
@@ -83,11 +86,11 @@ export class FolderJudge {
         }
         // It was ended since it hung, or ended itself: neither happens without the slip.
         if (begun !== undefined) await note(begun, "timed out");
-        // A test that holds the program up without any slip is not asked.
-        else if (measured.length < loaded) measured.push(HANGS);
-        else if (this.#openIn(folder).length === slips.length) {
+        else if (loaded === undefined) {
           throw new Error(`What tests/${folder}/ has cannot be loaded: try deno test on it`);
         }
+        // A test that holds the program up without any slip is not asked.
+        if (measured.length < (loaded ?? 0)) measured.push(HANGS);
       }
     });
   }

@@ -2,8 +2,18 @@ import { type Random, sample, SeededRandom } from "../../../lib/core/mod.ts";
 import { PURE_LAYERS } from "../../../tests/tidy/layers.ts";
 import { type Mutant, mutantsOf } from "./mutants.ts";
 
-/** What of all slips the tests have to see, in percent: in a pure folder, and elsewhere. */
-export const PROMISED_PERCENT = { pure: 85, other: 75 } as const;
+/** The directories with the higher target. A nested one has its own score and test directory. */
+const CRITICAL: ReadonlySet<string> = new Set([
+  ...PURE_LAYERS,
+  "queues/client",
+  "queues/table",
+  "transactions/coordinator",
+]);
+
+/** The percentage of a directory's mutants that the tests must kill. */
+export function targetPercent(folder: string): number {
+  return CRITICAL.has(folder) ? 85 : 75;
+}
 
 /** A file of the program. */
 export interface ProgramFile {
@@ -14,7 +24,7 @@ export interface ProgramFile {
 /** The folder of `lib/` that a file belongs to; `undefined` for what is not mutated. */
 export function folderOf(path: string): string | undefined {
   const [, top, inner] = /^lib\/([^/]+)\/(?:([^/]+)\/)?.*\.ts$/.exec(path) ?? [];
-  const folder = PURE_LAYERS.has(`${top}/${inner}`) ? `${top}/${inner}` : top;
+  const folder = CRITICAL.has(`${top}/${inner}`) ? `${top}/${inner}` : top;
   if (folder === undefined || folder === "std" || path.endsWith("/mod.ts")) return undefined;
   return path.endsWith(".d.ts") ? undefined : folder;
 }

@@ -1,5 +1,4 @@
-import { PURE_LAYERS } from "../../../tests/tidy/layers.ts";
-import { folderOf, PROMISED_PERCENT } from "./folders.ts";
+import { folderOf, targetPercent } from "./folders.ts";
 import type { Mutant } from "./mutants.ts";
 
 /** What came of one slip. */
@@ -28,9 +27,7 @@ export function scores(verdicts: readonly Verdict[]): FolderScore[] {
   const byFolder = new Map<string, FolderScore>();
   for (const { mutant, seenBy, how } of verdicts) {
     const folder = folderOf(mutant.path) ?? "";
-    const promisedPercent = PURE_LAYERS.has(folder)
-      ? PROMISED_PERCENT.pure
-      : PROMISED_PERCENT.other;
+    const promisedPercent = targetPercent(folder);
     const score = byFolder.get(folder) ??
       { folder, planted: 0, seen: 0, timedOut: 0, promisedPercent };
     score.planted++;

@@ -1,8 +1,13 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import { randomBelow, SeededRandom } from "../../lib/core/mod.ts";
-import { QUEUE_TABLE, type QueueTable, type Taken, tokenOf } from "../../lib/queues/table/mod.ts";
-import { EPOCH_TABLE, State, TableRegistry } from "../../lib/state/store/mod.ts";
-import { TABLE_BUGS } from "./injected_bugs.ts";
+import { randomBelow, SeededRandom } from "../../../lib/core/mod.ts";
+import {
+  QUEUE_TABLE,
+  type QueueTable,
+  type Taken,
+  tokenOf,
+} from "../../../lib/queues/table/mod.ts";
+import { EPOCH_TABLE, State, TableRegistry } from "../../../lib/state/store/mod.ts";
+import { TABLE_BUGS } from "../injected_bugs.ts";
 
 const REGISTRY = new TableRegistry([EPOCH_TABLE, QUEUE_TABLE]);
 /** Time moves in steps so long that jitter never changes the step in which a job is due. */
@@ -307,15 +312,16 @@ function play(seed: number): void {
   assertEquals([state.blobs.count, queue.jobs.bytes, queue.jobs.resultBytes], [0, 0, 0]);
 }
 
-function playSeeds(): void {
-  for (let seed = 1; seed <= 25; seed++) play(seed);
-}
+const SEEDS = Array.from({ length: 25 }, (_, index) => index + 1);
 
-Deno.test("the queue table agrees with a simple model, also across snapshots", playSeeds);
+// One test a seed, since the mutation tool skips tests that take over half a second.
+for (const seed of SEEDS) {
+  Deno.test(`the queue table agrees with a model across snapshots: seed ${seed}`, () => play(seed));
+}
 
 for (const [name, inject] of Object.entries(TABLE_BUGS)) {
   Deno.test(`the queue model finds a bug: ${name}`, () => {
     using _ = inject();
-    assertThrows(playSeeds, Error, "Values are not equal");
+    assertThrows(() => SEEDS.forEach(play), Error, "Values are not equal");
   });
 }

@@ -1,16 +1,16 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import fc from "fast-check";
-import { ClusterError } from "../../lib/core/mod.ts";
-import { OWN_TABLES } from "../../lib/node/compose.ts";
-import { STATE_BYTES } from "../../lib/state/store/limits.ts";
-import { State, TableRegistry } from "../../lib/state/store/mod.ts";
-import type { TransactionTable } from "../../lib/transactions/coordinator/mod.ts";
+import { ClusterError } from "../../../lib/core/mod.ts";
+import { OWN_TABLES } from "../../../lib/node/compose.ts";
+import { STATE_BYTES } from "../../../lib/state/store/limits.ts";
+import { State, TableRegistry } from "../../../lib/state/store/mod.ts";
+import type { TransactionTable } from "../../../lib/transactions/coordinator/mod.ts";
 import {
   gidLiteral,
   parseGid,
   parseTxRequest,
   possibleGids,
-} from "../../lib/transactions/protocol/mod.ts";
+} from "../../../lib/transactions/protocol/mod.ts";
 
 const ID = "cluster1-epoch001-000000000001";
 const BALLAST = {

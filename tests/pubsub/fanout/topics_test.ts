@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import fc from "fast-check";
-import { ClusterError } from "../../lib/mod.ts";
+import { ClusterError } from "../../../lib/mod.ts";
 import {
   Backlog,
   BACKLOG_CHARACTERS,
@@ -12,9 +12,9 @@ import {
   NODE_BACKLOG_CHARACTERS,
   PatternIndex,
   Sequences,
-} from "../../lib/pubsub/fanout/mod.ts";
-import { DeliveryQueue } from "../../lib/pubsub/delivery_queue.ts";
-import { RuleRights } from "../../lib/security/rules/mod.ts";
+} from "../../../lib/pubsub/fanout/mod.ts";
+import { DeliveryQueue } from "../../../lib/pubsub/delivery_queue.ts";
+import { RuleRights } from "../../../lib/security/rules/mod.ts";
 
 const names = (...tokens: string[]) =>
   fc.array(fc.constantFrom(...tokens), { minLength: 1, maxLength: 3 }).map((all) => all.join("."));
