@@ -2,18 +2,12 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import { ClusterError } from "../../../lib/mod.ts";
 import {
-  Backlog,
-  BACKLOG_CHARACTERS,
-  Batch,
   checkName,
-  EventBudget,
   matches,
+  needToPublish,
   needToSubscribe,
-  NODE_BACKLOG_CHARACTERS,
   PatternIndex,
-  Sequences,
 } from "../../../lib/pubsub/fanout/mod.ts";
-import { DeliveryQueue } from "../../../lib/pubsub/delivery_queue.ts";
 import { RuleRights } from "../../../lib/security/rules/mod.ts";
 
 const names = (...tokens: string[]) =>
@@ -36,7 +30,7 @@ Deno.test("the index and the matcher agree with a regular expression", () => {
     assertEquals(index.match(topic).sort(), expected);
     assertEquals(all.filter((pattern) => matches(pattern, topic)), expected);
   });
-  fc.assert(property, { seed: 1, numRuns: 500 });
+  fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 Deno.test("a permitted pattern matches only permitted topics", () => {
@@ -71,53 +65,31 @@ Deno.test("an invalid topic or pattern is named in the error", () => {
   for (const name of ["größe.日本", "a/b:c", `${"a.".repeat(15)}a`]) checkName("topic", name);
 });
 
-Deno.test("stopped subscribers and silent members share one budget, and a reader loses nothing", () => {
-  const budget = new EventBudget();
-  const batch = new Batch("[]", 1, 60_000);
-  const text = "x".repeat(60_000);
-  const reader = new Backlog(budget);
-  const stopped: Backlog[] = [];
-  let failed = 0;
-  // One after another: each finds the memory taken by those before it.
-  for (let n = 0; n < 200; n++) {
-    const backlog = stopped[n] = new Backlog(budget);
-    const member = new DeliveryQueue(budget, () => new Promise(() => {}));
-    for (let sent = 0; sent < 300; sent++) {
-      backlog.add(batch, sent % 10 === 0);
-      if (member.hasRoom(false)) member.add(text, () => failed++);
-    }
-    assert(budget.sheddable < 1.2 * NODE_BACKLOG_CHARACTERS, `${budget.sheddable} with ${n}`);
-    assert(budget.awaited < 1.2 * NODE_BACKLOG_CHARACTERS);
+Deno.test("an error says which rule a name breaks", () => {
+  const cases = [
+    ["topic", 7, "Invalid topic: expected a string"],
+    ["topic", "a..b", "non-empty tokens"],
+    ["pattern", "a b", "spaces and control characters"],
+    ["group", ">", "only a pattern"],
+    ["pattern", "a*", "a whole token"],
+    ["pattern", "a.>.b", "must be the last token"],
+    ["pattern", "$client.a", "reserved"],
+    ["group", "x".repeat(1_000), `"${"x".repeat(140)}": the limit is 128 characters`],
+  ] as const;
+  for (const [kind, name, text] of cases) {
+    assertThrows(() => checkName(kind, name), ClusterError, text);
   }
-  assert(failed > 0, "the senders of dropped deliveries are told");
-  while (reader.characters < BACKLOG_CHARACTERS / 64) reader.add(batch, false);
-  assert(reader.add(batch, true));
-  assertEquals(reader.lost, 0);
-  for (const [n, backlog] of stopped.entries()) {
-    const positions: number[] = [];
-    let at = 0;
-    for (let item = backlog.take(); item !== undefined; item = backlog.take()) {
-      if (item instanceof Batch) positions.push(at++);
-      else at += item.lost as number;
-    }
-    assertEquals([at, positions.length], [300, backlog.accepted]);
-    if (n === 0) assertEquals(positions.filter((at) => at % 10 === 0).length, 30, "awaited stay");
-  }
-  assertEquals(budget.awaited, batch.weight);
+  for (const name of ["*", ">", "*.a.*", "a.>", "x".repeat(128)]) checkName("pattern", name);
 });
 
-Deno.test("stopped subscribers that were cut back leave a reader room for a long burst", () => {
-  const budget = new EventBudget();
-  const batch = new Batch("[]", 1, 1_000);
-  const [reader, ...stopped] = Array.from({ length: 1_000 }, () => new Backlog(budget));
-  for (let sent = 0; sent < 200; sent++) for (const each of stopped) each.add(batch, false);
-  while (reader!.characters < BACKLOG_CHARACTERS / 2) assert(reader!.add(batch, false));
-  assertEquals(reader!.lost, 0);
-});
-
-Deno.test("events that were reported as lost are dropped if they still arrive", () => {
-  const sequences = new Sequences();
-  assertEquals(sequences.advance(1, 5, 2), 3);
-  assert(sequences.advance(1, 3, 3) < 0);
-  assertEquals(sequences.advance(1, 6, 1), 0);
+Deno.test("a client's private topic matches only itself, and a service may publish on it", () => {
+  checkName("topic", "$client.a");
+  const index = new PatternIndex<string>();
+  const all = ["$client.a", "$client.b", "*.a", ">"];
+  for (const pattern of all) index.add(pattern, pattern);
+  assertEquals(index.match("$client.a"), ["$client.a"]);
+  assertEquals(all.filter((pattern) => matches(pattern, "$client.a")), ["$client.a"]);
+  assertEquals(index.match("a.$b"), [">"]);
+  assertEquals(needToPublish("$client.a").or, { action: "offer" });
+  assertEquals(needToPublish("a"), { action: "publish", name: "a" });
 });

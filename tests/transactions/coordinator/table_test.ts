@@ -2,6 +2,7 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import { ClusterError } from "../../../lib/core/mod.ts";
 import { OWN_TABLES } from "../../../lib/node/compose.ts";
+import type { QueueTable } from "../../../lib/queues/table/mod.ts";
 import { STATE_BYTES } from "../../../lib/state/store/limits.ts";
 import { State, TableRegistry } from "../../../lib/state/store/mod.ts";
 import type { TransactionTable } from "../../../lib/transactions/coordinator/mod.ts";
@@ -11,8 +12,8 @@ import {
   parseTxRequest,
   possibleGids,
 } from "../../../lib/transactions/protocol/mod.ts";
+import { ID } from "./records.ts";
 
-const ID = "cluster1-epoch001-000000000001";
 const BALLAST = {
   name: "ballast",
   sections: ["ballast"],
@@ -62,6 +63,45 @@ Deno.test("a restored cluster doubts its predecessor's branches, and ignores a s
     ["in-doubt", "in-doubt", "in-doubt", "abort", "foreign"],
   );
   assertEquals(ledgerOf(state).holderOf("k")?.id, ID);
+});
+
+Deno.test("the keys and jobs of a commit apply once, together, and only with the commit", () => {
+  const stamp = { now: 1, seed: 1 };
+  const cases = [
+    { votes: 1, queue: "q", operand: 0, expected: ["committing", undefined, 1, 1] },
+    { votes: 0, queue: "q", operand: 0, expected: ["aborting", "VOTED_NO", 0, 0] },
+    { votes: 1, queue: "none", operand: 0, expected: ["aborting", "QUEUE_NOT_FOUND", 0, 0] },
+    { votes: 1, queue: "q", operand: 9, expected: ["aborting", "COMPARE_FAILED", 0, 0] },
+  ];
+  for (const { votes, queue, operand, expected } of cases) {
+    const state = withOneParticipant(new TableRegistry(OWN_TABLES));
+    state.apply(state.appliedIndex + 1, { type: "epoch-begin", epoch: "epoch001" }, "epoch");
+    state.apply(state.appliedIndex + 1, { type: "queues-create", queue: "q", ...stamp }, "queues");
+    const before = state.revision;
+    const commit = () =>
+      change(state, { op: "commit", votes, branches: [] }, {
+        if: [{ key: "k", target: "version", operator: "=", operand }],
+        keys: [{ type: "put", key: "k", value: 1 }],
+        jobs: [{ queue: "q", payload: "{}" }, { queue, payload: "{}" }],
+        stamp,
+      });
+    const { jobs } = (state.table("queues") as QueueTable).catalog.queues.get("q")!;
+    for (const record of [commit(), commit()]) {
+      const actual = [record?.state, record?.reason?.code, state.revision - before, jobs.size / 2];
+      assertEquals(actual, expected);
+    }
+  }
+});
+
+Deno.test("a snapshot keeps the clusters and databases of outcomes that were dropped", () => {
+  const registry = new TableRegistry(OWN_TABLES);
+  const state = withOneParticipant(registry);
+  change(state, { op: "commit", votes: 1, branches: [{ gid: "g", resource: "db" }] });
+  change(state, { op: "finish" });
+  state.apply(state.appliedIndex + 1, { type: "transactions-drop", ids: [ID] }, "transactions");
+  assertEquals(change(state, { op: "finish" }), undefined);
+  const { records, clusters, resources } = ledgerOf(State.restore([...state.snapshot()], registry));
+  assertEquals([records.size, [...clusters], [...resources]], [0, ["cluster1"], ["db"]]);
 });
 
 Deno.test("only a well-formed gid reaches SQL", () => {
