@@ -128,7 +128,7 @@ async function seesDeath(browser: Browser): Promise<void> {
   await page.keyboard.press("Enter");
   await page.getByRole("heading", { name: "ada", exact: true }).waitFor();
 
-  await page.getByRole("link", { name: "Events" }).click();
+  await page.getByRole("link", { name: "Activity" }).click();
   await page.getByRole("link", { name: /^bob is dead/ }).click();
   await page.getByLabel("State history").locator('[data-state="dead"]').waitFor();
 
@@ -144,7 +144,7 @@ async function seesDeath(browser: Browser): Promise<void> {
 
   await page.setViewportSize({ width: 1_200, height: 300 });
   await page.goto(`${http.url}#events`);
-  await page.getByRole("heading", { name: "Events", exact: true }).waitFor();
+  await page.getByRole("heading", { name: "Activity", exact: true }).waitFor();
   assertEquals(await page.evaluate("scrollY"), 0);
   await page.setViewportSize({ width: 1_200, height: 800 });
 

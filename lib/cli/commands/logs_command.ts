@@ -45,7 +45,7 @@ export const logsCommand: Command = {
     ...CLIENT_FLAGS,
   ],
   details: "A node keeps the last 200 lines of each worker and of its predecessor: stderr, any " +
-    "stdout that is not a protocol message, and lifecycle events. With --json, each line is an " +
+    "stdout that is not a protocol message, and its starts and exits. With --json, each line is an " +
     "object.",
   examples: [
     ["muster logs greet --follow", "all of its workers in the cluster"],

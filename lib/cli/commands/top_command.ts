@@ -10,7 +10,7 @@ import { membersOf } from "../access/with_client.ts";
 /** `muster top`: the cluster on one screen. */
 export const topCommand: Command = {
   name: "top",
-  summary: "show a live view of health, load and events",
+  summary: "show a live view of health, load and activity",
   usage: ["top [--once]"],
   flags: [
     { name: "once", summary: "print once and exit (the default when not on a terminal)" },

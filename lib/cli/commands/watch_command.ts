@@ -9,10 +9,10 @@ import { watchMember } from "../access/member_watch.ts";
 import { readMembersView } from "../output/members_table.ts";
 import { withClient } from "../access/with_client.ts";
 
-/** `muster watch`: streams membership and leadership events. */
+/** `muster watch`: streams membership and leadership changes. */
 export const watchCommand: Command = {
   name: "watch",
-  summary: "stream membership and leadership events",
+  summary: "stream membership and leadership changes",
   usage: ["watch"],
   flags: [
     CLUSTER_FLAG,

@@ -13,7 +13,7 @@ export const whyCommand: Command = {
   summary: "explain a member's state or the last election",
   usage: ["why NODE|master"],
   flags: CLIENT_FLAGS,
-  details: "NODE is a name, an address or an id. Shows the events that the contacted node " +
+  details: "NODE is a name, an address or an id. Shows the history that the contacted node " +
     "recorded, by its own clock: suspicions, confirmations and refutations. For the master, " +
     "shows who elected it, why, and what happened to its predecessor, as reported by the master " +
     "itself if possible.",

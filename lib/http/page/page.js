@@ -5,7 +5,7 @@ import { box, link, view } from "./components.js";
 import { h, render, useErrorBoundary } from "./libraries.js";
 import { LiveConnection } from "./live.js";
 import { members, store, update } from "./store.js";
-import { Events } from "./views/events.js";
+import { Activity } from "./views/events.js";
 import { Job } from "./views/job.js";
 import { Keys } from "./views/keys.js";
 import { Locks } from "./views/locks.js";
@@ -34,7 +34,7 @@ const SECTIONS = [
   ["topics", "Topics", "M3 3a12 12 0 0112 12M3 8a7 7 0 017 7M3 13a2 2 0 012 2"],
   ["state", "Keys", "M6 9a3 3 0 100 6 3 3 0 000-6M8 10l6-7 2 2M11.5 6l2 2"],
   ["locks", "Locks", "M4 8h10v7H4zM6 8V5a3 3 0 016 0v3"],
-  ["events", "Events", "M3 4h1M7 4h8M3 9h1M7 9h8M3 14h1M7 14h8"],
+  ["events", "Activity", "M3 4h1M7 4h8M3 9h1M7 9h8M3 14h1M7 14h8"],
   ["security", "Security", "M9 2l6 2v5q0 5-6 7-6-2-6-7V4z"],
 ];
 const THEME_ICON = "M15 11A6.5 6.5 0 117 3a6.5 6.5 0 008 8";
@@ -70,7 +70,7 @@ function Route({ route: [section, name, tab, id] }) {
     case "locks":
       return h(Locks, null);
     case "events":
-      return h(Events, null);
+      return h(Activity, null);
     case "security":
       return h(Security, null);
     default:

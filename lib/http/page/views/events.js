@@ -5,22 +5,22 @@ import { useState } from "../libraries.js";
 import { store } from "../store.js";
 
 /** What this node has seen happen, newest first. */
-export function Events() {
+export function Activity() {
   const [filter, setFilter] = useState("");
   const rows = store.events.filter(({ event, text }) => `${event} ${text}`.includes(filter));
   return view(
-    { title: "Events", actions: search("Filter events", filter, setFilter) },
+    { title: "Activity", actions: search("Filter activity", filter, setFilter) },
     card(
-      "Recent events",
+      "Recent activity",
       cli("watch"),
       table(
         rows,
         [
           ["Time", ({ time }) => timestamp(time)],
           ["Type", ({ event }) => badge(event), "wide"],
-          ["Event", describe, "fill"],
+          ["Description", describe, "fill"],
         ],
-        "No events",
+        "No activity",
         ({ id }) => id,
       ),
     ),

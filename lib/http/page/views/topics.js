@@ -33,7 +33,7 @@ export function Topics({ pattern }) {
     );
   }
   const help = hint(
-    "Enter a topic to watch its messages. * matches one segment, and > all that follow.",
+    "Enter a topic to watch its events. * matches one segment, and > all that follow.",
     cli("subscribe", "orders.>"),
   );
   return view({ title: "Topics", actions }, card("Live tail", null, box("empty", help)));
@@ -53,7 +53,7 @@ function Tail({ pattern }) {
     "Live tail",
     [badge(isStopped ? "paused" : state), toggle],
     box("notice bad", error),
-    lost > 0 && box("notice doubtful", `${plural(lost, "message")} lost`),
+    lost > 0 && box("notice doubtful", `${plural(lost, "event")} lost`),
     table(
       messages,
       [
@@ -61,7 +61,7 @@ function Tail({ pattern }) {
         ["Topic", ({ topic }) => topic],
         ["Body", ({ body }) => expandable(body), "fill"],
       ],
-      hint("No messages yet", cli("subscribe", pattern)),
+      hint("No events yet", cli("subscribe", pattern)),
       ({ id }) => `${id}`,
     ),
   );
