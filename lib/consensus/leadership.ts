@@ -18,7 +18,7 @@ export interface MemberDepartures {
   /**
    * Permanently gives up this node's vote and leadership.
    *
-   * @param withinMs the longest wait when forced.
+   * @param withinMs the longest wait. The embedded backend applies it only to a forced leave.
    * @throws {ClusterError} `NO_QUORUM` as for `mayLeave`.
    */
   leave(isForced: () => boolean, withinMs: number): Promise<void>;

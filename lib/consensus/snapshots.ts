@@ -290,7 +290,7 @@ export class Snapshots {
     try {
       return await sendBlobs(this.blobs, firstId, call);
     } catch (error) {
-      // A version without blobs: the chunks will tell it that the cluster is newer.
+      // A receiver whose version has no blobs learns from the chunks that the cluster is newer.
       if (error instanceof ClusterError && error.code === "BAD_REQUEST") return Infinity;
       throw error;
     }

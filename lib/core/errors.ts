@@ -46,7 +46,7 @@ export const CODES = {
   TIMEOUT: true,
   /** The caller cancelled the call. */
   CANCELLED: false,
-  /** A queue is at its high-water mark. */
+  /** Too many requests are waiting, for a service, a connection or the master. */
   OVERLOADED: true,
   /** The node is leaving or has left. */
   SHUTTING_DOWN: true,

@@ -3,7 +3,7 @@ const USER_INFO = [
   /(\w:\/\/?[^\s:/[]{0,256}:)(?!PASSWORD@|PORT\b)\S{1,1024}(?=@)/g,
   // Or a token in the place of the user.
   /(https?:\/\/)[^\s:/@]{1,1024}(?=@)/g,
-  // With a space in it, or cut short by whoever quotes it.
+  // A password that contains a space, or that was truncated when the URL was quoted.
   /(\w:\/\/?[^\s:/[]{0,256}:)(?!PASSWORD@|PORT\b|\d{0,5}(?:[\s/,;?#"')\]]|$)|\d{1,5}[:.]|\*\*\*@)(?:[^\n@]{1,256}(?=@)|[^\s"]+)/g,
 ];
 /** `USER:PASSWORD@HOST` without a scheme, as in Go's MySQL driver. */

@@ -49,10 +49,10 @@ export interface SqlPool {
 }
 
 /**
- * Makes a pool, without connecting yet.
+ * Creates a pool, without connecting yet.
  *
- * @param onNotification hears of PostgreSQL's `NOTIFY`, on connections that have run `LISTEN`.
- * @throws {TypeError} if the URL is malformed, or asks for security that cannot be given.
+ * @param onNotification receives PostgreSQL's `NOTIFY`, on connections that have run `LISTEN`.
+ * @throws {TypeError} if the URL is malformed, or has a security option that is not supported.
  */
 export type OpenSqlPool = (
   url: string,

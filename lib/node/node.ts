@@ -42,7 +42,7 @@ export interface LeaveOptions {
    * more, then keeps its vote while it is down. Any other node leaves as usual. Default false.
    */
   isRestart?: boolean | undefined;
-  /** Called once leaving is certain, before it begins. */
+  /** Called just before the node begins to leave, once it has found that it may. */
   leaves?: (() => void) | undefined;
 }
 

@@ -44,7 +44,7 @@ export type Recipient = readonly [id: number, sequence: number, positions?: read
 export interface EventDelivery {
   /** The sender's session, and the receiver's. */
   readonly sessions: readonly [string, string];
-  /** Who gets which events. */
+  /** The receiving subscriptions, each with its events. */
   readonly to: readonly Recipient[];
   /** Whether the publisher waits. */
   readonly wait: boolean;

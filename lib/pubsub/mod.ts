@@ -6,14 +6,16 @@
  * Every node that publishes knows all subscriptions, and numbers the events that it routes to each.
  * Nothing is sent twice; the subscriber's node reports a gap in the numbers as a loss.
  *
- * | job                                          | file                                    |
- * |----------------------------------------------|-----------------------------------------|
- * | the part, and its requests                   | `pubsub_part.ts`, `messages.ts`         |
- * | what clients can ask, and its rights         | `operations.ts`                         |
- * | fan-out to members                           | `mesh.ts`                               |
- * | one other member, and what waits for it      | `remote_member.ts`, `delivery_queue.ts` |
- * | announcing this node's subscriptions         | `interest_sync.ts`                      |
- * | those subscriptions, and their readers       | `subscribers.ts`, `feeds.ts`            |
+ * | owns                                  | file                                    |
+ * |---------------------------------------|-----------------------------------------|
+ * | the part, and its messages            | `pubsub_part.ts`, `messages.ts`         |
+ * | client operations and their rights    | `operations.ts`                         |
+ * | fan-out to members                    | `mesh.ts`                               |
+ * | a remote member and its send queue    | `remote_member.ts`, `delivery_queue.ts` |
+ * | announcing this node's subscriptions  | `interest_sync.ts`                      |
+ * | local subscriptions and their readers | `subscribers.ts`, `feeds.ts`            |
+ * | topics, routing and buffers (pure)    | `fanout/`                               |
+ * | the API that programs use             | `client/`                               |
  *
  * @module
  */

@@ -2,7 +2,7 @@ import type { Clock, Need } from "../core/mod.ts";
 import type { CallContext } from "../rpc/mod.ts";
 import { type QueueCaller, type QueueRequest, waitOf } from "./protocol/mod.ts";
 
-/** Milliseconds of a caller's time kept for the reply, so that it hears why a request failed. */
+/** Milliseconds of a caller's timeout reserved for the reply, so that it gets the real error. */
 const REPLY_MARGIN_MS = 100;
 
 /** The caller behind a request that arrived as a call. */

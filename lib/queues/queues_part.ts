@@ -45,9 +45,9 @@ const OVERDUE_MS = 100;
 
 /** The parts that queues build on. */
 export interface QueueDependencies {
-  /** Who is here. */
+  /** The member list. */
   readonly membership: MembershipService;
-  /** Who leads. */
+  /** The master and the voters. */
   readonly consensus: Leadership;
   /** The replicated state. */
   readonly state: SharedState;

@@ -133,7 +133,7 @@ export interface CallContext {
    * @throws {ClusterError} `BAD_REQUEST` if the call is not in a transaction.
    */
   enlist(resource: string): Promise<SqlSession>;
-  /** The same with a connection of `pg` or `mysql2/promise`, which Muster also releases. */
+  /** Enlists a `pg` or `mysql2/promise` connection of your own, which Muster also releases. */
   enlist<Connection>(
     resource: string,
     connect: () => Connection | Promise<Connection>,
@@ -173,7 +173,10 @@ export function isClusterService(service: string): boolean {
 
 /** Options for a call. */
 export interface CallOptions {
-  /** `null` keeps the call out of its caller's transaction. Muster sets it to the token of that. */
+  /**
+   * The token of the transaction that the call belongs to, which Muster sets. Pass `null` to keep a
+   * nested call out of its handler's transaction.
+   */
   tx?: string | null | undefined;
   /** The target member, by name, address or id. Default: any member that offers the service. */
   node?: string | undefined;

@@ -15,7 +15,7 @@ export interface ParticipantHooks {
   commit(branch: string): unknown;
   /** Discards the work, prepared or not. */
   abort(branch: string): unknown;
-  /** At the start: lists the branches that are prepared and not finished. */
+  /** Called at startup: lists the branches that are prepared but not committed or aborted. */
   recover(): Iterable<string> | Promise<Iterable<string>>;
 }
 

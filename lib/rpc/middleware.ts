@@ -34,11 +34,11 @@ export interface CacheOptions {
   readonly shared?: boolean;
 }
 
-/** What a member does around a service's handler. */
+/** Validation, caching and subscriptions, which the member provides for a service. */
 export interface ServiceFeatures {
-  /** A JSON Schema (2020-12) for requests. Others fail with `BAD_REQUEST`. */
+  /** A JSON Schema (2020-12) for requests. Those that violate it fail with `BAD_REQUEST`. */
   readonly schema?: object | boolean | undefined;
-  /** Reuses replies. */
+  /** Caches the service's replies. Default: no cache. */
   readonly cache?: CacheOptions | undefined;
   /** Patterns whose events are passed to the service, one at a time, as `{topic, body}`. */
   readonly subscribe?: readonly (string | { pattern: string; group?: string })[] | undefined;

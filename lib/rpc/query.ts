@@ -15,7 +15,7 @@ export interface QueryAnswer<Reply = Json> {
   readonly name: string;
   /** Its reply. */
   readonly reply?: Reply;
-  /** Why there is none: `TIMEOUT` if the member stayed silent. */
+  /** The error, if there is no reply: `TIMEOUT` if the member did not answer. */
   readonly error?: ErrorData;
 }
 

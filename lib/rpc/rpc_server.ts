@@ -242,7 +242,7 @@ export class RpcServer implements MessageHandler {
     this.#registry.checkClient(context.service);
     context.remote = connection.link.remote;
     if (connection.peer.rights !== undefined) this.#checkAccess(connection, body, context);
-    // Only callers with the right to call get here: a stranger must not make this node trace.
+    // Only authorized callers get here: others must not be able to start traces.
     context.traceparent = this.#traceparentOf(message);
     context.tracestate = tracestateOf(context.traceparent, message["tracestate"]);
     const { chooser } = this.#registry;

@@ -42,7 +42,7 @@ export class LeaseReview {
     const { version } = tokens;
     if (version !== this.#version) {
       this.#version = version;
-      // Keep reviewing for a while, since members briefly go on using the old rights.
+      // Keep reviewing for a while, since members briefly keep using the old rights.
       this.#until = now + LEASE_REVIEW_MS;
     }
     if (now >= this.#until) return;

@@ -59,7 +59,7 @@ export class SecurityTable implements ReplicatedTable {
   readonly tokens: Map<string, TokenRecord> = new Map();
   /** The rules of the roles that are not built in, by their names. */
   readonly roles: Map<string, readonly string[]> = new Map();
-  /** Who was removed, by their ids: at most `REMOVED_NODES`. */
+  /** The removed members, by id: at most `REMOVED_NODES`. */
   readonly removed: Map<NodeId, Removal> = new Map();
   /** The CA rotation in progress, if any. */
   rotation: Rotation | undefined;

@@ -16,7 +16,7 @@ import { Pipe } from "./pipe.ts";
  */
 export interface Stream<Output = Json, Result = Json>
   extends AsyncIterable<Output>, AsyncDisposable {
-  /** What the handler returns. A handler that yields much returns only if its chunks are read. */
+  /** The handler's result. Read the chunks too: a handler that yields many blocks until then. */
   readonly result: Promise<Result>;
   /**
    * Sends a chunk to the handler's `context.incoming`, and waits while the handler is behind.

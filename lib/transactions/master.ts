@@ -42,7 +42,7 @@ export class Master {
   readonly store: TransactionStore;
   readonly coordinator: Coordinator = new Coordinator();
   readonly #runner: MachineRunner<CoordinatorInput, CoordinatorEffect>;
-  /** The state of each unfinished transaction as last seen, and who waits for it to change. */
+  /** The last seen state of each unfinished transaction, and the signal for its changes. */
   readonly #watched = new Map<string, { record: TxRecord; onChange: Signal }>();
   /** Until when new transactions are refused, because recovery is waiting for room. */
   reservedUntil: Millis = -Infinity;

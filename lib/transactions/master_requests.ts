@@ -38,7 +38,7 @@ import {
  */
 export const JOB_ID_PREFIX = "muster.job ";
 
-/** Who is behind a request. */
+/** The sender of a request. */
 export interface TxCaller {
   /** The client in a secured cluster; absent for members. */
   readonly principal?: string | undefined;

@@ -133,7 +133,7 @@ export class ResourceKeeper {
     );
   }
 
-  /** Tells the master of the branches that two sweeps in a row have had to act on. */
+  /** Reports to the master the branches that two consecutive sweeps had to act on. */
   async #reportLingering(askMaster: AskMaster, tried: Map<string, string>): Promise<void> {
     const again = [...tried].filter(([gid]) => this.#tried.has(gid)).slice(0, TX_BATCH);
     this.#tried = tried;

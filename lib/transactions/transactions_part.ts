@@ -71,9 +71,9 @@ const RETRY_MS = 20;
 
 /** The parts that transactions build on. */
 export interface TransactionDependencies {
-  /** Who is here. */
+  /** The member list. */
   readonly membership: MembershipService;
-  /** Who leads. */
+  /** The master and the voters. */
   readonly consensus: Leadership;
   /** The shared state. A backend without a Raft log brings its own store. */
   readonly state: SharedState & { readonly transactions?: TransactionBackend };

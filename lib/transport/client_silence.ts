@@ -22,7 +22,7 @@ export class ClientSilence {
   /** Calls `listener` after every check, until the returned function is called. */
   watch(clock: Clock, listener: (isSilent: boolean) => void): () => void {
     const { link, isOver } = this.#connection;
-    // A person who types lines answers no pings.
+    // A user who types lines by hand answers no pings.
     if (link.traffic === undefined || link.mode === "lines" || isOver) return () => {};
     this.#listeners.add(listener);
     this.#timer ??= clock.setTimer(CLIENT_CHECK_MS, () => this.#check(clock));

@@ -20,8 +20,8 @@ export interface MemberView {
   /** When the responding node learned of the current state, in ISO 8601. */
   since: string;
   /**
-   * Set on a dead or departed member whose name belongs to a live member, or to one that departed
-   * later. While it is a voter, only a successor at the same address counts.
+   * Set on a dead or departed member whose name has been reused, by a live member or by one that
+   * departed later. For a voter, only reuse at the same address counts.
    */
   superseded?: true;
   /** Set on a departed member that an operator removed. */

@@ -31,7 +31,7 @@ export interface WorkerView {
   readonly version: string | null;
   /** Memory used by it and its child processes; `null` if the system does not report it. */
   readonly memoryBytes: number | null;
-  /** CPU time, likewise. */
+  /** CPU time used by it and its child processes; `null` if the system does not report it. */
   readonly cpuMs: Millis | null;
 }
 

@@ -24,8 +24,9 @@ interface Step {
 }
 
 /**
- * Tracks which durable learners are in sync ("in step"). A single voter's commit index waits for
- * one of them, so that an entry on only one disk is not acknowledged, read, watched or applied.
+ * Tracks which durable learners are in sync ("in step"). While there is one, a single voter's
+ * commit index waits for it, so that an entry on only one disk is not acknowledged, read, watched
+ * or applied.
  *
  * A learner is in sync after it has kept up for `STEADY_MS`, or when a new leader finds it in the
  * configuration, or when it is demoted from voter. It falls out of sync when it disconnects, dies

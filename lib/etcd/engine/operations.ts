@@ -28,10 +28,8 @@ export interface OperationPlan {
 }
 
 /**
- * Translates an operation.
- *
- * @param tells whether a put is followed by a read of its new version. Each read counts as an
- * operation, so a large transaction has no room for them.
+ * Translates an operation. If `tells` is set, a put is followed by a read of its new version. Each
+ * read counts as an operation, so a large transaction has no room for them.
  */
 export function planOperation(
   names: KeyNames,

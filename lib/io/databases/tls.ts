@@ -42,7 +42,7 @@ export function secureOptionsOf(tls: TlsOptions): SecureOptions | undefined {
   };
 }
 
-/** The runtime would go on without a client certificate whose key it cannot read. */
+/** The runtime would silently omit a client certificate whose key it cannot read. */
 function unlocked(key: string, passphrase = ""): string {
   try {
     return String(createPrivateKey({ key, passphrase }).export({ type: "pkcs8", format: "pem" }));

@@ -1,6 +1,6 @@
 import { ClusterError } from "../../core/mod.ts";
 
-/** The database of a folder; SQLite keeps its write-ahead log beside it. */
+/** The database file in a data directory; SQLite keeps its write-ahead log beside it. */
 export const DATABASE_FILE = "muster.db";
 /** See `FolderRecord`. */
 export const RECORD_FILE = "muster.record";

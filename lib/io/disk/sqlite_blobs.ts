@@ -13,7 +13,9 @@ const RESERVE_BYTES = 268_435_456;
 const CREATE_TABLE = `CREATE TABLE IF NOT EXISTS blobs (
   id INTEGER PRIMARY KEY, checksum INTEGER NOT NULL, escaped INTEGER NOT NULL, text TEXT NOT NULL
 )`;
-/** Start-up lists all ids and a transfer compares all checksums: neither should read the texts. */
+/**
+ * Startup lists all ids and a transfer compares all checksums: neither should read the contents.
+ */
 const CREATE_INDEX = "CREATE INDEX blob_checksums ON blobs (id, checksum)";
 const CHECKSUMS = "blobs INDEXED BY blob_checksums";
 const CHECKSUM = `SELECT checksum FROM ${CHECKSUMS} WHERE id = ?`;

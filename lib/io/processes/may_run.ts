@@ -94,7 +94,7 @@ function tryToRun(program: string, options: ReturnType<typeof environmentOf>): v
   }
 }
 
-/** The file that the runtime resolved a program to; only its error message tells. */
+/** The file that the runtime resolved a program to, which only its error message reveals. */
 function spawnedFile(error: unknown): string | undefined {
   return /^Failed to spawn '(.+)': .*\(os error \d+\)$/.exec(messageOf(error))?.[1];
 }

@@ -25,7 +25,7 @@ export async function checkRuntime(version: string = Deno.version.deno): Promise
   }
   const member = await throwaway();
   const stranger = await throwaway();
-  // The stranger trusts the member's authority, and the member does not trust the stranger's.
+  // The outsider trusts the member's CA, but the member does not trust the outsider's.
   const { isFooled, isRight } = await shakeHands(member, { ...stranger, trust: member.trust });
   if (!isFooled && isRight) return;
   const reason = isFooled ? "accepts untrusted certificates" : "refuses members";
@@ -43,8 +43,8 @@ async function throwaway(): Promise<LinkCredentials> {
 }
 
 /**
- * Has a stranger dial a member in memory. `isFooled`: the member accepted the stranger. `isRight`:
- * the stranger accepted the member.
+ * Runs an in-memory handshake from an outsider to a member. `isFooled`: the member accepted the
+ * outsider. `isRight`: the outsider accepted the member.
  */
 function shakeHands(
   member: LinkCredentials,

@@ -5,7 +5,7 @@ import type { TopicEvent } from "../fanout/mod.ts";
 export interface PublishOptions {
   /** The W3C trace context that the event belongs to. */
   traceparent?: string | undefined;
-  /** How long `publishAndWait` waits. Default: 5,000. */
+  /** The timeout of `publishAndWait` in milliseconds. Default: 5,000. */
   timeoutMs?: Millis | undefined;
 }
 
@@ -14,8 +14,8 @@ export interface SubscribeOptions {
   /** Subscribers with the same group name share the events: each goes to one of them. */
   group?: string | undefined;
   /**
-   * Called in place of missed events, with their number, or with `null` after a client had to
-   * reconnect. Default: a warning.
+   * Called when events were missed, with their number, or with `null` if that is unknown because
+   * the client reconnected. Default: prints a warning.
    */
   onLost?: ((count: number | null) => void) | undefined;
   /** Closes the subscription. */

@@ -28,7 +28,7 @@ export class Backlog implements EventHolder {
   /** Events lost after the last item. */
   #gap = 0;
 
-  /** Counts against the budget until it is released. `onShed` is told of events that it drops. */
+  /** Counts against the budget until it is released. `onShed` gets the number of dropped events. */
   constructor(budget: EventBudget, onShed: (count: number) => void = () => {}) {
     this.#budget = budget;
     this.#onShed = onShed;

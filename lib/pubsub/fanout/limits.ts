@@ -10,7 +10,7 @@ export const EVENT_BYTES = 61_440;
 export const EVENT_DEPTH = 30;
 /** Bytes of a batch of several events: it fits a stream chunk, and is parsed in one piece. */
 export const EVENT_BATCH_BYTES = 60_000;
-/** Deliveries at which a batch ends: the list of who gets which event must fit a frame. */
+/** Deliveries per batch: the list of recipients and their events must fit a frame. */
 export const BATCH_DELIVERIES = 32_768;
 /** Events in one publish request: as many as the jobs in one put. */
 export const REQUEST_EVENTS = 1_000;

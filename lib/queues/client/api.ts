@@ -96,16 +96,16 @@ export interface Queue<Body = Json> {
 export interface WorkOptions {
   /** Jobs that it runs at once, up to 1,000. Default 1. */
   concurrency?: number | undefined;
-  /** Told of outages, lost leases, refused settlements, and the error that stops the worker. */
+  /** Receives outages, lost leases, refused settlements, and the error that stops the worker. */
   onError?: ((error: ClusterError) => void) | undefined;
-  /** Told why an attempt failed. Default: print the job's id and the stack to stderr. */
+  /** Receives the error of a failed attempt. Default: prints the job's id and stack to stderr. */
   onFailure?: ((error: unknown, job: Job<unknown>) => void) | undefined;
 }
 
-/** A consumer that runs jobs, and reconnects by itself. */
+/** A consumer that runs jobs, and reconnects automatically. */
 export interface QueueWorker extends AsyncDisposable {
   /**
-   * Resolves once it is closed. Rejects if it cannot go on (`QUEUE_NOT_FOUND`, `FORBIDDEN`);
+   * Resolves once it is closed. Rejects on a permanent error (`QUEUE_NOT_FOUND`, `FORBIDDEN`);
    * without `onError` or a handler here, that is an unhandled rejection.
    */
   readonly closed: Promise<void>;

@@ -9,7 +9,7 @@ import {
 import { HeldJob, isAlreadySettled, type JobHolder } from "./held_job.ts";
 import type { Requester } from "./requester.ts";
 
-/** The longest time between heartbeats, and so until a running job hears of its cancellation. */
+/** The longest time between heartbeats, and so until a running job sees its cancellation. */
 const HEARTBEAT_MS = 1_000;
 /** How long a take waits for jobs, and so how long a lost reply can go unnoticed. */
 const POLL_MS = 5_000;
@@ -183,7 +183,7 @@ export class ConsumerSession implements JobHolder {
   #start({ jobs: deliveries, cursor, runTimeoutMs }: QueueReply<"take">): void {
     const { clock } = this.requester;
     this.#cursor = cursor;
-    // The timer may be late, and the jobs may be somebody else's by now.
+    // The timer may be late, and another consumer may hold the jobs by now.
     if (clock.now() >= this.#heldUntil) this.#lose();
     if (deliveries.length === 0 || this.#taking.signal.aborted) return;
     const deadline = clock.now() + runTimeoutMs;
@@ -206,7 +206,7 @@ export class ConsumerSession implements JobHolder {
     }
   }
 
-  /** Goes on after a loss: if the cluster was merely down, jobs stay held until they stop. */
+  /** Continues after a loss: if the cluster was merely down, jobs stay held until they stop. */
   async #sendHeartbeats(): Promise<void> {
     const { queue, requester, requester: { clock } } = this;
     const { signal } = this.#over;

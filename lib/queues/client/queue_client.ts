@@ -41,7 +41,7 @@ export class QueueClient implements QueueAccess {
   readonly #workers = new Set<JobWorker>();
   readonly #stopped = new AbortController();
 
-  /** The engine must retry requests until their time is over. */
+  /** The engine must retry requests until they time out. */
   constructor(
     ports: Pick<Ports, "clock" | "ids">,
     engine: QueueEngine,
@@ -190,7 +190,7 @@ export class QueueClient implements QueueAccess {
     throw new ClusterError("TIMEOUT", `Job ${id} did not finish within ${timeoutMs} ms`);
   }
 
-  /** Stops at the number of jobs that it found at first, so that it ends while producers go on. */
+  /** Stops at the number of jobs that it found at first, so that it ends even under new puts. */
   async #inBatches(
     request: QueueRequest<"retry" | "move" | "purge">,
     filter: JobFilter,

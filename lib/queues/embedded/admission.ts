@@ -25,7 +25,7 @@ export class Admission {
   readonly #log: MasterLog;
   readonly #unsavedBytes: () => number;
 
-  /** `unsavedBytes` tells how much of the applied jobs is still on its way to the disk. */
+  /** `unsavedBytes` returns the bytes of applied jobs that are not on disk yet. */
   constructor(log: MasterLog, unsavedBytes: () => number) {
     this.#log = log;
     this.#unsavedBytes = unsavedBytes;

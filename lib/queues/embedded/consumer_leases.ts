@@ -27,7 +27,7 @@ export class ConsumerLeases {
     return true;
   }
 
-  /** A stall of the master, during which it heard nobody, counts as one step at most. */
+  /** A stall of the master, during which it received no heartbeats, counts as one step at most. */
   #advance(now: Millis): Millis {
     this.#elapsed += Math.min(now - (this.#readAt ?? now), LEASE_STEP_MS);
     this.#readAt = now;

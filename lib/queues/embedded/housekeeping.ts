@@ -19,7 +19,7 @@ const REVIEW_MS = 10;
 const IDLE_REVIEW_MS = 1_000;
 /** Background commands in flight: each may touch a full batch of jobs. */
 const MAX_TASKS = 8;
-/** The pause after a background command failed for a reason that will not pass by itself. */
+/** The pause after a background command failed with an error that is not transient. */
 const FAILURE_PAUSE_MS = 10_000;
 
 /** Proposes what time makes due: delayed jobs, expiry of all kinds, and schedules. */

@@ -63,7 +63,7 @@ export class LongPolls {
     });
   }
 
-  /** Wakes as many takers as there are jobs for; if `isThorough`, also those with other news. */
+  /** Wakes as many takers as there are jobs for; if `isThorough`, also those with other updates. */
   wake(now: Millis, isThorough = false): void {
     if (this.#takers.size === 0) return;
     let unclaimed = this.#unclaimed(now);

@@ -21,7 +21,7 @@ import { VoterClocks } from "./voter_clocks.ts";
 export interface EngineContext {
   /** The node. */
   readonly node: NodeContext;
-  /** Who leads and votes. */
+  /** The master and the voters. */
   readonly consensus: Leadership;
   /** Calls to other members. */
   readonly rpc: MemberCalls;

@@ -36,7 +36,7 @@ export async function postgresQueuesPart(
   const failure = await probe.connect().then(() => undefined, (error: ClusterError) => error);
   await probe.close();
   if (failure?.retryable === false) throw failure;
-  // Strangers can read a handshake, so it does not name the servers.
+  // Unauthenticated peers can read a handshake, so it does not name the servers.
   const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(address.endpoint));
   return ({ queues, membership, rpc }, node) => {
     const database = new Database(address, open, node.ports.clock);

@@ -8,7 +8,7 @@ import {
   type ScheduleOptions,
 } from "../protocol/mod.ts";
 
-/** Who defined work that runs with their rights, and why it may not run. */
+/** The principal that defined work which runs with its rights, and why that work is blocked. */
 export interface Defined {
   /** The queue's or schedule's name. */
   readonly name: string;

@@ -52,7 +52,7 @@ export class Wakeups {
     });
   }
 
-  /** Tells all members that a queue may have new jobs or results. */
+  /** Notifies all members that a queue may have new jobs or results. */
   changed(queue: string): void {
     this.#wake(queue);
     this.#notify(queue);

@@ -11,7 +11,7 @@ export interface QueueOptions {
   maxBackoffMs: Millis;
   /** Run time after which a job's signal is aborted and the attempt fails. Default 10 min. */
   runTimeoutMs: Millis;
-  /** Silence after which a consumer loses its jobs. Default 10 s. */
+  /** The time without a heartbeat after which a consumer loses its jobs. Default 10 s. */
   leaseMs: Millis;
   /** How long after its first put an id is a duplicate. Default 5 min. */
   dedupWindowMs: Millis;
@@ -93,7 +93,7 @@ export interface JobPayload {
   key?: string;
   /** The deduplication id. */
   dedupId?: string;
-  /** Who enqueued it, in a secured cluster. */
+  /** The client that enqueued it, in a secured cluster. */
   principal?: string;
   /** The W3C trace context of the put. */
   traceparent?: string;
@@ -175,7 +175,9 @@ export interface QueueInfo {
   oldestAgeMs: Millis;
   /** Open consumers. */
   consumers: number;
-  /** Why the `to` service gets no jobs, if its definer lacks the right. */
+  /**
+   * Set if the `to` service gets no jobs because the token that defined the queue lacks a right.
+   */
   problem?: string;
 }
 
@@ -215,7 +217,7 @@ export interface ScheduleInfo extends ScheduleOptions {
   lastRun?: { at: Millis; id: string };
   /** The last occurrence that enqueued nothing. */
   lastMiss?: { at: Millis; reason: string };
-  /** Why it enqueues nothing, if its definer lacks the right. */
+  /** Set if it enqueues nothing because the token that defined it lacks a right. */
   problem?: string;
 }
 

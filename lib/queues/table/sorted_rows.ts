@@ -90,7 +90,7 @@ export class SortedRows<Columns extends Row = Row> {
     }
   }
 
-  /** Deletes the row with that key, and tells whether there was one. */
+  /** Deletes the row with that key, and returns whether there was one. */
   delete(a: number, b = 0): boolean {
     if (this.#size === 0) return false;
     const width = this.#width;

@@ -54,7 +54,7 @@ export class ChangeLog {
     return through;
   }
 
-  /** The first revision after which the log holds at most `bytes`. */
+  /** The first revision from which on the log holds at most `bytes`. */
   revisionLeaving(bytes: number): number | undefined {
     const cut = (this.#ends.at(-1) ?? 0) - bytes;
     const first = bisect(this.#changes.length, (at) => {

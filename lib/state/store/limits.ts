@@ -52,5 +52,5 @@ export const SNAPSHOT_CHUNK_BYTES = 262_144;
 export const BULK_DELETE_KEYS = 1_024;
 /** Keys whose compacted versions are freed in one turn of the event loop: a few milliseconds. */
 export const SWEEP_KEYS = 4_096;
-/** Milliseconds in which expiries delete about `LEASE_KEYS` keys at most, which takes a quarter. */
+/** Milliseconds per `LEASE_KEYS` keys that expiries delete: deleting takes a quarter of that. */
 export const EXPIRE_WINDOW_MS = 100;

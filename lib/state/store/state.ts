@@ -136,7 +136,7 @@ export class State {
     if (table !== undefined) this.#tables.use(table);
     if (known instanceof CommandError) return this.#failed(known);
     const command = data as Command;
-    // An unsecured cluster ignores the principal, as earlier versions do.
+    // An unsecured cluster must ignore the principal, as its replicas of earlier versions do.
     const principal = this.#tables.hasSecrets ? command.principal : undefined;
     if (principal !== undefined && !isNonEmptyString(principal, OWNER_CHARACTERS)) {
       return this.#failed(bad("A command's owner must be a short string"));

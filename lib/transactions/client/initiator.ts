@@ -27,7 +27,7 @@ import {
 export interface DistributedTransaction {
   /** Its id, for `muster tx show`. */
   readonly id: string;
-  /** The `tx` option of its calls. Whoever has it can add work to the transaction. */
+  /** The `tx` option of its calls. Any holder of this token can add work to the transaction. */
   readonly token: string;
   /** Calls a transactional service. If a call starts and fails, the transaction cannot commit. */
   call<Reply = Json>(service: string, body?: unknown, options?: CallOptions): Promise<Reply>;
@@ -47,7 +47,10 @@ export interface DistributedTransaction {
 export interface TransactOptions {
   /** The time after which it aborts unless it is decided: 100 ms to 1 hour. Default: 30 s. */
   timeoutMs?: Millis | undefined;
-  /** Of one owner's transactions with this id, at most one commits within 10 minutes. */
+  /**
+   * Deduplicates retries: of a caller's transactions with this id, at most one commits within 10
+   * minutes.
+   */
   idempotencyId?: string | undefined;
   /** The trace that it belongs to. */
   traceparent?: string | undefined;
@@ -123,7 +126,7 @@ export class Initiator implements TransactionAccess {
     try {
       value = await tx.run(work);
     } catch (error) {
-      // Should this fail too, the timeout aborts it.
+      // If the abort fails too, the transaction's timeout aborts it.
       await abort(error);
       this.#acknowledged.push(id);
       throw error;

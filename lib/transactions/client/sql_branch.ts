@@ -156,7 +156,7 @@ export function adaptConnection(given: unknown): SqlConnection {
     query: (text) => driver.query(text),
     release(shouldClose) {
       if (shouldClose && driver.destroy !== undefined) {
-        // By itself, mysql2 would leave the handler waiting for ever for a statement in flight.
+        // Otherwise mysql2 would leave the handler waiting forever for a statement in flight.
         driver.connection?.stream?.destroy(new Error("The database connection is closed"));
         return driver.destroy();
       }

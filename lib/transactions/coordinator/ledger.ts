@@ -19,7 +19,7 @@ export interface Enlistment {
   readonly node: NodeId;
   /** The services whose calls stick to it, starting with the one that was called. */
   readonly services: readonly string[];
-  /** Tells a repeated request from one by a member that has lost the branch. */
+  /** Distinguishes a retried request from one by a member that has lost the branch. */
   readonly nonce: string;
   /** Whether another process on that member can finish what this one has prepared. */
   readonly isLocal: boolean;
@@ -43,7 +43,7 @@ export interface TxRecord {
   readonly decidedAt?: Millis;
   /** The time that it has to reach a decision. */
   readonly timeoutMs: Millis;
-  /** Who has been called. */
+  /** The participants that were called. */
   readonly participants: readonly Enlistment[];
   /** What phase two must finish. */
   readonly branches: readonly PreparedBranch[];

@@ -122,9 +122,12 @@ export class MysqlResource extends SqlResource {
     return row?.id;
   }
 
-  /** KILL looks the connection up again, behind a lock that its participant needs to let go. */
+  /**
+   * KILL looks the connection up again, holding a lock without which the participant cannot release
+   * the branch. So it never hits a connection that has been reused.
+   */
   async #kill(gid: string, holder: unknown): Promise<void> {
-    // It ends by itself, and some versions of MariaDB roll back an interrupted commit. Seeing
+    // Leave a running commit alone: some versions of MariaDB roll back an interrupted one. Seeing
     // another user's statement takes the PROCESS privilege.
     const committing = await this.query(
       `select id from information_schema.processlist where id = ${Number(holder)} ` +

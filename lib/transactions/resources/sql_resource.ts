@@ -12,7 +12,7 @@ import type { Resource } from "../resource_keeper.ts";
 
 /** Connections that a node uses for its own statements in one database. */
 const CONNECTIONS = 4;
-/** Less than a step, so that the master hears which database is silent. */
+/** Shorter than a step's timeout, so that the master learns which database is unresponsive. */
 export const STATEMENT_MS = TX_STEP_MS / 2;
 
 const REPLICA = "the server is a read-only replica: its URL must lead to the primary";
