@@ -1,5 +1,5 @@
-# Looks for what only rare moments show: other seeds each night, and real processes that are harmed for half an hour.
-# What fails prints the command that plays it again.
+# Looks for rare bugs: the simulator with new seeds each night, and half an hour of faults on real
+# processes. A failure prints the command that replays it.
 name: Nightly
 on:
   schedule:

@@ -1,5 +1,5 @@
-# Builds the binaries, tries each where there is a machine for it, and attaches them to the release
-# of a tag. Started by hand it does all but the last. `deno task release` does the same elsewhere.
+# Builds the binaries, smoke-tests those that have a runner, and attaches them to a tag's release.
+# A manual run on a branch attaches nothing. `deno task release` does the same locally.
 name: Release
 on:
   push:
@@ -44,7 +44,7 @@ jobs:
         with:
           name: binaries
           path: dist
-      # What is uploaded loses its permissions.
+      # Artifacts lose their file permissions.
       - run: chmod +x dist/muster-*
       - run: $DENO run --allow-all scripts/package/try_binary.ts dist
   attach:

@@ -1,13 +1,12 @@
 /**
- * The least that calls over TCP can cost here: a length-prefixed JSON echo over `Deno.listen` and
- * `Deno.connect`, with a promise a call and nothing else (no validation, no deadlines, no routing).
- * What Muster's own calls are measured against. As nobody knows beforehand which is the fastest,
- * there are two: `single` has a frame for each call, and a write for each turn of the event loop;
- * `packed` puts up to 16 calls into a frame, and writes as soon as 4 kB wait.
+ * The baseline for Muster's calls: a length-prefixed JSON echo over `Deno.listen` and
+ * `Deno.connect`, with one promise per call and no validation, deadlines or routing. There are two
+ * variants, since either may be faster: `single` sends a frame per call and writes once per event
+ * loop turn; `packed` puts up to 16 calls in a frame, and writes as soon as 4 kB are buffered.
  *
  *     bare_framer.ts single|packed              serves, and prints `ready ADDRESS single|packed`
  *     bare_framer.ts client ADDRESS single|packed
- *                                       reads measurements to make from stdin, one JSON a line
+ *                                       runs the measurements on stdin, one JSON object per line
  *
  * @module
  */

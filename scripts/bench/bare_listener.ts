@@ -1,6 +1,5 @@
 /**
- * The least that a program of this runtime does before it listens: what Muster's start is measured
- * against.
+ * A minimal program that only listens: the baseline for Muster's startup time.
  *
  * @module
  */

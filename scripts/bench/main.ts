@@ -1,9 +1,6 @@
 /**
- * The benchmark: calls between two node processes beside the best of two bare framers,
- * calls through a worker beside the same program on a bare pipe, programs beside supervisord's,
- * calls of a secured cluster beside a plain one, what a node costs at its start and at rest,
- * durable writes beside etcd, and the state on an etcd beside that alone; all of it interleaved in
- * one run. With `--against REV` this tree stands beside another revision of it.
+ * The benchmark. It compares Muster with a baseline in each section, interleaved in one run;
+ * `--help` lists the sections. `--against REV` compares this tree with another revision instead.
  *
  * @module
  */

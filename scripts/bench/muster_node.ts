@@ -1,11 +1,10 @@
 /**
- * The two ends of Muster's own calls in the benchmark: a founder that echoes, and a member that
- * calls it.
+ * Both ends of the call benchmark: a first node that echoes, and a member that calls it.
  *
  *     muster_node.ts server             prints `ready ADDRESS`
  *     muster_node.ts secured-server     prints `ready ADDRESS TOKEN`
  *     muster_node.ts client ADDRESS [TOKEN]
- *                                       reads measurements to make from stdin, one JSON a line
+ *                                       runs the measurements on stdin, one JSON object per line
  *
  * @module
  */

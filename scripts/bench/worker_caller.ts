@@ -1,8 +1,7 @@
 /**
- * Calls one worker, in two ways that the benchmark compares: through a node that serves with it,
- * and over a bare pipe by a loop that does nothing else.
+ * Calls one worker, either through a node that supervises it or over a bare pipe.
  *
- *     worker_caller.ts node|pipe COMMAND…     reads measurements to make from stdin, one JSON a line
+ *     worker_caller.ts node|pipe COMMAND…   runs the measurements on stdin, one JSON object per line
  *
  * @module
  */

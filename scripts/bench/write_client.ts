@@ -1,8 +1,7 @@
 /**
- * The clients of the writes' benchmark, in a process of their own: the same loop for both
- * contenders.
+ * The client process of the write benchmark. It runs the same loop for Muster and etcd.
  *
- *     write_client.ts muster|etcd ADDRESS…     reads measurements to make from stdin, one JSON a line
+ *     write_client.ts muster|etcd ADDRESS…  runs the measurements on stdin, one JSON object per line
  *
  * @module
  */

@@ -1,6 +1,6 @@
 /**
- * Writes the reference of all commands, `docs/reference/cli.md`, from what their help is made of,
- * and their summaries, which the help of all shows without loading them:
+ * Generates the command reference, `docs/reference/cli.md`, from the commands' definitions, and the
+ * summaries that let the main help list commands without loading them:
  *
  *     deno run --allow-read --allow-write scripts/dev/commands.ts
  *

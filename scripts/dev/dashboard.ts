@@ -1,5 +1,5 @@
-// Makes `scripts/deploy/grafana.json` and `alerts.yml`, and the page of all metrics, of the
-// table of metrics: `deno run --allow-read --allow-write scripts/dev/dashboard.ts`.
+// Generates `scripts/deploy/grafana.json`, `alerts.yml` and the metrics reference from the table of
+// metrics: `deno run --allow-read --allow-write scripts/dev/dashboard.ts`.
 import { alertsFile } from "./monitoring/alert_rules.ts";
 import { metricsPage } from "./monitoring/metrics_page.ts";
 import { dashboardFile } from "./monitoring/panels.ts";

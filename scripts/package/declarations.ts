@@ -1,5 +1,5 @@
 /**
- * Puts the types that a door exports into one text, with those that they need and with their docs.
+ * Bundles the types that an entry point exports, with their dependencies and docs, into one file.
  *
  * @module
  */

@@ -1,7 +1,7 @@
 /**
- * Makes the package for JSR: the program and the library as modules of JavaScript, and the types of
- * each of its two doors in one file. The sources would be five times as many files, most of them of
- * no use to who installs it.
+ * Builds the JSR package: the command and the library as JavaScript modules, with one file of types
+ * for each of the two entry points. The sources would be five times as many files, most of them
+ * useless to users.
  *
  * @module
  */

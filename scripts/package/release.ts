@@ -1,6 +1,6 @@
 /**
- * Makes a release by hand, as `.github/workflows/release.yml` does it: builds the binaries, tries
- * the one of this platform, and makes the packages.
+ * Makes a release locally, as `.github/workflows/release.yml` does: builds the binaries,
+ * smoke-tests this platform's, and builds the packages.
  *
  * @module
  */

@@ -1,33 +1,32 @@
 /**
- * Five real processes that are killed, stopped, restarted, cut off from each other or refused, and
- * that leave, come and return, while clients write: no acknowledged write may be lost, and the
- * history that the clients saw must be linearizable.
+ * Five node processes are killed, paused, restarted, partitioned or refused, and leave, join and
+ * rejoin, while clients write. No acknowledged write may be lost, and the clients' history must be
+ * linearizable.
  *
  *     deno run --allow-all scripts/prove/chaos.ts [--minutes 2] [--clients 8] [--seed 1] [--memory] [--history FILE]
  *
- * The nodes have data folders, unless `--memory`: then who is killed is replaced by a new node, and
- * the next harm waits until five vote again. The seed decides what is done to whom, not how the
- * processes take it.
+ * The nodes have data directories, unless `--memory` is given: then a killed node is replaced by a
+ * new one, and the next fault waits until there are five voters again. The seed determines the
+ * faults and their targets, but not the processes' timing.
  *
- * `--history FILE` keeps the history for an outside checker, written as it happens: JSON lines, in
- * the order in which the operations ended, each key a register of its own that is absent (`null`)
- * at first.
+ * `--history FILE` writes the history for an external checker, as JSON lines in order of
+ * completion. Each key is a separate register that is initially absent (`null`).
  *
- * | field       | is                                                                                       |
- * |-------------|------------------------------------------------------------------------------------------|
- * | `client`    | who asked; a client has one operation at a time under way                                |
- * | `op`        | `get`, `put`, `cas` or `delete`                                                          |
- * | `key`       | the register                                                                             |
- * | `value`     | what a `get` saw, what a `put` or `cas` writes; `null`: absent. No value is written twice |
- * | `expected`  | of a `cas`: what has to stand there for it to write; `null`: nothing                     |
- * | `succeeded` | of a `cas`: whether it wrote; of a `delete`: whether there was something. Only if `ok`   |
- * | `ok`        | `true`: done, once, between `start` and `end`. `false`: certainly never done. `null`: unknown: it may have been done at any time from `start` on, also long after `end`, or never |
- * | `start`     | milliseconds, on one clock for all clients                                               |
- * | `end`       | when the answer came, or when the client gave up                                         |
- * | `error`     | why it is not `true`, for people                                                         |
+ * | field       | meaning                                                                         |
+ * |-------------|---------------------------------------------------------------------------------|
+ * | `client`    | the client, which has one operation in flight at a time                         |
+ * | `op`        | `get`, `put`, `cas` or `delete`                                                 |
+ * | `key`       | the register                                                                    |
+ * | `value`     | the value read or written; `null`: absent. No value is written twice            |
+ * | `expected`  | for a `cas`: the expected value; `null`: absent                                 |
+ * | `succeeded` | if `ok`: whether a `cas` wrote, or a `delete` found the key                     |
+ * | `ok`        | `true`: applied once, between `start` and `end`. `false`: never applied. `null`: unknown; it may be applied at any time after `start`, even after `end`, or never |
+ * | `start`     | milliseconds, on one clock for all clients                                      |
+ * | `end`       | when the reply arrived, or the client gave up                                   |
+ * | `error`     | a message, unless `ok` is `true`                                                |
  *
- * `tests/linearizability/checker.ts` judges such a file, too; `scripts/dev/maelstrom/README.md`
- * says how Jepsen's checkers and Porcupine do.
+ * `tests/linearizability/checker.ts` can check such a file. For Jepsen's checkers and Porcupine,
+ * see `scripts/dev/maelstrom/README.md`.
  */
 import { parseAddress, randomBelow, randomBetween, SeededRandom } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";

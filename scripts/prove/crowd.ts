@@ -1,12 +1,12 @@
 /**
- * Starts many nodes, a few a second, on one machine that is too small for them (loopback only):
+ * Starts many nodes, a few per second, on one overloaded machine (loopback only):
  *
  *     deno run --allow-all scripts/prove/crowd.ts [--nodes 50] [--rate 5] [--seconds 60] [--main MAIN]
  *
- * So many seconds after all have joined, or given that up, it prints who came in, what a node
- * costs, and whom the nodes held for dead that run; then it kills one and waits until all others
- * have seen that. `--main` names the program of another version, to compare. It fails when somebody
- * gave up joining, or is dead to others though it runs.
+ * `--seconds` after all have joined or given up, it prints how many joined, the resources per node,
+ * and the running nodes that were declared dead. Then it kills one, and waits until all others have
+ * noticed. `--main` is the program of another version, for comparison. It fails if a node gave up
+ * joining, or is considered dead while it runs.
  */
 import { connectClient } from "./connect_client.ts";
 import { CrowdNode } from "./crowd_node.ts";

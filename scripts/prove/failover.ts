@@ -1,14 +1,14 @@
 /**
- * What it costs real processes on loopback to lose their master, and what stays when too many are
- * lost:
+ * Measures failover with real processes on loopback, and checks what still works without a
+ * majority:
  *
  *     deno run --allow-all scripts/prove/failover.ts [--only PART] [--data]
  *         [--kills 20] [--stops 5] [--cuts 5] [--rest 22] [--gap 10]
  *
- * Parts: kills, stops, cuts, one-after-another, last-two, leaves, majority. `--rest` is the number
- * of seconds before each cut (voters wait less for a master that they heard evenly for 20 s),
- * `--gap` of those between two crashes of the same cluster; `--data`: every node has a data folder,
- * and comes back after a kill. Takes about six minutes. Exits with 1 when a promise is broken.
+ * Parts: kills, stops, cuts, one-after-another, last-two, leaves, majority. `--rest` is the seconds
+ * before each partition (the election timeout drops after 20 s of stable latency), and `--gap` the
+ * seconds between two crashes in one cluster. With `--data` every node has a data directory, and
+ * restarts after a kill. Takes about six minutes. Exits with 1 if a guarantee is violated.
  */
 import { ClusterError } from "../../lib/core/mod.ts";
 import type { ProcessNode } from "../../tests/support/process_cluster.ts";

@@ -1,9 +1,9 @@
 /**
- * How fast five real processes on loopback see each other die, leave, join, stall and come back:
+ * Measures how fast five processes on loopback detect crashes, leaves, joins, stalls and returns:
  *
  *     deno run --allow-all scripts/prove/failure_detection.ts [--kills 20] [--leaves 50] [--joins 20]
  *
- * Each figure is the time until the *last* of the others said so. Takes about three minutes.
+ * Each figure is the time until the *last* other node reported it. Takes about three minutes.
  */
 import { ProcessCluster, type ProcessNode } from "../../tests/support/process_cluster.ts";
 import { flagNumber, row, TABLE_HEAD } from "./table.ts";

@@ -1,11 +1,11 @@
 /**
- * What somebody who may do nothing costs three real nodes under 20 puts a second (loopback only):
+ * Measures how an unauthorized peer affects three nodes under 20 puts a second (loopback only):
  *
  *     deno run --allow-all scripts/prove/hostile.ts [--seconds 20]
  *
- * One node, the master, is attacked in each way for so long: 100 connections a second that are
- * reset while they wait, frames of 1 MiB of every shape that costs something to parse, and 4,096
- * connections at once that say nothing. Promised: no put takes over 0.5 s, and nobody is suspected.
+ * The master gets each of these loads for `--seconds`: 100 connections a second that are reset
+ * while they wait, 1 MiB frames of every shape that is costly to parse, and 4,096 silent
+ * connections at once. No put may take over 0.5 s, and no member may become suspect.
  */
 import { connect } from "node:net";
 import { parseAddress } from "../../lib/core/mod.ts";

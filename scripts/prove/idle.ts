@@ -1,11 +1,10 @@
 /**
- * What idle members cost: processor time, memory and traffic of many real processes (Linux only):
+ * Measures the CPU time, memory and traffic of many idle member processes (Linux only):
  *
  *     deno run --allow-all scripts/prove/idle.ts [--nodes 50] [--seconds 20]
  *
- * Runs with 10 processes, then with as many as were asked for. The traffic is what membership
- * sends: all bytes over loopback, measured once for the machine and divided by the members, so run
- * nothing else.
+ * Runs with 10 processes, then with `--nodes`. The traffic is the machine's total over loopback,
+ * divided by the number of members, so run nothing else meanwhile.
  */
 import { ProcessCluster } from "../../tests/support/process_cluster.ts";
 import { useOf } from "./process_use.ts";

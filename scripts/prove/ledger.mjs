@@ -1,4 +1,4 @@
-/** Notes each call that it serves in a file of its own: it is there still when it was killed. */
+/** A worker that records each call in its own file, which remains after it is killed. */
 import { openSync, writeSync } from "node:fs";
 import process from "node:process";
 import { serve } from "../clients/muster.mjs";

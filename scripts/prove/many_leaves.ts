@@ -1,5 +1,5 @@
 /**
- * Has many processes leave in the same moment, and says how long each took:
+ * Makes many processes leave at once, and prints how long each took:
  *
  *     deno run --allow-all scripts/prove/many_leaves.ts [--nodes 30] [--rounds 3]
  */

@@ -1,11 +1,11 @@
 /**
- * Nodes of this tree and of another version in one cluster, as they are while a cluster is upgraded
- * node by node: joins, calls, keys, locks, elections and leaves, both ways.
+ * Runs nodes of this tree and of another version in one cluster, as during a rolling upgrade, and
+ * checks joins, calls, keys, locks, elections and leaves in both directions.
  *
- *     deno run --allow-all scripts/prove/mixed_versions.ts --other FOLDER [--rounds 3]
+ *     deno run --allow-all scripts/prove/mixed_versions.ts --other DIR [--rounds 3]
  *
- * FOLDER is a checkout of the other version (`git worktree add FOLDER COMMIT`). Exits with 1 when
- * something between the two does not work.
+ * DIR is a checkout of the other version (`git worktree add DIR COMMIT`). Exits with 1 if a check
+ * fails.
  */
 import {
   ProcessCluster,

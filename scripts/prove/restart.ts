@@ -1,7 +1,6 @@
 /**
- * How long a node takes to restart from its folder: with 1,000,000 log entries behind it, covered
- * by snapshots as a running node takes them, and, the worst that a folder can hold, all still to be
- * applied.
+ * Measures how long a node takes to restart from its data directory after 1,000,000 log entries:
+ * with the usual snapshots, and in the worst case, where all must be replayed.
  *
  *     deno run --allow-all scripts/prove/restart.ts [ENTRIES] [KEYS]
  *

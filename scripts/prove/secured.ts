@@ -1,12 +1,12 @@
 /**
- * What a secured cluster promises, on three real processes (loopback only):
+ * Checks the guarantees of a secured cluster, with three processes (loopback only):
  *
  *     deno run --allow-all scripts/prove/secured.ts [--seconds 15] [--rounds 5] [--only PART]
  *
- * Parts: renewals, strangers, links, starts, failovers. Certificates are renewed and their
- * authority is replaced without a failed call; whoever shakes hands, sends garbage or never reads
- * holds up no put and fills no memory; a link costs little; and another master takes over as soon
- * as in a plain cluster. Takes about five minutes. Exits with 1 when a promise is broken.
+ * Parts: renewals, strangers, links, starts, failovers. Certificate renewal and CA rotation fail no
+ * call; peers that flood handshakes, send garbage or never read neither delay puts nor fill memory;
+ * a connection is cheap; and failover is as fast as in an unsecured cluster. Takes about five
+ * minutes. Exits with 1 if a guarantee is violated.
  */
 import tls from "node:tls";
 import { parseAddress } from "../../lib/core/mod.ts";

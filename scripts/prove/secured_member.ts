@@ -1,6 +1,6 @@
 /**
- * A member of a secured cluster in a process of its own, for `secured.ts`: what it is told stands
- * in its argument as JSON, and its first line says where it is.
+ * A member process for `secured.ts`. Its argument is its options as JSON, and its first line of
+ * output has its address.
  */
 import { type Address, parseAddress } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";

@@ -1,10 +1,10 @@
 /**
- * Somebody who does one thing to a secured port until the process is ended, for `secured.ts`:
+ * A peer for `secured.ts`, which keeps one kind of load on a secured port until it is killed:
  *
  *     secured_stranger.ts handshakes | broken | garbage | deaf PORT
  *     secured_stranger.ts busy | paused | idle PORT TOKEN
  *
- * The first four show neither a certificate nor a token.
+ * The first four present neither a certificate nor a token.
  */
 import { connect, type Socket } from "node:net";
 import tls from "node:tls";

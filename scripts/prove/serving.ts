@@ -1,12 +1,11 @@
 /**
- * What a thousand calls a second see of it when workers and members are killed, reloaded and
- * restarted: three members, each with services in Python and JavaScript, and `jq`.
+ * Sends a thousand calls a second while workers and members are killed, reloaded and restarted.
+ * There are three members, each with services in Python, JavaScript and `jq`.
  *
  *     deno run --allow-all scripts/prove/serving.ts [--rate 1000] [--times 5] [--only PART]
  *
- * Parts: nothing, worker, member, master, reload, config, restart. Each worker keeps a list of the
- * calls that it ran: none may stand there twice. Takes two minutes. Exits with 1 when a promise is
- * broken.
+ * Parts: nothing, worker, member, master, reload, config, restart. Workers record the calls that
+ * they run, and none may run twice. Takes two minutes. Exits with 1 if a guarantee is violated.
  */
 import { run } from "../../tests/support/process_cluster.ts";
 import { CallLoad, type LoadReport } from "./call_load.ts";

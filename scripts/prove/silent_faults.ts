@@ -1,5 +1,5 @@
 /**
- * The faults that no peer is told of: a host that vanishes, and one member's link to a database.
+ * Faults that close no connection: a host that vanishes, or one member's link to a database.
  *
  * @module
  */

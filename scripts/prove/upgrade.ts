@@ -1,12 +1,12 @@
 /**
- * Three nodes with folders are upgraded from another version to this one, by the page for
- * operators, and go back again, while programs of both versions use them:
+ * Upgrades three durable nodes from another version to this one as the manual describes, and rolls
+ * them back, while clients of both versions use them:
  *
- *     deno run --allow-all scripts/prove/upgrade.ts --other FOLDER [--rounds 1] [--kill]
+ *     deno run --allow-all scripts/prove/upgrade.ts --other DIR [--rounds 1] [--kill]
  *
- * FOLDER is a checkout of the other version (`git worktree add FOLDER COMMIT`). With `--kill` nodes
- * do not leave in order, and calls may fail then. Exits with 1 when a write was lost or done twice,
- * a watch missed one, a lock was lost, or a request failed.
+ * DIR is a checkout of the other version (`git worktree add DIR COMMIT`). With `--kill` nodes do
+ * not leave gracefully, so calls may fail. Exits with 1 if a write was lost or applied twice, a
+ * watch missed one, a lock was lost, or a request failed.
  */
 import type { ClusterClient, ConnectOptions } from "../../lib/mod.ts";
 import {

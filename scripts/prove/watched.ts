@@ -1,19 +1,19 @@
 /**
- * What it costs a node to be watched by 100 open streams of events and 17 scrapes of its metrics a
- * second (1,000 a minute), while it serves calls.
+ * Measures the cost of monitoring a node that serves calls: 100 open event streams, and 17 metrics
+ * scrapes a second (1,000 a minute).
  *
  *     deno run --allow-all scripts/prove/watched.ts [--rounds N]
  *
- * Two nodes run, and the watchers go from one to the other: a round is both. In each half
+ * Two nodes run, and each is monitored for half of a round. In each half
  *
- * - both nodes are called alike, 20,000 times a second each;
- * - then each has as many calls as it can answer, in turns of a tenth of a second.
+ * - both nodes get 20,000 calls a second;
+ * - then they are saturated with calls, alternating every tenth of a second.
  *
- * What the watched one takes of a processor beyond the other's time for as many calls is what the
- * watchers cost it. A node that needs all of its processor answers fewer calls by that share.
+ * The cost is the monitored node's extra CPU time for the same number of calls. A CPU-bound node
+ * loses that share of its throughput.
  *
- * Whatever else the machine does meets both nodes alike, and so does what makes one of two
- * processes faster. The memory is told after each round: it must not grow for ever.
+ * Swapping the roles cancels out machine noise and differences between the processes. Memory is
+ * printed after each round, and must level off.
  *
  * @module
  */

@@ -1,6 +1,5 @@
 /**
- * A node for `watched.ts`: it shows its page, and serves calls that keep it busier than its
- * callers.
+ * A node for `watched.ts`. It serves the console, and calls that cost it more CPU than its callers.
  *
  *     deno run --allow-net scripts/prove/watched_node.ts [ADDRESS of a member to join]
  *

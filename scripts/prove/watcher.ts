@@ -1,11 +1,11 @@
 /**
- * Watches a node as many people do: 100 streams of events, and a scrape of its metrics 17 times a
- * second (1,000 a minute). `watched.ts` runs it, in a process of its own.
+ * The monitoring load of `watched.ts`: 100 event streams, and 17 metrics scrapes a second (1,000 a
+ * minute).
  *
  *     deno run --allow-net scripts/prove/watcher.ts
  *
- * Each line of its input is the URL of a node to watch from then on; an empty one: none. It says
- * `watching` when it does.
+ * Each input line is the URL of the node to monitor, or empty for none. It prints `watching` once
+ * it has switched.
  *
  * @module
  */

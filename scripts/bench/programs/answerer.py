@@ -1,4 +1,4 @@
-"""Answers with its process id: calls of a node, or connections to a port."""
+"""Replies with its process id, to a node's calls or to connections on a port."""
 import json
 import os
 import socket

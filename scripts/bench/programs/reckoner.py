@@ -1,4 +1,4 @@
-"""Reckons for a few milliseconds for each call; with a number of seconds: for so long, alone."""
+"""Computes for a few milliseconds per call or, given a number of seconds, standalone."""
 import json
 import sys
 import time

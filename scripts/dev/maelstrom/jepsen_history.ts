@@ -1,10 +1,10 @@
 /**
- * Writes a history of Muster's as Jepsen's checkers want it: `README.md` says what to do with that.
+ * Converts a Muster history to the format of Jepsen's checkers; see `README.md`.
  *
- *     deno run --allow-read --allow-write scripts/dev/maelstrom/jepsen_history.ts HISTORY.jsonl FOLDER
+ *     deno run --allow-read --allow-write scripts/dev/maelstrom/jepsen_history.ts HISTORY.jsonl DIR
  *
- * Of registers each gets a file of its own, for Knossos' `cas-register`; transactions on lists get
- * one together, for Elle's `list-append`.
+ * Each register gets its own file, for Knossos' `cas-register`. Transactions on lists share one,
+ * for Elle's `list-append`.
  */
 import type { Json, Millis } from "../../../lib/core/mod.ts";
 

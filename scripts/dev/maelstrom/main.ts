@@ -1,12 +1,12 @@
 #!/usr/bin/env -S deno run --quiet --no-prompt
 /**
- * One node under Maelstrom, Jepsen's workbench: it speaks over standard input and output, and needs
- * no permission at all. `README.md` says how to run it, and without Maelstrom, too.
+ * A node for Maelstrom, Jepsen's workbench. It communicates over standard input and output, and
+ * needs no permissions. `README.md` explains how to run it, with or without Maelstrom.
  *
  *     main.ts [WORKLOAD] [--stale]
  *
- * `WORKLOAD` is the name that Maelstrom has for it (`lin-kv`): it decides what a read without a key
- * means. `--stale` plants a fault that the checkers have to find: registers are read from any copy.
+ * `WORKLOAD` is Maelstrom's name for it (`lin-kv`), and decides what a read without a key means.
+ * `--stale` injects a bug that the checkers must find: registers are read from any replica.
  */
 import { TextLineStream } from "@std/streams/text-line-stream";
 import { ClusterError, DEFAULT_PORT, messageOf } from "../../../lib/core/mod.ts";

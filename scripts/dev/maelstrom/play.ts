@@ -1,11 +1,11 @@
 /**
- * Plays Maelstrom without Maelstrom: nodes in processes of their own, which are cut off from each
- * other again and again while clients ask them, and a judge.
+ * A stand-in for Maelstrom: runs node processes, partitions them repeatedly while clients send
+ * requests, and checks the history.
  *
- *     deno run --allow-all scripts/dev/maelstrom/play.ts [--nodes 5] [--seconds 30] [--seed 1] [--stale] [--history FOLDER]
+ *     deno run --allow-all scripts/dev/maelstrom/play.ts [--nodes 5] [--seconds 30] [--seed 1] [--stale] [--history DIR]
  *
- * `--stale` plants reads of any copy, which the judge has to find. `--history` keeps what the
- * clients saw for other judges: `README.md` says how.
+ * `--stale` injects stale reads, which the checker must find. `--history` saves the history for
+ * other checkers; see `README.md`.
  */
 import { randomBelow, randomBetween, sample, SeededRandom } from "../../../lib/core/mod.ts";
 import type { HistoryLine } from "../../../tests/chaos/workload.ts";

@@ -1,4 +1,4 @@
-// Judges a history of registers, as lines of JSON, with Porcupine: README.md says how.
+// Checks a register history in JSON lines with Porcupine; see README.md.
 package main
 
 import (

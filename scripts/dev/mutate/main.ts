@@ -1,6 +1,6 @@
 /**
- * Plants slips of one point in the program and tells which of them the tests do not see (mutation
- * testing: DeMillo, Lipton and Sayward, "Hints on Test Data Selection", 1978).
+ * Mutation testing: makes small changes (mutants) in the program, and reports those that no test
+ * detects (DeMillo, Lipton and Sayward, "Hints on Test Data Selection", 1978).
  *
  * @module
  */
