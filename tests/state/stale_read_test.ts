@@ -75,7 +75,7 @@ Deno.test("a voter alone after a restart serves stale reads of what it knows is 
   for (const each of [first, second, third]) await each.end();
 });
 
-Deno.test("without a stored commit index, reads wait for a master", async () => {
+Deno.test("without a stored commit index, stale reads fail until there is a master", async () => {
   const all = await threeThatDied();
   const [first, second, third] = all;
   for (const each of all) forgetCommit(each);

@@ -187,7 +187,7 @@ Deno.test("a folder that was only begun, by a process that died at once, is begu
   }
 });
 
-Deno.test("the error names what was lost: entries, the vote, or the identity", async () => {
+Deno.test("the error names what was lost: entries or the identity", async () => {
   const killed = await written("killed");
   const log = killed.get(LOG) as Uint8Array;
   const cut = new Map([...killed, [LOG, log.slice(0, log.length / 2)]] as const);
