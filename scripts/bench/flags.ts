@@ -43,28 +43,28 @@ export interface BenchFlags {
 
 /** What `--help` prints. */
 export const HELP =
-  `Measures Muster beside others, in turns and in one run: ratios carry over from machine to machine, rates do not.
+  `Compares Muster with baselines, interleaved in one run. Ratios carry over between machines; rates do not.
 
 Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--memory] [--json]
-       deno task bench --against REV [the same]
+       deno task bench --against REV [FLAGS]
 
-  calls    calls between two processes, beside the best of two bare framers
-  streams  chunks of one stream, beside calls at 64 in flight
-  workers  calls through one worker in Python, Node and Go, beside the same program on a bare pipe
-  programs what programs that serve cost, and how soon a killed one is back, beside supervisord
-  secured  calls between members of a secured cluster, beside a plain one
-  start    from starting a process to its listening, beside a program that only listens
-  idle     memory of a node that has nothing to do, beside the same
-  writes   durable writes of 1, 64 and 1,000 clients to three members, beside etcd where it is installed
-  engines  writes, watches and rest of a node whose state is on an etcd, beside that etcd alone
-  queues   jobs put and worked on one and three durable members, beside BullMQ where Redis is installed
-  transactions  commits across PostgreSQL and MariaDB, beside the same SQL without a log; failover
+  calls    calls between two processes, against the faster of two minimal TCP echo servers
+  streams  chunks of one stream, against calls at 64 in flight
+  workers  calls through one worker in Python, Node and Go, against the same program on a bare pipe
+  programs the cost of supervised programs and their restart time, against supervisord
+  secured  calls between members of a secured cluster, against an unsecured one
+  start    time until a new process listens, against a program that only listens
+  idle     memory of an idle node, against the same program
+  writes   durable writes of 1, 64 and 1,000 clients to three members, against etcd if it is installed
+  engines  writes, watches and idle load with the etcd backend, against etcd alone
+  queues   jobs enqueued and run on one and three durable members, against BullMQ if Redis is installed
+  transactions  commits across PostgreSQL and MariaDB, against the same SQL without a log; failover
 
-  --only SECTION  only these; several with commas, or several times (default: all)
-  --seconds N     how long each measurement counts (default: 1)
-  --rounds N      how often each is repeated, in turn with the other's; medians are printed (default: 5)
-  --memory        writes to nodes without data folders (and without etcd, which always has one)
-  --against REV   this tree beside that revision of it, in pairs: what changed (calls, start, idle, writes)
+  --only SECTION  run only these sections; comma-separated or repeated (default: all)
+  --seconds N     the duration of each measurement (default: 1)
+  --rounds N      repetitions, alternating with the baseline; medians are printed (default: 5)
+  --memory        writes to nodes without data directories (skips etcd, which always has one)
+  --against REV   compare this tree with that revision, in paired runs (calls, start, idle, writes)
   --json          one JSON document instead of tables
   -h, --help      this text`;
 

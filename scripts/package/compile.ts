@@ -30,7 +30,7 @@ Usage: deno task compile [--all | --target TARGET] [--output DIR]
 
   --all            all six targets (each downloads its runtime once)
   --target TARGET  one of: ${NAMES}
-  --output DIR     where to (default: dist)
+  --output DIR     the output directory (default: dist)
   -h, --help       this text
 
 Environment:

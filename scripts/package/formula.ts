@@ -10,7 +10,7 @@ const HELP = `Writes the Homebrew formula of a release to the standard output.
 
 Usage: deno run --allow-read scripts/package/formula.ts URL [SHA256SUMS]
 
-  URL         the folder that the binaries are downloaded from
+  URL         the base URL of the binaries
   SHA256SUMS  their checksums, as deno task compile writes them (default: dist/SHA256SUMS)`;
 
 /** What Homebrew calls the systems and processors that it knows. */

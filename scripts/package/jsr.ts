@@ -10,11 +10,11 @@ import { readArguments } from "../dev/read_arguments.ts";
 import { TOP } from "./bundle.ts";
 import { buildModules } from "./modules.ts";
 
-const HELP = `Makes the package for JSR, which deno publish sends.
+const HELP = `Builds the JSR package, for deno publish.
 
 Usage: deno task jsr [--output DIR]
 
-  --output DIR  where to: DIR/jsr is made anew (default: dist)
+  --output DIR  the output directory; DIR/jsr is replaced (default: dist)
   -h, --help    this text`;
 
 const NAME = "@muster/muster";

@@ -20,7 +20,7 @@ Usage: deno task npm [--from DIR] [--output DIR] [--prepare]
 
   --prepare     only build dist/bundle, as npm does when it installs from a git URL
   --from DIR    where the binaries are (default: dist)
-  --output DIR  where the packages go, as files that npm install and npm publish take (default: dist/npm)
+  --output DIR  the directory for the tarballs, for npm install or npm publish (default: dist/npm)
   -h, --help    this text`;
 
 /** The scope of the packages; the one that people install is called as it is on JSR. */

@@ -14,18 +14,19 @@ import { readArguments } from "../dev/read_arguments.ts";
 
 const TAG = `v${VERSION}`;
 
-const HELP = `Makes a release of Muster ${VERSION}: binaries, checksums and packages in one folder.
+const HELP =
+  `Makes a release of Muster ${VERSION}: binaries, checksums and packages in one directory.
 
 Usage: deno task release [FLAGS]
 
-  --own         this platform's binary alone, to see how it goes
-  --built       the binaries are there already: deno task compile --all has built them
-  --url URL     where the binaries will be downloaded from: writes the Homebrew formula, too
-  --attach TAG  attaches all of it to the release of ${TAG} at GitHub, by gh, which has to be logged in
-  --output DIR  where to (default: dist)
+  --own         build only this platform's binary, as a trial
+  --built       use the binaries that deno task compile --all has built
+  --url URL     the base URL of the binaries; also writes the Homebrew formula
+  --attach TAG  upload everything to the GitHub release ${TAG}; gh must be logged in
+  --output DIR  the output directory (default: dist)
   -h, --help    this text
 
-Nothing leaves this machine without --attach. What is left to do by hand is said at the end.`;
+Nothing is uploaded without --attach. The remaining manual steps are printed at the end.`;
 
 interface Plan {
   readonly isOwn: boolean;

@@ -180,7 +180,7 @@ class Upgraded implements AsyncDisposable {
 const at = Deno.args.indexOf("--other");
 const folder = at < 0 ? undefined : Deno.args[at + 1];
 if (folder === undefined) {
-  console.error("--other FOLDER: a checkout of the other version is needed");
+  console.error("--other DIR: a checkout of the other version is needed");
   Deno.exit(2);
 }
 const other = new URL(`${folder}/`, `file://${Deno.cwd()}/`).pathname;

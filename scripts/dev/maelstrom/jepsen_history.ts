@@ -152,7 +152,7 @@ export function writeHistories(
 if (import.meta.main) {
   const [history, folder] = Deno.args;
   if (history === undefined || folder === undefined) {
-    console.error("Usage: jepsen_history.ts HISTORY.jsonl FOLDER");
+    console.error("Usage: jepsen_history.ts HISTORY.jsonl DIR");
     Deno.exit(2);
   }
   const lines = Deno.readTextFileSync(history).split("\n").filter((line) => line.trim() !== "");
