@@ -1,6 +1,7 @@
 /**
- * Asks tests about slips, in one program that has all of them: see `withSwitches`. `FolderJudge`
- * starts it in a copy of the tree, tells it by its input what is asked, and reads what it says.
+ * Runs tests against mutants (`slip` in the code), in one program that contains them all: see
+ * `withSwitches`. `FolderJudge` starts it in a copy of the tree, writes requests to its input, and
+ * reads the results.
  *
  * @module
  */
