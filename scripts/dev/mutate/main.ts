@@ -91,7 +91,7 @@ async function mutate(flags: MutateFlags, draw: Draw, journal: Journal): Promise
     if (flags.quick || folders.openFolders().length > 0) return;
     await inCopies(judge.unmeasuredTests(), async (copy, test) => {
       const outcome = await judge.measure(copy, test);
-      if (outcome !== "passed") console.error(`${test} ${outcome} without any slip: not asked`);
+      if (outcome !== "passed") console.error(`${test} ${outcome} without a mutant: skipped`);
     });
     if (judge.unmeasuredTests().length > 0) return;
     await inCopies(judge.openSlips(), async (copy, slip) => {
