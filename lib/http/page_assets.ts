@@ -13,6 +13,7 @@ import libraries from "./page/libraries.js" with { type: "text" };
 import live from "./page/live.js" with { type: "text" };
 import page from "./page/page.js" with { type: "text" };
 import queueActions from "./page/queue_actions.js" with { type: "text" };
+import queueRights from "./page/queue_rights.js" with { type: "text" };
 import store from "./page/store.js" with { type: "text" };
 import topology from "./page/topology.js" with { type: "text" };
 import events from "./page/views/events.js" with { type: "text" };
@@ -54,6 +55,7 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "live.js": live,
   "page.js": page,
   "queue_actions.js": queueActions,
+  "queue_rights.js": queueRights,
   "store.js": store,
   "topology.js": topology,
   "views/events.js": events,

@@ -1,9 +1,13 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { parseAddress } from "../../lib/core/mod.ts";
+import { type JsonObject, parseAddress } from "../../lib/core/mod.ts";
+import { FrameDecoder } from "../../lib/wire/mod.ts";
 
 /** Forwards connections to a node, and can cut one in place of delivering an answer. */
-export async function lossyProxy(target: string): Promise<
+export async function lossyProxy(
+  target: string,
+  onRequest?: (message: JsonObject) => void,
+): Promise<
   AsyncDisposable & {
     address: string;
     dropNext(text: string): Promise<void>;
@@ -18,6 +22,7 @@ export async function lossyProxy(target: string): Promise<
     const node = connect(parseAddress(target));
     const cut = () => [client, node].forEach((socket) => socket.destroy());
     for (const socket of [client, node]) sockets.push(socket.on("error", cut).on("close", cut));
+    if (onRequest !== undefined) client.on("data", decoding(onRequest));
     client.pipe(node).on("data", (chunk) => {
       if (trap === undefined || !chunk.includes(trap.text)) return void client.write(chunk);
       trap.resolve?.();
@@ -35,5 +40,21 @@ export async function lossyProxy(target: string): Promise<
       for (const socket of sockets) socket.destroy();
       await once(server.close(), "close");
     },
+  };
+}
+
+function decoding(onMessage: (message: JsonObject) => void): (chunk: Uint8Array) => void {
+  const decoder = new FrameDecoder();
+  return (chunk) => {
+    while (chunk.length > 0) {
+      const space = decoder.space();
+      const part = chunk.subarray(0, space.length);
+      space.set(part);
+      decoder.filled(part.length);
+      chunk = chunk.subarray(part.length);
+      for (let text; (text = decoder.next()) !== undefined;) {
+        [JSON.parse(text)].flat().forEach(onMessage);
+      }
+    }
   };
 }

@@ -16,8 +16,16 @@
  *
  * @module
  */
-import { assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import type { EnqueuedJob, JobInfo, Json, Node, QueueOptions } from "../../lib/mod.ts";
+import {
+  parseQueueRequest,
+  QUEUE_OPERATIONS,
+  QUEUE_SERVICE,
+  type QueueOp,
+  type QueueRequest,
+  takesRequestId,
+} from "../../lib/queues/protocol/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import type { ClientProgram } from "./client_program.ts";
@@ -25,6 +33,8 @@ import type { LibraryFixture } from "./library_cases.ts";
 import { lossyProxy } from "./lossy_proxy.ts";
 
 const PATIENCE_MS = 30_000;
+/** Only members send `publish`, and only the CLI `migrate`. */
+const NOT_IN_LIBRARIES: readonly QueueOp[] = ["publish", "migrate"];
 
 /** A new queue with a worker of two slots. */
 async function workedQueue(
@@ -91,6 +101,34 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
     ]);
     assertEquals((await failureOf(client.do("enqueue", ["admin", 1]))).code, "QUEUE_NOT_FOUND");
     assertEquals((await failureOf(client.do("work", ["admin", 1, 1]))).code, "QUEUE_NOT_FOUND");
+  },
+
+  async "every operation of the table is sent, valid and safe to repeat"({ node, start }) {
+    const sent: QueueRequest[] = [];
+    await using proxy = await lossyProxy(node.address, ({ service, body }) => {
+      if (service === QUEUE_SERVICE) sent.push(body as QueueRequest);
+    });
+    await using client = start([proxy.address]);
+    const hasSent = (wanted: QueueOp) => sent.some(({ op }) => op === wanted);
+    {
+      await using jobs = await workedQueue({ node, client });
+      await jobs.run("steps");
+      await jobs.run("then");
+      // A library may send settlements with its next take, unless the worker is stopping.
+      await jobs.put("gate");
+      await jobs.atGate(1);
+      await eventually("a heartbeat", () => hasSent("heartbeat"));
+      await jobs.stop();
+    }
+    await node.queue("0-first").create();
+    await client.do("administer", ["recorded", "0-first"]);
+    for (const request of sent.map(parseQueueRequest)) {
+      // The empty put asks what the cluster supports.
+      if (request.op === "put" && request.jobs.length === 0) continue;
+      if (takesRequestId(request)) assert(request.requestId, `${request.op} has no requestId`);
+    }
+    const lacking = Object.keys(QUEUE_OPERATIONS).filter((op) => !hasSent(op as QueueOp));
+    assertEquals(lacking, [...NOT_IN_LIBRARIES]);
   },
 
   async "a job keeps its options and trace, and a full queue refuses more"({ node, client }) {

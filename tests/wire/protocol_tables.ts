@@ -1,3 +1,4 @@
+import { markdownTable, withGenerated } from "../../scripts/dev/markdown_table.ts";
 import { type RegisteredParts, registeredParts } from "../support/registered_parts.ts";
 
 /** The document that holds the tables. */
@@ -28,27 +29,16 @@ export function withTables(document: string, { messages, services }: RegisteredP
       );
   };
   const tables = {
-    messages: table(["messages", "sent by", "taken by"], byPart(messages, ({ type }) => type)),
-    services: table(["service", "called by", "of"], byPart(services, ({ service }) => service)),
+    messages: markdownTable(
+      ["messages", "sent by", "taken by"],
+      byPart(messages, ({ type }) => type),
+    ),
+    services: markdownTable(
+      ["service", "called by", "of"],
+      byPart(services, ({ service }) => service),
+    ),
   };
-  return Object.entries(tables).reduce(
-    (text, [name, lines]) =>
-      text.replace(
-        new RegExp(`(<!-- ${name}, generated -->\n\n)[^]*?(\n\n<!-- end -->)`),
-        (_, begin: string, end: string) => begin + lines + end,
-      ),
-    document,
-  );
-}
-
-function table(head: string[], rows: string[][]): string {
-  const widths = head.map((cell, at) =>
-    Math.max(cell.length, ...rows.map((row) => (row[at] ?? "").length))
-  );
-  const line = (cells: string[]) =>
-    `| ${cells.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join(" | ")} |`;
-  const rule = line(widths.map((width) => "-".repeat(width)));
-  return [line(head), rule, ...rows.map(line)].join("\n");
+  return withGenerated(document, tables);
 }
 
 // `deno run --allow-net --allow-read --allow-write tests/wire/protocol_tables.ts` writes them anew.

@@ -2,12 +2,23 @@
 import { actionButton } from "./actions.js";
 import { post, request, url } from "./api.js";
 import { cli, number, plural } from "./format.js";
+import { RIGHTS } from "./queue_rights.js";
 import { may } from "./store.js";
 
 /** @import { BulkResult, JobInfo } from "../../queues/protocol/mod.ts" */
 
 /** The most jobs that one request may change. */
 const BATCH = 1_000;
+
+/**
+ * Whether the token may run an operation.
+ *
+ * @param {keyof typeof RIGHTS} op
+ * @param {string} [queue]
+ */
+export function mayRun(op, queue) {
+  return RIGHTS[op].some((right) => may(right, right === "consume" ? queue : undefined));
+}
 
 /**
  * @param {string} queue
@@ -18,7 +29,7 @@ export function jobActions(queue, { id, state }) {
     const { count } = await post(url`queues/${queue}/${op}`, { ids: [id] });
     return count > 0 ? `${verb} job ${id}` : `Job ${id} is no longer ${state}`;
   };
-  return (may("operate") || may("consume", queue)) && [
+  return (mayRun("retry", queue) || mayRun("cancel", queue)) && [
     (state === "dead" || state === "delayed") && actionButton({
       label: "Retry",
       command: () => cli("queue", "retry", queue, id),
@@ -35,7 +46,7 @@ export function jobActions(queue, { id, state }) {
         return state === "running" ? `Job ${id} was told to stop` : `Job ${id} is ${state}`;
       },
     }),
-    state === "dead" && may("operate") && actionButton({
+    state === "dead" && mayRun("purge", queue) && actionButton({
       label: "Delete",
       isDestructive: true,
       confirm: `This deletes job ${id}. It cannot be undone.`,
@@ -72,13 +83,13 @@ export function bulkActions(queue, state, total) {
   };
   const jobs = `${plural(total, `${state} job`)} in ${queue}`;
   return total > 0 && ["ready", "delayed", "dead"].includes(state) && [
-    state !== "ready" && (may("operate") || may("consume", queue)) && actionButton({
+    state !== "ready" && mayRun("retry", queue) && actionButton({
       label: "Retry all",
       confirm: `This makes ${jobs} ready to run now.`,
       command: () => cli("queue", "retry", queue, "--state", state),
       run: (_, progress) => inBatches("retry", "Retried", progress),
     }),
-    may("operate") && actionButton({
+    mayRun("purge", queue) && actionButton({
       label: "Purge",
       isDestructive: true,
       confirm: `This deletes ${jobs}. It cannot be undone.`,
@@ -93,8 +104,9 @@ export function bulkActions(queue, state, total) {
  * @param {{ name: string, paused: boolean }} target
  */
 export function pauseButton(kind, { name, paused }) {
-  const [op, label] = paused ? ["resume", "Resume"] : ["pause", "Pause"];
-  return may("operate") && actionButton({
+  const op = paused ? "resume" : "pause";
+  const label = paused ? "Resume" : "Pause";
+  return mayRun(kind === "queue" ? op : `schedule-${op}`, name) && actionButton({
     label,
     command: () => cli(kind, op, name),
     run: () => post(url`${kind}s/${name}/${op}`).then(() => `${label}d ${name}`),

@@ -16,8 +16,7 @@ import {
 } from "../components.js";
 import { bytes, cli, duration, number } from "../format.js";
 import { h, useState } from "../libraries.js";
-import { bulkActions, jobActions, pauseButton } from "../queue_actions.js";
-import { may } from "../store.js";
+import { bulkActions, jobActions, mayRun, pauseButton } from "../queue_actions.js";
 import { queueBadge } from "./queues.js";
 
 /** @import { Query } from "../api.js" */
@@ -41,7 +40,7 @@ export function Queue({ name, tab }) {
   /** @type {Query<History>} */
   const { data: history } = useQuery(url`history?queue=${name}`);
   const state = STATES.find((each) => each === tab) ?? "ready";
-  const finder = may("consume", name) && form(
+  const finder = mayRun("job", name) && form(
     (id) => location.hash = url`queues/${name}/jobs/${id}`,
     h("input", {
       name: "value",
@@ -84,7 +83,7 @@ export function Queue({ name, tab }) {
         "Jobs",
         bulkActions(name, state, queue.counts[state]),
         tabs(queue, state),
-        may("consume", name)
+        mayRun("peek", name)
           ? h(Jobs, { key: state, name, state })
           : box("empty", `Viewing jobs needs the right consume:${name}`),
       ),

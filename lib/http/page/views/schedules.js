@@ -3,8 +3,7 @@ import { post, url, useQuery } from "../api.js";
 import { badge, box, card, hint, link, loaded, table, view, when } from "../components.js";
 import { cli, duration, number, timestamp } from "../format.js";
 import { h } from "../libraries.js";
-import { pauseButton } from "../queue_actions.js";
-import { may } from "../store.js";
+import { mayRun, pauseButton } from "../queue_actions.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { ScheduleInfo } from "../../../queues/protocol/mod.ts" */
@@ -78,7 +77,7 @@ function captioned(content, caption) {
 
 /** @param {ScheduleInfo} schedule */
 function runButton({ name }) {
-  return may("operate") && actionButton({
+  return mayRun("schedule-run") && actionButton({
     label: "Run now",
     command: () => cli("schedule", "run", name),
     run: async () => `Enqueued job ${(await post(url`schedules/${name}/run`)).id}`,
