@@ -1,6 +1,12 @@
 import { reply } from "../core/shapes/mod.ts";
 import { EVENT_OPERATIONS } from "../pubsub/mod.ts";
-import { fields, QUEUE_OPERATIONS, type QueueOperation } from "../queues/protocol/mod.ts";
+import {
+  jobBody,
+  jobWith,
+  QUEUE_OPERATIONS,
+  queueName,
+  type QueueOperation,
+} from "../queues/protocol/mod.ts";
 
 /** What the paths of operations are relative to. */
 export const API = "/api/v1";
@@ -37,7 +43,7 @@ export const QUEUE_ROUTES: readonly Route[] = routesOf(QUEUE_OPERATIONS);
 export const PUT_JOB: Route = routeOf("put-job", {
   ...QUEUE_OPERATIONS.put,
   description: "Enqueues the body as one job: 201, or 200 for a duplicate `id`.",
-  request: fields.job({ queue: fields.name, body: fields.body }),
+  request: jobWith({ queue: queueName, body: jobBody }),
   reply: reply("`{id, duplicate}`; `Location` names the job"),
   http: "POST /queues/:queue/jobs?id&key&priority&delay&at&ttl",
 });

@@ -8,7 +8,7 @@ import {
   string,
   tagged,
 } from "../core/shapes/mod.ts";
-import { fields } from "../queues/protocol/mod.ts";
+import { batch, shortId as name } from "../queues/protocol/mod.ts";
 import type { TxCaller } from "./master_requests.ts";
 import { type HostRequest, MEMBER_SERVICE, type MemberRequest } from "./members.ts";
 import {
@@ -29,7 +29,6 @@ export interface MasterEnvelope extends TxCaller {
   readonly request: TxRequest | HostRequest;
 }
 
-const { batch, id: name } = fields;
 const gid = expect("a branch id", (value) => parseGid(value) !== undefined);
 const resource = expect("a resource name", (value) => value === null || isResourceName(value));
 const decision = oneOf("commit", "abort");

@@ -5,7 +5,16 @@
  *
  * @module
  */
-export * as fields from "./fields.ts";
+export {
+  batch,
+  body as jobBody,
+  EFFECT_FIELDS,
+  id as shortId,
+  job as jobWith,
+  name as queueName,
+  needsOfEffects,
+  result as jobResult,
+} from "./fields.ts";
 export * from "./limits.ts";
 export type * from "./model.ts";
 export * from "./operations.ts";

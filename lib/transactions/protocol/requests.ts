@@ -13,7 +13,14 @@ import {
   string,
   tagged,
 } from "../../core/shapes/mod.ts";
-import { fields } from "../../queues/protocol/mod.ts";
+import {
+  batch,
+  EFFECT_FIELDS,
+  jobResult,
+  needsOfEffects,
+  queueName,
+  shortId,
+} from "../../queues/protocol/mod.ts";
 import { isResourceName, isTransactionId } from "./ids.ts";
 import { DECISION_OPERATIONS, TX_TIMEOUT_MAX_MS, TX_TIMEOUT_MIN_MS } from "./limits.ts";
 import type { AbortReason, TxDetails, TxEffects, TxOutcome, TxSummary } from "./model.ts";
@@ -23,11 +30,10 @@ export const TX_SERVICE = "muster.tx";
 /** The service by which a node sends a `BranchRequest` to one of its participants. */
 export const BRANCH_SERVICE = "muster.branch";
 
-const { batch, EFFECT_FIELDS, needsOfEffects } = fields;
 const id = expect("a transaction id, as muster tx list prints it", isTransactionId);
 const effects: Shape<TxEffects> = object({}, {
   ...EFFECT_FIELDS,
-  done: batch(object({ queue: fields.name, token: fields.id }, { result: fields.result })),
+  done: batch(object({ queue: queueName, token: shortId }, { result: jobResult })),
 });
 const outcome = reply<TxOutcome>("an outcome");
 
@@ -41,7 +47,7 @@ export const TX_OPERATIONS = {
     description: "Starts a transaction.",
     request: object({}, {
       timeoutMs: integer(TX_TIMEOUT_MIN_MS, TX_TIMEOUT_MAX_MS),
-      idempotencyId: fields.id as Shape<string | undefined>,
+      idempotencyId: shortId as Shape<string | undefined>,
       acknowledged: batch(id),
     }),
     // `tx` is `null` if a transaction with that `idempotencyId` has committed.
