@@ -60,7 +60,7 @@ const NAMED_MODES: Values = {
 };
 
 /** The weakest mode that each value allows, by option. */
-const MODE_OPTIONS: ReadonlyMap<string, Values> = new Map(Object.entries({
+const MODE_OPTIONS: ReadonlyMap<string, Values> = new Map(Object.entries<Values>({
   sslmode: NAMED_MODES,
   ssl: { ...NAMED_MODES, ...flag("require", "disable") },
   tls: { ...NAMED_MODES, ...flag("verify-full", "disable") },
