@@ -46,6 +46,14 @@ Deno.test("what a handler returns or throws settles its job", async () => {
   }
 });
 
+Deno.test("a checkpoint that is too large is refused with its code, and never sent", async () => {
+  const { engine, job } = await run(forever);
+  assertEquals([await outcomeOf(job.save("x".repeat(RESULT_BYTES))), engine.ops], [
+    "TOO_LARGE",
+    [],
+  ]);
+});
+
 Deno.test("a handler that settles its own job does so once, whatever it returns", async () => {
   const cases: [(job: Job) => Promise<void>, object][] = [
     [(job) => job.done(), { action: "done", result: null }],
@@ -132,6 +140,7 @@ Deno.test("a step runs unless an earlier attempt saved it, and one that throws d
   assertEquals(await outcomeOf(refused), "NOT_HELD");
   engine.client.stop();
   assertEquals(await outcomeOf(job.step("d", () => 7)), "SHUTTING_DOWN");
+  assertEquals(job.signal.reason?.code, "SHUTTING_DOWN", "a signal that is first read afterwards");
 });
 
 Deno.test("a failed attempt waits a while for its other steps to be saved", async () => {

@@ -11,13 +11,18 @@ async function start(concurrency = 1, leaseMs?: number) {
   const engine = new ScriptedEngine();
   const jobs: Job[] = [];
   const ends: ((result: unknown) => void)[] = [];
-  const handler = (job: Job) => (jobs.push(job), new Promise((resolve) => ends.push(resolve)));
+  const reasons: (string | undefined)[] = [];
+  const handler = (job: Job) => {
+    const [at, { signal }] = [jobs.push(job) - 1, job];
+    signal.addEventListener("abort", () => reasons[at] = signal.reason.code);
+    return new Promise((resolve) => ends.push(resolve));
+  };
   const worker = await engine.work(handler, { concurrency }, leaseMs);
   const finish = (tokens: number[], result?: unknown) => {
     for (const token of tokens) ends[token - 1]!(result);
     return settled();
   };
-  const aborts = () => jobs.map(({ signal }) => signal.reason?.code);
+  const aborts = () => jobs.map((_, at) => reasons[at]);
   return { engine, worker, jobs, finish, aborts };
 }
 
@@ -29,6 +34,7 @@ Deno.test("a worker takes jobs for its free slots, and settles with the next tak
   await finish([1, 2]);
   const settle = [done("1"), done("2")];
   assertEquals(await engine.deliver(1), { ...take, cursor: 2, max: 2, settle, waitMs: 0 });
+  assertEquals([...engine.calls][0]?.caller.timeoutMs, 15_000, "a poll has its wait in addition");
   assertEquals(await engine.deliver(0), { ...take, cursor: 3, max: 1, settle: [], waitMs: 5_000 });
   assertEquals([engine.ops, engine.errors], [["take"], []]);
 });
@@ -236,4 +242,23 @@ Deno.test("work checks its arguments, and runs one job at a time by default", as
   }
   await engine.work(() => {});
   assertEquals((await engine.deliver(0))["max"], 1);
+});
+
+Deno.test("a single refused settlement is reported, and closed sessions are forgotten", async () => {
+  const { engine, worker, finish } = await start();
+  await engine.deliver(1);
+  await finish([1]);
+  await engine.answer("take", { jobs: [], cursor: 1, refused: { 1: { code: "NOT_HELD" } } });
+  assertEquals(engine.errors, ["NOT_HELD"]);
+  void worker.close();
+  await engine.answer("close");
+  assertEquals([await outcomeOf(worker.close()), engine.clock.due], [undefined, []]);
+});
+
+Deno.test("with onError, a worker that stops causes no unhandled rejection", async () => {
+  const engine = new ScriptedEngine();
+  await engine.work(() => {});
+  await (await engine.next("take")).fail("FORBIDDEN");
+  await engine.answer("close");
+  assertEquals(engine.errors, ["FORBIDDEN"]);
 });

@@ -83,7 +83,6 @@ Deno.test("a job makes room for one successor, even in a queue that is over its 
 Deno.test("queues, schedules, consumers, jobs and request ids are limited in the cluster", () => {
   const table = new Table({ topics: ["t"] });
   const { catalog, queue } = table;
-  catalog.record.next = MAX_JOBS;
   const jobs = [{ payload: "{}" }];
   const requests = catalog.requests.rows;
   const cases: [object, number, string, (n: number) => object, string][] = [
@@ -104,6 +103,7 @@ Deno.test("queues, schedules, consumers, jobs and request ids are limited in the
   for (const [collection, limit, name, fields, code] of cases) {
     const codes = [0, 1].map((room) => {
       setSize(collection, limit - room);
+      catalog.record.next = MAX_JOBS + 1 - room;
       return table.apply(name, fields(room)).code;
     });
     assertEquals(codes, [code, undefined], name);

@@ -1,5 +1,10 @@
 import { assert, assertEquals } from "@std/assert";
-import { BATCH_JOBS, JOB_BATCH_BYTES, MAX_LOSSES } from "../../../lib/queues/protocol/mod.ts";
+import {
+  BATCH_JOBS,
+  JOB_BATCH_BYTES,
+  JOB_ERROR_CHARACTERS,
+  MAX_LOSSES,
+} from "../../../lib/queues/protocol/mod.ts";
 import { START, Table } from "./table.ts";
 
 Deno.test("backoff doubles up to its limit, with a jitter of 20 %", () => {
@@ -237,7 +242,8 @@ Deno.test("a queue counts the jobs that could be delivered, and finds the oldest
   assertEquals([jobs.deliverable(1), jobs.deliverable(9)], [1, 3]);
   table.apply("cancel", { id: plain });
   assertEquals(jobs.oldestReady(), START + 1);
-  table.take(9);
+  table.pass(5);
+  assertEquals(table.take(9).ids.map((id) => table.job(id)?.at), [table.now, table.now]);
   assertEquals([jobs.deliverable(9), jobs.oldestReady()], [0, START + 2]);
 });
 
@@ -254,4 +260,18 @@ Deno.test("a batch of delayed jobs takes those of one key in their order", () =>
   assertEquals(first(1), [3]);
   table.run("release", { delayMs: 70 });
   assertEquals(first(1), [1]);
+  table.apply("create", { queue: "to" });
+  table.apply("move", { to: "to", state: "delayed" });
+  assertEquals(table.catalog.queues.get("to")?.jobs.firstInKeyOrder("delayed", 3), [1, 5, 3]);
+});
+
+Deno.test("a job keeps the start of its last error, while it waits and when it is dead", () => {
+  const table = new Table({ attempts: 3, backoffMs: 0 });
+  const [id] = table.put({});
+  const errors = [undefined, "x".repeat(9_000), "last"].map((error) => {
+    table.run("fail", { error });
+    return JSON.parse(table.state.blobs.read(table.job(id)!.history!.error)!);
+  });
+  assertEquals(errors, ["The handler failed", "x".repeat(JOB_ERROR_CHARACTERS), "last"]);
+  assertEquals([table.job(id)?.history?.reason, table.state.blobs.count], ["failures", 2]);
 });
