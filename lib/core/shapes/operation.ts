@@ -45,9 +45,15 @@ export interface ServiceOperation<Request = unknown, Reply = unknown> {
   readonly audited?: true;
 }
 
+/** An intersection as one object type, which editors show by its fields. */
+export type Flat<Value> = { [Name in keyof Value]: Value[Name] } & NonNullable<unknown>;
+
 /** For each operation of a table, the pair of its arguments and its reply. */
 export type Signatures<Table extends Record<string, ServiceOperation>> = {
-  [Op in keyof Table]: [TypeOf<Table[Op]["request"]>, NonNullable<Table[Op]["reply"]["type"]>[0]];
+  [Op in keyof Table]: [
+    Flat<TypeOf<Table[Op]["request"]>>,
+    NonNullable<Table[Op]["reply"]["type"]>[0],
+  ];
 };
 
 /** Declares an operation, and infers its types. */
