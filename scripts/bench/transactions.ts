@@ -1,9 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { SqlPool } from "../../lib/core/mod.ts";
 import { openSqlPool } from "../../lib/io/databases/mod.ts";
+import { systemPorts } from "../../lib/io/mod.ts";
 import type { CallOptions, ClusterClient } from "../../lib/mod.ts";
 import { SqlBranch } from "../../lib/transactions/client/sql_branch.ts";
-import { branchId, tailOf } from "../../lib/transactions/protocol/mod.ts";
+import { branchId, tailOf, TX_TIMEOUT_MS } from "../../lib/transactions/protocol/mod.ts";
 import { DatabaseServer, needing } from "../../tests/support/database_server.ts";
 import { killProcess } from "../../tests/support/kill_process.ts";
 import { DurableCluster, type Launcher } from "../prove/durable_cluster.ts";
@@ -98,14 +99,15 @@ function throughMuster(client: ClusterClient, options: CallOptions = {}): Transf
 }
 
 function bare(pools: readonly SqlPool[]): Transfer {
+  const { clock } = systemPorts();
   return async (row) => {
     const gid = branchId(`baseline-baseline-${tailOf(crypto.randomUUID(), 12)}`, 0);
     const branches: SqlBranch[] = [];
     for (const pool of pools) {
       const connection = await pool.connect();
-      const branch = new SqlBranch(gid, connection);
+      const branch = new SqlBranch(clock, gid, connection);
       branches.push(branch);
-      await branch.begin();
+      await branch.begin(TX_TIMEOUT_MS);
       await connection.query(update(row));
     }
     await Promise.all(branches.map((branch) => branch.prepare()));

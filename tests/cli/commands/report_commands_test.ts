@@ -173,9 +173,10 @@ Deno.test("tokens are listed with their purpose and expiry", async () => {
     [[], undefined],
   ];
   for (const [args, wish] of wishes) {
-    const run = await runWith(["token", "create", ...args], telling({}, { token: "secret" }));
+    const reply = { token: "secret", roles: { client: ["see"], operator: ["operate"] } };
+    const run = await runWith(["token", "create", ...args], telling({}, reply));
     assertEquals([run.code, run.out], wish === undefined ? [2, ""] : [0, "secret"], `${args}`);
-    const [call] = run.asked;
+    const call = run.asked.at(-1);
     const body = wish === undefined ? undefined : { op: "token-create", ...wish, note: "" };
     assertEquals(call?.["body"] as object | undefined, body);
   }
