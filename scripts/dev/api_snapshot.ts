@@ -59,7 +59,7 @@ const main = await mainOf(commit);
 const entry = main.replace(/main\.ts$/, "lib/mod.ts");
 const values = await import(entry);
 await Deno.writeTextFile(
-  new URL(`../tests/releases/api_${commit}.ts`, import.meta.url),
+  new URL(`../../tests/releases/api_${commit}.ts`, import.meta.url),
   `// The public API of release ${commit}, written by scripts/dev/api_snapshot.ts.
 import type * as api from "../../lib/mod.ts";
 
