@@ -140,7 +140,8 @@ export class TopicBindings implements EventStore {
     const events = publication.events.slice(stored);
     const byTopic = Map.groupBy(events, ({ topic }) => topic);
     if (error.code !== "QUEUE_FULL" || byTopic.size === 1) return this.#lose(events, error);
-    // A full queue must not cost the events on topics that it is not bound to.
+    // A full queue must not cost the events on topics that it is not bound to. That holds even in
+    // doubt, as after every failover, at the small risk that the lost attempt stores them too.
     await Promise.all(
       byTopic.values().map((events) => this.#storeOrCount({ ...publication, events })),
     );
@@ -198,7 +199,10 @@ export class TopicBindings implements EventStore {
   }
 }
 
-/** Whether fewer events might be stored, and no earlier attempt can still store them all. */
+/**
+ * Whether to resend the events in parts, under new request ids. `TOO_LARGE` counts even in doubt:
+ * the lost attempt was too large as well, unless a binding was added meanwhile.
+ */
 function lacksRoom(error: ClusterError): boolean {
   const { code } = error;
   return code === "TOO_LARGE" || (["QUEUE_FULL", "NO_SPACE"].includes(code) && !isInDoubt(error));
