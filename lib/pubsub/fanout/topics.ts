@@ -1,4 +1,5 @@
 import { ClusterError, type Need } from "../../core/mod.ts";
+import { type Shape, shape } from "../../core/shapes/mod.ts";
 import { TOPIC_CHARACTERS, TOPIC_TOKENS } from "./limits.ts";
 
 /** The prefix of the private topic on which one client is notified. No pattern matches it. */
@@ -19,6 +20,11 @@ export function checkName(kind: NameKind, name: unknown): asserts name is string
   if (fault === undefined) return;
   const shown = typeof name === "string" ? ` ${JSON.stringify(name.slice(0, 140))}` : "";
   throw new ClusterError("BAD_REQUEST", `Invalid ${kind}${shown}: ${fault}`);
+}
+
+/** {@linkcode checkName} for a field of a request. */
+export function nameShape(kind: NameKind): Shape<string> {
+  return shape({ type: "string" }, (value) => checkName(kind, value));
 }
 
 function faultOf(kind: NameKind, name: string): string | undefined {

@@ -24,7 +24,7 @@ import {
   string,
   tagged,
 } from "../../core/shapes/mod.ts";
-import { checkName } from "../../pubsub/fanout/mod.ts";
+import { nameShape } from "../../pubsub/fanout/mod.ts";
 import { type Compare, needOfOperation, needOfReading } from "../../state/store/mod.ts";
 import {
   BATCH_JOBS,
@@ -91,7 +91,6 @@ export const result: Shape<Json> = json(RESULT_BYTES);
 export const limit: Shape<number> = integer(1, BATCH_JOBS);
 const duration = integer(0, MAX_DELAY_MS);
 const priority = integer(0, 9);
-const pattern = shape<string>({ type: "string" }, (value) => checkName("pattern", value));
 const queue = name;
 const token = id;
 
@@ -111,7 +110,7 @@ export const options: Shape<Partial<QueueOptions>> = object(
     concurrency: nullable(integer(1, 1_000_000)),
     rate: nullable(object({ limit: integer(1, 1e9), perMs: integer(1, MAX_DELAY_MS) })),
     to: nullable(service),
-    topics: nullable(array(pattern, QUEUE_TOPICS)),
+    topics: nullable(array(nameShape("pattern"), QUEUE_TOPICS)),
     transactional: boolean,
     maxJobs: integer(1),
     maxBytes: integer(1),

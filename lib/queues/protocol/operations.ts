@@ -9,11 +9,10 @@ import {
   reply,
   type RightsRule,
   type ServiceOperation,
-  shape,
   type Signatures,
   string,
 } from "../../core/shapes/mod.ts";
-import { checkName, needToPublish, needToSubscribe } from "../../pubsub/fanout/mod.ts";
+import { nameShape, needToPublish, needToSubscribe } from "../../pubsub/fanout/mod.ts";
 import {
   batch,
   body,
@@ -67,7 +66,7 @@ function operation<Request, Reply>(row: QueueOperation<Request, Reply>): typeof 
 
 const queue = name;
 const waitMs = integer(0, MAX_WAIT_MS);
-const topic = shape<string>({ type: "string" }, (value) => checkName("topic", value));
+const topic = nameShape("topic");
 const traceparent = matching(
   "a W3C traceparent",
   /^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/,
