@@ -54,7 +54,8 @@ function describe(route: Route): object {
       : asJson({ type: "object" }),
   };
   return {
-    operationId: op,
+    // Clients make a method name of it, and some cannot find one with a dash.
+    operationId: op.replace(/-\w/g, (dashed) => dashed.slice(1).toUpperCase()),
     summary: operation.description,
     description: `Rights in a secured cluster: ${describeRights(operation)}.`,
     parameters: [

@@ -1,5 +1,5 @@
 import { Validator } from "@seriousme/openapi-schema-validator";
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { ROUTES } from "../../lib/http/operation_routes.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
@@ -24,6 +24,7 @@ Deno.test("the OpenAPI document is valid, and its schemas agree with the node", 
   for (const item of Object.values(document.paths)) {
     for (const { operationId, parameters, requestBody } of Object.values(item as object)) {
       ids.push(operationId);
+      assertMatch(operationId, /^[a-z]+$/i);
       for (const { schema } of parameters) ajv.compile(schema);
       if (requestBody) ajv.compile(requestBody.content["application/json"].schema);
     }
