@@ -1,4 +1,4 @@
-import type { Action, Need } from "../../core/mod.ts";
+import type { Need } from "../../core/mod.ts";
 import type { Operation } from "./command.ts";
 import { lockOf } from "./lock_table.ts";
 
@@ -21,14 +21,12 @@ export function needOfOperation(operation: Operation): Need {
     case "put":
       return { action: "write", name: operation.key };
     case "delete":
-      return selected("write", operation);
+      return operation.key === undefined
+        ? { action: "write", name: operation.prefix ?? "", isPrefix: true }
+        : { action: "write", name: operation.key };
     case "get":
       return needOfReading(operation.key);
     case "list":
       return needOfReading(operation.prefix, true);
   }
-}
-
-function selected(action: Action, { key, prefix }: { key?: string; prefix?: string }) {
-  return key === undefined ? { action, name: prefix ?? "", isPrefix: true } : { action, name: key };
 }
