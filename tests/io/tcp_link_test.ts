@@ -166,10 +166,17 @@ Deno.test("a queue at its hard limit breaks the link, with the reason", async ()
   bare.close();
 });
 
+/** Keeps the link full: the kernel's buffers can grow, and take what was queued. */
+function fillUntilDropped(link: Link, recorder: Recorder): Promise<void> {
+  return until(() => {
+    if (link.isWritable) link.send({ type: "a", body: "x".repeat(100_000) });
+    return recorder.isOver;
+  }, "the stall is seen");
+}
+
 Deno.test("a peer that never reads is dropped when a write stalls", async () => {
   const { link, recorder, bare } = await openBare({ writeStallMs: 50 });
-  await until(() => !link.send({ type: "a", body: "x".repeat(100_000) }), "the high-water mark");
-  await until(() => recorder.isOver, "the stall is seen");
+  await fillUntilDropped(link, recorder);
   assertEquals(recorder.failures, [
     { kind: "timeout", message: "The other side did not read for 50 ms" },
   ]);
@@ -197,8 +204,7 @@ Deno.test("a peer that never reads is given up too after all links before it wer
     await until(() => links.length > round, "the connection is accepted");
     const link = links[round] as Link;
     const recorder = new Recorder(link);
-    await until(() => !link.send({ type: "a", body: "x".repeat(100_000) }), "the high-water mark");
-    await until(() => recorder.isOver, `the stall of link ${round + 1} is seen`);
+    await fillUntilDropped(link, recorder);
     assertEquals(recorder.failures.map(({ kind }) => kind), ["timeout"]);
     bare.close();
   }
@@ -218,11 +224,7 @@ Deno.test("only the link that does not read is dropped, not others of the same n
   };
   const idle = await connect();
   const stuck = await connect();
-  await until(
-    () => !stuck.link.send({ type: "a", body: "x".repeat(100_000) }),
-    "the high-water mark",
-  );
-  await until(() => stuck.recorder.isOver, "the stall is seen");
+  await fillUntilDropped(stuck.link, stuck.recorder);
   assertEquals(idle.recorder.failures, []);
   idle.link.send({ type: "still here" });
   idle.link.close();
