@@ -103,7 +103,14 @@ Deno.test("an endless stream holds up a withdrawal for 30 s only", () => {
     capabilities: ["streams"],
   } as const;
   const connection = new Connection(new FakeLink(), peer, { message() {}, closed() {} });
-  const offerer = { connection, concurrency: 1, running: 0, settled: new Set<() => void>() };
+  const offerer = {
+    connection,
+    concurrency: 1,
+    running: 0,
+    settled: new Set<() => void>(),
+    isPassedOver: false,
+    isHeld: false,
+  };
   const pool = new OfferPool("tail", clock, new ConnectionCalls(clock));
   const context = new ServedCall("tail", undefined, 1e11, null);
   const pipe = context.pipe = new Pipe();
