@@ -3,12 +3,15 @@ import type { DatabaseServer } from "../../tests/support/database_server.ts";
 
 const POLL_MS = 250;
 
-/** Each transaction that holds or awaits a lock, prepared or not, with what it is doing. */
+/**
+ * Each transaction that holds or awaits a lock, prepared or not, with what it is doing. A bare
+ * BEGIN, which psycopg sends on its own, locks only its own virtual id and blocks nobody.
+ */
 const TRANSACTIONS = {
   postgres: `select distinct coalesce(transactionid::text, virtualtransaction) as id,
       concat_ws(' ', client_addr, state, left(query, 80)) as activity
     from pg_locks left join pg_stat_activity using (pid)
-    where pid is null or usename = 'app'`,
+    where (pid is null or usename = 'app') and locktype <> 'virtualxid'`,
   mariadb: `select trx_id as id, concat_ws(' ', host, trx_state, trx_query) as activity
     from information_schema.innodb_trx
     left join information_schema.processlist on processlist.id = trx_mysql_thread_id
