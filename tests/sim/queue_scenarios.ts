@@ -69,7 +69,10 @@ class QueueWorld {
   async startWorker(host: number) {
     const { client, process } = await this.#connect(host);
     this.workers.set(host, process);
-    client.queue<number>("jobs").work((job) => this.#run(job, process), { concurrency: 3 });
+    client.queue<number>("jobs").work((job) => this.#run(job, process), {
+      concurrency: 3,
+      onFailure() {},
+    });
   }
 
   run(leastMs: number, mostMs: number) {
