@@ -122,6 +122,8 @@ export const LEASE_MAX_MS = 86_400_000;
 
 // ---- command line ----
 
+/** Bytes of a `.env` file, also after expansion: about what a system lets a process inherit. */
+export const ENV_FILE_BYTES = 1_048_576;
 /** Milliseconds per dial when a command fails over: shorter than usual, as other members remain. */
 export const REDIAL_MS = 1_000;
 /**

@@ -21,6 +21,7 @@
  * | permissions                                 | `access.ts`                       |
  * | protocol extensions                         | `capabilities.ts`                 |
  * | JSON validation and pointers                | `json.ts`, `json_fault.ts`, `json_pointer.ts` |
+ * | parsing `.env` files                        | `env_file.ts`                     |
  * | strings; parsing and formatting times       | `text.ts`, `time_text.ts`         |
  * | collections                                 | `heap.ts`, `id_set.ts`, `lru.ts`, `renewed_map.ts` |
  * | rate limits and rolling counts              | `rate_limit.ts`, `rolling_counts.ts` |
@@ -41,6 +42,7 @@ export * from "./data_format.ts";
 export * from "./doubt.ts";
 export * from "./encoded_json.ts";
 export * from "./ending.ts";
+export * from "./env_file.ts";
 export * from "./errors.ts";
 export * from "./find_member.ts";
 export * from "./heap.ts";

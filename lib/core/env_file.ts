@@ -1,0 +1,118 @@
+import { ENV_FILE_BYTES } from "./limits.ts";
+
+/** Blank space and comment lines. */
+const SKIPPED = /\s+|#[^\n]*/y;
+const ASSIGNMENT = /(?:export[ \t]+)?([A-Za-z_][\w.-]*)[ \t]*=/y;
+/** A backslash in double quotes, or `${NAME}`. An opening `${` alone matches too, to be refused. */
+const SUBSTITUTION = /\\([^])|\$\{(?:([A-Za-z_][\w.-]*)\})?/g;
+const ESCAPES: Readonly<Record<string, string>> = {
+  n: "\n",
+  r: "\r",
+  t: "\t",
+  '"': '"',
+  "\\": "\\",
+  $: "$",
+  "\n": "",
+};
+
+/**
+ * Parses a `.env` file: `NAME=value` lines, with optional `export`, and `#` comments. Quoted values
+ * may span lines. Single quotes and backticks keep their contents as written, and double quotes
+ * have escapes. Outside of the former, `${NAME}` is an earlier variable of the file. The last
+ * assignment to a name wins.
+ *
+ * `parseEnv` of `node:util` is not used: it silently skips bad lines and cuts `a#b` to `a`.
+ *
+ * @param content the file in UTF-8, or in UTF-16 with a byte order mark, as PowerShell writes it.
+ * @throws {SyntaxError} starting with `line N:` if a line is at fault. It never quotes the file.
+ */
+export function parseEnvFile(content: Uint8Array | string): Record<string, string> {
+  if (content.length > ENV_FILE_BYTES) throw tooLarge();
+  const decoded = typeof content === "string" ? content : decode(content);
+  const text = decoded.replace(/\r\n?/g, "\n");
+  const fault = (at: number, why: string) =>
+    new SyntaxError(`line ${text.slice(0, at).split("\n").length}: ${why}`);
+  const unreadable = text.search(/[\0\ufffd]/);
+  if (unreadable !== -1) throw fault(unreadable, "not valid text; save the file as UTF-8");
+
+  const variables = new Map<string, string>();
+  let size = text.length;
+  /** `start` is the value's position in the text. */
+  const substitute = (value: string, start: number, hasEscapes: boolean) =>
+    value.replace(SUBSTITUTION, (all, escaped?: string, name?: string, offset = 0) => {
+      if (escaped !== undefined) return (hasEscapes ? ESCAPES[escaped] : undefined) ?? all;
+      const earlier = variables.get(name ?? "");
+      if (earlier === undefined) {
+        const advice = "put the value in single quotes to keep it as written";
+        throw fault(start + offset, `\${...} must name a variable set above; ${advice}`);
+      }
+      if ((size += earlier.length) > ENV_FILE_BYTES) throw tooLarge();
+      return earlier;
+    });
+
+  for (let at = 0; at < text.length;) {
+    const skipped = matchAt(SKIPPED, text, at);
+    if (skipped !== null) {
+      at += skipped[0].length;
+      continue;
+    }
+    const [assignment, name] = matchAt(ASSIGNMENT, text, at) ?? [];
+    if (assignment === undefined || name === undefined) {
+      throw fault(at, "expected NAME=value; a value with several lines needs quotes");
+    }
+    at += assignment.length;
+    const rest = restOfLine(text, at);
+    const open = at + rest.length - rest.trimStart().length;
+    const quote = text.charAt(open);
+    if (/[“‘]/.test(quote)) throw fault(at, "the value starts with a curly quote; use \" or '");
+    if (!/["'`]/.test(quote)) {
+      variables.set(name, substitute(withoutComment(rest), at, false));
+      at += rest.length;
+      continue;
+    }
+    const close = closingQuote(text, open);
+    if (close === -1) throw fault(at, "the quote is never closed");
+    const after = restOfLine(text, close + 1);
+    if (!/^\s*(?:#|$)/.test(after)) {
+      throw fault(at, "text follows the closing quote; is a quote missing, or one too many?");
+    }
+    const quoted = text.slice(open + 1, close);
+    variables.set(name, quote === '"' ? substitute(quoted, open + 1, true) : quoted);
+    at = close + 1 + after.length;
+  }
+  return Object.fromEntries(variables);
+}
+
+function decode(bytes: Uint8Array): string {
+  const mark = String(bytes.subarray(0, 2));
+  const encoding = mark === "255,254" ? "utf-16le" : mark === "254,255" ? "utf-16be" : "utf-8";
+  return new TextDecoder(encoding).decode(bytes);
+}
+
+function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | null {
+  pattern.lastIndex = at;
+  return pattern.exec(text);
+}
+
+function restOfLine(text: string, at: number): string {
+  const end = text.indexOf("\n", at);
+  return text.slice(at, end === -1 ? undefined : end);
+}
+
+/** As in a shell, `#` starts a comment only after a space, so passwords and URLs keep theirs. */
+function withoutComment(line: string): string {
+  const comment = line.search(/\s#/);
+  return (comment === -1 ? line : line.slice(0, comment)).trim();
+}
+
+function closingQuote(text: string, open: number): number {
+  for (let at = open + 1; at < text.length; at++) {
+    if (text[at] === text[open]) return at;
+    if (text[at] === "\\" && text[open] === '"') at++;
+  }
+  return -1;
+}
+
+function tooLarge(): SyntaxError {
+  return new SyntaxError(`larger than ${ENV_FILE_BYTES / 2 ** 20} MiB`);
+}
