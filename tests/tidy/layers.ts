@@ -88,7 +88,8 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   services: [...SERVICES, "services/routing"],
   security: [...SERVICES, "security/rules"],
   middleware: [...MEMBERSHIP, "pubsub", "pubsub/fanout"],
-  workers: [...CAPABILITY, "middleware", "workers/supervision"],
+  web: ["core"],
+  workers: [...CAPABILITY, "middleware", "web", "workers/supervision"],
   pubsub: [...CAPABILITY, "pubsub/fanout"],
   queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
   transactions: [...CAPABILITY, "queues"],
@@ -128,6 +129,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "state/store",
   ],
   door: [
+    "web",
     "pubsub",
     "core",
     "transactions",
@@ -141,7 +143,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "tracing",
     "security/rules",
   ],
-  main: ["cli"],
+  main: ["cli", "web"],
 };
 
 /**

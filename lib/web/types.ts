@@ -1,0 +1,123 @@
+import type { Clock, LatencyHistogram, Processes } from "../core/mod.ts";
+
+/** The `http` options of a web program. */
+export interface HttpOptions {
+  /** The port that the proxy listens on; 0 picks a free one. */
+  readonly port: number;
+  /** The address that the proxy listens on. Default: the node's. */
+  readonly bind?: string;
+  /**
+   * The host names that the program serves, like `example.com` or `*.example.com`, so that several
+   * programs can share a port. Default: every name that no other program on the port serves.
+   */
+  readonly hosts?: readonly string[];
+  /** A path that answers 2xx when a worker is ready. Default: ready when its port accepts. */
+  readonly health?: string;
+  /** PEM files to serve HTTPS with, relative to the program's directory. A reload rereads them. */
+  readonly tls?: { readonly cert: string; readonly key: string };
+  /** The IP addresses or CIDR ranges whose `X-Forwarded-*` headers are kept. Default: none. */
+  readonly trustedProxies?: readonly string[];
+  /** Whether each request adds a line to the program's log. Default: false. */
+  readonly accessLog?: boolean;
+  /** How long a worker may take to begin its response before a 504. Default: 60,000. */
+  readonly responseTimeoutMs?: number;
+  /**
+   * How long `/.muster/up` fails before a stopping node closes the port. Default: 7,000 if that
+   * path was requested in the last minute, otherwise 0.
+   */
+  readonly shutdownDelayMs?: number;
+}
+
+/** The traffic of one program on this node. Totals survive reloads and restarts of the proxy. */
+export interface HttpStatistics {
+  /** Finished requests. */
+  readonly requests: number;
+  /** Finished requests by status class. A client that left before the response counts as 4xx. */
+  readonly statuses: Readonly<Record<StatusClass, number>>;
+  /** Requests that are waiting or being served, including open WebSockets. */
+  readonly inFlight: number;
+  /** The time from a request's headers to its response's headers. */
+  readonly latency: LatencyHistogram;
+}
+
+/** The first digit of a status code. */
+export type StatusClass = "1xx" | "2xx" | "3xx" | "4xx" | "5xx";
+
+/** What the proxy needs from its node. */
+export interface ProxyContext {
+  /** The node's clock. */
+  readonly clock: Clock;
+  /** Starts the proxy process. */
+  readonly processes: Processes;
+  /** The default for `bind`: the host that the node listens on. */
+  readonly host: string;
+  /** Reports what an operator should know, such as a restart of the proxy. */
+  warn(message: string): void;
+}
+
+/** What a route needs from its program. */
+export interface RouteContext {
+  /** The base for relative `tls` paths. Default: the node's directory. */
+  readonly cwd?: string | undefined;
+  /** Receives the lines of the access log. */
+  log?(line: string): void;
+}
+
+/**
+ * The way from a port to the workers of one instance of a program.
+ *
+ * Routes of the same program may coexist and share a port. A request goes to the newest route that
+ * has an active worker; the other routes' workers, then standby workers, are the fallback.
+ */
+export interface Route {
+  /** The address that the proxy listens on. */
+  readonly host: string;
+  /** The port that the proxy listens on; never 0. */
+  readonly port: number;
+  /**
+   * Replaces the workers, by their ports on 127.0.0.1. Standby workers get a request only when no
+   * active one answers. Resolves once the proxy routes accordingly; never rejects.
+   */
+  setUpstreams(active: readonly number[], standby?: readonly number[]): Promise<void>;
+  /**
+   * Resolves once a worker that `setUpstreams` has removed has no request in flight; never rejects.
+   * A WebSocket or an event stream may never end, so the caller needs a timeout.
+   */
+  drained(upstream: number): Promise<void>;
+  /**
+   * Rereads the `tls` files, if there are any.
+   *
+   * @throws {ClusterError} if they are unusable. The previous certificate stays in use.
+   */
+  reloadTls(): Promise<void>;
+  /** The program's traffic over all of its routes, at most a quarter of a second old. */
+  statistics(): HttpStatistics;
+  /**
+   * Removes the route, and closes its port gracefully unless another route uses it. Resolves when
+   * its requests have finished, or have been cut off after `timeoutMs`; never rejects.
+   */
+  close(timeoutMs: number): Promise<void>;
+}
+
+/** A node's HTTP proxy. Its process runs only while there are routes. */
+export interface WebProxy {
+  /** The id of the proxy process, while it runs. */
+  readonly pid: number | undefined;
+  /**
+   * Binds or shares a port. Until the route has workers, requests wait briefly and then get 503.
+   *
+   * @throws {ClusterError} naming the port and the program, if the port is in use, another program
+   * serves the same hosts, the certificate is unusable, or the proxy cannot be started.
+   */
+  open(program: string, options: HttpOptions, context?: RouteContext): Promise<Route>;
+  /**
+   * For a node that is stopping: fails `/.muster/up`, keeps serving for `shutdownDelayMs`, then
+   * closes the ports gracefully. Resolves when every connection is closed, at most `timeoutMs`
+   * after the ports, or on `resume`. Stop the workers afterwards. Never rejects.
+   */
+  drain(timeoutMs: number): Promise<void>;
+  /** Cancels `drain`: the ports of the open routes listen again. */
+  resume(): void;
+  /** Ends the proxy process at once, for good. */
+  stop(): Promise<void>;
+}
