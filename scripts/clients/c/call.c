@@ -51,7 +51,7 @@ static muster_error *send_answer(muster_call *call, cJSON *body) {
         if (call->forward) muster_put(answer, "forward", cJSON_CreateString(call->forward));
         muster_put(answer, "body", body);
     }
-    return muster_send(call->worker, answer);
+    return muster_write(call->worker, answer);
 }
 
 void muster_answer(muster_call *call) {

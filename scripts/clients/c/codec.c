@@ -144,7 +144,7 @@ static muster_error *write_line(FILE *output, const char *line) {
     return NULL;
 }
 
-muster_error *muster_send(muster_worker *worker, cJSON *message) {
+muster_error *muster_write(muster_worker *worker, cJSON *message) {
     /* The message may refer to the user's values, which prepare must not change. */
     cJSON *copy = muster_allocated(cJSON_Duplicate(message, true));
     cJSON_Delete(message);

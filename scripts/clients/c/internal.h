@@ -13,13 +13,13 @@
 #include <time.h>
 
 /* A request that waits for its answer, on the stack of the thread that made it. */
-typedef struct muster_request {
-    struct muster_request *next;
+typedef struct muster_waiting {
+    struct muster_waiting *next;
     muster_call *parent;
     double id;
     cJSON *answer;
     bool is_lossy; /* see muster_decode */
-} muster_request;
+} muster_waiting;
 
 /* What the worker holds of one transaction. */
 typedef struct muster_branch muster_branch;
@@ -35,7 +35,7 @@ typedef struct muster_worker {
     pthread_mutex_t mutex; /* guards the fields below and the items of the lists */
     pthread_cond_t call_arrived, call_finished;
     muster_call *calls; /* waiting and running, oldest first */
-    muster_request *requests;
+    muster_waiting *requests;
     muster_branch *branches;
     double last_request_id;
     bool is_stopping;
@@ -67,7 +67,7 @@ muster_error *muster_error_from(const cJSON *message);
 cJSON *muster_decode(char *line, bool *is_lossy);
 muster_error *muster_lossy_error(const char *code);
 /* Writes and frees a message. Returns an error instead if it would not arrive unchanged. */
-muster_error *muster_send(muster_worker *worker, cJSON *message);
+muster_error *muster_write(muster_worker *worker, cJSON *message);
 cJSON *muster_new_message(const char *type);
 /* Adds a value, which the object then owns, under a string literal. */
 void muster_put(cJSON *object, const char *name, cJSON *value);

@@ -25,7 +25,7 @@ static cJSON *call_message(const muster_call *parent, const char *service, const
 }
 
 /* Sends the message, then waits for the answer or the parent's cancellation. */
-static muster_error *exchange(muster_request *request, cJSON *message) {
+static muster_error *exchange(muster_waiting *request, cJSON *message) {
     muster_call *parent = request->parent;
     muster_worker *worker = parent->worker;
     pthread_mutex_lock(&worker->mutex);
@@ -35,20 +35,20 @@ static muster_error *exchange(muster_request *request, cJSON *message) {
     pthread_mutex_unlock(&worker->mutex);
 
     muster_put(message, "id", cJSON_CreateNumber(request->id));
-    muster_error *error = muster_send(worker, message);
+    muster_error *error = muster_write(worker, message);
 
     pthread_mutex_lock(&worker->mutex);
     while (!error && !request->answer && !parent->is_cancelled) {
         pthread_cond_wait(&parent->changed, &worker->mutex);
     }
-    muster_request **link = &worker->requests;
+    muster_waiting **link = &worker->requests;
     while (*link != request) link = &(*link)->next;
     *link = request->next;
     pthread_mutex_unlock(&worker->mutex);
     return error;
 }
 
-static muster_error *failure_of(const muster_request *request) {
+static muster_error *failure_of(const muster_waiting *request) {
     if (!request->answer) {
         muster_error *error = muster_error_new("CANCELLED", "The call was cancelled");
         error->details = muster_allocated(cJSON_CreateObject());
@@ -63,7 +63,7 @@ static muster_error *failure_of(const muster_request *request) {
 
 static cJSON *invoke(muster_call *call, const char *service, const cJSON *body, int timeout_ms,
                      bool is_outside, muster_error **error) {
-    muster_request request = {.parent = call};
+    muster_waiting request = {.parent = call};
     muster_error *failure;
     if (!service) {
         failure = muster_error_new("BAD_REQUEST", "The service name is NULL");

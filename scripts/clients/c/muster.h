@@ -1,4 +1,4 @@
-/* Muster's worker library for C and C++. The manual is docs/c.md. */
+/* Muster's worker and client library for C and C++. The manual is docs/c.md. */
 #ifndef MUSTER_H
 #define MUSTER_H
 
@@ -133,6 +133,237 @@ const char *muster_branch_id(const muster_call *call);
 /* Like muster_invoke, but outside the transaction of `call`. */
 cJSON *muster_invoke_outside(muster_call *call, const char *service, const cJSON *body,
                              int timeout_ms, muster_error **error);
+
+/* Clients
+ *
+ * Threads may share a client and a transaction. Functions borrow their cJSON and string arguments.
+ * The caller frees what they return, also through `error`, which may be NULL and is set to NULL on
+ * success. A `wait_ms` of 0 does not block, and MUSTER_FOREVER has no limit. */
+
+#define MUSTER_FOREVER (-1)
+
+/* A connection to a cluster that fails over between members, or a worker's link to its node. */
+typedef struct muster_client muster_client;
+/* A call or stream in flight. muster_finish, muster_cancel or muster_detach frees it. */
+typedef struct muster_pending muster_pending;
+/* A distributed transaction that this program began. muster_commit or muster_abort frees it. */
+typedef struct muster_tx muster_tx;
+
+/* A field that is NULL or 0 has its default. */
+typedef struct muster_config {
+    const char *addresses; /* "HOST[:PORT],...". Default: MUSTER_CLUSTERIP, then 127.0.0.1:8001 */
+    const char *token;     /* or "@FILE". Default: MUSTER_TOKEN, then the login MUSTER_CONTEXT */
+    const char *authority; /* PEM certificates to trust instead of the CA that the token pins */
+    int timeout_ms;        /* of calls. Default: MUSTER_TIMEOUT, then 5,000 */
+} muster_config;
+
+/* A field that is NULL or 0 has its default, and so has every field of a NULL pointer. */
+typedef struct muster_options {
+    int timeout_ms;      /* MUSTER_FOREVER: an hour, or for a stream (its default) no limit */
+    int idle_ms;         /* of a stream. Default: 30,000. MUSTER_FOREVER: no limit */
+    muster_tx *tx;       /* the transaction to work in, instead of that of `parent` */
+    muster_call *parent; /* in a handler: inherit its deadline, cancellation, trace, transaction */
+    bool outside;        /* do not inherit the transaction of `parent` */
+    bool idempotent;     /* the cluster may repeat the call */
+    const char *node;    /* the member to serve it */
+    const char *key;     /* calls with equal keys go to one member */
+    const char *traceparent;
+} muster_options;
+
+/* Returns a client that has reached a member, or NULL. `config` may be NULL. */
+muster_client *muster_connect(const muster_config *config, muster_error **error);
+
+/* Sends what is buffered, disconnects and frees a client from muster_connect. First end its calls,
+ * transactions, jobs and subscriptions. Accepts NULL. */
+void muster_close(muster_client *client);
+
+/* The worker's own client. Any thread may use it until muster_serve returns. Do not close it. */
+muster_client *muster_client_of(const muster_call *call);
+
+/* Whether the operation may have taken effect although its answer never arrived. */
+bool muster_in_doubt(const muster_error *error);
+
+/* Whether the handler certainly did not run, so that any call is safe to repeat. */
+bool muster_not_started(const muster_error *error);
+
+/* Calls a service and returns the reply, or NULL. The client never sends a call twice. A handler's
+ * error arrives with its code and details. */
+cJSON *muster_request(muster_client *client, const char *service, const cJSON *body,
+                      const muster_options *options, muster_error **error);
+
+/* Starts a call without waiting for its reply, or returns NULL. Calls that are started in quick
+ * succession are sent together: when a thread waits, or after about a millisecond. */
+muster_pending *muster_start(muster_client *client, const char *service, const cJSON *body,
+                             const muster_options *options, muster_error **error);
+
+/* Returns the index of a call for which muster_finish would not block, or -1 after `wait_ms`.
+ * The calls belong to one client. NULL items are skipped; with no others it returns -1 at once. */
+int muster_wait_any(muster_pending *const *calls, size_t count, int wait_ms);
+
+/* Waits for the reply, or a stream's result, and frees `pending`. Unread chunks are dropped. */
+cJSON *muster_finish(muster_pending *pending, muster_error **error);
+
+/* Cancels the call unless it has finished, and frees it. Its transaction can no longer commit. */
+void muster_cancel(muster_pending *pending);
+
+/* Lets the call run, discards its answer, and frees it. */
+void muster_detach(muster_pending *pending);
+
+/* Streams */
+
+typedef enum muster_flow {
+    MUSTER_OK,   /* a chunk was sent or received */
+    MUSTER_WAIT, /* `wait_ms` passed first; nothing has changed */
+    MUSTER_END,  /* no more chunks. A caller gets the result or the error from muster_finish */
+    MUSTER_FAILED
+} muster_flow;
+
+/* Calls a service as a two-way stream, or returns NULL. One thread may send while one receives. */
+muster_pending *muster_open_stream(muster_client *client, const char *service, const cJSON *body,
+                                   const muster_options *options, muster_error **error);
+
+/* Sends a chunk of at most 64 KiB, once the handler reads and is not behind. MUSTER_END: the stream
+ * is over. MUSTER_FAILED sets `*error`: this chunk cannot be sent, and the stream goes on. */
+muster_flow muster_send(muster_pending *stream, const cJSON *chunk, int wait_ms,
+                        muster_error **error);
+
+/* Ends the handler's input. Its chunks keep coming. */
+void muster_end_input(muster_pending *stream);
+
+/* Sets `*chunk` to the handler's next chunk, or to NULL unless it returns MUSTER_OK. */
+muster_flow muster_receive(muster_pending *stream, int wait_ms, cJSON **chunk);
+
+/* In a handler: sets `*chunk` to the caller's next chunk. MUSTER_END: the caller ended its input,
+ * or made a plain call. MUSTER_FAILED: the call has failed or was cancelled; return NULL. */
+muster_flow muster_read(muster_call *call, int wait_ms, cJSON **chunk);
+
+/* Beginning transactions
+ *
+ * Work joins a transaction through muster_options.tx. No thread is bound to one, so to suspend a
+ * transaction, leave it out of the options. */
+
+/* Begins a transaction that aborts after `timeout_ms` (0: 30,000), or returns NULL. With an
+ * `idempotency_id` that has committed in the last 10 minutes, the error is ALREADY_COMMITTED. */
+muster_tx *muster_begin(muster_client *client, int timeout_ms, const char *idempotency_id,
+                        muster_error **error);
+
+/* Returns NULL if it committed, TX_ABORTED (with details.reason) if it never will, and TX_UNKNOWN
+ * if it may have. It aborts if one of its calls started and failed, or is not finished. */
+muster_error *muster_commit(muster_tx *tx);
+
+/* `reason` may be NULL. After an error it still never commits: its timeout aborts it. */
+muster_error *muster_abort(muster_tx *tx, const char *reason);
+
+const char *muster_tx_id(const muster_tx *tx);
+
+/* Makes muster_commit abort. */
+void muster_tx_set_abort_only(muster_tx *tx, const char *reason);
+bool muster_tx_is_abort_only(const muster_tx *tx);
+
+/* Writes a key with the decision, or deletes it if `value` is NULL. */
+muster_error *muster_tx_put(muster_tx *tx, const char *key, const cJSON *value);
+
+/* Commits only if a comparison, {"key", "target", "operator", "operand"}, holds at the decision. */
+muster_error *muster_tx_if(muster_tx *tx, const cJSON *comparison);
+
+/* Queues. Requests are retried across failovers, and take effect once. */
+
+/* A job that this program holds, until muster_settle or muster_tx_done frees it. */
+typedef struct muster_job muster_job;
+
+typedef enum muster_settlement {
+    MUSTER_JOB_DONE,
+    MUSTER_JOB_FAIL,   /* counts an attempt */
+    MUSTER_JOB_DEAD,   /* no further attempts */
+    MUSTER_JOB_RELEASE /* back to the queue, counting nothing */
+} muster_settlement;
+
+/* Sends any request of the queue protocol, such as {"op": "create", "queue": "mail"}. */
+cJSON *muster_queue_request(muster_client *client, const cJSON *request, muster_error **error);
+
+/* Enqueues a job and returns {"id", "duplicate"}, or NULL. `job_options` is NULL or has "id", "key",
+ * "priority", "ttlMs", "delayMs" or "at". With options->tx, the job is stored by the commit, and
+ * the result is {}. Only the program that began a transaction can enqueue in it: with a `parent`
+ * that is in one, the error is NOT_SUPPORTED unless `outside` is set. */
+cJSON *muster_enqueue(muster_client *client, const char *queue, const cJSON *body,
+                      const cJSON *job_options, const muster_options *options,
+                      muster_error **error);
+
+/* Takes the next job. Returns NULL without an error if there is none within `wait_ms`. */
+muster_job *muster_dequeue(muster_client *client, const char *queue, int wait_ms,
+                           muster_error **error);
+
+/* The job's "id", "body", "attempt", and if it has them "key", "dedupId" and "traceparent". */
+const cJSON *muster_job_message(const muster_job *job);
+
+/* Whether the job was cancelled, ran past its run timeout, or may be with another consumer. */
+bool muster_job_cancelled(const muster_job *job);
+
+/* Ends the delivery and frees the job. `value` is NULL, the result for MUSTER_JOB_DONE, or a string
+ * that describes the failure. After an error the job may be delivered again. */
+muster_error *muster_settle(muster_job *job, muster_settlement how, const cJSON *value);
+
+/* Hands the job to a transaction of the same client: it is done if that commits, and otherwise the
+ * attempt fails. `result` may be NULL. */
+muster_error *muster_tx_done(muster_tx *tx, muster_job *job, const cJSON *result);
+
+/* Events */
+
+typedef struct muster_subscription muster_subscription;
+
+/* Borrows an event as muster_next_event returns it. */
+typedef void (*muster_listener)(const cJSON *event, void *data);
+
+/* Like muster_publish, from any client. Returns {"deliveries"}, and with `wait` also "jobs". An
+ * event is never part of a transaction. */
+cJSON *muster_post(muster_client *client, const char *topic, const cJSON *body, bool wait,
+                   const muster_options *options, muster_error **error);
+
+/* Subscribes, or returns NULL. Subscribers with the same `group`, which may be NULL, share the
+ * events. The subscription moves to another member when its own is lost. */
+muster_subscription *muster_subscribe(muster_client *client, const char *pattern, const char *group,
+                                      muster_error **error);
+
+/* Returns {"topic", "body"}, or {"lost": N} in place of missed events, where -1 is an unknown
+ * number. Returns NULL without an error after `wait_ms`. For one thread at a time. */
+cJSON *muster_next_event(muster_subscription *subscription, int wait_ms, muster_error **error);
+
+/* Like muster_subscribe, but a thread of the library passes each event to `listener`. */
+muster_subscription *muster_listen(muster_client *client, const char *pattern, const char *group,
+                                   muster_listener listener, void *data, muster_error **error);
+
+/* Like muster_listen, and calls `service` with each event's body. Failures go to standard error.
+ * Give the workers of a program one `group`, or each of them calls the service. */
+muster_subscription *muster_subscribe_service(muster_client *client, const char *pattern,
+                                              const char *group, const char *service,
+                                              muster_error **error);
+
+/* Ends and frees a subscription. It waits for a running listener, unless that is the caller. */
+void muster_unsubscribe(muster_subscription *subscription);
+
+/* Workers that change their services */
+
+/* A field that is NULL or 0 is not used. */
+typedef struct muster_server {
+    const muster_service *services; /* offered if `muster serve` names them, or once advertised */
+    size_t count;
+    bool transactional; /* as muster_serve_transactional */
+    const muster_hooks *hooks; /* `prepared` is read after `start` */
+    /* Runs before the first call, within 10 s, and may use `client`. If it returns false, the
+     * worker fails. It runs on the first handler thread, as does `stop` after the last call. */
+    bool (*start)(muster_client *client, void *data);
+    void (*stop)(muster_client *client, void *data);
+    void *data;
+} muster_server;
+
+/* Like muster_serve. */
+int muster_run(const muster_server *server);
+
+/* Makes this worker offer a service, or replaces its handler. `client` is the worker's own. */
+muster_error *muster_advertise(muster_client *client, const muster_service *service);
+
+/* Stops new calls of a service to this worker. The error is UNKNOWN_SERVICE if it has none such. */
+muster_error *muster_withdraw(muster_client *client, const char *name);
 
 #ifdef __cplusplus
 }

@@ -38,7 +38,7 @@ static muster_error *send_chunk(muster_call *call, const cJSON *chunk, size_t by
     muster_put(message, "id", cJSON_CreateNumber(call->id));
     muster_put(message, "bytes", cJSON_CreateNumber(cost));
     muster_put(message, "body", cJSON_Duplicate(chunk, true));
-    return muster_send(call->worker, message);
+    return muster_write(call->worker, message);
 }
 
 static muster_error *deliver(muster_call *call, const cJSON *chunk) {

@@ -80,7 +80,7 @@ static void send_ready(muster_worker *worker, const cJSON *hello) {
     if (worker->hooks && worker->hooks->prepared) {
         muster_put(ready, "prepared", cJSON_Duplicate(worker->hooks->prepared, true));
     }
-    muster_error_free(muster_send(worker, ready));
+    muster_error_free(muster_write(worker, ready));
 }
 
 static void add_call(muster_worker *worker, cJSON *message, bool is_lossy) {
@@ -153,7 +153,7 @@ static void dispatch(muster_worker *worker, cJSON *message, bool is_lossy) {
             pthread_cond_broadcast(&call->changed);
         }
     } else if (strcmp(type, "reply") == 0 || strcmp(type, "error") == 0) {
-        for (muster_request *request = worker->requests; request; request = request->next) {
+        for (muster_waiting *request = worker->requests; request; request = request->next) {
             if (request->id != id || request->answer) continue;
             request->answer = message;
             request->is_lossy = is_lossy;
@@ -168,7 +168,7 @@ static void read_messages(muster_worker *worker) {
     bool is_lossy;
     for (cJSON *message; (message = read_message(worker, &is_lossy));) {
         if (strcmp(muster_string_at(message, "type"), "ping") == 0) {
-            muster_error_free(muster_send(worker, muster_new_message("pong")));
+            muster_error_free(muster_write(worker, muster_new_message("pong")));
         }
         pthread_mutex_lock(&worker->mutex);
         dispatch(worker, message, is_lossy);
