@@ -6,6 +6,7 @@
  * |---------------------------------------------|-----------------------------------|
  * | the IO interfaces                           | `ports.ts`, `processes.ts`, `link_security.ts` |
  * | pure state machines, and their runner       | `machine.ts`, `machine_runner.ts` |
+export * from "./masker.ts";
  * | sleep, retry, yielding to the event loop    | `retry.ts`, `backoff.ts`          |
  * | limiting concurrent tasks                   | `semaphore.ts`                    |
  * | abort and end signals                       | `on_abort.ts`, `ending.ts`        |
@@ -60,6 +61,7 @@ export * from "./loop_lag.ts";
 export * from "./lru.ts";
 export type * from "./machine.ts";
 export * from "./machine_runner.ts";
+export * from "./masker.ts";
 export * from "./member_state.ts";
 export * from "./metadata.ts";
 export * from "./metric.ts";

@@ -8,6 +8,8 @@ export interface ProgramStart {
   readonly cwd?: string;
   /** Variables added to the node's environment. */
   readonly env?: Readonly<Record<string, string>>;
+  /** Further variables, whose values are masked in `errorLine`, and in a daemon's `line`. */
+  readonly secrets?: Readonly<Record<string, string>>;
   /** Whether its standard output is a log, like its standard error. Default: it carries replies. */
   readonly isDaemon?: boolean;
   /** From SIGTERM to SIGKILL, should it outlive its node: see {@linkcode Processes.recover}. */

@@ -62,6 +62,7 @@ const CAPABILITY = [...SERVICES, "services", "services/routing"];
 const ADMIN = [...CAPABILITY, "security"];
 const NODE = [
   ...ADMIN,
+  "secrets",
   ...["workers", "workers/supervision", "pubsub", "queues", "transactions", "metrics", "http"],
   ...["bootstrap", "client", "admin", "tutorial", "maelstrom", "middleware"],
 ];
@@ -87,6 +88,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   etcd: [...SERVICES, "transactions", "etcd/protocol"],
   services: [...SERVICES, "services/routing"],
   security: [...SERVICES, "security/rules"],
+  secrets: [...SERVICES, "security"],
   middleware: [...MEMBERSHIP, "pubsub", "pubsub/fanout"],
   web: ["core"],
   workers: [...CAPABILITY, "middleware", "web", "workers/supervision"],

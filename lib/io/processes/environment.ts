@@ -17,9 +17,9 @@ export function hideFromPrograms(variable: string): void {
 
 /** The directory and variables of a program, as a shell would have them after `cd`. */
 export function environmentOf(
-  { cwd, env }: Omit<ProgramStart, "command">,
+  { cwd, env, secrets }: Omit<ProgramStart, "command">,
 ): { cwd?: string; env: Record<string, string> } {
-  const variables = { ...withoutSecrets, ...env };
+  const variables = { ...withoutSecrets, ...env, ...secrets };
   if (cwd === undefined) return { env: variables };
   if (Deno.build.os === "windows") return { cwd, env: variables };
   const PWD = cwd.startsWith("/") ? cwd : pathFrom(Deno.cwd(), cwd);

@@ -1,4 +1,10 @@
-import { LOG_LINE_CHARACTERS, type Millis, piecesOf } from "../../core/mod.ts";
+import {
+  LOG_LINE_CHARACTERS,
+  type MaskedStream,
+  Masker,
+  type Millis,
+  piecesOf,
+} from "../../core/mod.ts";
 
 /** Milliseconds after which an unfinished line, such as a prompt or a progress bar, is logged. */
 const UNFINISHED_MS: Millis = 1_000;
@@ -7,15 +13,19 @@ const UNFINISHED_MS: Millis = 1_000;
 export class LogLines {
   readonly #log: (text: string) => void;
   readonly #decoder = new TextDecoder();
+  readonly #masked: MaskedStream;
   #unfinished = "";
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(log: (text: string) => void) {
+  /** Masks before it cuts, so that a value is also found across two pieces. */
+  constructor(log: (text: string) => void, masker: Masker = new Masker([])) {
+    this.#masked = masker.stream();
     this.#log = log;
   }
 
   push(bytes: Uint8Array): void {
-    const text = this.#unfinished + this.#decoder.decode(bytes, { stream: true });
+    const text = this.#unfinished +
+      this.#masked.push(this.#decoder.decode(bytes, { stream: true }));
     const lines = text.split("\n").flatMap((line) => piecesOf(line, LOG_LINE_CHARACTERS));
     this.#unfinished = lines.pop() ?? "";
     for (const line of lines) this.#log(line);
@@ -25,7 +35,7 @@ export class LogLines {
 
   /** Flushes the unfinished line. */
   end(): void {
-    this.#unfinished += this.#decoder.decode();
+    this.#unfinished += this.#masked.push(this.#decoder.decode()) + this.#masked.end();
     this.#flush();
   }
 

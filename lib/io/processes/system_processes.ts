@@ -1,6 +1,7 @@
 import {
   ClusterError,
   FRAME_BYTES,
+  Masker,
   type Processes,
   type ProcessHandler,
   PROGRAM_GRACE_MS,
@@ -61,7 +62,7 @@ export class SystemProcesses implements Processes {
       throw cannotRun(program, error, start.cwd);
     }
     this.#record?.add(child.pid, start.stopTimeoutMs ?? PROGRAM_GRACE_MS);
-    return new SystemProcess(child, handler, start.isDaemon === true, this.#record);
+    return new SystemProcess(child, handler, start, this.#record);
   }
 
   /** Measures the memory and CPU usage of groups. */
@@ -82,16 +83,23 @@ class SystemProcess implements RunningProcess {
   constructor(
     child: Deno.ChildProcess,
     handler: ProcessHandler,
-    isDaemon: boolean,
+    { isDaemon = false, secrets = {} }: ProgramStart,
     record?: GroupRecord,
   ) {
     this.#child = child;
     this.#record = record;
     this.#input = new InputPipe(child.stdin, () => handler.writable());
-    const output = isDaemon ? new LogLines((text) => handler.line(text)) : messageLines(handler);
+    const masker = new Masker(Object.values(secrets));
+    const output = isDaemon
+      ? new LogLines((text) => handler.line(text), masker)
+      : messageLines(handler, masker);
     void this.#follow(handler, [
       new OutputPipe(child.stdout, output, isDaemon),
-      new OutputPipe(child.stderr, new LogLines((text) => handler.errorLine(text)), isDaemon),
+      new OutputPipe(
+        child.stderr,
+        new LogLines((text) => handler.errorLine(text), masker),
+        isDaemon,
+      ),
     ]);
   }
 
@@ -211,11 +219,12 @@ class OutputPipe {
 }
 
 /** Splits a worker's output. A message that its death cut short is logged, and not an answer. */
-function messageLines(handler: ProcessHandler): LineSplitter {
+function messageLines(handler: ProcessHandler, masker: Masker): LineSplitter {
   const lines: LineSplitter = new LineSplitter(FRAME_BYTES, {
     line(text, isMalformed) {
       if (lines.hasEnded && isTruncatedObject(text)) {
-        handler.errorLine(`The output ended in the middle of a message: ${text.slice(0, 200)}`);
+        const beginning = masker.mask(text).slice(0, 200);
+        handler.errorLine(`The output ended in the middle of a message: ${beginning}`);
       } else handler.line(text, isMalformed);
     },
     tooLong: (beginning) => handler.tooLong(beginning.length),

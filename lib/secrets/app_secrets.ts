@@ -1,0 +1,56 @@
+import type { NodeId, Signal } from "../core/mod.ts";
+
+/** Secrets by name, each with its version. Setting a secret gives it a higher version. */
+export type SecretVersions = Readonly<Record<string, number>>;
+
+/** Secrets by name, each with its value. */
+export type SecretValues = Readonly<Record<string, string>>;
+
+/** The secrets that an application runs with. Their versions are kept after newer ones are set. */
+export interface SecretsInUse {
+  /** What the live release runs with, and what a restarted program gets. */
+  readonly live: SecretVersions;
+  /** What a rollout in progress switches to. */
+  readonly rolling?: SecretVersions | undefined;
+}
+
+/** What secrets need to know about deploys. */
+export interface SecretUsers {
+  /**
+   * Whether a member may have a secret, because a program or hook that names it is placed there.
+   * Called on any member that holds the key, which may have no quorum.
+   */
+  mayHave(node: NodeId, app: string, name: string): boolean;
+  /** The versions in use, from the local copy; `undefined` if the application is not deployed. */
+  inUse(app: string): SecretsInUse | undefined;
+  /**
+   * On the master: resolves once the live release runs with these versions or later ones.
+   *
+   * @throws {ClusterError} why the rollout failed, after which the previous versions stay live.
+   */
+  rolled(app: string, versions: SecretVersions, signal: AbortSignal): Promise<void>;
+}
+
+/**
+ * The secrets of a secured cluster, as deploys use them.
+ *
+ * A rollout records the versions that it starts with, and members fetch exactly those. So a new
+ * value whose rollout fails reaches no program, not even after a restart.
+ */
+export interface AppSecrets {
+  /** Set by the part that deploys. Until then, no member gets any secret. */
+  users: SecretUsers | undefined;
+  /** Fires with an application whose latest versions changed in the local copy. */
+  readonly onChange: Signal<[app: string]>;
+  /** The latest versions of those of `names` that are set, from the local copy. */
+  latest(app: string, names: readonly string[]): SecretVersions;
+  /** On the master: those of `names` that are not set, as of now. */
+  missing(app: string, names: readonly string[]): Promise<string[]>;
+  /**
+   * Gets values from a member that holds the key. It makes one attempt.
+   *
+   * @throws {ClusterError} `UNAVAILABLE` while no holder is reachable, `FORBIDDEN` if this member
+   * may not have one, `BAD_REQUEST` if a version does not exist. The message is fit for `ps`.
+   */
+  values(app: string, versions: SecretVersions, signal?: AbortSignal): Promise<SecretValues>;
+}

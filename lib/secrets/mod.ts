@@ -1,0 +1,6 @@
+/**
+ * Secrets of deployed applications.
+ *
+ * @module
+ */
+export type * from "./app_secrets.ts";
