@@ -6,8 +6,9 @@ import type {
   QueueInfo,
   QueueRequest,
   ScheduleInfo,
+  ScheduleOptions,
 } from "./protocol/mod.ts";
-import { invalidCron } from "./timetable.ts";
+import { invalidCron, timetableOf } from "./timetable.ts";
 
 /**
  * Creates a queue. A caller that names the service of an existing queue becomes its definer. One
@@ -45,4 +46,17 @@ export async function setSchedule(
   }
   const portable = { ...options, cron: withExplicitRanges(cron) };
   return await engine.execute({ ...request, options: portable }, caller);
+}
+
+/**
+ * Validates a new schedule's cron expression and time zone without setting it.
+ *
+ * @throws {ClusterError} `BAD_REQUEST`.
+ */
+export async function checkSchedule(options: ScheduleOptions): Promise<void> {
+  const { cron } = options;
+  if (cron === undefined) return;
+  const fault = dialectFault(cron);
+  if (fault !== undefined) throw invalidCron(cron, fault);
+  await timetableOf({ ...options, cron: withExplicitRanges(cron) }, 0);
 }

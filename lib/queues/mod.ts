@@ -21,6 +21,7 @@
  * @module
  */
 export { withoutHint } from "./authorization.ts";
+export { checkSchedule } from "./definitions.ts";
 export { type QueueDependencies, Queues } from "./queues_part.ts";
 export { QUEUE_TABLE } from "./table/mod.ts";
 export type { ServiceDispatch } from "./service_dispatch.ts";

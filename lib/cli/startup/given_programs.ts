@@ -1,4 +1,4 @@
-import { ClusterError, messageOf } from "../../core/mod.ts";
+import { ClusterError, isJsonObject, messageOf } from "../../core/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import { readServices } from "../../workers/configuration/mod.ts";
 import { checkProgram, processesOf } from "../../workers/programs/mod.ts";
@@ -14,6 +14,12 @@ export async function readServicesFile(
   context: Pick<CommandContext, "readFile">,
 ): Promise<ProgramPlan[]> {
   const given = parseFile(path, await context.readFile(path));
+  if (isJsonObject(given) && typeof given["name"] === "string" && "programs" in given) {
+    throw new UsageError(
+      `${sanitize(path)} has a "name", so it describes an application: start the node with ` +
+        "--deploys instead of --services, then run muster deploy in the file's directory",
+    );
+  }
   try {
     return readServices(given);
   } catch (error) {

@@ -1,0 +1,58 @@
+import type { NodeId } from "../../core/mod.ts";
+
+/** The files of a release, as its row records them. */
+export interface ReleaseFiles {
+  /** The SHA-256 of their manifest, in hex. */
+  readonly id: string;
+  /** The number of files, links and empty directories. */
+  readonly count: number;
+  /** Their total size. */
+  readonly bytes: number;
+}
+
+/** A release, as the store knows it. */
+export interface StoredRelease {
+  /** The application's name. */
+  readonly app: string;
+  /** The release's number, which names its directory. */
+  readonly release: number;
+  /** Its files. Releases may have the same. */
+  readonly files: ReleaseFiles;
+}
+
+/** Options for {@linkcode ReleaseStore.fetch}. */
+export interface FetchOptions {
+  /** The members to ask, best first. Each is tried until one has supplied everything. */
+  readonly sources: readonly NodeId[];
+  /** Cancels the transfer. What has arrived is kept. */
+  readonly signal?: AbortSignal | undefined;
+  /** Told how many of the missing bytes have arrived. */
+  readonly progress?: ((bytes: number, totalBytes: number) => void) | undefined;
+}
+
+/**
+ * A member's copy of the files of releases. Every method may be repeated, also after a crash, and
+ * rejects with a `ClusterError` whose message is meant for the person who deploys.
+ */
+export interface ReleaseStore {
+  /** Whether all the files are here, verified and durable. */
+  holds(app: string, files: ReleaseFiles): Promise<boolean>;
+  /**
+   * Fetches what is missing from other members, so that `holds` is true. The error is `retryable`
+   * if no source could supply the files, and not if they cannot be stored here.
+   */
+  fetch(app: string, files: ReleaseFiles, options: FetchOptions): Promise<void>;
+  /**
+   * Returns the absolute path of the release's directory, which it creates if there is none. An
+   * existing one is left as it is, with whatever `install` has added, unless `isFresh` is set.
+   *
+   * If a stored file turns out to be corrupt, it is deleted, `holds` becomes false and the error is
+   * `retryable`: fetch, then try again.
+   */
+  materialize(release: StoredRelease, options?: { readonly isFresh?: boolean }): Promise<string>;
+  /**
+   * Deletes the directories and files of all other releases, of all applications. Files that were
+   * uploaded or fetched recently stay, since their release may be about to be committed.
+   */
+  keepOnly(releases: readonly StoredRelease[]): Promise<void>;
+}
