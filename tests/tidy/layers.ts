@@ -77,7 +77,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   wire: ["core"],
   ...Object.fromEntries(MACHINES.map((machine) => [machine, ["core"]])),
   "etcd/protocol": ["core"],
-  io: ["core", "wire", "etcd/protocol"],
+  io: ["core", "wire", "apps/files", "etcd/protocol"],
   transport: ["core", "wire"],
   streams: ["core"],
   rpc: RPC,
@@ -94,6 +94,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   workers: [...CAPABILITY, "middleware", "web", "workers/supervision"],
   pubsub: [...CAPABILITY, "pubsub/fanout"],
   queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
+  "apps/files": [...CAPABILITY, "workers", "queues"],
   transactions: [...CAPABILITY, "queues"],
   bootstrap: [...SERVICES, "security"],
   client: [
@@ -119,6 +120,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   rehearsal: ["core", "simulation", "membership/swim", "node"],
   node: NODE,
   cli: [
+    "apps/files",
     ...["core", "wire", "client", "node", "state", "workers", "admin", "http", "rehearsal", "door"],
     "etcd",
     "streams",

@@ -6,7 +6,8 @@ import {
   type QueueOptions,
   type ScheduleOptions,
 } from "../../queues/protocol/mod.ts";
-import { FieldReader, readServices, within } from "../../workers/configuration/mod.ts";
+import { FieldReader, within } from "../../workers/configuration/field_reader.ts";
+import { readServices } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import { APPLICATION_BYTES, DECLARATIONS } from "./limits.ts";
 
