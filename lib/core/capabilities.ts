@@ -12,6 +12,7 @@ export const CAPABILITIES = [
   "routes",
   "transactions",
   "put-each",
+  "meta",
 ] as const;
 
 /** The name of a protocol extension. */

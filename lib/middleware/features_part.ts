@@ -67,7 +67,7 @@ export class FeaturesPart implements Part {
       close: () => withdrawn.abort(),
       serve: async (body, context, next) => {
         (await validator)?.(body);
-        const mustRun = context.pipe ?? context.tx ?? context.waitsForHandler;
+        const mustRun = context.pipe ?? context.tx ?? context.meta ?? context.waitsForHandler;
         if (cache === undefined || mustRun !== undefined || !await canCache) return await next();
         // Wrapped, so that a missing value differs from null.
         const parts = cache.key.map((pointer) => ({ at: valueAt(body, pointer) }));

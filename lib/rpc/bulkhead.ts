@@ -1,5 +1,5 @@
 import { type Clock, ClusterError, isInteger, type Json, type Millis } from "../core/mod.ts";
-import { type CallFate, resultOfHandler, type ServiceHandler } from "./call_context.ts";
+import { type CallFate, runHandler, type ServiceHandler } from "./call_context.ts";
 import { DeadlineSweep } from "./deadline_sweep.ts";
 import { CALLS_PER_LINK, QUEUE_MARGIN_MS, QUEUED_CALLS } from "./limits.ts";
 import type { PendingCall } from "./pending_calls.ts";
@@ -94,7 +94,7 @@ export class Bulkhead {
     fate.isUnstarted = false;
     let result: ReturnType<ServiceHandler> = undefined;
     try {
-      result = resultOfHandler(this.#handler(body, context), context);
+      result = runHandler(this.#handler, body, context);
     } finally {
       if (result instanceof Promise) result.then(() => this.#leave(), () => this.#leave());
       else this.#leave();

@@ -7,6 +7,7 @@ import {
   isNonEmptyString,
   type Json,
   jsonFault,
+  type JsonObject,
   MESSAGE_DEPTH,
   messageOf,
   type Millis,
@@ -27,12 +28,23 @@ import {
   type StreamLimits,
 } from "../streams/mod.ts";
 import { Forward } from "./forward.ts";
+import { metaIgnored, needsMeta } from "./meta.ts";
 
 /** Serves the calls of one service: the caller gets its result, or the error that it throws. */
 export type ServiceHandler = (
   body: Json,
   context: CallContext,
 ) => Json | void | Promise<Json | void>;
+
+/** Runs a handler of this library, which sees a call's body but not its `meta`. */
+export function runHandler(
+  handler: ServiceHandler,
+  body: Json,
+  context: CallContext & Pick<InternalCallOptions, "pipe" | "meta">,
+): ReturnType<ServiceHandler> {
+  if (needsMeta(context)) throw metaIgnored(context.service);
+  return resultOfHandler(handler(body, context), context);
+}
 
 /**
  * Converts a handler's result to a native promise if it is a generator or a thenable, such as a
@@ -211,6 +223,8 @@ export interface InternalCallOptions extends CallOptions {
   pipe?: Pipe | undefined;
   /** Becomes the handler's `context.client`. */
   inbox?: string | undefined;
+  /** Passed to the handler beside the body. */
+  meta?: JsonObject | undefined;
   /** How often the call has been forwarded. */
   forwards?: number | undefined;
   /** The client on whose behalf a forwarded call is made. */

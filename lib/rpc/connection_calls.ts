@@ -39,6 +39,7 @@ import { QueuedCall } from "./queued_call.ts";
 import { Outbox, STREAM_TIMEOUT_MS } from "../streams/mod.ts";
 import { errorMessage } from "../wire/mod.ts";
 import { Forward } from "./forward.ts";
+import { metaIgnored, needsMeta } from "./meta.ts";
 import { allowanceOf } from "./waiting_calls.ts";
 
 /** The calls that this side makes over one connection. */
@@ -161,7 +162,7 @@ export class ConnectionCalls implements MessageHandler {
   /** The reason why a call cannot be sent over this connection, if any. */
   #objectionTo(
     { connection, sent }: OutgoingCalls,
-    { service, body, signal, parent, requires, pipe, tx }: OutgoingRequest,
+    { service, body, signal, parent, requires, pipe, tx, meta }: OutgoingRequest,
   ): ClusterError | undefined {
     if (connection.isOver || connection.isClosing) {
       return new ClusterError(
@@ -175,6 +176,7 @@ export class ConnectionCalls implements MessageHandler {
     if (pipe !== undefined && !connection.supports("streams")) {
       return connection.refusalOf("streams");
     }
+    if (needsMeta({ meta }) && !connection.supports("meta")) return metaIgnored(service);
     if (tx && !connection.supports("transactions")) return connection.refusalOf("transactions");
     if (sent.size >= CALLS_PER_LINK * allowanceOf(service, body, pipe !== undefined)) {
       return new ClusterError(
@@ -225,7 +227,12 @@ export class ConnectionCalls implements MessageHandler {
     // An offering client is a handler of this node, so its forward goes back to the caller's node.
     const fault = accessFault(connection, "client", [{ action: "call", name: forward.service }]);
     if (fault !== undefined) throw fault;
-    return new Forward(forward.service, forward.body, rights?.principal) as unknown as Json;
+    return new Forward(
+      forward.service,
+      forward.body,
+      rights?.principal,
+      forward.meta,
+    ) as unknown as Json;
   }
 
   #ended({ connection }: OutgoingCalls, call: OutgoingCall): void {
@@ -313,6 +320,7 @@ function callMessage(id: number, request: OutgoingRequest, timeoutMs: Millis): M
   if (request.branch !== undefined) message["branch"] = request.branch;
   if (request.branchTimeoutMs !== undefined) message["branchTimeoutMs"] = request.branchTimeoutMs;
   if (principal !== undefined) message["principal"] = principal;
+  if (request.meta !== undefined) message["meta"] = request.meta;
   if (request.inbox !== undefined) message["inbox"] = request.inbox;
   // A call with a follower has already been routed by `key` and `idempotent`.
   if (isFollowed(request)) return message;

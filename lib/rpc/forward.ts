@@ -7,6 +7,7 @@ import {
   OWNER_CHARACTERS,
   SERVICE_NAME_CHARACTERS,
 } from "../core/mod.ts";
+import { metaOf } from "./meta.ts";
 
 /** A handler's result that tells the caller's node to call another service instead. */
 export class Forward {
@@ -16,9 +17,11 @@ export class Forward {
   readonly body: Json;
   /** Replaces the caller's principal: an offering client may not act in its caller's name. */
   readonly principal: string | undefined;
+  /** Replaces the call's `meta`, which described the old body. */
+  readonly meta: JsonObject | undefined;
 
   /** Throws `BAD_REQUEST` unless `service` can name a user's service. */
-  constructor(service: unknown, body: unknown = null, principal?: string) {
+  constructor(service: unknown, body: unknown = null, principal?: string, meta?: JsonObject) {
     // The caller's node makes the call as a member, which system services would trust.
     if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS) || /^muster\.|^info$/.test(service)) {
       const rule = `1 to ${SERVICE_NAME_CHARACTERS} characters, other than "info" and "muster.*"`;
@@ -27,17 +30,20 @@ export class Forward {
     this.service = service;
     this.body = body as Json;
     this.principal = principal;
+    this.meta = meta;
   }
 
   /** Reads a `reply` that has a `forward` field. */
-  static from({ forward, body, principal }: JsonObject): Forward {
+  static from(reply: JsonObject): Forward {
+    const { forward, body, principal } = reply;
     const isNamed = isNonEmptyString(principal, OWNER_CHARACTERS);
-    return new Forward(forward, body, isNamed ? principal : undefined);
+    return new Forward(forward, body, isNamed ? principal : undefined, metaOf(reply));
   }
 
   /** The `reply` that carries it. */
   toMessage(id: number): Message {
-    return { type: "reply", id, forward: this.service, body: this.body, principal: this.principal };
+    const { service: forward, body, principal, meta } = this;
+    return { type: "reply", id, forward, body, principal, ...meta && { meta } };
   }
 
   /** It must never reach a caller as data. */

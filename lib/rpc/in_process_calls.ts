@@ -85,6 +85,7 @@ export class InProcessCalls implements Swept {
       context.traceparent = request.traceparent;
       context.tracestate = request.tracestate;
       context.client = request.inbox;
+      context.meta = request.meta;
       context.pipe = request.pipe;
       context.tx = request.tx ?? undefined;
       call.context = context;

@@ -28,6 +28,7 @@
  * | system calls relayed by a member   | `relay.ts`                                |
  * | a node's services and access rules | `service_registry.ts`                     |
  * | call options and handler context   | `call_context.ts`, `served_call.ts`       |
+ * | fields beside the body             | `meta.ts`                                 |
  * | forwarding to another service      | `forward.ts`                              |
  * | middleware; calls to every member  | `middleware.ts`, `query.ts`               |
  * | options for serving                | `handle_options.ts`                       |
@@ -52,6 +53,7 @@ export {
   longestTimeoutMs,
   PUBLISH_SERVICE,
   resultOfHandler,
+  runHandler,
   type ServiceHandler,
   type StreamOptions,
   SUBSCRIBE_SERVICE,
@@ -79,3 +81,4 @@ export type { ReplyBudget, ReplyQueue } from "./reply_queue.ts";
 export { relayedTo } from "./relay.ts";
 export * from "./participation.ts";
 export { CallTracker } from "./call_tracker.ts";
+export { metaOf, needsMeta } from "./meta.ts";

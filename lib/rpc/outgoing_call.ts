@@ -3,6 +3,7 @@ import {
   type Capability,
   ClusterError,
   type Json,
+  type JsonObject,
   type Millis,
   OUTCOME_UNKNOWN,
 } from "../core/mod.ts";
@@ -93,6 +94,8 @@ export interface OutgoingRequest {
   pipe?: Pipe | undefined;
   /** Becomes the handler's `context.client`. */
   inbox?: string | undefined;
+  /** Passed to the handler beside the body. */
+  meta?: JsonObject | undefined;
   /** How often the call has been forwarded. */
   forwards?: number | undefined;
   /** The token of the transaction that it is in. */

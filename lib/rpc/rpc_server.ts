@@ -39,6 +39,7 @@ import {
   longestTimeoutMs,
   type ServiceHandler,
 } from "./call_context.ts";
+import { metaOf, needsMeta } from "./meta.ts";
 import { isTraceparent, tracestateOf } from "./call_tracer.ts";
 import type { DrainingCalls } from "./draining_calls.ts";
 import { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
@@ -169,6 +170,7 @@ export class RpcServer implements MessageHandler {
     context.principal = principalOf(connection, message);
     context.tx = tx as string | undefined;
     context.client = inboxOf(connection, message);
+    context.meta = metaOf(message);
     call.context = context;
     let result: ReturnType<ServiceHandler>;
     try {
@@ -395,6 +397,7 @@ export class RpcServer implements MessageHandler {
 function replyMessage(connection: Connection, id: number, body: Json | void): Message {
   if (!(body instanceof Forward)) return { type: "reply", id, body: body ?? null };
   if (!connection.supports("forward")) throw connection.refusalOf("forward");
+  if (needsMeta(body) && !connection.supports("meta")) throw connection.refusalOf("meta");
   checkBody("The body for", body.service, body.body);
   return body.toMessage(id);
 }

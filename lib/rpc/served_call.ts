@@ -3,6 +3,7 @@ import {
   ClusterError,
   invariant,
   type Json,
+  type JsonObject,
   type Millis,
   type Need,
   NO_NEEDS,
@@ -58,6 +59,7 @@ export class ServedCall implements CallContext {
   tracestate: string | undefined;
   principal: string | undefined;
   client: string | undefined;
+  meta: JsonObject | undefined;
   /** Set for a stream, and for a call from a client: the other end of its connection. */
   remote: Address | undefined;
   /** Set for a stream that arrived over a connection. */

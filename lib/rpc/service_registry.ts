@@ -18,7 +18,7 @@ import { type Bulkhead, bulkheadOf } from "./bulkhead.ts";
 import {
   type CallFate,
   isClusterService,
-  resultOfHandler,
+  runHandler,
   type ServiceHandler,
 } from "./call_context.ts";
 import type { CallTracer } from "./call_tracer.ts";
@@ -32,6 +32,7 @@ import { SERVICES_COUNTED } from "./limits.ts";
 import type { ServedCall, ServiceChooser } from "./served_call.ts";
 import { ServiceCounts } from "./service_counts.ts";
 import { StreamCounts } from "../streams/mod.ts";
+import { metaIgnored, needsMeta } from "./meta.ts";
 import { notTransactional, type ParticipantPool, type TransactionHost } from "./participation.ts";
 import { type Interceptor, MiddlewareStack, type ServiceFeatures } from "./middleware.ts";
 
@@ -401,7 +402,7 @@ export class ServiceRegistry {
     fate.counts = offered.counts;
     if (offered.isQueueing === true) return offered.handler(body, context, fate);
     fate.isUnstarted = false;
-    return resultOfHandler((offered.handler as ServiceHandler)(body, context), context);
+    return runHandler(offered.handler as ServiceHandler, body, context);
   }
 
   #serveSystem(body: Json, context: ServedCall, fate: CallFate): ReturnType<ServiceHandler> {
@@ -412,6 +413,7 @@ export class ServiceRegistry {
         `${this.#node.self.name} offers no service "${context.service}"`,
       );
     }
+    if (needsMeta(context)) throw metaIgnored(context.service);
     fate.isUnstarted = false;
     return declared.serve(body, context);
   }

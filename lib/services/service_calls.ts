@@ -194,7 +194,7 @@ export class ServiceCalls implements ServiceChooser {
   ): Promise<Json> {
     const { tx, node = this.#fallback(service, tx), timeoutMs, signal, key, idempotent, trace } =
       options;
-    const { pipe, forwards, principal } = options;
+    const { pipe, forwards, principal, meta } = options;
     const tracestate = tracestateOf(options.traceparent, options.tracestate);
     checkCall(service, options);
     if (pipe !== undefined) {
@@ -212,6 +212,7 @@ export class ServiceCalls implements ServiceChooser {
         trace,
         traceparent,
         tracestate,
+        meta,
         pipe,
         tx,
       };
@@ -235,6 +236,7 @@ export class ServiceCalls implements ServiceChooser {
       pipe,
       forwards,
       inbox: options.inbox,
+      meta,
       principal,
       tx,
     };
@@ -245,7 +247,7 @@ export class ServiceCalls implements ServiceChooser {
 
   /** The next call has no `fate`, so no later error claims that nothing was started. */
   async #forward(request: OutgoingRequest, forward: Forward, deadline: Millis): Promise<Json> {
-    const { service, body, principal = request.principal } = forward;
+    const { service, body, meta, principal = request.principal } = forward;
     const forwards = (request.forwards ?? 0) + 1;
     if (request.pipe?.hasBegun === true) throw lateForward(request.service);
     if (forwards > FORWARDS) {
@@ -255,7 +257,7 @@ export class ServiceCalls implements ServiceChooser {
     const timeoutMs = Math.floor(deadline - this.#node.ports.clock.now());
     if (timeoutMs <= 0) throw timedOut(service, 0, { name: undefined });
     this.#rpc.forwards++;
-    const options = { ...request, node: undefined, timeoutMs, forwards, principal };
+    const options = { ...request, node: undefined, timeoutMs, forwards, principal, meta };
     return await this.#call(service, body, options, request.traceparent);
   }
 
@@ -322,6 +324,7 @@ export class ServiceCalls implements ServiceChooser {
         traceparent: context.traceparent,
         tracestate: context.tracestate,
         inbox: context.client,
+        meta: context.meta,
         fate,
         pipe,
         tx,
@@ -344,6 +347,7 @@ export class ServiceCalls implements ServiceChooser {
       traceparent: context.traceparent,
       tracestate: context.tracestate,
       inbox: context.client,
+      meta: context.meta,
       fate,
       pipe,
       tx,

@@ -69,9 +69,9 @@ export class BranchHost implements TransactionHost {
     const route = await (this.#routes.get(`${id}.${secret} ${service}`) ??
       this.#route(id, secret, service));
     if (route instanceof HostedBranch) return await route.call(body, context, fate, callers);
-    const { deadline, signal, principal, trace, traceparent, tracestate } = context;
+    const { deadline, signal, principal, trace, traceparent, tracestate, meta } = context;
     const timeoutMs = Math.max(1, Math.ceil(deadline - this.#node.ports.clock.now()));
-    const origin = { principal, trace, traceparent, tracestate };
+    const origin = { principal, trace, traceparent, tracestate, meta };
     return await this.#rpc.client.call(route, {
       service,
       body,

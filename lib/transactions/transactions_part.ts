@@ -16,8 +16,8 @@ import {
   isTraceparent,
   type ParticipantChannel,
   type ParticipantPool,
-  resultOfHandler,
   type Rpc,
+  runHandler,
   type ServedCall,
   type ServiceHandler,
   type SystemServices,
@@ -197,7 +197,7 @@ export class Transactions implements Part, TransactionAccess {
     const call: ParticipantChannel["call"] = async (body, context, fate) => {
       if (context.service === BRANCH_SERVICE) return await participant.control(body);
       fate.isUnstarted = false;
-      const run = () => resultOfHandler(handler(body, context), context);
+      const run = () => runHandler(handler, body, context);
       return await participant.run(context, run) as Json;
     };
     const participants: ParticipantPool = {

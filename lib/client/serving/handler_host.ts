@@ -19,9 +19,10 @@ import {
   checkCall,
   Forward,
   inheritedTracestate,
+  metaOf,
   notTransactional,
   type OutgoingRequest,
-  resultOfHandler,
+  runHandler,
   ServedCall,
 } from "../../rpc/mod.ts";
 import { errorMessage, failureOf } from "../../wire/mod.ts";
@@ -128,6 +129,7 @@ export class HandlerHost {
     });
     context.traceparent = message.traceparent;
     context.client = message.inbox;
+    context.meta = metaOf(message);
     context.tracestate = message.tracestate;
     context.principal = message.client ?? message.principal;
     context.tx = message.tx;
@@ -179,7 +181,8 @@ export class HandlerHost {
   }
 
   #handle(body: Json, context: ServedCall): unknown {
-    return resultOfHandler(this.#handlers[context.service]?.(body, context) as Json, context);
+    const handler = (): Json => this.#handlers[context.service]?.(body, context) as Json;
+    return runHandler(handler, body, context);
   }
 
   async #runStream(id: number, body: Json, context: ServedCall): Promise<unknown> {

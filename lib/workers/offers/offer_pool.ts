@@ -202,6 +202,7 @@ export class OfferPool implements Swept {
         traceparent,
         tracestate,
         inbox: context.client,
+        meta: context.meta,
         pipe,
         tx: context.tx,
         branch: context.branch,

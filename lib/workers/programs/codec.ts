@@ -1,4 +1,10 @@
-import { type Capability, type ClusterError, inexactNumberIn, type Json } from "../../core/mod.ts";
+import {
+  type Capability,
+  type ClusterError,
+  inexactNumberIn,
+  type Json,
+  type JsonObject,
+} from "../../core/mod.ts";
 import type { CallNumber } from "../supervision/mod.ts";
 import type { Pipe } from "../../streams/mod.ts";
 
@@ -23,6 +29,7 @@ export interface WorkerCall {
   readonly traceparent: string | undefined;
   /** The topic on which the calling client can be notified. */
   readonly inbox?: string | undefined;
+  readonly meta?: JsonObject | undefined;
   readonly tracestate?: string | undefined;
   /** Present if the call is a stream. */
   readonly pipe?: Pipe | undefined;

@@ -19,7 +19,7 @@ import { envelopeOf } from "./envelope.ts";
 import { type Codec, type Listener, valueFaultIn, type WorkerCall } from "./codec.ts";
 import type { WorkerCalls } from "./worker_calls.ts";
 import { CALLER_MESSAGES, HANDLER_MESSAGES, type Pipe } from "../../streams/mod.ts";
-import { Forward } from "../../rpc/mod.ts";
+import { Forward, metaOf } from "../../rpc/mod.ts";
 import { isNestedDeeper } from "../../wire/mod.ts";
 
 /** The version of the protocol between a node and its workers. */
@@ -157,9 +157,10 @@ export class MessageCodec implements Codec {
     return CALLER_MESSAGES.includes(type as string) ? this.#own.pipeOf(id) : undefined;
   }
 
-  #forward(id: CallNumber, { forward, body }: JsonObject): void {
+  #forward(id: CallNumber, reply: JsonObject): void {
     try {
-      this.#listener.answered(id, new Forward(forward, body) as unknown as Json);
+      const forward = new Forward(reply["forward"], reply["body"], undefined, metaOf(reply));
+      this.#listener.answered(id, forward as unknown as Json);
     } catch (error) {
       this.#listener.failed(id, ClusterError.from(error));
     }

@@ -9,12 +9,13 @@ import {
   RenewedMap,
   utf8Bytes,
 } from "../../core/mod.ts";
-import type {
-  CallFate,
-  ParticipantChannel,
-  ParticipantSlot,
-  QueueingHandler,
-  ServedCall,
+import {
+  type CallFate,
+  needsMeta,
+  type ParticipantChannel,
+  type ParticipantSlot,
+  type QueueingHandler,
+  type ServedCall,
 } from "../../rpc/mod.ts";
 import type { CallNumber, ProgramEffect, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 import type { WorkerCall } from "./codec.ts";
@@ -118,6 +119,7 @@ export class ProgramCalls {
   missingFor(call: CallNumber, capabilities?: readonly Capability[]): Capability | undefined {
     const context = this.#unanswered.get(call)?.context;
     if (context?.pipe !== undefined && !capabilities?.includes("streams")) return "streams";
+    if (context && needsMeta(context) && !capabilities?.includes("meta")) return "meta";
     const isReservation = this.#unanswered.get(call)?.onSlot !== undefined;
     if (isReservation && !capabilities?.includes("transactions")) return "transactions";
     return undefined;
@@ -148,6 +150,7 @@ export class ProgramCalls {
       from,
       client,
       inbox: context.client,
+      meta: context.meta,
       trace,
       traceparent,
       tracestate,

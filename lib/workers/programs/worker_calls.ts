@@ -17,6 +17,7 @@ import {
   type InternalCallOptions,
   isTraceparent,
   longestTimeoutMs,
+  metaOf,
 } from "../../rpc/mod.ts";
 import { errorMessage, failureOf } from "../../wire/mod.ts";
 import { CALLS_OF_WORKER } from "../limits.ts";
@@ -113,7 +114,8 @@ export class WorkerCalls {
     const own: OwnCall = { parent: parent as number | undefined, giveUp };
     this.#under.set(id, own);
     const { tx = served?.tx } = message;
-    const options: CallOptions = {
+    const options: InternalCallOptions = {
+      meta: metaOf(message),
       ...(tx === undefined ? {} : { tx: tx as string | null }),
       timeoutMs: Math.min(timeoutMs as number, served?.timeoutMs as number),
       signal: giveUp.signal,

@@ -1,0 +1,18 @@
+/** A call's `meta`: an object beside the body, which nodes pass to the handler unread. */
+import { ClusterError, isJsonObject, type JsonObject } from "../core/mod.ts";
+
+/** The `meta` of a `call`, or of a `reply` that forwards. */
+export function metaOf({ meta }: JsonObject): JsonObject | undefined {
+  return meta !== undefined && isJsonObject(meta) ? meta : undefined;
+}
+
+/** Whether a handler that ignores `meta` would misread the body. */
+export function needsMeta({ meta }: { readonly meta?: JsonObject | undefined }): boolean {
+  return meta !== undefined && meta["required"] === true;
+}
+
+/** The error for a call whose `meta` is required, where it would be ignored. */
+export function metaIgnored(service: string): ClusterError {
+  const reason = `"${service}" takes only plain JSON, which cannot represent this request`;
+  return new ClusterError("NOT_SUPPORTED", reason, { details: { capability: "meta" } });
+}
