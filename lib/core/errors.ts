@@ -144,6 +144,10 @@ export const CODES = {
   TX_ABORTED: false,
   /** The transaction may or may not have committed. */
   TX_UNKNOWN: false,
+  /** No application has that name, or it has no such release or rollout. */
+  APP_NOT_FOUND: false,
+  /** Another rollout of the application is in progress, or came first; the message names it. */
+  ROLLOUT_CONFLICT: false,
   /** The limit on leases, sessions, waiters or watches is reached. */
   TOO_MANY: true,
 } as const;

@@ -1,0 +1,8 @@
+/** The bounds of requests about applications, each with its unit and rationale. */
+
+/** Members that take part in a rollout, and approvals of an application: each is in its record. */
+export const APP_MEMBERS = 256;
+/** Characters of a deploy's message: a commit subject fits. */
+export const MESSAGE_CHARACTERS = 256;
+/** The longest wait of one `follow`, in milliseconds. A client that vanished is forgotten by then. */
+export const FOLLOW_WAIT_MS = 30_000;

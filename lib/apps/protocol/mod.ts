@@ -1,0 +1,13 @@
+/**
+ * The service through which operators deploy: its operations (`operations.ts`) and what they
+ * return (`views.ts`).
+ *
+ * A client calls `plan`, uploads the files to one member, calls `deploy`, and calls `follow` until
+ * the rollout has ended. Every operation may be repeated: those that start a rollout, with the same
+ * `requestId`.
+ *
+ * @module
+ */
+export * from "./limits.ts";
+export * from "./operations.ts";
+export type * from "./views.ts";

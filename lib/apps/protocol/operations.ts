@@ -1,0 +1,132 @@
+import { isJsonObject, type JsonObject, type Need } from "../../core/mod.ts";
+import {
+  array,
+  boolean,
+  expect,
+  integer,
+  matching,
+  needsOfOperation,
+  object,
+  operation,
+  reply,
+  requestsOf,
+  type Shape,
+  type Signatures,
+  tagged,
+} from "../../core/shapes/mod.ts";
+import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS } from "./limits.ts";
+import type { AppView, DeployPlan, RolloutView } from "./views.ts";
+
+/** The service through which operators deploy. Any member passes a request on to the master. */
+export const APPS_SERVICE = "muster.apps";
+
+/** A string without control characters. */
+function line(characters: number): Shape<string> {
+  return expect(
+    `one line of at most ${characters} characters`,
+    (value) => typeof value === "string" && value.length <= characters && !/\p{Cc}/u.test(value),
+  );
+}
+
+const app = matching("the name of an application", /^[a-z0-9][a-z0-9_-]{0,62}$/);
+const application = expect<JsonObject>("an application file", isJsonObject, { type: "object" });
+const files = object({
+  id: matching("a SHA-256 in hex", /^[0-9a-f]{64}$/),
+  count: integer(0),
+  bytes: integer(0),
+});
+const nodes = array(line(256), APP_MEMBERS);
+const author = { user: line(128), requestId: matching("an id", /^[\w-]{1,64}$/) };
+const theRollout = reply<RolloutView>("the rollout");
+
+/** The operations of {@linkcode APPS_SERVICE}. */
+export const APP_OPERATIONS = {
+  plan: operation({
+    description: "Validates a deploy and describes it. It changes and reserves nothing.",
+    request: object({ application }, { approve: nodes }),
+    reply: reply<DeployPlan>("the plan"),
+    rights: ["admin"],
+  }),
+  deploy: operation({
+    description:
+      "Rolls out the files uploaded to `source`, unless a rollout started since `after`.",
+    request: object({ application, files, source: line(256), after: integer(0) }, {
+      message: line(MESSAGE_CHARACTERS),
+      approve: nodes,
+      ...author,
+    }),
+    reply: theRollout,
+    rights: ["admin"],
+    audited: true,
+  }),
+  rollback: operation({
+    description: "Starts the rollout of an earlier release; by default the one before the live.",
+    request: object({ app }, { release: integer(1), ...author }),
+    reply: theRollout,
+    rights: ["admin"],
+    audited: true,
+  }),
+  undeploy: operation({
+    description: "Stops an application, and deletes its releases and schedules.",
+    request: object({ app }, author),
+    reply: theRollout,
+    rights: ["admin"],
+    audited: true,
+  }),
+  approve: operation({
+    description: "Lets members that may not vote run an application, or with `revoke` no longer.",
+    request: object({ app, nodes }, { revoke: boolean }),
+    reply: reply<AppView>("the application"),
+    rights: ["admin"],
+    audited: true,
+  }),
+  follow: operation({
+    description: "Describes a rollout, once its `version` differs from `seen` or after `waitMs`.",
+    request: object({ app, rollout: integer(1) }, {
+      seen: integer(0),
+      waitMs: integer(0, FOLLOW_WAIT_MS),
+    }),
+    reply: theRollout,
+    rights: ["see"],
+    waits: true,
+  }),
+  show: operation({
+    description: "Describes an application: its releases, latest rollout and members.",
+    request: object({ app }),
+    reply: reply<AppView>("the application"),
+    rights: ["see"],
+  }),
+  list: operation({
+    description: "Describes all applications.",
+    request: object({}),
+    reply: reply<{ apps: AppView[] }>("`{apps}`"),
+    rights: ["see"],
+  }),
+};
+
+/** Every operation by name, as a pair of its arguments and its reply. */
+export type AppOperations = Signatures<typeof APP_OPERATIONS>;
+
+/** The name of an operation. */
+export type AppOp = keyof AppOperations;
+
+/** A request, as it travels. */
+export type AppRequest<Op extends AppOp = AppOp> = {
+  [Name in Op]: { op: Name } & AppOperations[Name][0];
+}[Op];
+
+/** The reply to an operation. */
+export type AppReply<Op extends AppOp = AppOp> = AppOperations[Op][1];
+
+const anyRequest = tagged("op", requestsOf(APP_OPERATIONS));
+
+/** Validates a request, or throws `BAD_REQUEST`. */
+export function parseAppRequest(body: unknown): AppRequest {
+  anyRequest(body, APPS_SERVICE);
+  return body as AppRequest;
+}
+
+/** The rights that a request needs in a secured cluster. */
+export function needsOfAppRequest(request: AppRequest): Need[] {
+  return needsOfOperation(APP_OPERATIONS[request.op], request);
+}

@@ -1,0 +1,191 @@
+import type { NodeId } from "../../core/mod.ts";
+
+/** What started a rollout. `secrets` restarts the live release with changed secrets. */
+export type RolloutKind = "deploy" | "rollback" | "secrets" | "undeploy";
+
+/**
+ * The step that a rollout is at, in order. `revert` follows a failure. A rollout ends as `done` or
+ * `failed`.
+ */
+export type RolloutStep =
+  | "copy"
+  | "install"
+  | "migrate"
+  | "declare"
+  | "switch"
+  | "revert"
+  | "done"
+  | "failed";
+
+/**
+ * How far a member is in a rollout. An `away` member was down or silent: the rollout went on
+ * without it, and it catches up by itself.
+ */
+export type MemberProgress =
+  | "copying"
+  | "copied"
+  | "installing"
+  | "installed"
+  | "migrating"
+  | "switching"
+  | "switched"
+  | "reverting"
+  | "reverted"
+  | "failed"
+  | "away";
+
+/** Who asked for something. */
+export interface Author {
+  /** The token as `client:TOKEN-ID`; `null` in an open cluster, or for a member's own process. */
+  readonly principal: string | null;
+  /** The name that the client gave itself, such as `ada@laptop`. Nothing verifies it. */
+  readonly user: string | null;
+}
+
+/** Why a step failed. */
+export interface Failure {
+  /** The step. */
+  readonly step: RolloutStep;
+  /** The name of the member on which it failed; `null` if it was no particular one. */
+  readonly member: string | null;
+  /** A sentence that names the step and the member. */
+  readonly message: string;
+  /** The last lines of output, with secrets masked. Empty without the right `operate`. */
+  readonly output: readonly string[];
+}
+
+/** A member in a rollout. */
+export interface RolloutMember {
+  /** Its id. */
+  readonly id: NodeId;
+  /** Its name. */
+  readonly name: string;
+  /** Whether it may vote. Other members never run `migrate`, and cannot fail the rollout. */
+  readonly isTrusted: boolean;
+  /** How far it is. */
+  readonly state: MemberProgress;
+  /** Why it is `failed`, in one line. */
+  readonly problem?: string;
+}
+
+/** A rollout, in progress or finished. */
+export interface RolloutView {
+  /** The application. */
+  readonly app: string;
+  /** Counts the application's rollouts, from 1. */
+  readonly number: number;
+  /** Changes whenever the view does: pass it to `follow` as `seen`. */
+  readonly version: number;
+  /** What started it. */
+  readonly kind: RolloutKind;
+  /** The release that was live before; `null` if none. */
+  readonly from: number | null;
+  /** The release that it switches to; `null` for an undeploy. */
+  readonly to: number | null;
+  /** The release that is live as a result: `to` once it is `done`, and `from` otherwise. */
+  readonly live: number | null;
+  /** Its step. */
+  readonly step: RolloutStep;
+  /** Who started it. */
+  readonly by: Author;
+  /** When it started, in Unix milliseconds. */
+  readonly startedAt: number;
+  /** When it ended; `null` while it is in progress. */
+  readonly endedAt: number | null;
+  /** Its members, in the order in which they switch. */
+  readonly members: readonly RolloutMember[];
+  /** Why it failed; set from the step `revert` on. */
+  readonly failure: Failure | null;
+}
+
+/** A release of an application. */
+export interface ReleaseView {
+  /** Counts the application's releases, from 1. */
+  readonly number: number;
+  /** A `previous` release has been live, and can be rolled back to. A `failed` one never was. */
+  readonly state: "live" | "previous" | "deploying" | "failed";
+  /** Who deployed it. */
+  readonly by: Author;
+  /** The message of the deploy, or an empty string. */
+  readonly message: string;
+  /** When it was deployed, in Unix milliseconds. */
+  readonly deployedAt: number;
+  /** The SHA-256 of its manifest, and the number and total size of its files. */
+  readonly files: { readonly id: string; readonly count: number; readonly bytes: number };
+}
+
+/** What a member that accepts deploys runs of an application. */
+export interface AppMemberView {
+  /** Its id. */
+  readonly id: NodeId;
+  /** Its name. */
+  readonly name: string;
+  /**
+   * `current`: it runs what it should. `behind`: it is catching up. `away`: it is down or silent.
+   * `unapproved`: it may not vote, and gets nothing until it is approved.
+   */
+  readonly state: "current" | "behind" | "away" | "unapproved";
+  /** The release that it runs, or ran when it last reported; `null` if none, or unknown. */
+  readonly release: number | null;
+  /** The programs of the live release that are placed on it. */
+  readonly programs: readonly string[];
+  /** Why it is behind, in one line. */
+  readonly problem?: string;
+}
+
+/** An application. */
+export interface AppView {
+  /** Its name. */
+  readonly name: string;
+  /** The live release; `null` if none. */
+  readonly live: number | null;
+  /** The releases that are kept, newest first. */
+  readonly releases: readonly ReleaseView[];
+  /** The latest rollout. */
+  readonly rollout: RolloutView | null;
+  /** The members that accept deploys, by name. */
+  readonly members: readonly AppMemberView[];
+  /** The members that may not vote and are approved for it. */
+  readonly approved: readonly { readonly id: NodeId; readonly name: string }[];
+  /** What an operator should know, such as that it must be deployed again after a restore. */
+  readonly notes: readonly string[];
+}
+
+/** Names by what a deploy does to them. */
+export interface Changes {
+  /** Not in the live release. */
+  readonly added: readonly string[];
+  /** Defined differently in the live release. */
+  readonly changed: readonly string[];
+  /** Only in the live release. A queue is never deleted. */
+  readonly removed: readonly string[];
+}
+
+/** What a deploy would do. */
+export interface DeployPlan {
+  /** The application. */
+  readonly app: string;
+  /** The number of its latest rollout, or 0: pass it to `deploy`. */
+  readonly after: number;
+  /** The number that the release would get. */
+  readonly release: number;
+  /** The live release; `null` if none. */
+  readonly live: ReleaseView | null;
+  /** The members that would take part. Upload to one that is trusted and not away. */
+  readonly members: readonly {
+    readonly id: NodeId;
+    readonly name: string;
+    readonly address: string;
+    readonly isTrusted: boolean;
+    readonly isAway: boolean;
+    readonly programs: readonly string[];
+  }[];
+  /** The programs, compared with the live release. */
+  readonly programs: Changes;
+  /** The queues, likewise. */
+  readonly queues: Changes;
+  /** The schedules, likewise. */
+  readonly schedules: Changes;
+  /** What an operator should know, such as which members are not approved. */
+  readonly notes: readonly string[];
+}
