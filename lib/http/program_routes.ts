@@ -7,6 +7,7 @@ import {
   isJsonObject,
   type Json,
 } from "../core/mod.ts";
+import { fullName } from "../wire/mod.ts";
 import { jsonAnswer } from "./answers.ts";
 import type { Caller } from "./client_pool.ts";
 import type { WithCaller } from "./key_routes.ts";
@@ -66,7 +67,8 @@ async function membersRunning(
   node: string | undefined,
 ): Promise<{ members: AskedMember[]; silent: readonly object[] }> {
   const { programs, silent } = await clusterPrograms(caller, node);
-  const members = programs.filter(({ program }) => program === name).map(({ member }) => member);
+  const wanted = fullName(name, programs.map(({ program }) => program));
+  const members = programs.filter(({ program }) => program === wanted).map(({ member }) => member);
   if (members.length > 0) return { members, silent };
   throw silent[0]?.error ??
     new ClusterError("UNKNOWN_SERVICE", `No member runs a program ${quoted(name)}`);

@@ -1,10 +1,11 @@
-import { isJsonObject, type JsonObject, type Millis } from "../core/mod.ts";
+import { ClusterError, isJsonObject, type JsonObject, type Millis } from "../core/mod.ts";
 
 /** A worker's state. */
 export type WorkerState =
   | "waiting"
   | "starting"
   | "ready"
+  | "standby"
   | "draining"
   | "stopping"
   | "ended";
@@ -13,7 +14,10 @@ export type WorkerState =
 export interface WorkerView {
   /** Its number within the program, from 1. */
   readonly worker: number;
-  /** Its state. `waiting`: it will be restarted after its backoff. */
+  /**
+   * Its state. `waiting`: it will be restarted after its backoff. `standby`: it runs
+   * the previous version, while the new one is on trial.
+   */
   readonly state: WorkerState;
   /** Its process id; `null` without a process. */
   readonly pid: number | null;
@@ -37,8 +41,12 @@ export interface WorkerView {
 
 /** One program, as `ps` shows it. */
 export interface ProgramView {
-  /** The program's name. */
+  /** The program's name: `APP/NAME` if it belongs to a deployed application. */
   readonly program: string;
+  /** The application that it belongs to; absent for a local program. */
+  readonly app?: string;
+  /** That application's release. */
+  readonly release?: number;
   /** The services that it offers. */
   readonly services: readonly string[];
   /**
@@ -60,6 +68,19 @@ export interface ProgramView {
 export function readPrograms(answer: unknown): ProgramView[] {
   const programs = isJsonObject(answer) ? answer["programs"] : undefined;
   return Array.isArray(programs) ? programs.filter(isProgram) : [];
+}
+
+/**
+ * Resolves a program's or group's name among `known`: `NAME` also stands for `APP/NAME`, unless a
+ * local one has that name. An unknown name is returned as it is.
+ *
+ * @throws {ClusterError} `BAD_REQUEST` if several applications have it.
+ */
+export function fullName(name: string, known: readonly string[]): string {
+  if (known.includes(name)) return name;
+  const found = [...new Set(known.filter((each) => each.slice(each.indexOf("/") + 1) === name))];
+  if (found.length <= 1) return found[0] ?? name;
+  throw new ClusterError("BAD_REQUEST", `"${name}" is ambiguous: use ${found.join(" or ")}`);
 }
 
 function isProgram(view: unknown): view is ProgramView {

@@ -38,6 +38,13 @@ export const WORKER_STOP_MS = 5_000;
  * consumer drains for `DRAIN_MS`, then stops its handlers and releases their jobs.
  */
 export const DAEMON_STOP_MS = 15_000;
+/**
+ * Default milliseconds that a new web program or daemon must stay up in a reload: enough to connect
+ * to a database and serve some requests, and three members still take only half a minute.
+ */
+export const MIN_HEALTHY_MS = 10_000;
+/** Milliseconds of the longest `minHealthyMs`: a reload must fit the longest call timeout. */
+export const MIN_HEALTHY_MAX_MS = 1_800_000;
 /** Characters of text in one `logs` reply: it fits a frame even if all are escaped. */
 export const LOG_PAGE_CHARACTERS = 131_072;
 /** Milliseconds that a `logs` long poll may wait: long enough to make polling cheap. */

@@ -42,6 +42,11 @@ export interface ProgramOptions extends ServiceFeatures {
    * 30,000.
    */
   hungAfterMs?: Millis;
+  /**
+   * Milliseconds that a new version must stay up for a reload to succeed. Default: 10,000 for a web
+   * program or a daemon, otherwise 0.
+   */
+  minHealthyMs?: Millis;
   /** Programs on this node that must be ready before it starts. Default: none. */
   after?: readonly string[];
   /** Its singleton group. A group's programs run only on the member that holds the group's lock. */
@@ -55,8 +60,10 @@ export interface ProgramOptions extends ServiceFeatures {
 
 /** A program's validated options, with the defaults filled in. */
 export interface ProgramPlan {
-  /** The program's name. */
+  /** The program's name. Once an application's program runs, it is `APP/NAME`. */
   readonly name: string;
+  /** The deployed application that owns it; absent for a local program. */
+  readonly app?: { readonly name: string; readonly release: number };
   /** The executable and its arguments. */
   readonly command: readonly string[];
   /** The services that it offers. */
@@ -71,8 +78,21 @@ export interface ProgramPlan {
   readonly after: readonly string[];
   /** Its singleton group, if any. */
   readonly group: string | undefined;
+  /** How long a new version must stay up in a reload. Default: 0. */
+  readonly minHealthyMs?: Millis;
   /** How its workers are supervised. */
   readonly supervision: SupervisionOptions;
+}
+
+/** How an owner switches to other programs. */
+export interface SwitchOptions {
+  /**
+   * Whether the new programs must prove themselves, or else give way to the previous ones. Without
+   * a trial, those that fail are restarted until they work. Default: true.
+   */
+  readonly trial?: boolean;
+  /** Cancels the trial, which then counts as failed. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A handle to a program that a node supervises. */

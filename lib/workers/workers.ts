@@ -17,7 +17,12 @@ import type { Lock, LockOptions } from "../state/mod.ts";
 import type { Connection } from "../transport/mod.ts";
 import { LAST_GRACE_MS } from "./limits.ts";
 import type { ClientOffers } from "./offers/mod.ts";
-import type { ProgramOptions, ProgramPlan, ServedProgram } from "./program_options.ts";
+import type {
+  ProgramOptions,
+  ProgramPlan,
+  ServedProgram,
+  SwitchOptions,
+} from "./program_options.ts";
 import type { AcquireLock, CallForWorker, Programs, ReadPlans } from "./programs/mod.ts";
 
 /** Calls services wherever they are offered. */
@@ -119,11 +124,33 @@ export class Workers implements Part {
    */
   async run(plan: ProgramPlan): Promise<ServedProgram> {
     const programs = await this.#load();
+    this.#checkStaying();
+    return await programs.run(plan);
+  }
+
+  /**
+   * Switches an application to exactly these programs, all or nothing; `[]` removes it. Other
+   * owners' programs are not affected, and do not wait for it.
+   *
+   * @param plans in dependency order, with names as in the application's file, and with `app` set.
+   * @throws {ClusterError} `RELOAD_FAILED`, with the failed worker's output in `details.log`; the
+   * previous programs then run on. `SHUTTING_DOWN` if the node is leaving.
+   */
+  async become(
+    app: string,
+    plans: readonly ProgramPlan[],
+    options: SwitchOptions = {},
+  ): Promise<void> {
+    const programs = await this.#load();
+    this.#checkStaying();
+    await programs.become(plans, { ...options, app });
+  }
+
+  #checkStaying(): void {
     const { phase, self } = this.#node;
     if (phase === "leaving" || phase === "stopped") {
       throw new ClusterError("SHUTTING_DOWN", `${self.name} is leaving the cluster`);
     }
-    return await programs.run(plan);
   }
 
   /** Stops the programs gracefully, after the leaving node has drained its calls. */

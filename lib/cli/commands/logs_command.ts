@@ -92,6 +92,7 @@ async function follow(
     const node = args.text("node");
     const look = () => clusterPrograms(access, node);
     let found = programsNamed(await look(), wanted.program, node);
+    const name = found[0]?.program;
     while (!signal.aborted) {
       for (const { member } of found) {
         if (followed.has(member.id)) continue;
@@ -103,7 +104,7 @@ async function follow(
       }
       await sleep(context.ports().clock, LOGS_LOOK_MS, signal);
       if (!signal.aborted) {
-        found = (await look()).programs.filter(({ program }) => program === wanted.program);
+        found = (await look()).programs.filter(({ program }) => program === name);
       }
     }
   }, { eachMs: CALL_TIMEOUT_MS });

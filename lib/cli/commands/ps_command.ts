@@ -97,6 +97,7 @@ const MIB = 2 ** 20;
 const TONES: Readonly<Record<string, Tone>> = {
   ready: "good",
   starting: "doubtful",
+  standby: "doubtful",
   draining: "doubtful",
   waiting: "bad",
   "crash-looping": "bad",
@@ -107,8 +108,12 @@ const TONES: Readonly<Record<string, Tone>> = {
 /** A table with a row for each worker, followed by the members that did not answer. */
 export function programsTable({ programs, silent }: ClusterPrograms, paint: Paint): string {
   const hasVersions = programs.some(({ workers }) => workers.some(({ version }) => version));
-  const rows = programs.flatMap((program) => rowsOf(program, paint, hasVersions));
-  const titles = hasVersions ? [...HEADER, "VERSION"] : HEADER;
+  const hasReleases = programs.some(({ release }) => release !== undefined);
+  const rows = programs.flatMap((program) => {
+    const release = program.release === undefined ? NOTHING : String(Number(program.release));
+    return rowsOf(program, paint, hasVersions).map((row) => hasReleases ? [...row, release] : row);
+  });
+  const titles = [...HEADER, ...hasVersions ? ["VERSION"] : [], ...hasReleases ? ["RELEASE"] : []];
   const header = titles.map((title) => paint("heading", title));
   // Members that did not answer may still be running programs.
   const nothing = silent.length === 0
@@ -117,7 +122,7 @@ export function programsTable({ programs, silent }: ClusterPrograms, paint: Pain
   return [
     programs.length === 0 ? nothing : formatTable([header, ...rows], RIGHT_ALIGNED, {
       columns: paint.columns,
-      leaveOut: [3, 11, 10, 7, 9, 4, 6, 8, 5],
+      leaveOut: [3, ...hasVersions ? [11] : [], 10, 7, 9, 4, 6, 8, 5],
     }),
     ...silentLines(silent, paint),
   ].join("\n");

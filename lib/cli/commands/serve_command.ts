@@ -58,6 +58,11 @@ const PROGRAM_FLAGS: readonly Flag[] = [
     value: "DURATION",
     summary: "from SIGTERM to SIGKILL (5s; a daemon 15s)",
   },
+  {
+    name: "min-healthy",
+    value: "DURATION",
+    summary: "time that a new version must stay up in a reload (0s; a daemon or --web 10s)",
+  },
 ];
 /** The flag for each program field, for error messages. */
 const FLAG_OF: Readonly<Record<string, string>> = {
@@ -74,6 +79,7 @@ const FLAG_OF: Readonly<Record<string, string>> = {
   startTimeoutMs: "--start-timeout",
   drainTimeoutMs: "--drain-timeout",
   stopTimeoutMs: "--stop-timeout",
+  minHealthyMs: "--min-healthy",
 };
 /** Node flags that do not apply to `serve`. */
 const NOT_OURS: ReadonlySet<string> = new Set([
@@ -188,6 +194,7 @@ function planOf(name: string, command: readonly string[], args: ParsedArguments)
     drainTimeoutMs: durationOf(args, "drain-timeout"),
     stopTimeoutMs: durationOf(args, "stop-timeout"),
     hungAfterMs: undefined,
+    minHealthyMs: durationOf(args, "min-healthy"),
     schema: undefined,
     cache: undefined,
     subscribe: undefined,

@@ -13,7 +13,7 @@ import type {
   MemberProgram,
   SilentMember,
 } from "../../client/surveys/mod.ts";
-import { type ProgramView, readPrograms } from "../../wire/mod.ts";
+import { fullName, type ProgramView, readPrograms } from "../../wire/mod.ts";
 import type { ServingRequest } from "../../workers/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
 import { type Paint, sanitize } from "../terminal/mod.ts";
@@ -28,7 +28,8 @@ export function programsNamed(
   name: string,
   node: string | undefined,
 ): readonly MemberProgram[] {
-  const found = programs.filter(({ program }) => program === name);
+  const wanted = fullName(name, programs.map(({ program }) => program));
+  const found = programs.filter(({ program }) => program === wanted);
   if (found.length > 0) return found;
   const others = silent.length === 0
     ? ""
@@ -41,11 +42,12 @@ export function programsNamed(
 
 /** The members with programs in a group. Throws `BAD_REQUEST` if there are none. */
 export function membersOfGroup({ programs }: ClusterPrograms, name: string): AskedMember[] {
+  const groups = [...new Set(programs.flatMap(({ group }) => group ?? []))];
+  const wanted = fullName(name, groups);
   const members = new Map(
-    programs.filter(({ group }) => group === name).map(({ member }) => [member.id, member]),
+    programs.filter(({ group }) => group === wanted).map(({ member }) => [member.id, member]),
   );
   if (members.size > 0) return [...members.values()];
-  const groups = [...new Set(programs.flatMap(({ group }) => group ?? []))];
   const hint = groups.length === 0 ? "there are no groups" : `there are ${groups.join(", ")}`;
   throw new ClusterError("BAD_REQUEST", `No member has programs in the group "${name}": ${hint}`);
 }

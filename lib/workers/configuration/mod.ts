@@ -6,6 +6,6 @@
  *
  * @module
  */
-export type { PlaceOf } from "./field_reader.ts";
+export { FieldReader, type PlaceOf, within } from "./field_reader.ts";
 export { readProgram, workerRange, WORKERS_RULE } from "./read_program.ts";
 export { readServices } from "./read_services.ts";

@@ -11,6 +11,8 @@ import {
   CALLS_PER_WORKER,
   CALLS_QUEUED,
   DAEMON_STOP_MS,
+  MIN_HEALTHY_MAX_MS,
+  MIN_HEALTHY_MS,
   PHASE_MAX_MS,
   WORKER_LEAST_BYTES,
   WORKER_STOP_MS,
@@ -26,7 +28,7 @@ const FEATURES = ["schema", "cache", "subscribe"] as const;
 const FIELDS: readonly (keyof ProgramOptions)[] = [
   ...["command", "services", "workers", "concurrency", "queue", "protocol", "cwd", "env"] as const,
   ...["maxMemory", "startTimeoutMs", "drainTimeoutMs", "stopTimeoutMs", "hungAfterMs"] as const,
-  ...["after", "group", "fenced", ...FEATURES, "perService"] as const,
+  ...["minHealthyMs", "after", "group", "fenced", ...FEATURES, "perService"] as const,
 ];
 
 const PROTOCOLS: readonly WorkerProtocol[] = ["messages", "plain", "none"];
@@ -36,15 +38,17 @@ const UNITS: Readonly<Record<string, number>> = { "": 1, K: 2 ** 10, M: 2 ** 20,
 /**
  * Validates a program's options, and fills in the defaults.
  *
+ * @param moreFields further fields to allow, which the caller reads itself.
  * @throws {TypeError} naming the field, its value and the rule that it breaks.
  */
 export function readProgram(
   name: string,
   given: unknown,
   placeOf: PlaceOf = (field) => field || "The configuration",
+  moreFields: readonly string[] = [],
 ): ProgramPlan {
   checkName(name);
-  const fields = new FieldReader(placeOf, given, FIELDS);
+  const fields = new FieldReader(placeOf, given, [...FIELDS, ...moreFields]);
   const line = fields.value("command");
   const words = typeof line === "string" && line.trim() !== "" ? ["sh", "-c", line] : line;
   if (!isCommand(words)) {
@@ -61,6 +65,9 @@ export function readProgram(
     );
   }
   const services = readServices(name, fields, supervision.protocol);
+  const usualMs = supervision.protocol === "none" ? MIN_HEALTHY_MS : 0;
+  const minHealthyMs = fields
+    .integer("minHealthyMs", 0, MIN_HEALTHY_MAX_MS, "in milliseconds", usualMs);
   return {
     name,
     command,
@@ -70,6 +77,7 @@ export function readProgram(
     env: { ...readEnvironment(fields), ...env },
     after: fields.texts("after", "names of programs") ?? [],
     group,
+    ...minHealthyMs > 0 && { minHealthyMs },
     supervision,
   };
 }

@@ -6,9 +6,10 @@ import { readProgram } from "./read_program.ts";
 /**
  * Validates the whole of `services.json`, and returns its programs in dependency order.
  *
+ * @param moreFields further fields to allow in each program, which the caller reads itself.
  * @throws {TypeError} naming the field, its value and the rule that it breaks.
  */
-export function readServices(given: unknown): ProgramPlan[] {
+export function readServices(given: unknown, moreFields: readonly string[] = []): ProgramPlan[] {
   const top = new FieldReader((field) => field || "The file", given, ["programs", "groups"]);
   const groups = readGroups(top.value("groups") ?? {});
   const entries = Object.entries(objectAt("programs", top.value("programs") ?? {}));
@@ -19,7 +20,7 @@ export function readServices(given: unknown): ProgramPlan[] {
   const programs = new Map(
     entries.map((
       [name, options],
-    ) => [name, readProgram(name, options, within(`programs.${name}`))]),
+    ) => [name, readProgram(name, options, within(`programs.${name}`), moreFields)]),
   );
   for (const { name, group } of programs.values()) {
     if (group === undefined || groups.has(group)) continue;

@@ -45,6 +45,7 @@ export class ProgramGroup {
   /** Releases the lock, once no program is wanted here. */
   #release: (() => void) | undefined;
   #isContending = false;
+  #pins = 0;
 
   constructor(name: string, clock: Clock, events: EventSink, acquire: AcquireLock) {
     this.name = name;
@@ -65,7 +66,20 @@ export class ProgramGroup {
   async unwant(program: GroupedProgram): Promise<void> {
     if (!this.#wanted.delete(program)) return;
     if (this.#lock !== undefined) await program.exit();
-    if (this.#wanted.size > 0) return;
+    this.#releaseIfUnused();
+  }
+
+  /** Keeps the lock while programs are swapped, until the returned function is called. */
+  pin(): () => void {
+    this.#pins++;
+    return () => {
+      this.#pins--;
+      this.#releaseIfUnused();
+    };
+  }
+
+  #releaseIfUnused(): void {
+    if (this.#wanted.size > 0 || this.#pins > 0) return;
     // A program that is added from now on waits for the next acquisition.
     this.#lock = undefined;
     this.#release?.();

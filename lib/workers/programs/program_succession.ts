@@ -1,8 +1,14 @@
-import { type Clock, ClusterError, type JsonObject, sleep } from "../../core/mod.ts";
-import type { ProgramPlan } from "../program_options.ts";
+import {
+  type Clock,
+  ClusterError,
+  type JsonObject,
+  type Millis,
+  onAbort,
+  sleep,
+} from "../../core/mod.ts";
+import type { ProgramPlan, SwitchOptions } from "../program_options.ts";
 import type { RunningProgram } from "./running_program.ts";
 import { TRIAL_MS } from "../supervision/mod.ts";
-import type { ProgramView } from "../../wire/mod.ts";
 
 /** The difference between two configurations. */
 export interface ProgramChanges {
@@ -40,7 +46,9 @@ export function changesBetween(
 }
 
 /** A comparable string of the settings whose change requires new workers. */
-function essenceOf({ after: _after, env, supervision, ...plan }: ProgramPlan): string {
+function essenceOf(
+  { after: _after, minHealthyMs: _minHealthyMs, env, supervision, ...plan }: ProgramPlan,
+): string {
   const { workers: _workers, ...kept } = supervision;
   return JSON.stringify([plan, Object.entries(env).toSorted(), kept]);
 }
@@ -60,135 +68,210 @@ export async function endInOrder<P extends { readonly plan: Pick<ProgramPlan, "n
   await Promise.all(ended.values());
 }
 
-/** A node's programs by name, in dependency order. */
-export type ProgramsByName = ReadonlyMap<string, RunningProgram>;
+/** What a succession needs from the node's programs. */
+export interface SuccessionHost {
+  readonly clock: Clock;
+  /** Programs that offer nothing: successors that are starting, and their predecessors. */
+  readonly aside: Set<RunningProgram>;
+  /** Aborted when the node leaves. Nothing may be started then. */
+  readonly leaving: AbortSignal;
+  /** Creates a stopped program that offers nothing until `takeOver`. */
+  make(plan: ProgramPlan): RunningProgram;
+  /** Replaces programs in the node's list. */
+  swap(before: readonly RunningProgram[], after: readonly RunningProgram[]): void;
+}
 
 /**
- * Switches to a new configuration without losing calls. The new programs start beside the old ones
- * and all take over in one event-loop turn; the old ones stop after serving their calls.
+ * One switch of an owner's programs, all or nothing, without losing calls or requests.
  *
- * A program in a group, or a daemon, which may hold a port, stops before its successor starts.
+ * 1. The new programs start beside the old ones. Those that serve calls must survive a second.
+ * 2. They all take over in one event-loop turn. The old ones stay as standby.
+ * 3. A daemon, which may hold a port, or a program in a group stops, and its successor starts.
+ * 4. After the longest `minHealthyMs` among the new programs, the old ones stop.
+ *
+ * If a new worker fails before that, the old programs take over again, and those that were stopped
+ * in step 3 start again.
  */
 export class ProgramSuccession {
-  /** Programs that offer nothing: successors on trial, and predecessors that are draining. */
-  readonly aside = new Set<RunningProgram>();
-  readonly #clock: Clock;
-  readonly #make: (plan: ProgramPlan) => RunningProgram;
+  readonly #host: SuccessionHost;
+  readonly #plans: readonly ProgramPlan[];
+  readonly #old: readonly RunningProgram[];
+  /** One for each plan: a new program, or an old one that stays. */
+  readonly #next: readonly RunningProgram[];
+  readonly #fresh: readonly RunningProgram[];
+  readonly #outgoing: readonly RunningProgram[];
+  /** The old programs that were stopped in step 3, and whether each was meant to run. */
+  readonly #stopped = new Map<RunningProgram, { isWanted: boolean; ended: Promise<void> }>();
+  /** Aborted with the error that ends the trial. */
+  readonly #failure = new AbortController();
+  #isTrial = true;
+  #hasSwitched = false;
 
-  /** `make` creates a stopped program that offers nothing until `takeOver`. */
-  constructor(clock: Clock, make: (plan: ProgramPlan) => RunningProgram) {
-    this.#clock = clock;
-    this.#make = make;
+  /** `old` and `plans` are in dependency order. Only the plans in `renewed` get new workers. */
+  constructor(
+    host: SuccessionHost,
+    old: readonly RunningProgram[],
+    plans: readonly ProgramPlan[],
+    renewed: readonly ProgramPlan[],
+  ) {
+    this.#host = host;
+    this.#plans = plans;
+    this.#old = old;
+    this.#next = plans.map((plan) =>
+      renewed.includes(plan) ? host.make(plan) : named(old, plan) as RunningProgram
+    );
+    this.#fresh = this.#next.filter((program) => !old.includes(program));
+    this.#outgoing = old.filter((program) => !this.#next.includes(program));
   }
 
   /**
-   * Switches from `old` to `plans`, and resolves when the replaced programs have stopped.
+   * Resolves when the replaced programs have stopped.
    *
-   * @param take receives the new set of programs as they take over.
-   * @throws {ClusterError} `RELOAD_FAILED` if a new program fails. Nothing has changed then, unless
-   * its predecessor had to stop first.
+   * @throws {ClusterError} `RELOAD_FAILED` once the old programs are back.
    */
-  async run(
-    old: ProgramsByName,
-    plans: readonly ProgramPlan[],
-    { added, replaced }: ProgramChanges,
-    take: (programs: Map<string, RunningProgram>) => void,
-  ): Promise<void> {
-    const fresh = new Map([...added, ...replaced].map((plan) => [plan.name, this.#make(plan)]));
-    const mayTry = ({ name }: ProgramPlan) =>
-      !old.has(name) || ![old, fresh].some((programs) => isSingle(programs.get(name)?.plan));
-    const tried = plans.filter(mayTry).flatMap(({ name }) => fresh.get(name) ?? []);
-    for (const program of tried) this.aside.add(program);
+  async run({ trial = true, signal }: SwitchOptions): Promise<void> {
+    const { leaving, aside } = this.#host;
+    this.#isTrial = trial;
+    const cancel = (reason: string) => () =>
+      this.#failure.abort(new ClusterError("RELOAD_FAILED", `Nothing has changed: ${reason}`));
+    const cleanups = [
+      onAbort(leaving, cancel("the node is leaving")),
+      onAbort(signal, cancel("the switch was cancelled")),
+      // Otherwise the group would move to another member, and its new programs go untried.
+      ...this.#outgoing.map((program) => program.pinGroup()),
+    ];
+    for (const program of this.#fresh) {
+      aside.add(program);
+      program.onFailure = (reason, details) => this.#fail(program, reason, details);
+    }
+    const failed = new Promise<never>((_, reject) =>
+      onAbort(this.#failure.signal, () => reject(this.#failure.signal.reason))
+    );
     try {
-      await tryPrograms(this.#clock, tried, noGood);
+      await Promise.race([failed, this.#try()]);
     } catch (error) {
-      await Promise.all(tried.map((program) => this.#end(program)));
-      throw error;
+      throw await this.#goBack(ClusterError.from(error));
+    } finally {
+      for (const program of this.#fresh) program.onFailure = undefined;
+      for (const cleanup of cleanups) cleanup?.();
     }
-    const next = new Map<string, RunningProgram>();
-    for (const plan of plans) {
-      const program = fresh.get(plan.name) ?? old.get(plan.name) as RunningProgram;
-      program.follow(plan);
-      next.set(plan.name, program);
+    for (const [at, program] of this.#next.entries()) program.follow(this.#plans[at]!);
+    await endInOrder(this.#outgoing, (program) => this.#end(program));
+  }
+
+  async #try(): Promise<void> {
+    const blockers = this.#outgoing.filter(({ plan }) => {
+      const successor = named(this.#fresh, plan);
+      return successor !== undefined && (isSingle(plan) || isSingle(successor.plan));
+    });
+    const late = this.#fresh.filter(({ plan }) => named(blockers, plan) !== undefined);
+    const early = this.#fresh.filter((program) => !late.includes(program));
+    // With nothing to protect, a program can call those in its `after` while it starts.
+    if (this.#old.length === 0) this.#switch();
+    await this.#start(early);
+    if (early.some(({ plan }) => plan.supervision.protocol !== "none")) await this.#watch(TRIAL_MS);
+    this.#switch();
+    await endInOrder(blockers, (program) => this.#stop(program));
+    await this.#start(late);
+    const running = this.#fresh.filter((program) => program.view().state !== "waiting");
+    await this.#watch(Math.max(
+      0,
+      ...running.map(({ plan }) => Math.max(plan.minHealthyMs ?? 0, isSingle(plan) ? TRIAL_MS : 0)),
+    ));
+    const stopped = this.#fresh.find((program) => program.view().state === "stopped");
+    if (stopped !== undefined) this.#fail(stopped, "it was stopped");
+  }
+
+  /** Starts programs in order. Starting them together would take CPU from those that serve. */
+  async #start(programs: readonly RunningProgram[]): Promise<void> {
+    for (const program of programs) {
+      this.#failure.signal.throwIfAborted();
+      await program.order("start")
+        .catch((error) => this.#fail(program, error.message, error.details));
     }
-    const leaving = [...old.values()].filter((program) => next.get(program.plan.name) !== program);
-    for (const program of leaving) {
-      this.aside.add(program);
+  }
+
+  async #watch(durationMs: Millis): Promise<void> {
+    if (!this.#isTrial || durationMs === 0) return;
+    await sleep(this.#host.clock, durationMs, this.#failure.signal);
+  }
+
+  #fail({ plan }: RunningProgram, reason: string, details: JsonObject = {}): void {
+    if (!this.#isTrial) return;
+    const outcome = this.#hasSwitched && this.#old.length > 0
+      ? "The previous version is back"
+      : "Nothing has changed";
+    const message = `${outcome}, because the new "${plan.name}" failed: ${reason}`;
+    this.#failure.abort(new ClusterError("RELOAD_FAILED", message, { details }));
+  }
+
+  #switch(): void {
+    this.#failure.signal.throwIfAborted();
+    if (this.#hasSwitched) return;
+    this.#hasSwitched = true;
+    this.#handOver(this.#old, this.#next);
+  }
+
+  #handOver(from: readonly RunningProgram[], to: readonly RunningProgram[]): void {
+    const { aside } = this.#host;
+    for (const program of from.filter((program) => !to.includes(program))) {
+      aside.add(program);
       program.stepAside();
     }
-    take(next);
-    for (const program of fresh.values()) {
-      this.aside.delete(program);
+    this.#host.swap(from, to);
+    for (const program of to.filter((program) => !from.includes(program))) {
+      aside.delete(program);
       program.takeOver();
     }
-    const failures: ClusterError[] = [];
-    await endInOrder(leaving, async (program) => {
-      await this.#end(program);
-      const successor = fresh.get(program.plan.name);
-      // A successor that fails now keeps being restarted, and the failure is reported.
-      if (successor !== undefined && !tried.includes(successor)) {
-        await tryPrograms(this.#clock, [successor], downError).catch((error) =>
-          failures.push(error)
-        );
-      }
+  }
+
+  #stop(program: RunningProgram): Promise<void> {
+    if (this.#failure.signal.aborted) return Promise.resolve();
+    const isWanted = program.view().state !== "stopped";
+    const ended = this.#end(program);
+    this.#stopped.set(program, { isWanted, ended });
+    return ended;
+  }
+
+  /** Restores the old programs. Returns the error to report, which names any that stay down. */
+  async #goBack(error: ClusterError): Promise<ClusterError> {
+    const restarting: RunningProgram[] = [];
+    const restored = this.#old.map((program) => {
+      const stopped = this.#stopped.get(program);
+      if (stopped === undefined) return program;
+      const again = this.#host.make(program.plan);
+      again.scaleLike(program);
+      if (stopped.isWanted) restarting.push(again);
+      return again;
     });
-    if (failures.length > 0) throw failures[0];
+    if (this.#hasSwitched) this.#handOver(this.#next, restored);
+    await endInOrder(this.#fresh, (program) => this.#end(program));
+    await Promise.all([...this.#stopped.values()].map(({ ended }) => ended));
+    let { message } = error;
+    for (const program of restarting) {
+      if (this.#host.leaving.aborted) break;
+      await program.order("start").catch((cause) => {
+        message += `; the previous "${program.plan.name}" is down too, and being retried: ` +
+          cause.message;
+      });
+    }
+    return new ClusterError("RELOAD_FAILED", message, { details: error.details ?? {} });
   }
 
   async #end(program: RunningProgram): Promise<void> {
     await program.retire();
-    this.aside.delete(program);
+    this.#host.aside.delete(program);
   }
+}
+
+function named(
+  programs: readonly RunningProgram[],
+  { name }: ProgramPlan,
+): RunningProgram | undefined {
+  return programs.find(({ plan }) => plan.name === name);
 }
 
 /** Whether two instances of a program must not overlap. */
-function isSingle(plan: ProgramPlan | undefined): boolean {
-  return plan !== undefined && (plan.group !== undefined || plan.supervision.protocol === "none");
-}
-
-/** A new program on trial. */
-interface TriedProgram {
-  readonly plan: { readonly name: string };
-  /** Starts it; rejects if a worker crashes during startup. */
-  order(order: "start"): Promise<void>;
-  view(): ProgramView;
-}
-
-/**
- * Starts programs in order, then checks that they survive `TRIAL_MS`, since most faults show at
- * once. Starting them together would take CPU from the programs that are serving.
- *
- * @throws {ClusterError} `RELOAD_FAILED`, naming the program that failed.
- */
-async function tryPrograms(
-  clock: Clock,
-  programs: readonly TriedProgram[],
-  errorOf: typeof noGood,
-): Promise<void> {
-  for (const program of programs) {
-    await program.order("start").catch((error) => {
-      throw errorOf(program.plan.name, error.message, error.details);
-    });
-  }
-  await sleep(clock, programs.length > 0 ? TRIAL_MS : 0);
-  const weak = programs.find((program) => !isWell(program.view()));
-  if (weak !== undefined) throw errorOf(weak.plan.name, "it did not stay up");
-}
-
-function isWell({ state, workers }: ProgramView): boolean {
-  // Its group may run on another member.
-  return state === "waiting" ||
-    (state === "running" &&
-      workers.every(({ state, restarts }) => state !== "waiting" && restarts === 0));
-}
-
-function noGood(name: string, reason: string, details: JsonObject = {}): ClusterError {
-  const message = `Nothing has changed, because the new "${name}" failed: ${reason}`;
-  return new ClusterError("RELOAD_FAILED", message, { details });
-}
-
-function downError(name: string, reason: string, details: JsonObject = {}): ClusterError {
-  const message =
-    `The new configuration is in effect, but "${name}" is down and being retried: ${reason}`;
-  return new ClusterError("RELOAD_FAILED", message, { details });
+function isSingle({ group, supervision }: ProgramPlan): boolean {
+  return group !== undefined || supervision.protocol === "none";
 }

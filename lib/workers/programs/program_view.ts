@@ -12,7 +12,7 @@ import type { NodeEvent, ProgramView } from "../../wire/mod.ts";
  * @param usage resource use by process id, where known.
  */
 export function viewOf(
-  { name, services, group }: ProgramPlan,
+  { name, app, services, group }: ProgramPlan,
   { state, waiting, workers }: SupervisedProgram,
   said: ReadonlyMap<WorkerNumber, { readonly about: WorkerAbout | undefined }>,
   isWaiting = false,
@@ -21,6 +21,7 @@ export function viewOf(
   const descriptions = [...said.values()].flatMap(({ about }) => about?.description ?? []);
   return {
     program: name,
+    ...app && { app: app.name, release: app.release },
     services,
     state: isWaiting ? "waiting" : state,
     description: descriptions.at(-1) ?? null,

@@ -1,16 +1,18 @@
 import {
   ClusterError,
   type Json,
+  messageOf,
   type Metric,
   nearestOf,
   type Processes,
+  SERVICE_NAME_CHARACTERS,
   type UsageOfGroups,
 } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { ServiceRegistry } from "../../rpc/mod.ts";
 import { PROGRAMS } from "../limits.ts";
-import type { ProgramPlan, ServedProgram } from "../program_options.ts";
-import type { ProgramView } from "../../wire/mod.ts";
+import type { ProgramPlan, ServedProgram, SwitchOptions } from "../program_options.ts";
+import { fullName, type ProgramView } from "../../wire/mod.ts";
 import type { GroupView } from "../views.ts";
 import { checkProgram } from "./check_program.ts";
 import { WorkerLogs } from "./worker_logs.ts";
@@ -30,10 +32,12 @@ import type { CallForWorker } from "./worker_calls.ts";
 export class Programs implements OperatedPrograms {
   readonly #host: ProgramHost;
   /** In dependency order. */
-  #programs = new Map<string, RunningProgram>();
-  readonly #succession: ProgramSuccession;
-  /** Serializes configuration changes. */
-  #changed: Promise<unknown> = Promise.resolve();
+  readonly #programs = new Map<string, RunningProgram>();
+  /** See `SuccessionHost.aside`. */
+  readonly #aside = new Set<RunningProgram>();
+  /** Serializes each owner's switches. The key is the application, or `undefined`. */
+  readonly #switches = new Map<string | undefined, Promise<unknown>>();
+  #leaving = new AbortController();
   readonly #groups = new Map<string, ProgramGroup>();
   readonly #lock: AcquireLock;
   /** Resolves when a program's first start has succeeded or failed. */
@@ -54,8 +58,8 @@ export class Programs implements OperatedPrograms {
     );
     this.#lock = lock;
     const memory = new MemoryWatch(clock, processes);
-    this.#host = { node, processes, registry, call, logs, memory };
-    this.#succession = new ProgramSuccession(clock, (plan) => this.#programOf(plan, true));
+    const versionsOf = (name: string) => this.#all().filter(({ plan }) => plan.name === name);
+    this.#host = { node, processes, registry, call, logs, memory, versionsOf };
     const programsOf = (service: string) =>
       [...this.#programs.values()].map((program) => program.view())
         .filter(({ state, services }) => state !== "stopped" && services.includes(service));
@@ -110,32 +114,102 @@ export class Programs implements OperatedPrograms {
   }
 
   /**
-   * Switches to exactly these programs, given in dependency order. Unchanged ones keep running.
+   * Switches one owner to exactly these programs, given in dependency order. Unchanged ones keep
+   * running. The owner is `app`, or else the node itself.
    *
-   * @throws {ClusterError} `RELOAD_FAILED` if a new program fails: see `ProgramSuccession.run`.
+   * @throws {ClusterError} `RELOAD_FAILED` if a new program fails: see `ProgramSuccession`.
    */
-  become(plans: readonly ProgramPlan[]): Promise<ProgramChanges> {
-    const done = this.#changed.then(() => this.#become(plans));
-    this.#changed = done.catch(() => {});
+  become(
+    given: readonly ProgramPlan[],
+    { app, ...options }: SwitchOptions & { readonly app?: string } = {},
+  ): Promise<ProgramChanges> {
+    return this.#inTurn(app, async () => {
+      const plans = given.map((plan) => ownedBy(app, plan));
+      const changes = changesBetween(this.#programsOf(app).map(({ plan }) => plan), plans);
+      const renewed = [...changes.added, ...changes.replaced];
+      try {
+        // Without a trial, supervision reports a program that cannot start, and retries it.
+        for (const plan of options.trial === false ? [] : renewed) {
+          await checkProgram(this.#host.processes, plan);
+        }
+        this.#checkConflicts(app, plans);
+      } catch (cause) {
+        if (app === undefined) throw cause;
+        const message = `Nothing has changed: ${messageOf(cause)}`;
+        throw new ClusterError("RELOAD_FAILED", message, { cause });
+      }
+      await this.#succession(this.#programsOf(app), plans, renewed, options.signal).run(options);
+      this.#host.logs.keep(new Set(this.#all().map(({ plan }) => plan.name)));
+      return changes;
+    });
+  }
+
+  /** Runs a switch after the owner's earlier ones. */
+  #inTurn<T>(app: string | undefined, work: () => Promise<T>): Promise<T> {
+    const done = (this.#switches.get(app) ?? Promise.resolve()).then(work);
+    const last: Promise<unknown> = done.catch(() => {}).then(() =>
+      this.#switches.get(app) === last && this.#switches.delete(app)
+    );
+    this.#switches.set(app, last);
     return done;
   }
 
-  async #become(plans: readonly ProgramPlan[]): Promise<ProgramChanges> {
-    const running = [...this.#programs.values()].map(({ plan }) => plan);
-    const changes = changesBetween(running, plans);
-    for (const plan of [...changes.added, ...changes.replaced]) {
-      await checkProgram(this.#host.processes, plan);
+  #succession(
+    old: readonly RunningProgram[],
+    plans: readonly ProgramPlan[],
+    renewed: readonly ProgramPlan[],
+    signal?: AbortSignal,
+  ): ProgramSuccession {
+    const { self, ports: { clock } } = this.#host.node;
+    const leaving = this.#leaving.signal;
+    if (leaving.aborted) {
+      throw new ClusterError("SHUTTING_DOWN", `${self.name} is leaving the cluster`);
     }
-    await this.#succession.run(this.#programs, plans, changes, (next) => this.#programs = next);
-    this.#host.logs.keep(new Set(this.#programs.keys()));
-    return changes;
+    if (signal?.aborted) {
+      throw new ClusterError("RELOAD_FAILED", "Nothing has changed: the switch was cancelled");
+    }
+    const make = (plan: ProgramPlan) => this.#programOf(plan, true);
+    const swap = (before: readonly RunningProgram[], after: readonly RunningProgram[]) => {
+      for (const { plan } of before) this.#programs.delete(plan.name);
+      for (const program of after) this.#programs.set(program.plan.name, program);
+    };
+    const host = { clock, aside: this.#aside, leaving, make, swap };
+    return new ProgramSuccession(host, old, plans, renewed);
+  }
+
+  /** Refuses plans that need a name, a service or room that other owners' programs have. */
+  #checkConflicts(app: string | undefined, plans: readonly ProgramPlan[]): void {
+    const others = this.#all().map(({ plan }) => plan).filter((plan) => plan.app?.name !== app);
+    const refuse = (reason: string) => new ClusterError("BAD_REQUEST", reason);
+    if (new Set(others.map(({ name }) => name)).size + plans.length > PROGRAMS) {
+      throw refuse(`A node runs at most ${PROGRAMS} programs`);
+    }
+    for (const { name, services } of plans) {
+      if (name.length > SERVICE_NAME_CHARACTERS) {
+        throw refuse(`The name "${name}" is longer than ${SERVICE_NAME_CHARACTERS} characters`);
+      }
+      for (const other of others) {
+        if (other.name === name) throw refuse(`This node already runs a program "${name}"`);
+        const service = services.find((each) => other.services.includes(each));
+        if (service === undefined) continue;
+        throw refuse(`"${name}" cannot offer the service "${service}": "${other.name}" offers it`);
+      }
+    }
+  }
+
+  #programsOf(app: string | undefined): RunningProgram[] {
+    return [...this.#programs.values()].filter(({ plan }) => plan.app?.name === app);
+  }
+
+  #all(): RunningProgram[] {
+    return [...this.#programs.values(), ...this.#aside];
   }
 
   /** Finds a program by name, or throws `BAD_REQUEST` with a suggestion. */
   find(name: string): OperatedProgram {
-    const program = this.#programs.get(name);
-    if (program !== undefined) return program;
     const names = [...this.#programs.keys()];
+    const program = this.#programs.get(fullName(name, names));
+    if (program !== undefined) return program;
     const nearest = nearestOf(name, names);
     const hint = nearest !== undefined
       ? `did you mean "${nearest}"?`
@@ -148,7 +222,9 @@ export class Programs implements OperatedPrograms {
 
   /** A group's programs in dependency order. Throws `BAD_REQUEST` if there are none. */
   findGroup(name: string): OperatedProgram[] {
-    const found = [...this.#programs.values()].filter(({ plan }) => plan.group === name);
+    const programs = [...this.#programs.values()];
+    const wanted = fullName(name, programs.flatMap(({ plan }) => plan.group ?? []));
+    const found = programs.filter(({ plan }) => plan.group === wanted);
     if (found.length > 0) return found;
     const where = this.#host.node.self.name;
     throw new ClusterError("BAD_REQUEST", `${where} runs no program in the group "${name}"`);
@@ -197,15 +273,17 @@ export class Programs implements OperatedPrograms {
 
   /** Stops all programs gracefully, in reverse dependency order. */
   async leave(): Promise<void> {
+    this.#leaving.abort();
     this.#closeGroups();
     await Promise.all([
       endInOrder([...this.#programs.values()], (program) => program.leave()),
-      ...[...this.#succession.aside].map((program) => program.leave()),
+      ...[...this.#aside].map((program) => program.leave()),
     ]);
   }
 
   /** Starts the programs again after a cancelled leave. */
   resume(): void {
+    this.#leaving = new AbortController();
     for (const [name, ended] of this.#programs) {
       ended.stepAside();
       const program = this.#programOf(ended.plan);
@@ -216,8 +294,9 @@ export class Programs implements OperatedPrograms {
 
   /** Sends SIGTERM without draining, and SIGKILL after `graceMs`. Resolves when all have ended. */
   async kill(graceMs: number): Promise<void> {
+    this.#leaving.abort();
     this.#closeGroups();
-    const programs = [...this.#programs.values(), ...this.#succession.aside];
+    const programs = this.#all();
     // `leave` keeps the killed workers from being restarted.
     const gone = Promise.all(programs.map((program) => program.leave()));
     for (const program of programs) program.kill("TERM");
@@ -230,4 +309,13 @@ export class Programs implements OperatedPrograms {
     this.#host.logs.close();
     this.#host.memory.stop();
   }
+}
+
+/** Puts an application's name before the names in a plan. */
+function ownedBy(app: string | undefined, plan: ProgramPlan): ProgramPlan {
+  if (plan.app?.name !== app) throw new TypeError(`"${plan.name}" belongs to another owner`);
+  if (app === undefined) return plan;
+  const scoped = (name: string) => `${app}/${name}`;
+  const { name, after, group } = plan;
+  return { ...plan, name: scoped(name), after: after.map(scoped), group: group && scoped(group) };
 }

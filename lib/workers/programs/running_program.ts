@@ -1,6 +1,7 @@
 import {
   ClusterError,
   type Json,
+  type JsonObject,
   MachineRunner,
   messageOf,
   type Processes,
@@ -19,6 +20,7 @@ import {
   type ProgramEffect,
   type ProgramInput,
   type ProgramNews,
+  type SupervisionOptions,
   type WorkerNumber,
 } from "../supervision/mod.ts";
 import { startOf } from "./check_program.ts";
@@ -43,11 +45,17 @@ export interface ProgramHost {
   readonly call: CallForWorker;
   readonly logs: WorkerLogs;
   readonly memory: MemoryWatch;
+  /** All versions of a program that may have processes. */
+  versionsOf(name: string): RunningProgram[];
 }
 
 /** One supervised program. It performs the effects of its `Program` state machine. */
 export class RunningProgram implements WorkerHandler, ServedProgram, OperatedProgram {
+  /** Told when a worker fails, with its last output in `details.log`. */
+  onFailure: ((reason: string, details: JsonObject) => void) | undefined;
   #plan: ProgramPlan;
+  /** The range of workers that is in effect: the plan's, or an operator's. */
+  #range: SupervisionOptions["workers"];
   readonly #host: ProgramHost;
   readonly #program: Program;
   readonly #machine: MachineRunner<ProgramInput, ProgramEffect>;
@@ -65,6 +73,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   /** The services that its workers announced. */
   #served: readonly string[];
   #hasWarned = false;
+  #retired: Promise<void> | undefined;
   /** The slot number of the worker that ended last. */
   #lastEnded: number | undefined;
   /** Called when all its processes have ended. */
@@ -73,12 +82,17 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   /** With `isAside`, it offers nothing until `takeOver`. */
   constructor(plan: ProgramPlan, host: ProgramHost, group?: ProgramGroup, isAside = false) {
     this.#plan = plan;
+    this.#range = plan.supervision.workers;
     this.#group = group;
     this.#isAside = isAside;
     this.#host = host;
     this.#served = plan.services;
     const { ports } = host.node;
-    this.#program = new Program(plan.supervision, ports.random);
+    const isTaken = (number: number) =>
+      host.versionsOf(plan.name).some((other) =>
+        other !== this && other.#workers.values().some(({ slot }) => slot === number)
+      );
+    this.#program = new Program(plan.supervision, ports.random, isTaken);
     this.#calls = new ProgramCalls(ports.clock, (input) => this.input(input));
     this.#machine = new MachineRunner<ProgramInput, ProgramEffect>(
       ports.clock,
@@ -97,7 +111,22 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     const { workers } = plan.supervision;
     const isScaled = String(workers) !== String(this.#plan.supervision.workers);
     this.#plan = plan;
-    if (isScaled) this.input({ type: "scale", workers });
+    if (isScaled) this.#scale(workers);
+  }
+
+  /** Takes the number of workers from the program that it stands in for. */
+  scaleLike(other: RunningProgram): void {
+    this.#scale(other.#range);
+  }
+
+  #scale(workers: SupervisionOptions["workers"]): void {
+    this.#range = workers;
+    this.input({ type: "scale", workers });
+  }
+
+  /** See `ProgramGroup.pin`. */
+  pinGroup(): (() => void) | undefined {
+    return this.#group?.pin();
   }
 
   /** Offers its services, once its predecessor has stepped aside. */
@@ -113,7 +142,11 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   }
 
   /** Stops a replaced program, after it has served the calls that it accepted. */
-  async retire(): Promise<void> {
+  retire(): Promise<void> {
+    return this.#retired ??= this.#retire();
+  }
+
+  async #retire(): Promise<void> {
     this.stepAside();
     if (this.#group === undefined) await this.#calls.handedOut();
     else await this.order("stop");
@@ -179,7 +212,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     if (workers === undefined) {
       throw new TypeError(`workers is ${JSON.stringify(given)}: ${WORKERS_RULE}`);
     }
-    this.input({ type: "scale", workers });
+    this.#scale(workers);
   }
 
   /** Stops the workers gracefully and for good; resolves when all have ended. */
@@ -439,6 +472,10 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     const message = messageOfNews(news);
     // Operators look in the worker's log for why it ended.
     if (worker !== undefined) logs.note(name, worker, message);
+    if (news.news === "crashed") {
+      const log = logs.lastWords(name, worker);
+      this.onFailure?.(news.reason, log.length === 0 ? {} : { log });
+    }
     const about = worker === undefined ? {} : { worker };
     node.events.emit({ event: "program", program: name, ...about, change: news.news, message });
   }

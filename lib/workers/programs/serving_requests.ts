@@ -101,8 +101,9 @@ async function readLogs(
   asked: JsonObject,
 ): Promise<JsonObject> {
   const { worker, after, lines = LINES, waitMs = 0 } = asked;
-  const program = asked["program"] === undefined ? undefined : nameOf(asked);
-  if (program !== undefined) programs.find(program);
+  const program = asked["program"] === undefined
+    ? undefined
+    : programs.find(nameOf(asked)).view().program;
   if (worker !== undefined && !isInteger(worker, 1)) throw bad('"worker" must be a worker number');
   if (after !== undefined && !isInteger(after)) throw bad('"after" must be the number of a line');
   if (!isInteger(lines, 0, LOG_ANSWER_LINES)) throw bad(`"lines" must be 0 to ${LOG_ANSWER_LINES}`);

@@ -48,10 +48,18 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
   /** Nothing is due before this. */
   #dueAt: Millis = Infinity;
 
-  /** Starts in the stopped state. */
-  constructor(options: SupervisionOptions, random: Random) {
+  /**
+   * Starts in the stopped state.
+   *
+   * @param isTaken whether another version of the program has a worker with that display number.
+   */
+  constructor(
+    options: SupervisionOptions,
+    random: Random,
+    isTaken: (number: number) => boolean = () => false,
+  ) {
     this.#context = new Context(options, random);
-    this.#pool = new WorkerPool(this.#context);
+    this.#pool = new WorkerPool(this.#context, isTaken);
     this.#dispatcher = new Dispatcher(this.#context, this.#pool.workers);
     this.#offering = new Offering(this.#context);
     this.#requests = new Requests(this.#context);

@@ -21,10 +21,12 @@ export class WorkerPool {
   /** The most processes at once, not counting one on trial. */
   most: number;
   readonly #context: Context;
+  readonly #isTaken: (number: number) => boolean;
   #replacement: Replacement | undefined;
   #lastWorker: WorkerNumber = 0;
 
-  constructor(context: Context) {
+  constructor(context: Context, isTaken: (number: number) => boolean) {
+    this.#isTaken = isTaken;
     this.#context = context;
     this.most = context.options.workers[1];
   }
@@ -191,7 +193,7 @@ export class WorkerPool {
     const taken = new Set(this.slots.map(({ number }) => number));
     for (const worker of this.workers.values()) taken.add(worker.number);
     let number = 1;
-    while (taken.has(number)) number++;
+    while (taken.has(number) || this.#isTaken(number)) number++;
     return number;
   }
 }

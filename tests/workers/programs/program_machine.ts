@@ -79,6 +79,12 @@ const SCRIPTS: Scripts = {
     own.after(300, () => own.exit(4));
     return worker(own);
   },
+  /** It dies two seconds after every start. */
+  late: (own) => {
+    own.after(1_990, () => own.sayError("out of luck"));
+    own.after(2_000, () => own.exit(5));
+    return worker(own);
+  },
   /** It prints what is no message, and answers calls likewise. */
   chatty: (own) => {
     own.say("Hello", "I am here");

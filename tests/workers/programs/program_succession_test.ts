@@ -1,7 +1,9 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { ClusterError } from "../../../lib/core/mod.ts";
+import type { ProgramOptions } from "../../../lib/workers/mod.ts";
 import { readServices } from "../../../lib/workers/configuration/mod.ts";
 import { changesBetween } from "../../../lib/workers/programs/program_succession.ts";
-import { ProgramMachine } from "./program_machine.ts";
+import { planOf, ProgramMachine } from "./program_machine.ts";
 
 const BEFORE = {
   db: { command: ["db"] },
@@ -43,11 +45,77 @@ Deno.test("a reload applies only what has changed in the file", () => {
   }
 });
 
-Deno.test("a new configuration whose daemon fails says that it is down", async () => {
-  const machine = new ProgramMachine();
-  await machine.run("web", { command: ["daemon"], protocol: "none" });
-  const outcome = await machine.done(
-    machine.become({ web: { command: ["weak"], protocol: "none" } }),
+const DAEMON = { command: ["daemon", "old"], protocol: "none", minHealthyMs: 3_000 } as const;
+
+/** The plans of one release of an application. */
+function release(app: string, number: number, programs: Record<string, Partial<ProgramOptions>>) {
+  return Object.entries(programs).map(([name, options]) => ({
+    ...planOf(name, options),
+    app: { name: app, release: number },
+  }));
+}
+
+async function listed({ programs }: ProgramMachine): Promise<string[]> {
+  return (await programs.views()).map(({ program, release, state }) =>
+    `${program} ${release ?? "local"} ${state}`
   );
-  assertEquals(String(outcome).includes('"web" is down'), true, String(outcome));
+}
+
+Deno.test("when a new daemon dies within minHealthyMs, every old program is back", async () => {
+  const machine = new ProgramMachine();
+  await machine.run("api");
+  await machine.run("mail", DAEMON);
+  machine.programs.find("mail").scale(2);
+  const error = await machine.done(machine.become({
+    api: { env: { V: "2" } },
+    mail: { ...DAEMON, command: ["late", "new"] },
+  })) as ClusterError;
+  assertEquals([error.code, error.message, error.details], [
+    "RELOAD_FAILED",
+    'The previous version is back, because the new "mail" failed: it exited with code 5',
+    { log: ["out of luck"] },
+  ]);
+  const { workers } = machine.programs.find("mail").view();
+  assertEquals(workers.map(({ state }) => state), ["ready", "ready"]);
+  assertEquals(await machine.done(machine.call("api", "a")), "1: a");
+  machine.take();
+  await machine.pass(5_000);
+  assertEquals([machine.take(), machine.processes.count], [[], 3]);
+});
+
+Deno.test("owners switch their own programs, and do not wait for each other", async () => {
+  const machine = new ProgramMachine();
+  const { programs } = machine;
+  await machine.run("db");
+  const slow = { ...DAEMON, minHealthyMs: 60_000 };
+  const over = new AbortController();
+  const blog = programs.become(release("blog", 7, { mail: slow }), {
+    app: "blog",
+    signal: over.signal,
+  }).catch(({ code }) => code);
+  const shop = release("shop", 1, { api: {}, mail: { ...DAEMON, after: ["api"] } });
+  await machine.done(programs.become(shop, { app: "shop" }));
+  await machine.done(machine.become({ db: { env: { V: "2" } } }));
+  assertEquals(await listed(machine), [
+    ...["blog/mail 7 running", "shop/api 1 running", "shop/mail 1 running", "db local running"],
+  ]);
+  assertEquals(await machine.done(machine.call("api", "a")), "1: a");
+  assertEquals(programs.find("api").view().program, "shop/api");
+  assertThrows(() => programs.find("mail"), ClusterError, "use blog/mail or shop/mail");
+  const taken = await machine.done(programs.become(release("x", 1, { api: {} }), { app: "x" }));
+  assertStringIncludes(String(taken), 'cannot offer the service "api": "shop/api" offers it');
+  over.abort();
+  assertEquals(await machine.done(blog), "RELOAD_FAILED");
+  await machine.done(programs.become([], { app: "shop" }));
+  assertEquals([await listed(machine), machine.processes.count], [["db local running"], 1]);
+});
+
+Deno.test("without a trial, all programs start, and those that fail are retried", async () => {
+  const machine = new ProgramMachine();
+  const plans = release("shop", 2, { a: { command: ["bad"] }, b: { command: ["none"] }, c: {} });
+  await machine.done(machine.programs.become(plans, { app: "shop", trial: false }), 500);
+  await machine.pass(3_000);
+  assertEquals(await listed(machine), [
+    ...["shop/a 2 crash-looping", "shop/b 2 crash-looping", "shop/c 2 running"],
+  ]);
 });

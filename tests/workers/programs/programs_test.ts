@@ -144,7 +144,7 @@ Deno.test("if a new program fails, nothing changes", async () => {
   for (
     const [command, why] of [
       ["bad", "it exited with code 3"],
-      ["weak", "it did not stay up"],
+      ["weak", "it exited with code 4"],
     ] as const
   ) {
     machine.take();
@@ -168,7 +168,7 @@ Deno.test("if a new program fails, nothing changes", async () => {
 Deno.test("a daemon stops before its successor starts", async () => {
   const machine = new ProgramMachine();
   const { programs } = machine;
-  const daemon = { protocol: "none", command: ["daemon", "ntp"] } as const;
+  const daemon = { protocol: "none", command: ["daemon", "ntp"], minHealthyMs: 0 } as const;
   await machine.run("ntp", daemon);
   machine.take();
   await machine.done(machine.become({ ntp: { ...daemon, env: { V: "2" } } }));

@@ -44,7 +44,7 @@ class Echo {
     const ports = portsOf(host);
     const node = { ports, self: {}, events: { emit: () => {} } };
     const logs = new WorkerLogs(ports.clock, () => {});
-    const around = { node, processes: this.processes, registry, logs };
+    const around = { versionsOf: () => [], node, processes: this.processes, registry, logs };
     const world = around as unknown as ProgramHost;
     this.program = new RunningProgram(planOf(1), world, group as ProgramGroup | undefined);
   }

@@ -18,7 +18,7 @@ function running(logs = {} as WorkerLogs) {
       return Promise.resolve();
     },
     scale: (workers: string) => void told.push(`scale ${name} ${workers}`),
-    view: () => ({ name }),
+    view: () => ({ program: name }),
   });
   const all = new Map(["web", "mail"].map((name) => [name, programOf(name)]));
   const programs = {
@@ -40,7 +40,7 @@ Deno.test("programs are listed, controlled and scaled individually", async () =>
   const { told, ask } = running();
   assertEquals(await ask({ op: "ps" }), { programs: ["web", "mail"], groups: ["shop"] });
   for (const op of ["start", "stop", "restart", "reload"]) {
-    assertEquals(await ask({ op, program: "web" }), { program: { name: "web" } });
+    assertEquals(await ask({ op, program: "web" }), { program: { program: "web" } });
   }
   for (const workers of [3, "2..4", [1, 5]]) await ask({ op: "scale", program: "mail", workers });
   assertEquals(told, [
@@ -70,7 +70,7 @@ Deno.test("what is asked of programs that makes no sense is refused, and nothing
 
 Deno.test("the programs of a group start in order, and stop the other way round", async () => {
   const { told, ask } = running();
-  const programs = [{ name: "web" }, { name: "mail" }];
+  const programs = [{ program: "web" }, { program: "mail" }];
   for (const op of ["start", "stop"]) assertEquals(await ask({ op, group: "shop" }), { programs });
   assertEquals(told, ["start web", "start mail", "stop mail", "stop web"]);
   const { message } = await failureOf(ask({ op: "stop", group: "" }));
