@@ -34,8 +34,12 @@ export interface Need {
 
 /** The permissions of one client of a secured cluster. */
 export interface Rights {
-  /** The client's identity, `client:TOKEN-ID`, which also owns its leases and sessions. */
+  /** `client:TOKEN-ID` or `program:NAME`, which also owns the client's leases and sessions. */
   readonly principal: string;
+  /** Whether it is a program of this node, which cannot use another member. Default: false. */
+  readonly isProgram?: boolean;
+  /** Why it cannot hold leases now, although its rules may allow them. */
+  leaseFault?(): ClusterError | undefined;
   /** Whether the client has that permission. */
   allows(need: Need): boolean;
   /** Set once the token is revoked or has expired. */
@@ -48,11 +52,24 @@ export interface Rights {
 
 /** A token's principal, and what its roles allow. */
 export interface TokenGrant {
-  /** `client:TOKEN-ID`. */
+  /** `client:TOKEN-ID` or `program:NAME`. */
   readonly principal: string;
   /** Rules such as `see` and `call:billing.*`. */
   readonly rules: readonly string[];
 }
+
+/** The token of one process of a program. Only the node that minted it accepts it. */
+export interface ProgramToken {
+  /** The value for `MUSTER_TOKEN`. */
+  readonly text: string;
+  /** Its rights, for the calls that the process makes over its pipe. */
+  readonly rights: Rights;
+  /** Invalidates it, and closes its connections. */
+  revoke(): void;
+}
+
+/** The prefix of a program's principal. */
+export const PROGRAM_PRINCIPAL = "program:";
 
 /** For requests that only require authentication. */
 export const NO_NEEDS: readonly Need[] = [];

@@ -13,6 +13,7 @@ export const CAPABILITIES = [
   "transactions",
   "put-each",
   "meta",
+  "program-leases",
 ] as const;
 
 /** The name of a protocol extension. */

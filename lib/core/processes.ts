@@ -79,6 +79,13 @@ export interface Processes {
    */
   check(program: string, cwd?: string, env?: ProgramStart["env"]): string | undefined;
   /**
+   * Reads a program's `envFile`, whose path is relative to `cwd`. Without this method, programs
+   * cannot have one.
+   *
+   * @throws {Error} with the reason alone.
+   */
+  readEnvFile?(path: string, cwd?: string): Uint8Array;
+  /**
    * Ends the programs that a crashed node with this data directory left running, and records there
    * the programs started from now on.
    *

@@ -4,12 +4,10 @@ import {
   ClusterError,
   formatAddress,
   isLoopback,
-  isWildcard,
   type JsonObject,
   LoopLag,
   messageOf,
   type NodeId,
-  parseAddress,
   parseTypedAddress,
 } from "../core/mod.ts";
 import { describeEvent, MemberNames } from "../client/events/mod.ts";
@@ -86,7 +84,7 @@ export class HttpPart implements Part {
     this.#feeds = new LiveFeeds(clock, this.#log);
     this.#clients = new ClientPool(
       clock,
-      (token) => world.connect(reachedAt(node), token),
+      (token) => world.connect(node.local.ownAddress.local, token),
       (client) => this.#feeds.isWatched(client),
       async (token) => void await parts.acceptor.checkToken?.(token),
     );
@@ -178,12 +176,6 @@ export class HttpPart implements Part {
     const { text } = describeEvent({ ...event }, this.#names);
     this.#feeds.happened({ event: name, time, ...rest, text });
   }
-}
-
-/** The address at which a node can dial itself. */
-function reachedAt({ local }: HostNode): Address {
-  const { host, port } = parseAddress(local.ownAddress.bound);
-  return { host: isWildcard(host) ? "127.0.0.1" : host, port };
 }
 
 /** The default port. */

@@ -1,4 +1,5 @@
 import type {
+  Address,
   ClusterError,
   ClusterId,
   JsonObject,
@@ -91,7 +92,7 @@ export interface HostNode extends NodeContext {
   /** Local settings. */
   readonly local: {
     /** The bound `host:port`, which may differ from the advertised address. */
-    readonly ownAddress: { readonly bound: string };
+    readonly ownAddress: { readonly bound: string; readonly local: Address };
     /** The database of its queues, which its handshakes compare. */
     queues?: QueueStore;
   };

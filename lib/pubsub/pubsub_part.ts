@@ -243,11 +243,13 @@ export class PubSub implements Part {
     if (pipe === undefined) {
       throw new ClusterError("BAD_REQUEST", `"${SUBSCRIBE_SERVICE}" must be called as a stream`);
     }
-    if (this.#node.phase === "leaving") throw this.#leaving();
+    // This node's programs cannot subscribe elsewhere, so they stay until they have stopped.
+    const mayMove = call.rights?.isProgram !== true;
+    if (this.#node.phase === "leaving" && mayMove) throw this.#leaving();
     const owner = remote ? `${principal ?? "client"} at ${formatAddress(remote)}` : "worker";
     const abort = new AbortController();
     const closed = Promise.withResolvers<ClusterError>();
-    if (remote !== undefined) this.#streams.add(call);
+    if (remote !== undefined && mayMove) this.#streams.add(call);
     pipe.onClose((reason) => {
       this.#streams.delete(call);
       abort.abort(reason);

@@ -198,7 +198,7 @@ export class Queues implements Part, QueueEngine {
     if (this.#external !== undefined) return reply;
     const { consensus: { leader = id }, membership } = this.#below;
     const isFrequent = request.op === "put" || request.op === "take";
-    if (leader === id || !isFrequent || !maySee()) return reply;
+    if (leader === id || !isFrequent || !maySee() || call.rights?.isProgram) return reply;
     // A busy client does better to connect to the master.
     const master = membership.record(leader)?.address;
     return master === undefined ? reply : { ...reply, master };

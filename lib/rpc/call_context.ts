@@ -13,6 +13,7 @@ import {
   type Millis,
   nestingFault,
   type NodeId,
+  type Rights,
   type SqlSession,
   TRACE_CHARACTERS,
 } from "../core/mod.ts";
@@ -116,8 +117,8 @@ export interface CallContext {
   /** The W3C `tracestate` that accompanies `traceparent`. */
   readonly tracestate?: string | undefined;
   /**
-   * In a secured cluster, the calling client as `client:TOKEN-ID`; `undefined` for members. A
-   * member that proxies the call vouches for it.
+   * In a secured cluster, the calling client as `client:TOKEN-ID` or `program:NAME`; `undefined`
+   * for members. A member that proxies the call vouches for it.
    */
   readonly principal: string | undefined;
   /** The private topic of the client that called, if it has asked for notifications. */
@@ -229,6 +230,8 @@ export interface InternalCallOptions extends CallOptions {
   forwards?: number | undefined;
   /** The client on whose behalf a forwarded call is made. */
   principal?: string | undefined;
+  /** That client's rights, which limit what this node's system services show it. */
+  rights?: Rights | undefined;
 }
 
 /** The longest timeout of a stream or of a plain call. */

@@ -82,6 +82,7 @@ export class InProcessCalls implements Swept {
       const { chooser } = this.#registry;
       const context = new ServedCall(service, this.#self, call.deadline, body, trace, chooser);
       context.principal = request.principal;
+      context.rights = request.rights;
       context.traceparent = request.traceparent;
       context.tracestate = request.tracestate;
       context.client = request.inbox;

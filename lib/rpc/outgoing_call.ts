@@ -6,6 +6,7 @@ import {
   type JsonObject,
   type Millis,
   OUTCOME_UNKNOWN,
+  type Rights,
 } from "../core/mod.ts";
 import type { CallFate } from "./call_context.ts";
 import type { PendingCall } from "./pending_calls.ts";
@@ -108,6 +109,8 @@ export interface OutgoingRequest {
   attempt?: number | undefined;
   /** The client for which a member proxies the call: see {@linkcode CallContext}. */
   principal?: string | undefined;
+  /** That client's rights, for a system service of this node. They are never sent. */
+  rights?: Rights | undefined;
   /** Default: `CALL_TIMEOUT_MS`. */
   timeoutMs?: Millis | undefined;
   /** Cancels the call. */

@@ -8,6 +8,7 @@ import {
   METADATA_BYTES,
   type Need,
   NO_NEEDS,
+  type ProgramToken,
   SERVICE_NAME_CHARACTERS,
   SERVICES_PER_NODE,
   setNewest,
@@ -98,6 +99,13 @@ export class ServiceRegistry {
    * Security sets it; only members with a replica of the state can tell.
    */
   allows: (principal: string, need: Need) => boolean = () => true;
+  /**
+   * Mints a token with these rules for one process of a program. Set only in a secured cluster.
+   * `onStale` is called if, after CA rotations, the token can no longer verify this node.
+   */
+  mintToken:
+    | ((program: string, rules: readonly string[], onStale: () => void) => ProgramToken)
+    | undefined;
   /** Set if the node records traces. */
   tracer: CallTracer | undefined;
   /** Serves the calls that are in a transaction. */

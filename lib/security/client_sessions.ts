@@ -162,7 +162,10 @@ export class ClientSessions {
     // If the lookup fails, the last known rights remain.
     const known = await this.#lookup([...ids]).catch(() => undefined);
     if (known !== undefined) {
-      for (const session of this.#sessions) this.#judge(session, known.get(session.token));
+      for (const session of this.#sessions) {
+        // A session may have begun during the lookup, with a token that it did not cover.
+        if (ids.has(session.token)) this.#judge(session, known.get(session.token));
+      }
     }
     this.#timer = undefined;
     this.#arm();

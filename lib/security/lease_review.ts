@@ -1,4 +1,4 @@
-import { type Clock, type Millis, sleep } from "../core/mod.ts";
+import { type Clock, type Millis, PROGRAM_PRINCIPAL, sleep } from "../core/mod.ts";
 import type { SharedState } from "../state/mod.ts";
 import { rulesOf } from "./client_sessions.ts";
 import { LEASE_REVIEW_MS, RuleRights, TOKEN_LOOK_MS } from "./rules/mod.ts";
@@ -47,6 +47,8 @@ export class LeaseReview {
     }
     if (now >= this.#until) return;
     for (const { lease, owner, locks } of [...await this.#state.ownedLeases()]) {
+      // Only a program's own node knows its token. Its leases expire once it has stopped.
+      if (owner.startsWith(PROGRAM_PRINCIPAL)) continue;
       const known = tokens.find(owner.replace("client:", ""));
       const rights = new RuleRights(known === undefined ? [] : rulesOf(known));
       const isAllowed = known !== undefined &&

@@ -15,6 +15,7 @@
  * | obtaining a certificate before startup    | `prepare_security.ts`, `found_security.ts`, `ask_admission.ts` |
  * | a node's credentials; verifying peers     | `secured_identity.ts`, `link_guard.ts`      |
  * | client authentication and revocation      | `client_sessions.ts`, `token_book.ts`, `lease_review.ts` |
+ * | the tokens of this node's programs        | `program_tokens.ts`                         |
  * | reporting invalid tokens                  | `wrong_tokens.ts`                           |
  * | admission: relaying, and issuing          | `admission_requests.ts`, `admission_desk.ts`, `certificates.ts` |
  * | managing tokens and roles                 | `token_desk.ts`                             |

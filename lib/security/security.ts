@@ -1,5 +1,6 @@
 import {
   ADMIN_NEEDS,
+  capabilitiesIn,
   ClusterError,
   type ClusterId,
   isInteger,
@@ -8,6 +9,7 @@ import {
   type NodeId,
   parseAddress,
   sleep,
+  unsupported,
 } from "../core/mod.ts";
 import { keepsNothing, type Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
@@ -25,6 +27,7 @@ import type { FoundedSecurity } from "./found_security.ts";
 import { KeySharing } from "./key_sharing.ts";
 import { LeaseReview } from "./lease_review.ts";
 import { type Policy, PolicyKeeper, removeMember, skewText } from "./policy_keeper.ts";
+import { ProgramTokens } from "./program_tokens.ts";
 import { Renewal, securityMetrics } from "./renewal.ts";
 import { selfIssued } from "./returning_member.ts";
 import type { SecuredIdentity } from "./secured_identity.ts";
@@ -67,7 +70,7 @@ export interface SecurityParts {
   /** Calls to and from specific members. */
   readonly rpc: {
     readonly client: MemberCalls;
-    readonly registry: Pick<ServiceRegistry, "allows">;
+    readonly registry: Pick<ServiceRegistry, "allows" | "mintToken">;
   };
 }
 
@@ -162,9 +165,13 @@ export class Security implements Part {
     };
     const asked = [calls, this.#policy, this.#members] as const;
     this.#rotation = new AuthorityRotation(clock, identity, table, ...asked, this.#below.state.log);
-    acceptor.authenticate = (token, link) => this.#clients.begin(token, link);
+    const programs = new ProgramTokens(identity, () => this.#programLeaseFault());
+    this.#renewal.onRenewed.subscribe(() => programs.renewed());
+    rpc.registry.mintToken = (...wanted) => programs.mint(...wanted);
+    acceptor.authenticate = async (token, link) =>
+      programs.begin(token, link) ?? await this.#clients.begin(token, link);
     rpc.registry.allows = (principal, need) => this.#book.allows(principal, need);
-    acceptor.checkToken = (text) => this.#clients.check(text);
+    acceptor.checkToken = async (text) => programs.check(text) ?? await this.#clients.check(text);
     membership.isRemoved = (node) => identity.guard.removed.has(node);
     membership.wasLetIn = (node) => this.#wasLetIn(node);
     consensus.electorate.mayVote = (node) => this.#mayVote(node);
@@ -294,6 +301,19 @@ export class Security implements Part {
       .filter((member) => isLive(member.state) && !isObserver(member))
       .sort((a, b) => Number(voters.includes(b.id)) - Number(voters.includes(a.id)))
       .slice(0, REFERRED_VOTERS).map(({ address }) => address);
+  }
+
+  /**
+   * A master of version 0.2.0 would revoke a program's lease as that of an unknown token, while the
+   * program still relies on its locks.
+   */
+  #programLeaseFault(): ClusterError | undefined {
+    const { membership, consensus: { view: { voters } } } = this.#below;
+    const older = membership.members().find((member) =>
+      (voters.includes(member.id) || (isLive(member.state) && !isObserver(member))) &&
+      !capabilitiesIn(member.tags, member.services).includes("program-leases")
+    );
+    return older && unsupported("program-leases", `Member ${older.name}`);
   }
 
   /** Updates the hosts for which handshake slots are reserved. */

@@ -194,7 +194,7 @@ export class ServiceCalls implements ServiceChooser {
   ): Promise<Json> {
     const { tx, node = this.#fallback(service, tx), timeoutMs, signal, key, idempotent, trace } =
       options;
-    const { pipe, forwards, principal, meta } = options;
+    const { pipe, forwards, principal, rights, meta } = options;
     const tracestate = tracestateOf(options.traceparent, options.tracestate);
     checkCall(service, options);
     if (pipe !== undefined) {
@@ -214,6 +214,8 @@ export class ServiceCalls implements ServiceChooser {
         tracestate,
         meta,
         pipe,
+        principal,
+        rights,
         tx,
       };
       return this.#sender.sendTo(member, timed);
@@ -238,6 +240,7 @@ export class ServiceCalls implements ServiceChooser {
       inbox: options.inbox,
       meta,
       principal,
+      rights,
       tx,
     };
     return member === undefined

@@ -209,7 +209,8 @@ function tellingLeader(
 ): SystemService["serve"] {
   return async (body, context) => {
     const answer = await serve(body, context);
-    const isToldOf = context.from === undefined && maySee(context) &&
+    const isToldOf = context.from === undefined && context.rights?.isProgram !== true &&
+      maySee(context) &&
       isForLeader(parseStateRequest(body, KEY_VALUE_SERVICE));
     const master = isToldOf ? leaderElsewhere() : undefined;
     return master === undefined || !isJsonObject(answer) ? answer : { ...answer, master };

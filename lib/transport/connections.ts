@@ -67,11 +67,13 @@ export class Connections {
 
   /**
    * Sends `bye` on every connection over which others call this node. Returns those to wait for:
-   * members close theirs, and clients may still be owed replies.
+   * members close theirs, and clients may still be owed replies. The node's own programs have
+   * nowhere else to go, and keep their connections until they have stopped.
    */
   sendBye(reason: string, isLeaving: boolean): Connection[] {
     const inbound = [...this.#open].filter(({ peer }) =>
-      peer.isDialled !== true && (peer.role === "client" || peer.channel === "data")
+      peer.isDialled !== true && peer.rights?.isProgram !== true &&
+      (peer.role === "client" || peer.channel === "data")
     );
     for (const connection of inbound) connection.sendBye(reason, isLeaving, this.#clock.now());
     return inbound.filter(({ peer, owed }) => peer.role === "member" || owed > 0);

@@ -114,6 +114,12 @@ export class OwnAddress {
     return formatAddress(this.#at(this.#plan.host));
   }
 
+  /** The address at which this machine reaches the node. */
+  get local(): Address {
+    const { host } = this.#plan;
+    return this.#at(isWildcard(host) ? "127.0.0.1" : host);
+  }
+
   /** Whether the node is bound to that very address, so that no other process can be. */
   isBoundTo(address: string): boolean {
     return address === this.bound;

@@ -134,3 +134,25 @@ Deno.test("a member knows the tokens of programs, and when one of them may have 
   assertEquals([book.find(ends.id), book.known([ends.id]).length], [undefined, 1]);
   assertEquals(new Set(versions).size, versions.length);
 });
+
+Deno.test("a client that connects during a check of the others is not taken for revoked", async () => {
+  const agreed = await AgreedSecurity.founded();
+  const { clock, certificates } = agreed;
+  const book = new TokenBook(agreed, () => clock.wallTime());
+  let answered = Promise.resolve();
+  const lookup = async (ids: readonly string[]) => {
+    await answered;
+    return new Map(book.known(ids).map((known) => [known.record.id, known]));
+  };
+  const sessions = new ClientSessions(clock, certificates, lookup, { note: () => {} });
+  const show = ({ id, secret }: Token) => sessions.begin(`${id}-${secret}`, new FakeLink());
+  await show(agreed.token("client"));
+  const slow = Promise.withResolvers<void>();
+  answered = slow.promise;
+  clock.advance(clock.time + TOKEN_LOOK_MS);
+  answered = Promise.resolve();
+  const late = await show(agreed.token("client"));
+  slow.resolve();
+  await settle();
+  assertEquals(late.over, undefined);
+});

@@ -47,6 +47,7 @@ Deno.test("the master revokes leases that are no longer allowed, for a while aft
     { lease: 1, owner: `client:${id}`, locks: ["a", "b"] },
     { lease: 2, owner: `client:${id}`, locks: [] },
     { lease: 3, owner: "client:c0000000000", locks: [] },
+    { lease: 4, owner: "program:shop/web", locks: ["a"] },
   ];
   let looks = 0;
   let isLeader = true;

@@ -91,7 +91,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   secrets: [...SERVICES, "security"],
   middleware: [...MEMBERSHIP, "pubsub", "pubsub/fanout"],
   web: ["core"],
-  workers: [...CAPABILITY, "middleware", "web", "workers/supervision"],
+  workers: [...CAPABILITY, "middleware", "web", "workers/supervision", "security/rules"],
   pubsub: [...CAPABILITY, "pubsub/fanout"],
   queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
   "apps/files": [...CAPABILITY, "workers", "queues"],

@@ -18,6 +18,7 @@ import { LineSplitter } from "./line_splitter.ts";
 import { cannotRun, checkMayRun, mayStart, notPermitted } from "./may_run.ts";
 import { type GroupSignals, groupSignals } from "./process_group.ts";
 import { processUsage } from "./process_usage.ts";
+import { readEnvFile } from "./read_env_file.ts";
 
 /** Milliseconds in which the pipes of a program that has ended are read to their end. */
 const LEFTOVER_MS = 100;
@@ -33,6 +34,11 @@ export class SystemProcesses implements Processes {
   /** See `Processes.check`. */
   check(program: string, cwd?: string, env?: ProgramStart["env"]): string | undefined {
     return checkMayRun(program, true, cwd, env);
+  }
+
+  /** See `Processes.readEnvFile`. */
+  readEnvFile(path: string, cwd?: string): Uint8Array {
+    return readEnvFile(path, cwd);
   }
 
   /** Ends what a crashed node left running, and records what is started from now on. */

@@ -1,0 +1,22 @@
+import { diskMessageOf, ENV_FILE_BYTES } from "../../core/mod.ts";
+import { pathFrom } from "./environment.ts";
+
+/** See `Processes.readEnvFile`. */
+export function readEnvFile(file: string, cwd?: string): Uint8Array {
+  const isAbsolute = Deno.build.os === "windows" && /^(?:[a-z]:|\\)/i.test(file);
+  const path = cwd === undefined || isAbsolute ? file : pathFrom(cwd, file);
+  if (Deno.permissions.querySync({ name: "read", path }).state !== "granted") {
+    throw new Error(`start with --allow-read=${path}`);
+  }
+  try {
+    const { isFile, size } = Deno.statSync(path);
+    // Reading a pipe or a device could block the node.
+    if (!isFile) throw new Error("it is not a regular file");
+    if (size > ENV_FILE_BYTES) throw new Error(`larger than ${ENV_FILE_BYTES / 2 ** 20} MiB`);
+    return Deno.readFileSync(path);
+  } catch (cause) {
+    const isMissing = cause instanceof Deno.errors.NotFound;
+    const where = path === file ? "" : ` in ${cwd}`;
+    throw new Error(isMissing ? `there is no such file${where}` : diskMessageOf(cause), { cause });
+  }
+}
