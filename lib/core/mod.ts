@@ -45,6 +45,7 @@ export * from "./encoded_json.ts";
 export * from "./ending.ts";
 export * from "./env_file.ts";
 export * from "./errors.ts";
+export type * from "./file_system.ts";
 export * from "./find_member.ts";
 export * from "./heap.ts";
 export * from "./held.ts";

@@ -1,6 +1,7 @@
 import type { Address, NameResolver } from "./address.ts";
 import type { BlobStore } from "./blobs.ts";
 import type { ClusterError } from "./errors.ts";
+import type { FileSystem } from "./file_system.ts";
 import type { IdSource, NodeId } from "./ids.ts";
 import type { Json } from "./json.ts";
 import type { Standing } from "./link_security.ts";
@@ -305,6 +306,8 @@ export interface Ports {
   store?: Store;
   /** Loads process support and calls back once. Without it the node cannot run programs. */
   loadProcesses?(loaded: (processes: Processes) => void): void;
+  /** Loads file access and calls back once. Without it the node cannot store releases. */
+  loadFileSystem?(loaded: (files: FileSystem) => void): void;
   /** Calls back once with this process's resource usage, or with nothing if it is unavailable. */
   askOwnUsage?(told: (usage?: ProcessUsage) => void): void;
 }

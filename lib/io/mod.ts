@@ -31,6 +31,8 @@ export function systemPorts(clock: Clock = new SystemClock()): Ports {
       void import("./processes/mod.ts").then((processes) =>
         loaded(new processes.SystemProcesses())
       ),
+    loadFileSystem: (loaded) =>
+      void import("./disk/mod.ts").then(({ SYSTEM_FILES }) => loaded(SYSTEM_FILES)),
     askOwnUsage: (told) => void ownUsage().then(told, () => told()),
   };
 }

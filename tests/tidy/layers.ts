@@ -77,7 +77,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   wire: ["core"],
   ...Object.fromEntries(MACHINES.map((machine) => [machine, ["core"]])),
   "etcd/protocol": ["core"],
-  io: ["core", "wire", "apps/files", "etcd/protocol"],
+  io: ["core", "wire", "etcd/protocol"],
   transport: ["core", "wire"],
   streams: ["core"],
   rpc: RPC,

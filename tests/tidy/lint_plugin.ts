@@ -46,6 +46,7 @@ const COMMENT_COLUMNS = 100;
 const WAITING_FILES: ReadonlySet<string> = new Set([
   "lib/core/load_soon.ts",
   "lib/core/ending.ts",
+  "lib/core/file_system.ts",
   "lib/core/listing.ts",
   "lib/core/retry.ts",
   "lib/core/semaphore.ts",

@@ -6,10 +6,9 @@ import {
   type QueueOptions,
   type ScheduleOptions,
 } from "../../queues/protocol/mod.ts";
-import { FieldReader, within } from "../../workers/configuration/field_reader.ts";
-import { readServices } from "../../workers/configuration/mod.ts";
+import { FieldReader, readServices, within } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
-import { APPLICATION_BYTES, DECLARATIONS } from "./limits.ts";
+import { APPLICATION_BYTES, DECLARATIONS, HOOK_MAX_MS } from "./limits.ts";
 
 /** A validated application file. It is plain JSON, and valid as an application file again. */
 export interface Application {
@@ -19,6 +18,8 @@ export interface Application {
   readonly install?: readonly string[];
   /** Runs on one member, before any program is switched. */
   readonly migrate?: readonly string[];
+  /** Milliseconds for each hook, if the default does not suit. */
+  readonly hookTimeoutMs?: number;
   /** The programs as they were written: see {@linkcode programsOf}. */
   readonly programs: Readonly<Record<string, JsonObject>>;
   /** The singleton groups. */
@@ -39,7 +40,16 @@ export interface AppProgram {
   readonly secrets: readonly string[];
 }
 
-const FIELDS = ["name", "install", "migrate", "programs", "groups", "queues", "schedules"];
+const FIELDS = [
+  "name",
+  "install",
+  "migrate",
+  "hookTimeoutMs",
+  "programs",
+  "groups",
+  "queues",
+  "schedules",
+];
 
 /** The rule for {@linkcode isAppName}, for error messages. */
 export const APP_NAME_RULE =
@@ -63,6 +73,8 @@ export function readApplication(given: unknown): Application {
     name,
     ...readHook(top, "install"),
     ...readHook(top, "migrate"),
+    ...top.value("hookTimeoutMs") !== undefined &&
+      { hookTimeoutMs: top.integer("hookTimeoutMs", 1, HOOK_MAX_MS, "in milliseconds", 0) },
     programs: readObject(top, "programs"),
     groups: readObject(top, "groups"),
     queues: readDeclarations(top, "queues", (queue, options) => {
@@ -93,12 +105,7 @@ export async function checkSchedules({ schedules }: Application): Promise<void> 
 
 /** An application's programs, in dependency order. */
 export function programsOf({ programs, groups }: Application): AppProgram[] {
-  const local = Object.entries(programs).map(([name, options]) => {
-    if (!isJsonObject(options)) return [name, options];
-    const { on: _on, secrets: _secrets, ...rest } = options;
-    return [name, rest];
-  });
-  return readServices({ programs: Object.fromEntries(local), groups }).map((plan) => {
+  return readServices({ programs, groups }, ["on", "secrets"]).map((plan) => {
     const options = programs[plan.name] as JsonObject;
     const fields = new FieldReader(within(`programs.${plan.name}`), options, Object.keys(options));
     return { plan, on: readTags(fields), secrets: readSecrets(fields, plan) };

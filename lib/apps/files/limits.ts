@@ -4,3 +4,51 @@
 export const APPLICATION_BYTES = 65_536;
 /** Queues, and schedules, that an application declares: each takes a write during a deploy. */
 export const DECLARATIONS = 256;
+/** The longest `hookTimeoutMs`, a day: no other deploy can begin meanwhile. */
+export const HOOK_MAX_MS = 86_400_000;
+/** Bytes of the state that a member saves beside its releases: a guard against a foreign file. */
+export const STATE_BYTES = 67_108_864;
+/** Bytes of a release's files: a member keeps five releases, and a copy of each to run. */
+export const RELEASE_BYTES = 1_073_741_824;
+/** Files and links of a release, and separately its directories: their list must fit in memory. */
+export const RELEASE_FILES = 100_000;
+/** Bytes of a path or link target: with a data directory in front, it fits Linux's 4,096. */
+export const PATH_BYTES = 2_048;
+/** Bytes of one name in a path: what common file systems allow. */
+export const NAME_BYTES = 255;
+/** Entries in an average page of a manifest: a changed file costs about 15 kB of manifest. */
+export const PAGE_ENTRIES = 128;
+/** Bytes of a page: it is parsed in one turn of the event loop, and fits a stream's chunk. */
+export const PAGE_BYTES = 60_000;
+/** Pages of a manifest: five times what the largest release has with paths of usual length. */
+export const MANIFEST_PAGES = 8_192;
+/** Bytes of a manifest's index, which has a hash for each page. */
+export const INDEX_BYTES = MANIFEST_PAGES * 67 + 64;
+/** Objects that a receiver asks for at once: their hashes and sizes fit a stream's chunk. */
+export const WANTED_OBJECTS = 768;
+/** Bytes of files in one chunk: as base64, with separators, they fit a stream's chunk. */
+export const CHUNK_FILE_BYTES = 43_008;
+/** Files that are read or written at once, so that the disk can sync them together. */
+export const PARALLEL_FILES = 16;
+/** Bytes up to which a file is held in memory, so that the next need not wait for its disk. */
+export const SMALL_FILE_BYTES = 262_144;
+/** Bytes that a file system takes for a file besides its contents, as an estimate. */
+export const FILE_OVERHEAD_BYTES = 4_096;
+/** Bytes written between two checks of the free space: little beside the database's reserve. */
+export const ROOM_CHECK_BYTES = 1_048_576;
+/** Milliseconds of silence after which a transfer fails: a busy disk can stall for several. */
+export const SILENCE_MS = 20_000;
+/** Uploads that a member receives at once: each holds a list of files in memory. */
+export const UPLOADS = 4;
+/** Milliseconds for which files without a release are kept: a failed deploy can then resume. */
+export const UNCLAIMED_MS = 3_600_000;
+/** Milliseconds between two checks for such files, while there are any. */
+export const COLLECT_MS = 60_000;
+/** Such sets of files per application: repeated failures must not fill the disk. */
+export const UNCLAIMED_UPLOADS = 4;
+/** Bytes, with overhead, from which a release gets a spare copy: less is copied in about 0.1 s. */
+export const SPARE_FROM_BYTES = 2_097_152;
+/** Milliseconds until the spare copy is begun, so that the release's programs start first. */
+export const SPARE_AFTER_MS = 1_000;
+/** Milliseconds of synchronous work after which a long task lets the event loop run. */
+export const TURN_MS = 20;

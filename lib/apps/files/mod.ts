@@ -1,7 +1,32 @@
 /**
- * An application's file, and the files of its releases.
+ * An application's file, and the files of its releases, which travel outside the replicated log.
+ *
+ *     directory ─ pack ─► upload ─► a member's objects ─ fetch ─► other members' objects
+ *                                          └─ materialize ─► a release directory
+ *
+ * Every file is an object named by its SHA-256. So are the pages of a manifest and their index,
+ * whose hash identifies the release's files. A receiver asks for the objects that it lacks, from
+ * the index down, and so verifies everything against that one hash.
+ *
+ * | owns                                               | file               |
+ * |----------------------------------------------------|--------------------|
+ * | validating `services.json`                         | `application.ts`   |
+ * | the interface that a rollout uses                  | `release_store.ts` |
+ * | the manifest's format, and what it may contain     | `manifest.ts`      |
+ * | listing and hashing a directory; `.musterignore`   | `pack.ts`          |
+ * | the protocol on a stream                           | `transfer.ts`      |
+ * | a member's store and its service                   | `member_files.ts`  |
+ * | one application's directories, and their deletion  | `app_directory.ts` |
+ * | verified, durable objects                          | `object_store.ts`  |
+ * | filling a release directory                        | `working_copy.ts`  |
+ * | sharing the event loop and the disk                | `pacing.ts`        |
+ * | bounds                                             | `limits.ts`        |
  *
  * @module
  */
 export * from "./application.ts";
-export type * from "./release_store.ts";
+export { type Entry, type FileEntry, isReleaseFiles, type Manifest } from "./manifest.ts";
+export * from "./member_files.ts";
+export { ChangedFile, type HashCache, pack, type Packed, type PackOptions } from "./pack.ts";
+export * from "./release_store.ts";
+export { type Channel, PeerFault, Transfer, type Wanted } from "./transfer.ts";

@@ -1,10 +1,13 @@
-import type { NodeId } from "../../core/mod.ts";
+import type { Json, NodeId } from "../../core/mod.ts";
+
+/** The system service that transfers files. */
+export const FILES_SERVICE = "muster.files";
 
 /** The files of a release, as its row records them. */
 export interface ReleaseFiles {
   /** The SHA-256 of their manifest, in hex. */
   readonly id: string;
-  /** The number of files, links and empty directories. */
+  /** The number of files and links. */
   readonly count: number;
   /** Their total size. */
   readonly bytes: number;
@@ -55,4 +58,8 @@ export interface ReleaseStore {
    * uploaded or fetched recently stay, since their release may be about to be committed.
    */
   keepOnly(releases: readonly StoredRelease[]): Promise<void>;
+  /** What was saved last, if anything. */
+  load(): Promise<Json | undefined>;
+  /** Saves what the member needs to start its releases again: atomically, durably and in order. */
+  save(state: Json): Promise<void>;
 }

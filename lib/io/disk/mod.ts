@@ -26,9 +26,11 @@
  * | diagnosing vague SQLite errors        | `disk_reason.ts`                                     |
  * | the `Store` implementation            | `sqlite_store.ts`, `sqlite_blobs.ts`, `sql.ts`       |
  * | reading and replacing files           | `file_access.ts`, `replaced_file.ts`                 |
+ * | trees of files, for releases          | `file_system.ts`                                     |
  *
  * @module
  */
 export * from "./data_folder.ts";
 export { readFile, streamFile } from "./file_access.ts";
+export * from "./file_system.ts";
 export * from "./replaced_file.ts";

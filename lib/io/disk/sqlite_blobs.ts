@@ -1,14 +1,8 @@
-import { statfsSync } from "node:fs";
 import type { BlobStore, StoredBlob } from "../../core/mod.ts";
+import { diskRoom } from "./file_access.ts";
 import { folderDamage } from "./folder_files.ts";
 import { checksumOf } from "./rows.ts";
 import { DELETE_MS, type Sql } from "./sql.ts";
-
-/**
- * Bytes of the disk that blobs leave free, or half of a smaller disk: room for the log between two
- * snapshots, for the next snapshot's index, and for puts that were accepted already.
- */
-const RESERVE_BYTES = 268_435_456;
 
 const CREATE_TABLE = `CREATE TABLE IF NOT EXISTS blobs (
   id INTEGER PRIMARY KEY, checksum INTEGER NOT NULL, escaped INTEGER NOT NULL, text TEXT NOT NULL
@@ -95,15 +89,9 @@ export class SqliteBlobs implements BlobStore {
   }
 
   room(): number | undefined {
-    // Without the permission Deno would prompt on a terminal, and the node would hang.
-    const { state } = Deno.permissions.querySync({ name: "sys", kind: "statfs" });
-    if (state !== "granted") return undefined;
+    const room = diskRoom(this.#folder);
     try {
-      const { bavail, blocks, bsize } = statfsSync(this.#folder);
-      // Some virtual file systems report no size at all.
-      if (blocks === 0) return Infinity;
-      const reusable = Number(this.#sql.row(FREE_BYTES)?.["bytes"]);
-      return bavail * bsize + reusable - Math.min(RESERVE_BYTES, blocks * bsize / 2);
+      return room === undefined ? undefined : room + Number(this.#sql.row(FREE_BYTES)?.["bytes"]);
     } catch {
       return undefined;
     }

@@ -4,7 +4,7 @@ import type {
   ReleaseStore,
   StoredRelease,
 } from "../../../lib/apps/files/mod.ts";
-import { ClusterError, type NodeId } from "../../../lib/core/mod.ts";
+import { ClusterError, type Json, type NodeId } from "../../../lib/core/mod.ts";
 
 /** A release store without files. Keep the object across a simulated restart, like a disk. */
 export class MemoryReleaseStore implements ReleaseStore {
@@ -16,11 +16,21 @@ export class MemoryReleaseStore implements ReleaseStore {
   fault: ClusterError | undefined;
   /** Files that no `keepOnly` has named yet, which the real store keeps for a while. */
   readonly #recent = new Set<string>();
+  #state: Json | undefined;
   readonly #reach: (member: NodeId) => MemoryReleaseStore | undefined;
 
   /** `reach` returns another member's store, if that member is up and reachable. */
   constructor(reach: (member: NodeId) => MemoryReleaseStore | undefined = () => undefined) {
     this.#reach = reach;
+  }
+
+  load(): Promise<Json | undefined> {
+    return Promise.resolve(structuredClone(this.#state));
+  }
+
+  save(state: Json): Promise<void> {
+    this.#state = structuredClone(state);
+    return Promise.resolve();
   }
 
   /** Stands for an upload by the CLI. */

@@ -1,0 +1,311 @@
+import { Buffer } from "node:buffer";
+import {
+  ClusterError,
+  diskMessageOf,
+  type FileSystem,
+  isJsonObject,
+  type Json,
+  messageOf,
+  type NodeId,
+  Semaphore,
+  type Timer,
+} from "../../core/mod.ts";
+import type { NodeContext } from "../../part/mod.ts";
+import type { MemberCalls, ServedCall } from "../../rpc/mod.ts";
+import { ChunkWriter, openStream, type Stream } from "../../streams/mod.ts";
+import { AppDirectory } from "./app_directory.ts";
+import { isAppName } from "./application.ts";
+import { COLLECT_MS, STATE_BYTES, UPLOADS } from "./limits.ts";
+import { isReleaseFiles } from "./manifest.ts";
+import { type Disk, replaceFile } from "./object_store.ts";
+import {
+  type FetchOptions,
+  FILES_SERVICE,
+  type ReleaseFiles,
+  type ReleaseStore,
+  type StoredRelease,
+} from "./release_store.ts";
+import { PeerFault, Transfer } from "./transfer.ts";
+
+/** What {@linkcode MemberFiles} needs from its node. */
+export interface FilesDependencies {
+  /** The node, which must have a data directory. */
+  readonly node: Pick<NodeContext, "id" | "self" | "ports" | "store" | "events">;
+  /** Calls other members. */
+  readonly members: MemberCalls;
+  /** Whether a member may have an application's files. */
+  mayRead(member: NodeId, app: string): boolean | Promise<boolean>;
+  /** A member's name, for error messages. Default: its id. */
+  nameOf?(member: NodeId): string;
+}
+
+/**
+ * Opens the files in a node's data directory.
+ *
+ * @throws {ClusterError} `NOT_SUPPORTED` without a data directory, or `STORE_FAILED`.
+ */
+export async function openReleaseFiles(dependencies: FilesDependencies): Promise<MemberFiles> {
+  const { ports: { loadFileSystem }, store: { directory }, self } = dependencies.node;
+  if (loadFileSystem === undefined || directory === undefined) {
+    throw new ClusterError("NOT_SUPPORTED", `${self.name} cannot store releases without --data`);
+  }
+  const files = await new Promise<FileSystem>((loaded) => loadFileSystem(loaded));
+  return new MemberFiles(dependencies, files, files.resolve(directory, "write"));
+}
+
+/** A member's release store, and the service through which files arrive and leave. */
+export class MemberFiles implements ReleaseStore {
+  readonly #dependencies: FilesDependencies;
+  readonly #disk: Disk;
+  readonly #data: string;
+  readonly #root: string;
+  readonly #apps = new Map<string, AppDirectory>();
+  readonly #stopping = new AbortController();
+  readonly #running = new Set<Promise<unknown>>();
+  readonly #saves = new Semaphore(1);
+  #prepared: Promise<void> | undefined;
+  #kept: readonly StoredRelease[] | undefined;
+  #collectTimer: Timer | undefined;
+  #uploads = 0;
+
+  /** Keeps everything under `apps` in the data directory. */
+  constructor(dependencies: FilesDependencies, files: FileSystem, data: string) {
+    const { ports: { clock }, self } = dependencies.node;
+    const root = `${data}/apps`;
+    let temporaries = 0;
+    this.#dependencies = dependencies;
+    this.#data = data;
+    this.#root = root;
+    const run = clock.wallTime().toString(36);
+    this.#disk = {
+      files,
+      clock,
+      get member() {
+        return self.name;
+      },
+      temporary: () => `${root}/.tmp/${run}-${temporaries++}`,
+      checkRoom: (bytes) => {
+        const room = files.room(data) ?? Infinity;
+        if (bytes <= room) return;
+        throw new ClusterError(
+          "NO_SPACE",
+          `The disk of ${self.name} is too full: the release needs ${megabytes(bytes)} more, and ` +
+            `${megabytes(room)} are free beside the reserve for the node's database`,
+        );
+      },
+    };
+  }
+
+  /** See {@linkcode ReleaseStore.holds}. */
+  holds(app: string, files: ReleaseFiles): Promise<boolean> {
+    return this.#use(app, (directory) => directory.holds(files));
+  }
+
+  /** See {@linkcode ReleaseStore.fetch}. */
+  async fetch(app: string, files: ReleaseFiles, options: FetchOptions): Promise<void> {
+    const { node, members, nameOf = String } = this.#dependencies;
+    const signal = AbortSignal.any([this.#stopping.signal, options.signal ?? []].flat());
+    if (await this.holds(app, files)) return;
+    const faults: string[] = [];
+    for (const source of options.sources.filter((each) => each !== node.id)) {
+      let stream: Stream | undefined;
+      let transfer: Transfer | undefined;
+      const open = () => {
+        const request = { service: FILES_SERVICE, body: { op: "read", app } };
+        stream ??= openStream({ signal }, (all) => members.call(source, { ...request, ...all }));
+        const channel = { send: stream.send, incoming: stream };
+        return transfer ??= new Transfer(channel, this.#disk.clock, nameOf(source));
+      };
+      try {
+        await this.#receive(app, files, open, options.progress);
+        stream?.end();
+        return;
+      } catch (error) {
+        stream?.cancel();
+        if (!(error instanceof PeerFault) || signal.aborted) throw error;
+        faults.push(`${nameOf(source)}: ${error.message}`);
+      }
+    }
+    const reason = faults.slice(0, 3).join("; ") || "no other member has them";
+    throw new ClusterError("UNREACHABLE", `${node.self.name} cannot get the files: ${reason}`);
+  }
+
+  /** See {@linkcode ReleaseStore.materialize}. */
+  materialize(release: StoredRelease, options?: { readonly isFresh?: boolean }): Promise<string> {
+    return this.#use(release.app, (each) => each.materialize(release, options?.isFresh === true));
+  }
+
+  /** See {@linkcode ReleaseStore.keepOnly}. */
+  async keepOnly(releases: readonly StoredRelease[]): Promise<void> {
+    this.#kept = releases;
+    await this.#collect();
+  }
+
+  /** See {@linkcode ReleaseStore.load}. */
+  load(): Promise<Json | undefined> {
+    const path = `${this.#root}/state.json`;
+    return this.#run(`read ${path}`, async () => {
+      if (this.#disk.files.info(path) === undefined) return undefined;
+      const pieces = await Array.fromAsync(this.#disk.files.read(path, STATE_BYTES));
+      return JSON.parse(Buffer.concat(pieces).toString());
+    });
+  }
+
+  /** See {@linkcode ReleaseStore.save}. */
+  save(state: Json): Promise<void> {
+    const path = `${this.#root}/state.json`;
+    const bytes = Buffer.from(JSON.stringify(state));
+    return this.#saves.run(() =>
+      this.#run(`write ${path}`, async () => {
+        await replaceFile(this.#disk, path, [bytes]);
+        await this.#disk.files.syncDirectory(this.#root);
+      })
+    );
+  }
+
+  /** Serves `muster.files`. The caller has checked that a client is an admin. */
+  async serve(body: Json, call: ServedCall): Promise<Json> {
+    const { op, app, files } = isJsonObject(body) ? body : {} as Record<string, unknown>;
+    const { pipe } = call;
+    if (pipe === undefined || !isAppName(app)) {
+      throw new ClusterError("BAD_REQUEST", `${FILES_SERVICE} is a stream, and needs an "app"`);
+    }
+    const writer = new ChunkWriter(pipe, pipe.output);
+    const channel = { send: (chunk: unknown) => writer.write(chunk), incoming: call.incoming };
+    const transfer = new Transfer(channel, this.#disk.clock, "the sender");
+    if (op === "read") {
+      await this.#checkReader(app, call);
+      await this.#use(app, ({ store }) => transfer.supply((wanted) => store.read(wanted)));
+    } else if (!isReleaseFiles(files) || (op !== "upload" && op !== "list")) {
+      throw new ClusterError("BAD_REQUEST", 'Expected the "op" upload or list, with "files"');
+    } else if (op === "upload") await this.#upload(app, files, transfer);
+    else {
+      await this.#use(app, async ({ store }) => {
+        for (const page of await store.pagesOf(files.id)) {
+          await writer.write(await store.entriesOf(page));
+        }
+      });
+    }
+    return null;
+  }
+
+  async #checkReader(app: string, { from, principal }: ServedCall): Promise<void> {
+    // A client's call has a principal, also when a member passes it on.
+    const isMember = from !== undefined && principal === undefined;
+    if (isMember && await this.#dependencies.mayRead(from, app)) return;
+    const advice = "an admin can allow a member with muster deploy --approve NODE";
+    throw new ClusterError("FORBIDDEN", `The caller may not have the files of ${app}: ${advice}`);
+  }
+
+  async #upload(app: string, files: ReleaseFiles, transfer: Transfer): Promise<void> {
+    if (this.#uploads >= UPLOADS) {
+      throw new ClusterError("OVERLOADED", `${this.#disk.member} is receiving ${UPLOADS} uploads`);
+    }
+    this.#uploads++;
+    try {
+      await this.#receive(app, files, () => transfer);
+    } finally {
+      this.#uploads--;
+    }
+  }
+
+  async #receive(
+    app: string,
+    files: ReleaseFiles,
+    open: () => Transfer,
+    progress?: FetchOptions["progress"],
+  ): Promise<void> {
+    try {
+      await this.#use(app, (directory) => directory.receive(files, open, progress));
+    } catch (error) {
+      // After a broken connection, what has arrived is of use. Otherwise the space is.
+      if (!(error instanceof PeerFault)) {
+        await this.#use(app, (directory) => directory.abandon(files.id)).catch(() => {});
+        await this.#collect().catch(() => {});
+      }
+      throw error;
+    } finally {
+      this.#collectLater();
+    }
+  }
+
+  async #collect(): Promise<void> {
+    // Until the node knows the releases, everything may be needed.
+    if (this.#kept === undefined) return;
+    for (const app of (await this.#disk.files.list(this.#root)).filter(isAppName)) {
+      const isLeft = await this.#use(
+        app,
+        (directory) => directory.collect(this.#kept?.filter((each) => each.app === app) ?? []),
+      );
+      if (isLeft) this.#collectLater();
+    }
+  }
+
+  #collectLater(): void {
+    if (this.#stopping.signal.aborted) return;
+    this.#collectTimer ??= this.#disk.clock.setTimer(COLLECT_MS, () => {
+      this.#collectTimer = undefined;
+      this.#collect().catch((error) => {
+        const message = `Cannot delete unused releases: ${messageOf(error)}`;
+        this.#dependencies.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
+      });
+    });
+  }
+
+  async #use<T>(app: string, operation: (directory: AppDirectory) => Promise<T>): Promise<T> {
+    if (!isAppName(app)) throw new ClusterError("BAD_REQUEST", "Invalid application name");
+    const directory = this.#apps.get(app) ?? new AppDirectory(this.#disk, `${this.#root}/${app}`);
+    this.#apps.set(app, directory);
+    return await this.#run(`store the files of ${app}`, () => operation(directory));
+  }
+
+  /** Runs an operation that `stop` waits for. `what` explains an error of the disk. */
+  async #run<T>(what: string, operation: () => Promise<T>): Promise<T> {
+    const { member } = this.#disk;
+    if (this.#stopping.signal.aborted) {
+      throw new ClusterError("SHUTTING_DOWN", `${member} is stopping`);
+    }
+    this.#prepared ??= this.#prepare().catch((error) => {
+      this.#prepared = undefined;
+      throw error;
+    });
+    const running = this.#prepared.then(operation);
+    this.#running.add(running);
+    try {
+      return await running;
+    } catch (cause) {
+      if (cause instanceof ClusterError) throw cause;
+      if (this.#stopping.signal.aborted) {
+        throw new ClusterError("SHUTTING_DOWN", `${member} is stopping`);
+      }
+      const isFull = ["ENOSPC", "EDQUOT"].includes((cause as { code?: string }).code ?? "");
+      const reason = `${member} cannot ${what}: ${diskMessageOf(cause)}`;
+      throw new ClusterError(isFull ? "NO_SPACE" : "STORE_FAILED", reason, { cause });
+    } finally {
+      this.#running.delete(running);
+    }
+  }
+
+  /** Creates the directories, and deletes what an earlier run has left unfinished. */
+  async #prepare(): Promise<void> {
+    const { files } = this.#disk;
+    const temporaries = `${this.#root}/.tmp`;
+    for (const path of [this.#root, temporaries]) {
+      if (files.info(path) === undefined) await files.createDirectory(path, 0o700);
+    }
+    await files.syncDirectory(this.#data);
+    for (const name of await files.list(temporaries)) await files.remove(`${temporaries}/${name}`);
+  }
+
+  /** Cancels fetches and timers, and waits for the disk. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    this.#collectTimer?.cancel();
+    await Promise.all([...this.#apps.values()].map((directory) => directory.stop()));
+    await Promise.allSettled(this.#running);
+  }
+}
+
+function megabytes(bytes: number): string {
+  return `${Math.max(0, bytes / 1_048_576).toFixed(1)} MiB`;
+}

@@ -1,0 +1,47 @@
+import type { Clock, Millis } from "../../core/mod.ts";
+import { PARALLEL_FILES, TURN_MS } from "./limits.ts";
+
+/** Returns a function to await in a long loop. Now and then it waits for a timer. */
+export function pacer(clock: Clock): () => Promise<void> | undefined {
+  let pausedAt: Millis = clock.now();
+  return () => {
+    if (clock.now() - pausedAt < TURN_MS) return undefined;
+    return new Promise((resolve) =>
+      clock.setTimer(0, () => {
+        pausedAt = clock.now();
+        resolve();
+      })
+    );
+  };
+}
+
+/** Runs a few file operations at once, and makes their producer wait. */
+export class FileTasks implements AsyncDisposable {
+  readonly #running = new Set<Promise<void>>();
+  #failure: { readonly error: unknown } | undefined;
+  #onFree: (() => void) | undefined;
+
+  /** Starts a task once there is room. It throws if an earlier one has failed. */
+  async add(task: () => Promise<void>): Promise<void> {
+    if (this.#running.size >= PARALLEL_FILES) {
+      await new Promise<void>((resolve) => this.#onFree = resolve);
+    }
+    if (this.#failure !== undefined) throw this.#failure.error;
+    const running = task().catch((error) => void (this.#failure ??= { error })).then(() => {
+      this.#running.delete(running);
+      this.#onFree?.();
+    });
+    this.#running.add(running);
+  }
+
+  /** Waits for all tasks, and throws the first error. */
+  async finish(): Promise<void> {
+    await Promise.all(this.#running);
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
+  /** Waits for all tasks, so that none outlives a producer that has failed. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#running);
+  }
+}

@@ -1,0 +1,217 @@
+import { createHash } from "node:crypto";
+import { posix } from "node:path";
+import {
+  type Clock,
+  ClusterError,
+  diskMessageOf,
+  type FileInfo,
+  type FileSystem,
+} from "../../core/mod.ts";
+import { type Application, programsOf } from "./application.ts";
+import { checkSize, encodeManifest, type Entry, isHash, type Manifest } from "./manifest.ts";
+import { FileTasks } from "./pacing.ts";
+import { verified, type Wanted } from "./transfer.ts";
+
+/** For each path, the file's size, times and inode, and its hash when it had those. */
+export type HashCache = Record<string, readonly [stamp: string, hash: string]>;
+
+/** Options for {@linkcode pack}. */
+export interface PackOptions {
+  /** This machine's files. */
+  readonly files: FileSystem;
+  /** Its clock. */
+  readonly clock: Clock;
+  /** The application's directory, as an absolute path. */
+  readonly directory: string;
+  /** Its application file. */
+  readonly application: Application;
+  /** The text of its `.musterignore`. */
+  readonly ignored: string;
+  /** The `cache` of an earlier call. */
+  readonly cache?: HashCache | undefined;
+  /** Told how many of the bytes have been hashed. */
+  readonly progress?: (bytes: number, totalBytes: number) => void;
+}
+
+/** A directory that is ready to be uploaded. */
+export interface Packed extends Manifest {
+  /** Its entries. */
+  readonly entries: readonly Entry[];
+  /** What was left out or changed although no rule says so. */
+  readonly notes: readonly string[];
+  /** Saves the next call the reading of unchanged files; `undefined` if the given one does. */
+  readonly cache: HashCache | undefined;
+  /** An object's bytes. It throws before it ends if the file has changed since. */
+  read(wanted: Wanted): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+}
+
+/** A file that has changed since it was hashed. */
+export class ChangedFile extends ClusterError {
+  /** Names the file. */
+  constructor(path: string) {
+    const advice = "deploy again, or list it in .musterignore";
+    super("BAD_REQUEST", `${path} changed during the deploy: ${advice}`);
+  }
+}
+
+/** Returns whether a path is left out. `.musterignore` comes last, so that `!` can override. */
+export async function ignoreRules(
+  text: string,
+  hasInstall: boolean,
+): Promise<(path: string, isDirectory: boolean) => boolean> {
+  const { default: ignore } = await import("npm:ignore@7.0.16");
+  const rules = ignore({ ignoreCase: false, allowRelativePaths: true })
+    .add([".git", ".env*", ...hasInstall ? ["node_modules"] : []])
+    .add(text.replace(/^\ufeff/, "").split(/\r\n?|\n/));
+  return (path, isDirectory) => rules.ignores(isDirectory ? `${path}/` : path);
+}
+
+/**
+ * Lists and hashes an application's files.
+ *
+ * @throws {ClusterError} naming the file that cannot be read or deployed.
+ */
+export async function pack(options: PackOptions): Promise<Packed> {
+  const { files, clock, directory, cache = {}, progress } = options;
+  const startedAt = clock.wallTime();
+  const { found, notes, bytes } = await walk(options);
+  const entries: Entry[] = [];
+  const stamps: [string, HashCache[string]][] = [];
+  const paths = new Map<string, string>();
+  let [doneBytes, isCached] = [0, true];
+  const contentsOf = async function* (path: string, size: number) {
+    try {
+      yield* files.read(`${directory}/${path}`, size);
+    } catch (error) {
+      throw unreadable(path, error);
+    }
+  };
+  const addFile = (at: number, path: string, info: FileInfo, hash: string) => {
+    entries[at] = [path, "file", info.mode & 0o777, info.size, hash];
+    paths.set(hash, path);
+    if (isSettled(info, startedAt)) stamps.push([path, [stampOf(info), hash]]);
+    progress?.(doneBytes += info.size, bytes);
+  };
+  await using tasks = new FileTasks();
+  for (const [at, [path, info]] of found.entries()) {
+    const known = Object.hasOwn(cache, path) ? cache[path] : undefined;
+    if (info.kind === "link") entries[at] = [path, "link", files.readLink(`${directory}/${path}`)];
+    // The node must be able to fill the directory, and to delete it.
+    else if (info.kind !== "file") entries[at] = [path, "directory", info.mode & 0o777 | 0o700];
+    else if (known?.[0] === stampOf(info) && isHash(known[1])) addFile(at, path, info, known[1]);
+    else {
+      isCached = false;
+      await tasks.add(async () => {
+        const digest = createHash("sha256");
+        for await (const piece of contentsOf(path, info.size)) digest.update(piece);
+        const after = files.info(`${directory}/${path}`);
+        if (after === undefined || stampOf(after) !== stampOf(info)) throw new ChangedFile(path);
+        addFile(at, path, info, digest.digest("hex"));
+      });
+    }
+  }
+  await tasks.finish();
+  const manifest = encodeManifest(entries);
+  checkReferences(options, entries);
+  return {
+    ...manifest,
+    entries,
+    notes,
+    cache: isCached ? undefined : Object.fromEntries(stamps),
+    read(wanted) {
+      const [object, path] = [manifest.objects.get(wanted[0]), paths.get(wanted[0])];
+      if (object !== undefined) return [object];
+      if (path === undefined) {
+        throw new ClusterError("BAD_MESSAGE", "The member asked for a file of another release");
+      }
+      return verified(contentsOf(path, wanted[1]), wanted, () => new ChangedFile(path));
+    },
+  };
+}
+
+function stampOf({ size, modifiedAt, changedAt, inode }: FileInfo): string {
+  return `${size} ${modifiedAt} ${changedAt} ${inode}`;
+}
+
+/** A file could change again within the same tick of the file system's clock, unnoticed. */
+function isSettled({ changedAt }: FileInfo, now: number): boolean {
+  return now - changedAt > (changedAt % 1_000 === 0 ? 2_000 : 50);
+}
+
+/** Lists what is not left out, in the order of a manifest. */
+async function walk(
+  { files, directory, application, ignored }: PackOptions,
+): Promise<{ found: [string, FileInfo][]; notes: string[]; bytes: number }> {
+  const isIgnored = await ignoreRules(ignored, application.install !== undefined);
+  const found: [string, FileInfo][] = [];
+  const notes: string[] = [];
+  let [count, directories, bytes] = [0, 0, 0];
+  const visit = async (prefix: string) => {
+    for (const name of (await files.list(`${directory}/${prefix}`)).sort()) {
+      const path = prefix + name;
+      const info = files.info(`${directory}/${path}`);
+      if (isIgnored(path, info?.kind === "directory")) continue;
+      if (info === undefined) {
+        if (!name.includes("\ufffd")) throw new ChangedFile(path);
+        throw new ClusterError("BAD_REQUEST", `The name of ${path} is not valid UTF-8`);
+      }
+      if (info.kind === "other") {
+        notes.push(`${path} is left out: it is a socket, pipe or device`);
+        continue;
+      }
+      if (info.kind === "directory" && isDataDirectory(files, `${directory}/${path}`)) {
+        notes.push(`${path} is left out: it is a node's data directory`);
+        continue;
+      }
+      found.push([path, info]);
+      if (info.kind === "file") bytes += info.size;
+      checkSize(info.kind === "directory" ? ++directories : ++count, bytes);
+      if (info.kind === "directory") await visit(`${path}/`);
+      else if (info.mode > 0o777) notes.push(`${path} loses its setuid, setgid or sticky bit`);
+    }
+  };
+  if (isDataDirectory(files, directory)) {
+    const advice = "move the application to a directory of its own";
+    throw new ClusterError("BAD_REQUEST", `${directory} is a node's data directory: ${advice}`);
+  }
+  await visit("").catch((error) => {
+    throw error instanceof ClusterError ? error : unreadable("the directory", error);
+  });
+  return { found, notes, bytes };
+}
+
+/** It holds the node's keys, and copies of earlier releases. */
+function isDataDirectory(files: FileSystem, path: string): boolean {
+  return files.info(`${path}/muster.record`) !== undefined;
+}
+
+function unreadable(path: string, cause: unknown): ClusterError {
+  if ((cause as { code?: unknown }).code === "ENOENT") return new ChangedFile(path);
+  return new ClusterError("NOT_PERMITTED", `Cannot read ${path}: ${diskMessageOf(cause)}`, {
+    cause,
+  });
+}
+
+/** Rejects an `envFile` that exists here, but would not on the members. */
+function checkReferences(
+  { files, directory, application }: PackOptions,
+  entries: readonly Entry[],
+): void {
+  for (const { plan: { name, cwd = "." } } of programsOf(application)) {
+    const envFile = application.programs[name]?.["envFile"];
+    if (typeof envFile !== "string" || posix.isAbsolute(envFile) || posix.isAbsolute(cwd)) continue;
+    const path = posix.join(cwd, envFile);
+    const isSent = entries.some(([each, kind]) =>
+      each === path || (kind === "link" && path.startsWith(`${each}/`))
+    );
+    if (isSent) continue;
+    const isHere = files.info(`${directory}/${path}`) !== undefined;
+    // Otherwise the hook may create it.
+    if (!isHere && application.install !== undefined) continue;
+    const reason = isHere
+      ? `which is left out of the release: store its values with muster secret import ` +
+        `${application.name} ${path} and name them in "secrets", or add !${path} to .musterignore`
+      : "which does not exist";
+    throw new ClusterError("BAD_REQUEST", `programs.${name}.envFile is "${envFile}", ${reason}`);
+  }
+}

@@ -1,0 +1,49 @@
+/** What a path names. A symbolic link is not followed. */
+export interface FileInfo {
+  /** `other` is a socket, a pipe or a device. */
+  readonly kind: "file" | "directory" | "link" | "other";
+  /** Its size in bytes. */
+  readonly size: number;
+  /** Its permission bits, with setuid, setgid and sticky. */
+  readonly mode: number;
+  /** Its inode number; 0 if unknown. */
+  readonly inode: number;
+  /** When its contents were written, in Unix milliseconds. Programs can set this. */
+  readonly modifiedAt: number;
+  /** When it last changed in any way. Programs cannot set this. */
+  readonly changedAt: number;
+}
+
+/** Trees of files. Errors are the operating system's: see `diskMessageOf`. */
+export interface FileSystem {
+  /** The absolute path of a directory that exists; `NOT_PERMITTED` names a missing permission. */
+  resolve(directory: string, access: "read" | "write"): string;
+  /** `undefined` if nothing is there. It is synchronous, because that is ten times as fast. */
+  info(path: string): FileInfo | undefined;
+  /** The names in a directory; none if it does not exist. */
+  list(directory: string): Promise<string[]>;
+  /** A file's contents, in pieces. It ends early once it has yielded more than `limit` bytes. */
+  read(path: string, limit: number): AsyncIterable<Uint8Array>;
+  /** A symbolic link's target. */
+  readLink(path: string): string;
+  /** Creates a file that must not exist yet, and makes its contents durable. */
+  create(
+    path: string,
+    mode: number,
+    contents: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  ): Promise<void>;
+  /** Creates a directory that must not exist yet. */
+  createDirectory(path: string, mode: number): Promise<void>;
+  /** Creates a symbolic link. */
+  createLink(path: string, target: string): Promise<void>;
+  /** Sets permission bits. */
+  setMode(path: string, mode: number): Promise<void>;
+  /** Renames atomically, replacing a file. */
+  rename(from: string, to: string): Promise<void>;
+  /** Removes a file or a whole directory, if it exists. */
+  remove(path: string): Promise<void>;
+  /** Makes a directory's creations, renames and deletions durable. */
+  syncDirectory(path: string): Promise<void>;
+  /** The free bytes beyond those reserved for a node's database, if they can be measured. */
+  room(directory: string): number | undefined;
+}

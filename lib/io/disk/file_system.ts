@@ -1,0 +1,114 @@
+import { readdir } from "node:fs/promises";
+import { ClusterError, diskMessageOf, type FileInfo, type FileSystem } from "../../core/mod.ts";
+import { checkFilePermission, diskRoom } from "./file_access.ts";
+
+/** Bytes of one read: hashing them holds up the event loop for about a millisecond. */
+const READ_BYTES = 1_048_576;
+const IS_WINDOWS = Deno.build.os === "windows";
+
+/** This machine's files. */
+export const SYSTEM_FILES: FileSystem = {
+  resolve(directory, access) {
+    checkFilePermission("read", directory);
+    checkFilePermission(access, directory);
+    try {
+      if (!Deno.statSync(directory).isDirectory) throw new Error("it is not a directory");
+      return Deno.realPathSync(directory);
+    } catch (cause) {
+      const why = isAbsent(cause) ? "there is no such directory" : diskMessageOf(cause);
+      throw new ClusterError("NOT_PERMITTED", `Cannot use ${directory}: ${why}`, { cause });
+    }
+  },
+  info,
+  list: (directory) => readdir(directory).catch((error) => orAbsent(error, [])),
+  async *read(path, limit) {
+    using file = await Deno.open(path);
+    for (let left = limit + 1; left > 0;) {
+      const buffer = new Uint8Array(Math.min(left, READ_BYTES));
+      const bytes = await file.read(buffer);
+      if (bytes === null) return;
+      left -= bytes;
+      yield buffer.subarray(0, bytes);
+      // A short read that ends at the expected size saves asking for the end of the file.
+      if (left === 1 && bytes < buffer.length) return;
+    }
+  },
+  readLink: (path) => Deno.readLinkSync(path),
+  async create(path, mode, contents) {
+    using file = await Deno.open(path, { write: true, createNew: true, mode });
+    for await (const piece of contents) {
+      for (let at = 0; at < piece.length;) at += await file.write(piece.subarray(at));
+    }
+    await undoUmask(path, mode);
+    await file.sync();
+  },
+  async createDirectory(path, mode) {
+    await Deno.mkdir(path, { mode });
+    await undoUmask(path, mode);
+  },
+  async createLink(path, target) {
+    for (const name of ["read", "write"] as const) {
+      if (Deno.permissions.querySync({ name }).state === "granted") continue;
+      throw new Error("symbolic links need --allow-read and --allow-write without a list of paths");
+    }
+    await Deno.symlink(target, path);
+  },
+  setMode,
+  rename: (from, to) => Deno.rename(from, to),
+  async remove(path) {
+    try {
+      await Deno.remove(path, { recursive: true });
+    } catch (error) {
+      if (!(error instanceof Deno.errors.PermissionDenied)) return orAbsent(error, undefined);
+      // Some tools, such as Go's module cache, make read-only directories.
+      await makeWritable(path);
+      await Deno.remove(path, { recursive: true });
+    }
+  },
+  async syncDirectory(path) {
+    // Windows cannot open directories as files, and does not need this.
+    if (IS_WINDOWS) return;
+    using directory = await Deno.open(path);
+    await directory.sync();
+  },
+  room: diskRoom,
+};
+
+function info(path: string): FileInfo | undefined {
+  try {
+    const { isFile, isDirectory, isSymlink, size, mode, ino, mtime, ctime } = Deno.lstatSync(path);
+    return {
+      kind: isFile ? "file" : isDirectory ? "directory" : isSymlink ? "link" : "other",
+      size,
+      mode: IS_WINDOWS || mode === null ? 0o755 : mode & 0o7777,
+      inode: ino ?? 0,
+      modifiedAt: mtime?.getTime() ?? 0,
+      changedAt: (ctime ?? mtime)?.getTime() ?? Infinity,
+    };
+  } catch (error) {
+    return orAbsent(error, undefined);
+  }
+}
+
+async function setMode(path: string, mode: number): Promise<void> {
+  if (!IS_WINDOWS) await Deno.chmod(path, mode);
+}
+
+async function undoUmask(path: string, mode: number): Promise<void> {
+  if (info(path)?.mode !== mode) await setMode(path, mode);
+}
+
+async function makeWritable(path: string): Promise<void> {
+  if (info(path)?.kind !== "directory") return;
+  await setMode(path, 0o700);
+  for (const name of await readdir(path)) await makeWritable(`${path}/${name}`);
+}
+
+function isAbsent(error: unknown): boolean {
+  return (error as { code?: unknown } | undefined)?.code === "ENOENT";
+}
+
+function orAbsent<T>(error: unknown, absent: T): T {
+  if (isAbsent(error)) return absent;
+  throw error;
+}
