@@ -4,6 +4,7 @@ import {
   type Link,
   type Need,
   type NodeId,
+  type Rights,
   TOKEN_REQUIRED,
 } from "../core/mod.ts";
 import type { Connection } from "./connection.ts";
@@ -71,11 +72,7 @@ export function accessFault(
   if (standing === undefined || from === "stranger") return undefined;
   if (standing instanceof ClusterError) return standing;
   const { rights } = peer;
-  if (rights !== undefined) {
-    if (rights.over !== undefined) return rights.over;
-    const missing = needs.find((need) => !rights.allows(need));
-    return missing === undefined ? undefined : forbidden(missing);
-  }
+  if (rights !== undefined) return rightsFault(rights, needs);
   // A member's certificate grants no rights to a client.
   if (standing.standing !== "member" || peer.role === "client") {
     return new ClusterError("UNAUTHENTICATED", TOKEN_REQUIRED);
@@ -91,6 +88,13 @@ export function accessFault(
     "A non-voting member cannot run operator commands: connect to one that may vote, with an " +
       "admin token",
   );
+}
+
+/** The error for a client whose token has ended, or lacks one of these permissions. */
+export function rightsFault(rights: Rights, needs: readonly Need[]): ClusterError | undefined {
+  if (rights.over !== undefined) return rights.over;
+  const missing = needs.find((need) => !rights.allows(need));
+  return missing === undefined ? undefined : forbidden(missing);
 }
 
 /**

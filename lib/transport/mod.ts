@@ -52,7 +52,13 @@ export * from "./client_silence.ts";
 export * from "./connection.ts";
 export * from "./connections.ts";
 export * from "./router.ts";
-export { accessFault, checkSaysNeeds, isOfVoter, type Sender } from "./link_standing.ts";
+export {
+  accessFault,
+  checkSaysNeeds,
+  isOfVoter,
+  rightsFault,
+  type Sender,
+} from "./link_standing.ts";
 export * from "./peer_pool.ts";
 export { dial, type DialAttempt, type OpenHandler } from "./dial.ts";
 export {

@@ -27,6 +27,16 @@ export interface ProgramOptions extends ServiceFeatures {
   /** Environment variables, added to the node's. */
   env?: Readonly<Record<string, string>>;
   /**
+   * A `.env` file with more variables, relative to `cwd`. A reload or restart rereads it, and `env`
+   * takes precedence.
+   */
+  envFile?: string;
+  /**
+   * Rules such as `consume:mail`. The program gets `MUSTER_CLUSTERIP` and, in a secured cluster, a
+   * `MUSTER_TOKEN` with these rights, so that `connect()` needs no arguments. Default: neither.
+   */
+  allow?: readonly string[];
+  /**
    * Replaces a worker whose process group uses more memory, in bytes or as `"300M"`. Default: no
    * limit.
    */
@@ -74,6 +84,12 @@ export interface ProgramPlan {
   readonly cwd: string | undefined;
   /** Environment variables, added to the node's. */
   readonly env: Readonly<Record<string, string>>;
+  /** The path of a `.env` file, relative to `cwd`. */
+  readonly envFile?: string;
+  /** That file's variables, once the node has read it. */
+  readonly fileEnv?: Readonly<Record<string, string>> | undefined;
+  /** The rules of its token; absent if it gets neither a token nor an address. */
+  readonly allow?: readonly string[];
   /** Programs that must be ready before it starts. */
   readonly after: readonly string[];
   /** Its singleton group, if any. */

@@ -11,7 +11,7 @@ import {
   SEE_NEEDS,
   type Timer,
 } from "../core/mod.ts";
-import type { Messages, NodeContext, Part, SystemServices } from "../part/mod.ts";
+import type { HostNode, Messages, Part, SystemServices } from "../part/mod.ts";
 import type { CallOptions, ConnectionCalls, ServiceRegistry } from "../rpc/mod.ts";
 import type { Lock, LockOptions } from "../state/mod.ts";
 import type { Connection } from "../transport/mod.ts";
@@ -84,7 +84,7 @@ export class Workers implements Part {
   readPlans: ReadPlans | undefined;
   /** Whether another member offers a service; set by the node. */
   isOfferedElsewhere: (service: string) => boolean = () => false;
-  readonly #node: NodeContext;
+  readonly #node: HostNode;
   readonly #rpc: ServingRpc;
   readonly #calls: CallingPart;
   readonly #leases: LockingPart;
@@ -94,7 +94,7 @@ export class Workers implements Part {
   #offers: ClientOffers | undefined;
 
   /** Starts without programs. */
-  constructor(node: NodeContext, rpc: ServingRpc, calls: CallingPart, leases: LockingPart) {
+  constructor(node: HostNode, rpc: ServingRpc, calls: CallingPart, leases: LockingPart) {
     this.#node = node;
     this.#rpc = rpc;
     this.#calls = calls;

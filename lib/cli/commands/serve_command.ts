@@ -52,6 +52,13 @@ const PROGRAM_FLAGS: readonly Flag[] = [
   { name: "fenced", summary: "with --daemon --group: CMD checks MUSTER_GROUP_TOKEN itself" },
   { name: "cwd", value: "DIR", summary: "working directory of CMD (the current one)" },
   { name: "env", value: "K=V", isRepeatable: true, summary: "environment variable for CMD" },
+  { name: "env-file", value: "FILE", summary: "a .env file for CMD, reread on reload and restart" },
+  {
+    name: "allow",
+    value: "RULE",
+    isRepeatable: true,
+    summary: "give CMD this node's address and a token with this right, like consume:mail",
+  },
   { name: "start-timeout", value: "DURATION", summary: "time for a worker to become ready (10s)" },
   {
     name: "stop-timeout",
@@ -76,6 +83,8 @@ const FLAG_OF: Readonly<Record<string, string>> = {
   fenced: "--fenced",
   cwd: "--cwd",
   env: "--env",
+  envFile: "--env-file",
+  allow: "--allow",
   startTimeoutMs: "--start-timeout",
   drainTimeoutMs: "--drain-timeout",
   stopTimeoutMs: "--stop-timeout",
@@ -190,6 +199,10 @@ function planOf(name: string, command: readonly string[], args: ParsedArguments)
     fenced: args.isOn("fenced"),
     cwd: args.text("cwd"),
     env: tagsOf(args, "env"),
+    envFile: args.text("env-file"),
+    allow: args.texts("allow").length === 0
+      ? undefined
+      : args.texts("allow").flatMap((rules) => rules.split(",")),
     startTimeoutMs: durationOf(args, "start-timeout"),
     drainTimeoutMs: durationOf(args, "drain-timeout"),
     stopTimeoutMs: durationOf(args, "stop-timeout"),

@@ -21,12 +21,14 @@ import {
 import type { ProgramOptions, ProgramPlan } from "../program_options.ts";
 import type { SupervisionOptions, WorkerProtocol } from "../supervision/mod.ts";
 import { FieldReader, type PlaceOf, within } from "./field_reader.ts";
+import { readAllow } from "./read_allow.ts";
 import { readFeatures } from "../../middleware/mod.ts";
 
 const FEATURES = ["schema", "cache", "subscribe"] as const;
 /** In the order in which error messages list them. */
 const FIELDS: readonly (keyof ProgramOptions)[] = [
   ...["command", "services", "workers", "concurrency", "queue", "protocol", "cwd", "env"] as const,
+  ...["envFile", "allow"] as const,
   ...["maxMemory", "startTimeoutMs", "drainTimeoutMs", "stopTimeoutMs", "hungAfterMs"] as const,
   ...["minHealthyMs", "after", "group", "fenced", ...FEATURES, "perService"] as const,
 ];
@@ -68,6 +70,8 @@ export function readProgram(
   const usualMs = supervision.protocol === "none" ? MIN_HEALTHY_MS : 0;
   const minHealthyMs = fields
     .integer("minHealthyMs", 0, MIN_HEALTHY_MAX_MS, "in milliseconds", usualMs);
+  const envFile = fields.text("envFile", "the path of a .env file");
+  const allow = readAllow(fields);
   return {
     name,
     command,
@@ -75,6 +79,8 @@ export function readProgram(
     ...featuresOf(services, fields),
     cwd: fields.text("cwd", "a directory"),
     env: { ...readEnvironment(fields), ...env },
+    ...envFile !== undefined && { envFile },
+    ...allow && { allow },
     after: fields.texts("after", "names of programs") ?? [],
     group,
     ...minHealthyMs > 0 && { minHealthyMs },

@@ -7,18 +7,23 @@ import {
 } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
+import { withEnvFileOnce } from "./env_files.ts";
 
 /**
  * Checks, before anything starts, that a program can be run as configured.
  *
  * @returns a warning if signals will not reach all of its processes.
- * @throws {ClusterError} `NOT_PERMITTED`, saying what is missing.
+ * @throws {ClusterError} `NOT_PERMITTED`, saying what is missing, or as `withEnvFile`.
  */
 export async function checkProgram(
   processes: Processes,
-  { name, command: [file = ""], cwd, env, supervision }: ProgramPlan,
+  plan: ProgramPlan,
 ): Promise<string | undefined> {
-  const limits = processes.check(file, cwd, env);
+  const { name, command: [file = ""], cwd, env, fileEnv, supervision } = withEnvFileOnce(
+    processes,
+    plan,
+  );
+  const limits = processes.check(file, cwd, { ...fileEnv, ...env });
   if (supervision.maxMemoryBytes === undefined) return limits;
   const { promise, resolve } = Promise.withResolvers<UsageOfGroups | ClusterError>();
   processes.usage([], resolve);
@@ -31,17 +36,21 @@ export async function checkProgram(
   );
 }
 
-/** The spawn options for a program's worker. `token` is its group's fencing token. */
+/**
+ * The spawn options for a program's worker. `token` is its group's fencing token, and `identity`
+ * has the variables for `allow`.
+ */
 export function startOf(
-  { command, cwd, env, supervision }: ProgramPlan,
+  { command, cwd, env, fileEnv, supervision }: ProgramPlan,
   token?: number,
+  identity?: ProgramStart["env"],
 ): ProgramStart {
   const group: Record<string, string> = token === undefined
     ? {}
     : { MUSTER_GROUP_TOKEN: String(token) };
   return {
     command,
-    env: { ...env, ...group },
+    env: { ...fileEnv, ...env, ...identity, ...group },
     isDaemon: supervision.protocol === "none",
     stopTimeoutMs: supervision.stopTimeoutMs,
     ...(cwd === undefined ? {} : { cwd }),

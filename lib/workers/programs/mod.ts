@@ -10,6 +10,7 @@
  * | the protocols                       | `message_codec.ts`, `plain_codec.ts`         |
  * | matching a garbled line to its call | `envelope.ts`                                |
  * | calls that a worker makes           | `worker_calls.ts`                            |
+ * | `allow` and `envFile`               | `worker_identity.ts`, `env_files.ts`         |
  * | worker logs                         | `worker_logs.ts`                             |
  * | singleton groups                    | `program_group.ts`                           |
  * | memory checks                       | `memory_watch.ts`                            |

@@ -8,13 +8,14 @@ import {
   SERVICE_NAME_CHARACTERS,
   type UsageOfGroups,
 } from "../../core/mod.ts";
-import type { NodeContext } from "../../part/mod.ts";
+import type { HostNode } from "../../part/mod.ts";
 import type { ServiceRegistry } from "../../rpc/mod.ts";
 import { PROGRAMS } from "../limits.ts";
 import type { ProgramPlan, ServedProgram, SwitchOptions } from "../program_options.ts";
 import { fullName, type ProgramView } from "../../wire/mod.ts";
 import type { GroupView } from "../views.ts";
 import { checkProgram } from "./check_program.ts";
+import { withEnvFileIfReadable } from "./env_files.ts";
 import { WorkerLogs } from "./worker_logs.ts";
 import { MemoryWatch } from "./memory_watch.ts";
 import {
@@ -45,7 +46,7 @@ export class Programs implements OperatedPrograms {
 
   /** Starts without programs. `lock` acquires the locks of groups. */
   constructor(
-    node: NodeContext,
+    node: HostNode,
     processes: Processes,
     registry: ServiceRegistry,
     call: CallForWorker,
@@ -124,7 +125,9 @@ export class Programs implements OperatedPrograms {
     { app, ...options }: SwitchOptions & { readonly app?: string } = {},
   ): Promise<ProgramChanges> {
     return this.#inTurn(app, async () => {
-      const plans = given.map((plan) => ownedBy(app, plan));
+      const plans = given.map((plan) =>
+        withEnvFileIfReadable(this.#host.processes, ownedBy(app, plan))
+      );
       const changes = changesBetween(this.#programsOf(app).map(({ plan }) => plan), plans);
       const renewed = [...changes.added, ...changes.replaced];
       try {

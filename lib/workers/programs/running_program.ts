@@ -9,7 +9,7 @@ import {
   unsupported,
   type UsageOfGroups,
 } from "../../core/mod.ts";
-import type { NodeContext } from "../../part/mod.ts";
+import type { HostNode } from "../../part/mod.ts";
 import { notTransactional, type ParticipantPool, type ServiceRegistry } from "../../rpc/mod.ts";
 import { workerRange, WORKERS_RULE } from "../configuration/mod.ts";
 import type { ProgramPlan, ServedProgram } from "../program_options.ts";
@@ -24,6 +24,8 @@ import {
   type WorkerNumber,
 } from "../supervision/mod.ts";
 import { startOf } from "./check_program.ts";
+import { withEnvFile, withEnvFileOnce } from "./env_files.ts";
+import { type IdentityHost, WorkerIdentity } from "./worker_identity.ts";
 import type { WorkerLogs } from "./worker_logs.ts";
 import type { MemoryWatch } from "./memory_watch.ts";
 import type { HeldGroup, ProgramGroup } from "./program_group.ts";
@@ -38,9 +40,11 @@ import { type CallForWorker, WorkerCalls } from "./worker_calls.ts";
 
 /** What programs need from their node. */
 export interface ProgramHost {
-  readonly node: NodeContext;
+  readonly node: HostNode;
   readonly processes: Processes;
-  readonly registry: Pick<ServiceRegistry, "handle" | "has" | "invalidate" | "transactions">;
+  readonly registry:
+    & Pick<ServiceRegistry, "handle" | "has" | "invalidate" | "transactions">
+    & IdentityHost["registry"];
   /** Calls a service for a worker. */
   readonly call: CallForWorker;
   readonly logs: WorkerLogs;
@@ -73,6 +77,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   /** The services that its workers announced. */
   #served: readonly string[];
   #hasWarned = false;
+  #wasStopped = false;
   #retired: Promise<void> | undefined;
   /** The slot number of the worker that ended last. */
   #lastEnded: number | undefined;
@@ -158,9 +163,25 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
    * Starts, stops, restarts or reloads it, and resolves when done. Restart and reload do nothing
    * while another member runs its group.
    *
-   * @throws {ClusterError} `RELOAD_FAILED` if a reload fails, otherwise `UNAVAILABLE`.
+   * @throws {ClusterError} `RELOAD_FAILED` if a reload fails, `BAD_REQUEST` for a bad `envFile`,
+   * otherwise `UNAVAILABLE`.
    */
   async order(order: ProgramOrder): Promise<void> {
+    const { fileEnv } = this.#plan;
+    // The first start uses the variables that were checked, or that a failed switch goes back to.
+    if (order === "reload" || order === "restart" || (order === "start" && this.#wasStopped)) {
+      this.#plan = withEnvFile(this.#host.processes, this.#plan);
+    }
+    this.#wasStopped = order === "stop";
+    try {
+      await this.#carryOut(order);
+    } catch (error) {
+      if (order === "reload") this.#plan = { ...this.#plan, fileEnv };
+      throw error;
+    }
+  }
+
+  async #carryOut(order: ProgramOrder): Promise<void> {
     if (this.#group === undefined) return await this.#ask(order);
     if (order === "start") return await this.#group.want(this);
     if (order === "stop") return await this.#group.unwant(this);
@@ -268,7 +289,8 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   }
 
   answered(worker: WorkerNumber, call: CallNumber, answer: Json | ClusterError): void {
-    this.#calls.answered(worker, call, answer);
+    const identity = this.#workers.get(worker)?.identity;
+    this.#calls.answered(worker, call, identity === undefined ? answer : identity.checked(answer));
     this.input({ type: "answered", worker, call });
   }
 
@@ -291,6 +313,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
 
   ended(worker: WorkerNumber, how: ProgramEnd): void {
     this.#lastEnded = this.#workers.get(worker)?.slot;
+    this.#workers.get(worker)?.identity?.end();
     // Before the worker is deleted, since the resulting events need its slot number.
     this.input({ type: "ended", worker, how });
     // The machine may still be busy with an earlier input.
@@ -373,15 +396,33 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     const worker = new Worker(number, slot, this);
     this.#workers.set(number, worker);
     try {
+      const { name, allow } = this.#plan = withEnvFileOnce(processes, this.#plan);
+      worker.identity = allow && new WorkerIdentity(this.#host, name, allow, () => this.#renew());
       worker.began(
-        processes.spawn(startOf(this.plan, this.#held?.token), worker),
+        processes.spawn(startOf(this.plan, this.#held?.token, worker.identity?.env), worker),
         this.#codecFor(worker),
       );
       if (this.plan.supervision.maxMemoryBytes !== undefined) this.#host.memory.add(this);
     } catch (error) {
+      worker.identity?.end();
       this.#workers.delete(number);
       this.input({ type: "not-spawned", worker: number, reason: messageOf(error) });
     }
+  }
+
+  /** Replaces workers whose tokens no longer trust this node's certificate. */
+  #renew(): void {
+    if (this.#asked.has("reload")) return;
+    const warn = (text: string) =>
+      this.#host.node.events.emit({
+        event: "warning",
+        code: "WRONG_AUTHORITY",
+        message: `The token of ${this.plan.name} trusts a CA that has been replaced: ${text}`,
+      });
+    warn("reloading it");
+    this.#ask("reload").catch((error) =>
+      warn(`restart it, as the reload failed: ${error.message}`)
+    );
   }
 
   #codecFor(worker: Worker): Codec {
@@ -398,7 +439,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
       node: { id: self.id, name: self.name, address: self.address },
       ...(this.#held === undefined ? {} : { group: this.#held }),
     };
-    const own = new WorkerCalls(parentOf, call, worker.write);
+    const own = new WorkerCalls(parentOf, worker.identity?.call ?? call, worker.write);
     return new MessageCodec(greeting, worker.write, worker, own, ports.clock);
   }
 

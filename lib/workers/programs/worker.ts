@@ -8,6 +8,7 @@ import type {
 import { WORKER_INPUT_CHARACTERS } from "../limits.ts";
 import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 import type { Codec, Listener, ReadyWorker, WorkerAbout } from "./codec.ts";
+import type { WorkerIdentity } from "./worker_identity.ts";
 
 /** Receives a worker's events. */
 export interface WorkerHandler {
@@ -48,6 +49,8 @@ export class Worker implements ProcessHandler, Listener {
   about: WorkerAbout | undefined;
   /** The concurrency that it asked for, if any. */
   concurrency: number | undefined;
+  /** Set if its program has `allow`. */
+  identity: WorkerIdentity | undefined;
 
   constructor(worker: WorkerNumber, slot: number, handler: WorkerHandler) {
     this.worker = worker;

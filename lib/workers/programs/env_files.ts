@@ -1,0 +1,36 @@
+import { ClusterError, messageOf, parseEnvFile, type Processes } from "../../core/mod.ts";
+import type { ProgramPlan } from "../program_options.ts";
+
+/**
+ * A plan with the current variables of its `envFile`, if it has one. They are kept in the plan, so
+ * that a crashed worker restarts as it ran, whatever has happened to the file since.
+ *
+ * @throws {ClusterError} `BAD_REQUEST`, naming the program, the file and the line.
+ */
+export function withEnvFile(processes: Processes, plan: ProgramPlan): ProgramPlan {
+  const { name, envFile, cwd } = plan;
+  if (envFile === undefined) return plan;
+  try {
+    if (processes.readEnvFile === undefined) throw new Error("files cannot be read here");
+    const variables = Object.entries(parseEnvFile(processes.readEnvFile(envFile, cwd)));
+    // Sorted, so that moving a line is not a change.
+    return { ...plan, fileEnv: Object.fromEntries(variables.sort(([a], [b]) => a < b ? -1 : 1)) };
+  } catch (cause) {
+    const message = `Cannot read ${envFile}, the envFile of "${name}": ${messageOf(cause)}`;
+    throw new ClusterError("BAD_REQUEST", message, { cause, details: { program: name } });
+  }
+}
+
+/** As {@linkcode withEnvFile}, unless the file has been read already. */
+export function withEnvFileOnce(processes: Processes, plan: ProgramPlan): ProgramPlan {
+  return plan.fileEnv === undefined ? withEnvFile(processes, plan) : plan;
+}
+
+/** As {@linkcode withEnvFile}, but leaves an error for `withEnvFileOnce` to report. */
+export function withEnvFileIfReadable(processes: Processes, plan: ProgramPlan): ProgramPlan {
+  try {
+    return withEnvFile(processes, plan);
+  } catch {
+    return plan;
+  }
+}
