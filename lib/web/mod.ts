@@ -1,7 +1,24 @@
 /**
  * The HTTP proxy in front of web programs. It runs in a process of its own, so that web traffic
- * cannot delay the node's heartbeats.
+ * cannot delay the node's heartbeats. The node holds the routes and the totals, so a restarted
+ * proxy loses only its connections.
+ *
+ *     node: WebProxy ── commands (stdin) ──► proxy process ◄── clients
+ *                    ◄── reports (stdout) ──               ──► workers, on 127.0.0.1
+ *
+ * | owns                                          | file               |
+ * |-----------------------------------------------|--------------------|
+ * | the options, and what the node uses           | `types.ts`         |
+ * | routes, totals, restarts and draining         | `proxy_handle.ts`  |
+ * | one run of the process, and its watchdog      | `proxy_process.ts` |
+ * | the command that starts it; its entry point   | `proxy_entry.ts`   |
+ * | the messages between the two                  | `messages.ts`      |
+ * | limits                                        | `limits.ts`        |
+ *
+ * `proxy/` is the code of the process. The node never loads it.
  *
  * @module
  */
+export { runProxy } from "./proxy_entry.ts";
+export { createProxy } from "./proxy_handle.ts";
 export type * from "./types.ts";

@@ -1,0 +1,59 @@
+import type { ErrorData, LatencyCounts } from "../core/mod.ts";
+import type { HttpOptions } from "./types.ts";
+
+/** A certificate chain and its private key, as PEM. */
+export interface Certificate {
+  readonly cert: string;
+  readonly key: string;
+}
+
+/** All that the proxy knows of a route. The node keeps it, and sends it again after a restart. */
+export interface RouteState {
+  readonly route: number;
+  readonly program: string;
+  readonly options: HttpOptions;
+  readonly host: string;
+  port: number;
+  certificate: Certificate | undefined;
+  active: readonly number[];
+  standby: readonly number[];
+}
+
+/** `stopping` fails `/.muster/up`; `closed` also closes the ports. */
+export type ProxyPhase = "serving" | "stopping" | "closed";
+
+/** A request from the node. Both sides are the same build, so the format is private. */
+export type Command =
+  | { type: "open" | "restore"; state: RouteState }
+  | { type: "upstreams"; route: number; active: readonly number[]; standby: readonly number[] }
+  | { type: "certificate"; route: number; certificate: Certificate }
+  | { type: "drained"; route: number; upstream: number }
+  | { type: "close"; route: number; timeoutMs: number }
+  | { type: "phase"; phase: ProxyPhase; timeoutMs: number };
+
+/** The result of a command. */
+export interface Reply {
+  /** For `open`: the IP address and the port. */
+  readonly host?: string;
+  readonly port?: number;
+  /** For the phase `stopping`: how long to keep serving. */
+  readonly delayMs?: number;
+  readonly error?: ErrorData;
+}
+
+/** A program's traffic since the last report. */
+export interface TrafficReport {
+  readonly program: string;
+  /** Finished requests by status class, from 1xx to 5xx. */
+  readonly statuses: readonly number[];
+  readonly inFlight: number;
+  readonly latency: LatencyCounts;
+  readonly latencySumMs: number;
+}
+
+/** One line of the proxy's standard output. */
+export interface Report {
+  readonly traffic: readonly TrafficReport[];
+  readonly log: readonly (readonly [route: number, line: string])[];
+  readonly replies: readonly (readonly [id: number, reply: Reply])[];
+}

@@ -1,0 +1,129 @@
+import type { IncomingMessage } from "node:http";
+
+/** Headers that describe one connection (RFC 9110, section 7.6.1). */
+const HOP_BY_HOP: ReadonlySet<string> = new Set([
+  ...["connection", "keep-alive", "proxy-connection", "proxy-authenticate", "proxy-authorization"],
+  ...["te", "trailer", "transfer-encoding", "upgrade"],
+]);
+/** Headers that only a trusted proxy may set. CGI and WSGI servers read `_` as `-`. */
+const FORWARDING = /^(?:x[-_]forwarded[-_]|x[-_]real[-_]ip$|forwarded$)/;
+const HOST = /^([\w.-]*|\[[\da-f:.]+\])(?::\d{0,5})?$/i;
+/** For other methods, `node:http` would send a request without a length as chunked. */
+const BODILESS: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE", "OPTIONS", "TRACE"]);
+const NONE: readonly string[] = [];
+
+/** What the proxy needs from a request's headers. */
+export interface RequestHead {
+  /** The `Host` header. HTTP/1.0 may omit it. */
+  readonly authority: string | undefined;
+  /** The host name in lower case, without a port. */
+  readonly host: string;
+  readonly hasBody: boolean;
+}
+
+/** Where a request came from. */
+export interface Origin {
+  readonly address: string;
+  readonly isSecure: boolean;
+  /** The address and port that it connected to. */
+  readonly authority: string;
+  readonly port: string;
+}
+
+/**
+ * Checks what the parser lets through and a worker might read differently.
+ *
+ * @returns the reason for a 400, if the request is invalid.
+ */
+export function readHead(request: IncomingMessage): RequestHead | string {
+  const { headers, rawHeaders, httpVersion } = request;
+  if (httpVersion !== "1.1" && httpVersion !== "1.0") return "Only HTTP/1.0 and 1.1 are supported";
+  if (!request.url?.startsWith("/")) return "The request target must be a path";
+  let hosts = 0;
+  for (let index = 0; index < rawHeaders.length; index += 2) {
+    const name = rawHeaders[index] as string;
+    if (name.length === 4 && name.toLowerCase() === "host") hosts++;
+  }
+  const host = HOST.exec(headers.host ?? "")?.[1]?.toLowerCase();
+  if (host === undefined || hosts > 1 || (hosts === 0 && httpVersion === "1.1")) {
+    return "The request needs exactly one valid Host header";
+  }
+  const length = headers["content-length"];
+  const encoding = headers["transfer-encoding"];
+  const isChunked = encoding?.toLowerCase() === "chunked" && httpVersion === "1.1";
+  if (encoding !== undefined && (!isChunked || length !== undefined)) {
+    return "The length of the request body is ambiguous";
+  }
+  return {
+    authority: headers.host,
+    host: host.endsWith(".") ? host.slice(0, -1) : host,
+    hasBody: isChunked || Number(length) > 0,
+  };
+}
+
+/**
+ * Whether a request's `Upgrade` is passed on. An HTTP/2 tunnel would carry requests that the proxy
+ * cannot check, so such a request is served over HTTP/1.1.
+ */
+export function isUpgrade({ method, headers }: IncomingMessage): boolean {
+  return method === "GET" && !/h2|http/i.test(headers.upgrade ?? "") &&
+    headers["transfer-encoding"] === undefined && !(Number(headers["content-length"]) > 0);
+}
+
+/** The headers for the worker, as alternating names and values. */
+export function requestHeaders(
+  request: IncomingMessage,
+  head: RequestHead,
+  origin: Origin,
+  isTrusted: boolean,
+): string[] {
+  const { rawHeaders, headers } = request;
+  const authority = head.authority ?? origin.authority;
+  const named = connectionOptions(headers.connection);
+  const result = ["Host", authority];
+  let chain = "";
+  for (let index = 0; index < rawHeaders.length; index += 2) {
+    const name = rawHeaders[index] as string;
+    const value = rawHeaders[index + 1] as string;
+    const key = name.toLowerCase();
+    if (key === "host" || key === "content-length" || HOP_BY_HOP.has(key)) continue;
+    if (named.includes(key) || (!isTrusted && FORWARDING.test(key))) continue;
+    if (key === "x-forwarded-for") chain += `${value}, `;
+    else result.push(name, value);
+  }
+  result.push("X-Forwarded-For", chain + origin.address);
+  // A trusted proxy that names the scheme or the host may listen on another port than ours.
+  const scheme = isTrusted && "x-forwarded-proto" in headers;
+  const host = isTrusted && "x-forwarded-host" in headers;
+  if (!scheme) result.push("X-Forwarded-Proto", origin.isSecure ? "https" : "http");
+  if (!host) result.push("X-Forwarded-Host", authority);
+  if (!isTrusted) result.push("X-Forwarded-Port", origin.port);
+  // The framing is always ours, whatever `Connection` names.
+  const length = headers["content-length"];
+  if (length !== undefined) result.push("Content-Length", length);
+  else if (head.hasBody) result.push("Transfer-Encoding", "chunked");
+  else if (!BODILESS.has(request.method as string)) result.push("Content-Length", "0");
+  return result;
+}
+
+/** The headers for the client, as alternating names and values. */
+export function responseHeaders({ rawHeaders, headers }: IncomingMessage): string[] {
+  const named = connectionOptions(headers.connection);
+  const result: string[] = [];
+  for (let index = 0; index < rawHeaders.length; index += 2) {
+    const name = rawHeaders[index] as string;
+    const key = name.toLowerCase();
+    if (key === "content-length" || HOP_BY_HOP.has(key) || named.includes(key)) continue;
+    result.push(name, rawHeaders[index + 1] as string);
+  }
+  // Last, because `node:http` re-encodes a `Content-Disposition` that follows it.
+  const length = headers["content-length"];
+  if (length !== undefined) result.push("Content-Length", length);
+  return result;
+}
+
+/** The header names that a `Connection` header declares hop-by-hop. */
+function connectionOptions(value: string | undefined): readonly string[] {
+  if (value === undefined || value === "keep-alive") return NONE;
+  return value.toLowerCase().split(",").map((name) => name.trim());
+}

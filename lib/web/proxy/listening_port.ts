@@ -1,0 +1,117 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import type { SecureContext } from "node:tls";
+import { ClusterError, formatAddress, messageOf } from "../../core/mod.ts";
+import type { ClientConnection } from "./client_connection.ts";
+import type { ProxyRoute } from "./proxy_route.ts";
+
+/** Connections that the kernel queues for us. It lowers this to its own limit. */
+const BACKLOG = 4_096;
+
+const REASONS: Readonly<Record<string, string>> = {
+  EADDRINUSE: "the port is in use by another process",
+  EADDRNOTAVAIL: "this machine does not have that address; check http.bind",
+  EACCES: "permission denied; ports below 1024 need root or CAP_NET_BIND_SERVICE",
+};
+
+/** A port number, with the routes that share it and a listening socket for each address. */
+export class ListeningPort {
+  /** 0 until a free port has been bound. */
+  number: number;
+  /** Newest first. */
+  routes: readonly ProxyRoute[] = [];
+  readonly connections = new Set<ClientConnection>();
+  /** When `/.muster/up` was last requested. */
+  probedAt = -Infinity;
+  readonly #servers = new Map<string, Server>();
+  readonly #accept: (socket: Socket, port: ListeningPort) => void;
+
+  constructor(number: number, accept: (socket: Socket, port: ListeningPort) => void) {
+    this.number = number;
+    this.#accept = accept;
+  }
+
+  get isListening(): boolean {
+    return this.#servers.size > 0;
+  }
+
+  /** Adds a route. Throws a `ClusterError` if another program serves one of its hosts here. */
+  add(route: ProxyRoute): void {
+    for (const other of this.routes) {
+      if (other.program === route.program || other.isClosing) continue;
+      if (other.address !== route.address && !other.isWildcard && !route.isWildcard) continue;
+      const host = route.hosts.find((each) => other.hosts.includes(each));
+      if (host === undefined && route.hosts.length + other.hosts.length > 0) continue;
+      const why = host === undefined
+        ? `the port is in use by ${other.program}; to share it, give them different http.hosts`
+        : `${other.program} already serves ${host} there`;
+      throw this.#cannotListen(route, why);
+    }
+    this.routes = [route, ...this.routes];
+  }
+
+  remove(route: ProxyRoute): void {
+    this.routes = this.routes.filter((each) => each !== route);
+  }
+
+  /**
+   * Opens and closes listening sockets to suit the routes. Established connections stay open.
+   *
+   * @throws {ClusterError} if an address cannot be bound.
+   */
+  async listen(isOpen: boolean): Promise<void> {
+    const routes = isOpen ? this.routes.filter((route) => !route.isClosing) : [];
+    // A wildcard socket excludes all others on its port, and `::` also accepts IPv4.
+    const wildcards = routes.filter((route) => route.isWildcard);
+    const widest = wildcards.find(({ address }) => address.includes(":")) ?? wildcards[0];
+    const wanted = widest === undefined ? routes : [widest];
+    for (const [address, server] of this.#servers) {
+      if (wanted.some((route) => route.address === address)) continue;
+      server.close();
+      this.#servers.delete(address);
+    }
+    for (const route of wanted) if (!this.#servers.has(route.address)) await this.#bind(route);
+  }
+
+  /** The routes of the program that serves a host name at an address, newest first. */
+  match(host: string, localAddress: string): ProxyRoute[] {
+    let best: ProxyRoute | undefined;
+    let bestRank = 0;
+    const matches: ProxyRoute[] = [];
+    for (const route of this.routes) {
+      const rank = route.isWildcard || route.address === localAddress ? route.rank(host) : 0;
+      if (rank > 0) matches.push(route);
+      if (rank <= bestRank) continue;
+      best = route;
+      bestRank = rank;
+    }
+    return matches.length < 2 ? matches : matches.filter((each) => each.program === best?.program);
+  }
+
+  /** The certificate for a server name, or else the newest on this port. */
+  secureContext(name: string, localAddress: string): SecureContext | undefined {
+    return [...this.match(name, localAddress), ...this.routes]
+      .find((route) => route.secureContext !== undefined)?.secureContext;
+  }
+
+  async #bind(route: ProxyRoute): Promise<void> {
+    const options = { allowHalfOpen: true, noDelay: true };
+    const server = createServer(options, (socket) => this.#accept(socket, this));
+    try {
+      server.listen({ host: route.address, port: this.number, backlog: BACKLOG });
+      await once(server, "listening");
+    } catch (error) {
+      const reason = REASONS[(error as { code?: string }).code ?? ""];
+      throw this.#cannotListen(route, reason ?? messageOf(error));
+    }
+    // A failed accept, as without file descriptors, loses only that connection.
+    server.on("error", () => {});
+    this.number = (server.address() as AddressInfo).port;
+    this.#servers.set(route.address, server);
+  }
+
+  #cannotListen({ address, program }: ProxyRoute, why: string): ClusterError {
+    const place = formatAddress({ host: address, port: this.number });
+    return new ClusterError("ADDRESS_TAKEN", `Cannot listen on ${place} for ${program}: ${why}`);
+  }
+}

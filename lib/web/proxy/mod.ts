@@ -1,0 +1,24 @@
+/**
+ * The proxy process, built on `node:http`, which unlike `fetch` passes paths and bodies unchanged.
+ *
+ *     ProxyServer ─► ListeningPort ─► ClientConnection ─► Exchange ─► ProxyRoute ─► Upstream
+ *
+ * | owns                                            | file                   |
+ * |-------------------------------------------------|------------------------|
+ * | reading commands and writing reports            | `node_channel.ts`      |
+ * | executing commands; admitting requests          | `proxy_server.ts`      |
+ * | a port's sockets, and its routes by host name   | `listening_port.ts`    |
+ * | a client's connection, and its timeouts         | `client_connection.ts` |
+ * | TLS with back-pressure                          | `tls_termination.ts`   |
+ * | one request: retries, streaming and upgrades    | `exchange.ts`          |
+ * | validating and rewriting headers                | `headers.ts`           |
+ * | a route's options and workers                   | `proxy_route.ts`       |
+ * | the connections to one worker                   | `upstream.ts`          |
+ * | statistics and the access log                   | `traffic.ts`           |
+ *
+ * One periodic sweep checks every timeout, because a timer per request would cost throughput.
+ *
+ * @module
+ */
+export { serveNode } from "./node_channel.ts";
+export { ProxyServer } from "./proxy_server.ts";

@@ -1,0 +1,40 @@
+import { createInterface } from "node:readline";
+import process from "node:process";
+import { PROXY_LIMITS, REPORT_MS } from "../limits.ts";
+import type { Command, Reply, Report } from "../messages.ts";
+import { ProxyServer } from "./proxy_server.ts";
+
+/** Executes the node's commands until it closes standard input, as it does by dying. */
+export async function serveNode(): Promise<void> {
+  // A service manager may signal every process of the unit. The node decides when this one ends.
+  const signals: Deno.Signal[] = ["SIGINT", "SIGHUP"];
+  signals.push(Deno.build.os === "windows" ? "SIGBREAK" : "SIGTERM");
+  for (const signal of signals) Deno.addSignalListener(signal, () => {});
+
+  const server = new ProxyServer(PROXY_LIMITS, (message) => console.error(message));
+  const replies: [number, Reply][] = [];
+  const output = Deno.stdout.writable.getWriter();
+  let isWriting = false;
+  // One write at a time: while the node is stalled, counters add up and requests are served.
+  const report = () => {
+    if (isWriting) return;
+    isWriting = true;
+    const message: Report = { ...server.takeReport(), replies: replies.splice(0) };
+    output.write(new TextEncoder().encode(`${JSON.stringify(message)}\n`)).then(() => {
+      isWriting = false;
+      if (replies.length > 0) report();
+    }, () => Deno.exit(0));
+  };
+  setInterval(() => {
+    server.sweep();
+    report();
+  }, REPORT_MS);
+
+  for await (const line of createInterface({ input: process.stdin })) {
+    const [id, command]: [number, Command] = JSON.parse(line);
+    void server.execute(command).then((reply) => {
+      replies.push([id, reply]);
+      report();
+    });
+  }
+}

@@ -1,0 +1,119 @@
+import { BlockList, isIPv6 } from "node:net";
+import type { SecureContext } from "node:tls";
+import { isWildcard } from "../../core/mod.ts";
+import type { RouteState } from "../messages.ts";
+import type { HttpOptions } from "../types.ts";
+import { AccessLog, type Traffic } from "./traffic.ts";
+import { Upstream } from "./upstream.ts";
+
+/** One instance of a program, as the proxy sees it. */
+export class ProxyRoute {
+  readonly program: string;
+  readonly options: HttpOptions;
+  /** The IP address that it listens on. */
+  readonly address: string;
+  readonly isWildcard: boolean;
+  /** In lower case; empty if it serves any host. */
+  readonly hosts: readonly string[];
+  readonly traffic: Traffic;
+  readonly log: AccessLog | undefined;
+  secureContext: SecureContext | undefined;
+  active: readonly Upstream[] = [];
+  standby: readonly Upstream[] = [];
+  /** A closing route keeps no port open. */
+  isClosing = false;
+  isClosed = false;
+  /** The active and standby workers, and removed ones that still have requests. */
+  readonly #upstreams = new Map<number, Upstream>();
+  readonly #trusted: BlockList | undefined;
+  #turn = 0;
+
+  constructor(
+    { program, options, active, standby }: RouteState,
+    address: string,
+    traffic: Traffic,
+  ) {
+    this.program = program;
+    this.options = options;
+    this.address = address;
+    this.isWildcard = isWildcard(address);
+    this.hosts = options.hosts?.map((host) => host.toLowerCase()) ?? [];
+    this.traffic = traffic;
+    this.log = options.accessLog === true ? new AccessLog() : undefined;
+    this.#trusted = options.trustedProxies && addressRanges(options.trustedProxies);
+    this.setUpstreams(active, standby);
+  }
+
+  get hasWorkers(): boolean {
+    return this.active.length + this.standby.length > 0;
+  }
+
+  setUpstreams(active: readonly number[], standby: readonly number[]): void {
+    const upstreamAt = (port: number) => {
+      const upstream = this.#upstreams.get(port) ?? new Upstream(port);
+      this.#upstreams.set(port, upstream);
+      return upstream;
+    };
+    this.active = active.map(upstreamAt);
+    this.standby = standby.map(upstreamAt);
+  }
+
+  /** Resolves when a worker has no request and no connection, which could delay its exit. */
+  async drained(port: number): Promise<void> {
+    const upstream = this.#upstreams.get(port);
+    await upstream?.drained();
+    upstream?.closeIdle();
+  }
+
+  /** The worker with the fewest requests in flight. Equals take turns. */
+  leastBusy(among: readonly Upstream[], except: readonly Upstream[]): Upstream | undefined {
+    let best: Upstream | undefined;
+    if (among.length > 1) this.#turn = (this.#turn + 1) % among.length;
+    for (let index = 0; index < among.length; index++) {
+      const each = among[(index + this.#turn) % among.length] as Upstream;
+      if ((best === undefined || each.inFlight < best.inFlight) && !except.includes(each)) {
+        best = each;
+      }
+    }
+    return best;
+  }
+
+  /** How well it matches a host name: an exact name beats the longest wildcard; 0 is no match. */
+  rank(host: string): number {
+    let rank = this.hosts.length === 0 ? 1 : 0;
+    for (const pattern of this.hosts) {
+      if (pattern === host) return Infinity;
+      const isMatch = pattern.startsWith("*") && host.endsWith(pattern.slice(1));
+      if (isMatch) rank = Math.max(rank, pattern.length);
+    }
+    return rank;
+  }
+
+  trusts(address: string): boolean {
+    return this.#trusted?.check(address, familyOf(address)) === true;
+  }
+
+  /** Closes expired connections, and forgets the removed workers that have finished. */
+  sweep(now: number): void {
+    for (const [port, upstream] of this.#upstreams) {
+      const isUsed = upstream.inFlight > 0 || this.active.includes(upstream) ||
+        this.standby.includes(upstream);
+      upstream.closeIdle(isUsed ? now : Infinity);
+      if (!isUsed) this.#upstreams.delete(port);
+    }
+  }
+}
+
+function addressRanges(ranges: readonly string[]): BlockList {
+  const list = new BlockList();
+  for (const range of ranges) {
+    const [address = "", bits] = range.split("/");
+    if (bits === undefined) list.addAddress(address, familyOf(address));
+    else list.addSubnet(address, Number(bits), familyOf(address));
+  }
+  return list;
+}
+
+function familyOf(address: string): "ipv4" | "ipv6" {
+  return isIPv6(address) ? "ipv6" : "ipv4";
+}

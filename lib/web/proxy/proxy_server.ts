@@ -1,0 +1,315 @@
+import type { Buffer } from "node:buffer";
+import { lookup } from "node:dns/promises";
+import { createServer, type IncomingMessage, type Server, ServerResponse } from "node:http";
+import { isIP, type Socket } from "node:net";
+import { ClusterError, messageOf } from "../../core/mod.ts";
+import {
+  PIPELINED_REQUESTS,
+  PROBED_MS,
+  PROXY_RETRY_MS,
+  type ProxyLimits,
+  REPORT_MS,
+  REQUEST_HEADER_BYTES,
+  SHUTDOWN_DELAY_MS,
+} from "../limits.ts";
+import type { Command, ProxyPhase, Reply, Report, RouteState } from "../messages.ts";
+import { ClientConnection } from "./client_connection.ts";
+import { Exchange, type ExchangeContext } from "./exchange.ts";
+import { isUpgrade } from "./headers.ts";
+import { ListeningPort } from "./listening_port.ts";
+import { ProxyRoute } from "./proxy_route.ts";
+import { secureContextOf, terminateTls } from "./tls_termination.ts";
+import { Traffic } from "./traffic.ts";
+
+/** The first byte of a TLS handshake, with which no HTTP request begins. */
+const TLS_HANDSHAKE = 0x16;
+/** Milliseconds of silence before TCP probes whether a client, as of a WebSocket, still exists. */
+const TCP_KEEPALIVE_MS = 60_000;
+
+/** A wait for connections to finish. */
+interface Drain {
+  /** The connections that are left, which are cut at the deadline. */
+  left(): ClientConnection[];
+  readonly deadline: number;
+  done(): void;
+}
+
+/** The proxy's routes, ports and connections. */
+export class ProxyServer implements ExchangeContext {
+  /** The limits on clients. */
+  readonly limits: ProxyLimits;
+  readonly #warn: (message: string) => void;
+  /** Parses the connections of all ports. It does not listen itself. */
+  readonly #http: Server;
+  readonly #routes = new Map<number, { route: ProxyRoute; port: ListeningPort }>();
+  readonly #ports = new Set<ListeningPort>();
+  /** Ports that had to be bound again and could not, with the time of the next attempt. */
+  readonly #unbound = new Map<ListeningPort, number>();
+  /** By the socket that carries HTTP. */
+  readonly #clients = new WeakMap<Socket, readonly [ListeningPort, ClientConnection]>();
+  readonly #drains = new Set<Drain>();
+  #phase: ProxyPhase = "serving";
+  /** Commands take effect one at a time, in order. */
+  #queue: Promise<unknown> = Promise.resolve();
+
+  /** Starts without routes. The owner calls `sweep` periodically. */
+  constructor(limits: ProxyLimits, warn: (message: string) => void) {
+    this.limits = limits;
+    this.#warn = warn;
+    const options = {
+      maxHeaderSize: REQUEST_HEADER_BYTES,
+      insecureHTTPParser: false,
+      requireHostHeader: false,
+      headersTimeout: limits.headersMs,
+      connectionsCheckingInterval: REPORT_MS,
+      // The sweep enforces these two.
+      requestTimeout: 0,
+      keepAliveTimeout: 0,
+      shouldUpgradeCallback: isUpgrade,
+    };
+    const admit = (request: IncomingMessage, response: ServerResponse) =>
+      this.#admit(request, response);
+    this.#http = createServer(options, admit).on("checkContinue", admit);
+    this.#http.on(
+      "upgrade",
+      (request, socket, rest) => this.#upgrade(request, socket as Socket, rest),
+    );
+    // Headers beyond the default count would be dropped silently, `Content-Length` among them.
+    this.#http.maxHeadersCount = 0;
+    // This starts the enforcement of `headersTimeout`.
+    this.#http.emit("listening");
+  }
+
+  /** Whether the node is stopping. */
+  get isStopping(): boolean {
+    return this.#phase !== "serving";
+  }
+
+  /** Executes a command, after those before it have taken effect. Never rejects. */
+  async execute(command: Command): Promise<Reply> {
+    try {
+      const { done, ...reply } = await this.#inTurn(() => this.#apply(command));
+      await done;
+      return reply;
+    } catch (error) {
+      const failure = error instanceof ClusterError
+        ? error
+        : new ClusterError("UNAVAILABLE", `The HTTP proxy failed: ${messageOf(error)}`);
+      return { error: failure.toJSON() };
+    }
+  }
+
+  /** Enforces all timeouts. */
+  sweep(): void {
+    const now = performance.now();
+    for (const { route } of this.#routes.values()) route.sweep(now);
+    for (const port of this.#ports) {
+      for (const client of port.connections) client.sweep(now, this.limits, !port.isListening);
+      if (port.routes.length + port.connections.size === 0) this.#ports.delete(port);
+    }
+    for (const [port, retryAt] of this.#unbound) {
+      if (now >= retryAt) void this.#inTurn(() => this.#listen(port));
+    }
+    this.#checkDrains();
+  }
+
+  /** The traffic and the log lines since the last call. */
+  takeReport(): Omit<Report, "replies"> {
+    const routes = [...this.#routes];
+    // A closed route is kept until this report, which has its last requests.
+    for (const [id, { route }] of routes) if (route.isClosed) this.#routes.delete(id);
+    const programs = new Map(routes.map(([, { route }]) => [route.program, route.traffic]));
+    return {
+      traffic: [...programs].map(([program, traffic]) => traffic.take(program)),
+      log: routes.flatMap(([id, { route }]) =>
+        route.log?.take().map((line) => [id, line] as const) ?? []
+      ),
+    };
+  }
+
+  #inTurn<T>(task: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(task);
+    this.#queue = result.catch(() => {});
+    return result;
+  }
+
+  /** `done` delays the reply, but not the next command. */
+  async #apply(command: Command): Promise<Reply & { done?: Promise<void> }> {
+    if ("state" in command) return await this.#open(command.state, command.type === "restore");
+    if (command.type === "phase") return await this.#enter(command.phase, command.timeoutMs);
+    const { route, port } = this.#routes.get(command.route) ?? {};
+    if (route === undefined || port === undefined) return {};
+    switch (command.type) {
+      case "upstreams":
+        route.setUpstreams(command.active, command.standby);
+        if (route.traffic.waiting > 0) {
+          for (const each of port.connections) each.requests[0]?.wake();
+        }
+        return {};
+      case "certificate":
+        route.secureContext = secureContextOf(route.program, command.certificate);
+        return {};
+      case "drained":
+        return { done: route.drained(command.upstream) };
+      case "close":
+        route.isClosing = true;
+        await this.#listen(port);
+        return { done: this.#close(route, port, command.timeoutMs) };
+    }
+  }
+
+  async #open(state: RouteState, isRestored: boolean): Promise<Reply> {
+    const address = await addressOf(state);
+    const siblings = [...this.#routes.values()].filter(({ route }) =>
+      route.program === state.program
+    );
+    const route = new ProxyRoute(state, address, siblings[0]?.route.traffic ?? new Traffic());
+    route.secureContext = state.certificate && secureContextOf(state.program, state.certificate);
+    const shared = state.port === 0
+      ? siblings.find(({ route }) => route.options.port === 0 && !route.isClosing)?.port
+      : [...this.#ports].find(({ number }) => number === state.port);
+    const port = shared ?? new ListeningPort(state.port, (...told) => this.#accept(...told));
+    port.add(route);
+    this.#ports.add(port);
+    try {
+      await (isRestored ? this.#listen(port) : port.listen(this.#phase !== "closed"));
+    } catch (error) {
+      port.remove(route);
+      await this.#listen(port);
+      throw error;
+    }
+    this.#routes.set(state.route, { route, port });
+    return { host: address, port: port.number };
+  }
+
+  /** Adjusts a port's sockets where nobody can be refused: after a failure, the sweep retries. */
+  async #listen(port: ListeningPort): Promise<void> {
+    try {
+      await port.listen(this.#phase !== "closed");
+      this.#unbound.delete(port);
+    } catch (error) {
+      if (!this.#unbound.has(port)) this.#warn(`${messageOf(error)}; retrying`);
+      this.#unbound.set(port, performance.now() + PROXY_RETRY_MS);
+    }
+  }
+
+  async #close(route: ProxyRoute, port: ListeningPort, ms: number): Promise<void> {
+    // The last route of a port goes on serving the established connections, until they close.
+    if (port.isListening) port.remove(route);
+    await this.#drain(
+      ms,
+      () =>
+        [...port.connections].filter(({ requests }) =>
+          !port.isListening || requests[0]?.route === route
+        ),
+    );
+    port.remove(route);
+    route.setUpstreams([], []);
+    route.sweep(Infinity);
+    route.isClosed = true;
+  }
+
+  async #enter(phase: ProxyPhase, timeoutMs: number): Promise<Reply & { done?: Promise<void> }> {
+    this.#phase = phase;
+    for (const port of this.#ports) await this.#listen(port);
+    if (phase === "closed") {
+      const left = () =>
+        this.#phase === "closed" ? [...this.#ports].flatMap((port) => [...port.connections]) : [];
+      return { done: this.#drain(timeoutMs, left) };
+    }
+    const delays = [...this.#routes.values()].map(({ route, port }) =>
+      route.options.shutdownDelayMs ??
+        (performance.now() - port.probedAt < PROBED_MS ? SHUTDOWN_DELAY_MS : 0)
+    );
+    return { delayMs: Math.max(0, ...delays) };
+  }
+
+  #drain(timeoutMs: number, left: Drain["left"]): Promise<void> {
+    return new Promise((done) => {
+      this.#drains.add({ left, deadline: performance.now() + timeoutMs, done });
+      this.#checkDrains();
+    });
+  }
+
+  #checkDrains(): void {
+    for (const drain of this.#drains) {
+      const left = drain.left();
+      if (performance.now() >= drain.deadline) { for (const { socket } of left) socket.destroy(); }
+      if (left.length > 0) continue;
+      this.#drains.delete(drain);
+      drain.done();
+    }
+  }
+
+  #accept(socket: Socket, port: ListeningPort): void {
+    const client = new ClientConnection(socket);
+    if (!this.#makeRoom()) return void socket.destroy();
+    port.connections.add(client);
+    socket.on("close", () => port.connections.delete(client));
+    socket.setKeepAlive(true, TCP_KEEPALIVE_MS);
+    const serve = (carrier: Socket) => {
+      this.#clients.set(carrier, [port, client]);
+      this.#http.emit("connection", carrier);
+    };
+    if (port.routes.every((route) => route.secureContext === undefined)) return serve(socket);
+    // Routes with and without TLS may share a port, as when a reload turns it on.
+    const ended = () => socket.destroy();
+    socket.once("end", ended).once("data", (first: Buffer) => {
+      socket.off("end", ended).pause().unshift(first);
+      client.isSecure = first[0] === TLS_HANDSHAKE;
+      const contextFor = (name: string) => port.secureContext(name, client.localAddress);
+      if (client.isSecure && contextFor("") === undefined) return void socket.destroy();
+      serve(client.isSecure ? terminateTls(socket, contextFor) : socket);
+      socket.resume();
+    });
+  }
+
+  /** At the limit, the oldest connection without a request gives way, so idle ones block nobody. */
+  #makeRoom(): boolean {
+    let count = 0;
+    for (const { connections } of this.#ports) count += connections.size;
+    if (count < this.limits.connections) return true;
+    for (const { connections } of this.#ports) {
+      for (const client of connections) {
+        if (client.requests.length > 0) continue;
+        client.socket.destroy();
+        return connections.delete(client);
+      }
+    }
+    return false;
+  }
+
+  #admit(request: IncomingMessage, response: ServerResponse, tunnel?: Socket): void {
+    const [port, client] = this.#clients.get(request.socket) as [ListeningPort, ClientConnection];
+    if (client.requests.length >= PIPELINED_REQUESTS) client.socket.destroy();
+    if (!client.socket.writable) return;
+    client.add(new Exchange(this, port, client, request, response, tunnel));
+  }
+
+  /** `node:http` has let go of the socket, but the worker may still send an ordinary response. */
+  #upgrade(request: IncomingMessage, socket: Socket, rest: Buffer): void {
+    if (this.#clients.get(socket)?.[1].requests.length !== 0) return void socket.destroy();
+    // Until the worker agrees, nothing that follows the request may reach it.
+    socket.pause();
+    if (rest.length > 0) socket.unshift(rest);
+    const response = new ServerResponse(request);
+    response.shouldKeepAlive = false;
+    response.assignSocket(socket);
+    response.on("finish", () => socket.destroySoon());
+    socket.on("drain", () => response.emit("drain"));
+    this.#admit(request, response, socket);
+  }
+}
+
+/** The IP address to bind, in the form in which sockets report it. */
+async function addressOf({ host, program }: RouteState): Promise<string> {
+  if (isIP(host) === 4) return host;
+  if (URL.canParse(`http://[${host}]`)) return new URL(`http://[${host}]`).hostname.slice(1, -1);
+  try {
+    const found = await lookup(host, { all: true });
+    return (found.find(({ family }) => family === 4) ?? found[0] as { address: string }).address;
+  } catch (error) {
+    const message = `Cannot listen on ${host} for ${program}: ${messageOf(error)}`;
+    throw new ClusterError("UNREACHABLE", message);
+  }
+}

@@ -1,0 +1,60 @@
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import type { Socket } from "node:net";
+import { Duplex } from "node:stream";
+import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
+import { ClusterError, messageOf } from "../../core/mod.ts";
+import type { Certificate } from "../messages.ts";
+
+/** Loads a certificate. Throws a `ClusterError` if it is invalid or the key is another's. */
+export function secureContextOf(program: string, { cert, key }: Certificate): SecureContext {
+  let problem = "cert is not a PEM certificate";
+  try {
+    const certificate = new X509Certificate(cert);
+    problem = "key is not an unencrypted PEM private key";
+    const privateKey = createPrivateKey(key);
+    problem = "key does not belong to the certificate";
+    if (!certificate.checkPrivateKey(privateKey)) throw new Error("the public keys differ");
+    return createSecureContext({ cert, key, minVersion: "TLSv1.2" });
+  } catch (error) {
+    const message = `Cannot serve ${program} over TLS: http.tls.${problem} (${messageOf(error)})`;
+    throw new ClusterError("BAD_REQUEST", message);
+  }
+}
+
+/**
+ * Starts the server's side of a TLS handshake.
+ *
+ * Deno's TLS socket consumes all of its input even while paused. So it reads from a duplex of ours,
+ * and the TCP socket below that is paused in its place.
+ *
+ * @param contextFor chooses the certificate for a server name, which is empty without SNI.
+ */
+export function terminateTls(
+  socket: Socket,
+  contextFor: (name: string) => SecureContext | undefined,
+): TLSSocket {
+  const gate = new Duplex({
+    read() {},
+    write: (chunk, _encoding, done) => void socket.write(chunk, done),
+    final: (done) => void socket.end(done),
+    destroy(error, done) {
+      socket.destroy();
+      done(error);
+    },
+  });
+  const secure = new TLSSocket(gate as Socket, {
+    isServer: true,
+    secureContext: contextFor(""),
+    SNICallback: (name, done) => done(null, contextFor(name.toLowerCase())),
+    ALPNProtocols: ["http/1.1", "http/1.0"],
+  });
+  gate.on("error", () => secure.destroy());
+  secure.on("error", () => secure.destroy());
+  secure.on("close", () => socket.destroy());
+  secure.on("pause", () => socket.pause());
+  secure.on("resume", () => secure.isPaused() || socket.resume());
+  socket.on("data", (chunk) => gate.push(chunk));
+  socket.on("end", () => gate.push(null));
+  socket.on("close", () => secure.destroy());
+  return secure;
+}

@@ -1,0 +1,57 @@
+import { LatencyHistogram } from "../../core/mod.ts";
+import { LOG_FIELD_CHARACTERS, LOG_LINES_PER_REPORT } from "../limits.ts";
+import type { TrafficReport } from "../messages.ts";
+
+/** A program's traffic since the last report, over all of its routes. */
+export class Traffic {
+  inFlight = 0;
+  /** The requests in flight that have no worker. */
+  waiting = 0;
+  #statuses = [0, 0, 0, 0, 0];
+  #latency = new LatencyHistogram();
+
+  /** Counts a finished request. A status above 599 counts as 5xx. */
+  count(status: number, latencyMs: number): void {
+    const index = Math.min(Math.floor(status / 100), 5) - 1;
+    this.#statuses[index] = this.#statuses[index] as number + 1;
+    this.#latency.add(latencyMs);
+  }
+
+  take(program: string): TrafficReport {
+    const statuses = this.#statuses;
+    const latency = this.#latency;
+    this.#statuses = [0, 0, 0, 0, 0];
+    this.#latency = new LatencyHistogram();
+    const { inFlight } = this;
+    return { program, statuses, inFlight, latency: latency.toJSON(), latencySumMs: latency.sumMs };
+  }
+}
+
+/** A route's access log since the last report. */
+export class AccessLog {
+  #lines: string[] = [];
+  #dropped = 0;
+
+  /** Adds a line of `name=value` pairs, unless the log is full. */
+  add(fields: () => Record<string, string | number | undefined>): void {
+    if (this.#lines.length >= LOG_LINES_PER_REPORT) return void this.#dropped++;
+    const pairs = Object.entries(fields()).filter(([, value]) => value !== undefined);
+    this.#lines.push(pairs.map(([name, value]) => `${name}=${escaped(String(value))}`).join(" "));
+  }
+
+  take(): string[] {
+    const lines = this.#lines;
+    if (this.#dropped > 0) lines.push(`dropped=${this.#dropped}`);
+    this.#lines = [];
+    this.#dropped = 0;
+    return lines;
+  }
+}
+
+/** Percent-encodes what could forge a field or a line, or control a terminal. */
+function escaped(value: string): string {
+  const encode = (character: string) =>
+    `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`;
+  return value.slice(0, LOG_FIELD_CHARACTERS).replace(/[^!#-~]/g, encode)
+    .slice(0, LOG_FIELD_CHARACTERS);
+}

@@ -1,0 +1,38 @@
+import { ClusterError } from "../core/mod.ts";
+
+/** The only argument of the proxy process. `main.ts` repeats it, to import nothing before it. */
+const PROXY_ARGUMENT = "internal-http-proxy";
+/** Set on `globalThis` by `main.ts`. Another compiled program would run itself, not the proxy. */
+const IS_MUSTER = Symbol.for("muster.main");
+
+/**
+ * The command that starts the proxy process. It runs this module, whose URL is valid in the source
+ * tree and in a bundle alike.
+ *
+ * @throws {ClusterError} `NOT_SUPPORTED` in a compiled program that embeds the library.
+ */
+export function proxyCommand(): string[] {
+  if (Deno.build.standalone) {
+    if (IS_MUSTER in globalThis) return [Deno.execPath(), PROXY_ARGUMENT];
+    throw new ClusterError(
+      "NOT_SUPPORTED",
+      "Cannot start the HTTP proxy from a compiled program that embeds Muster: " +
+        "use deno run, or the muster binary",
+    );
+  }
+  const flags = ["--quiet", "--no-config", "--no-lock", "--no-npm", "--no-prompt", "--allow-net"];
+  return [Deno.execPath(), "run", ...flags, import.meta.url, PROXY_ARGUMENT];
+}
+
+/** Runs the proxy in this process, and exits when the node closes its standard input. */
+export async function runProxy(): Promise<never> {
+  const { serveNode } = await import("./proxy/mod.ts");
+  await serveNode();
+  Deno.exit(0);
+}
+
+// A bundler replaces `import.meta.main` with a constant. A top-level `await` could deadlock there,
+// because the imported chunk may import this one.
+if (globalThis.Deno?.args[0] === PROXY_ARGUMENT && Deno.mainModule === import.meta.url) {
+  void runProxy();
+}

@@ -1,0 +1,237 @@
+import { ClusterError, Ending, LatencyHistogram, messageOf, type Timer } from "../core/mod.ts";
+import { PROXY_RETRY_MS } from "./limits.ts";
+import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "./messages.ts";
+import { ProxyProcess } from "./proxy_process.ts";
+import type {
+  HttpOptions,
+  HttpStatistics,
+  ProxyContext,
+  Route,
+  RouteContext,
+  WebProxy,
+} from "./types.ts";
+
+const CLASSES = ["1xx", "2xx", "3xx", "4xx", "5xx"] as const;
+
+/** Creates a node's proxy. Its process starts with the first route. */
+export function createProxy(context: ProxyContext): WebProxy {
+  return new ProxyHandle(context);
+}
+
+/** A program's running totals. */
+class Totals implements HttpStatistics {
+  requests = 0;
+  inFlight = 0;
+  readonly statuses = { "1xx": 0, "2xx": 0, "3xx": 0, "4xx": 0, "5xx": 0 };
+  readonly latency = new LatencyHistogram();
+}
+
+interface OpenRoute {
+  readonly state: RouteState;
+  readonly context: RouteContext;
+  readonly totals: Totals;
+  /** Only an `open` route is restored after a restart. */
+  stage: "opening" | "open" | "closing";
+}
+
+class ProxyHandle implements WebProxy {
+  readonly #context: ProxyContext;
+  /** Oldest first, which is the order in which they are restored. */
+  readonly #routes = new Map<number, OpenRoute>();
+  #nextRoute = 0;
+  #process: ProxyProcess | undefined;
+  /** Resolves when the processes that are no longer needed have exited. */
+  #exited: Promise<unknown> | undefined;
+  #restart: Timer | undefined;
+  #phase: ProxyPhase = "serving";
+  #drain: { readonly cancelled: Ending; readonly done: Promise<void> } | undefined;
+  #isStopped = false;
+
+  constructor(context: ProxyContext) {
+    this.#context = context;
+  }
+
+  get pid(): number | undefined {
+    return this.#process?.pid;
+  }
+
+  async open(program: string, options: HttpOptions, context: RouteContext = {}): Promise<Route> {
+    const certificate = await readCertificate(program, options, context);
+    if (this.#isStopped || this.#phase === "closed") {
+      throw new ClusterError("SHUTTING_DOWN", `Cannot serve ${program}: the node is stopping`);
+    }
+    const process = this.#process ?? this.#start();
+    const id = this.#nextRoute++;
+    const state: RouteState = {
+      route: id,
+      program,
+      options,
+      host: options.bind ?? this.#context.host,
+      port: options.port,
+      certificate,
+      active: [],
+      standby: [],
+    };
+    const totals = this.#totalsOf(program) ?? new Totals();
+    const route: OpenRoute = { state, context, totals, stage: "opening" };
+    this.#routes.set(id, route);
+    const { error, host, port } = await process.ask({ type: "open", state });
+    if (error !== undefined) {
+      await this.#forget(id);
+      throw ClusterError.from(error);
+    }
+    Object.assign(state, { host, port });
+    route.stage = "open";
+    return this.#publicRoute(route);
+  }
+
+  drain(timeoutMs: number): Promise<void> {
+    if (this.#drain === undefined) {
+      const cancelled = new Ending();
+      this.#drain = { cancelled, done: this.#closePorts(timeoutMs, cancelled) };
+    }
+    return this.#drain.done;
+  }
+
+  resume(): void {
+    this.#drain?.cancelled.come();
+    this.#drain = undefined;
+    void this.#enter("serving");
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#drain?.cancelled.come();
+    await this.#stopProcess();
+  }
+
+  #publicRoute(open: OpenRoute): Route {
+    const { state, context, totals } = open;
+    const { route, program, options } = state;
+    let closed: Promise<void> | undefined;
+    return {
+      host: state.host,
+      port: state.port,
+      setUpstreams: async (active, standby = []) => {
+        Object.assign(state, { active: [...active], standby: [...standby] });
+        await this.#ask({ type: "upstreams", route, active, standby });
+      },
+      drained: async (upstream) => void await this.#ask({ type: "drained", route, upstream }),
+      reloadTls: async () => {
+        const certificate = await readCertificate(program, options, context);
+        if (certificate === undefined) return;
+        const { error } = await this.#ask({ type: "certificate", route, certificate });
+        if (error !== undefined) throw ClusterError.from(error);
+        state.certificate = certificate;
+      },
+      statistics: () => totals,
+      close: (timeoutMs) => {
+        open.stage = "closing";
+        return closed ??= this.#ask({ type: "close", route, timeoutMs })
+          .then(() => this.#forget(route));
+      },
+    };
+  }
+
+  async #closePorts(timeoutMs: number, cancelled: Ending): Promise<void> {
+    const reply = await cancelled.before(this.#enter("stopping"));
+    if (reply === undefined) return;
+    const delay = Promise.withResolvers<true>();
+    const timer = this.#context.clock.setTimer(reply.delayMs ?? 0, () => delay.resolve(true));
+    if (await cancelled.before(delay.promise) === undefined) return timer.cancel();
+    await cancelled.before(this.#enter("closed", timeoutMs));
+  }
+
+  #enter(phase: ProxyPhase, timeoutMs = 0): Promise<Reply> {
+    this.#phase = phase;
+    return this.#ask({ type: "phase", phase, timeoutMs });
+  }
+
+  /** Without a process nothing is in flight, and the next process gets the current state. */
+  #ask(command: Command): Promise<Reply> {
+    return this.#process?.ask(command) ?? Promise.resolve({});
+  }
+
+  #start(): ProxyProcess {
+    const process = new ProxyProcess(this.#context, {
+      report: (report) => this.#record(report),
+      lost: (why, hadStarted) => this.#lost(why, hadStarted),
+    });
+    this.#restart?.cancel();
+    this.#process = process;
+    void this.#enter(this.#phase);
+    for (const { state, stage } of this.#routes.values()) {
+      if (stage === "open") void process.ask({ type: "restore", state });
+    }
+    return process;
+  }
+
+  #lost(why: string, hadStarted: boolean): void {
+    this.#process = undefined;
+    const routes = [...this.#routes.values()];
+    for (const { totals } of routes) totals.inFlight = 0;
+    if (!routes.some(({ stage }) => stage === "open")) return;
+    this.#context.warn(`${why}; restarting it`);
+    this.#restart = this.#context.clock.setTimer(hadStarted ? 0 : PROXY_RETRY_MS, () => {
+      try {
+        this.#start();
+      } catch (error) {
+        this.#lost(messageOf(error), false);
+      }
+    });
+  }
+
+  #record({ traffic, log }: Report): void {
+    for (const { program, statuses, inFlight, latency, latencySumMs } of traffic) {
+      const totals = this.#totalsOf(program);
+      if (totals === undefined) continue;
+      for (const [index, name] of CLASSES.entries()) {
+        totals.statuses[name] += statuses[index] ?? 0;
+        totals.requests += statuses[index] ?? 0;
+      }
+      totals.inFlight = inFlight;
+      totals.latency.merge(latency);
+      totals.latency.sumMs += latencySumMs;
+    }
+    for (const [route, line] of log) this.#routes.get(route)?.context.log?.(line);
+  }
+
+  #totalsOf(program: string): Totals | undefined {
+    return [...this.#routes.values()].find(({ state }) => state.program === program)?.totals;
+  }
+
+  async #forget(route: number): Promise<void> {
+    this.#routes.delete(route);
+    if (this.#routes.size === 0) await this.#stopProcess();
+  }
+
+  async #stopProcess(): Promise<void> {
+    this.#restart?.cancel();
+    this.#exited = Promise.all([this.#exited, this.#process?.stop()]).then(() => {});
+    this.#process = undefined;
+    await this.#exited;
+  }
+}
+
+/** The node reads the files, so that the proxy needs no access to the disk. */
+async function readCertificate(
+  program: string,
+  { tls }: HttpOptions,
+  { cwd }: RouteContext,
+): Promise<Certificate | undefined> {
+  if (tls === undefined) return undefined;
+  const read = async (field: keyof Certificate) => {
+    const isAbsolute = /^(?:[A-Za-z]:)?[\\/]/.test(tls[field]);
+    const path = isAbsolute || cwd === undefined ? tls[field] : `${cwd}/${tls[field]}`;
+    const what = `Cannot read http.tls.${field} of ${program}`;
+    if (Deno.permissions.querySync({ name: "read", path }).state !== "granted") {
+      throw new ClusterError("NOT_PERMITTED", `${what}: give the permission --allow-read=${path}`);
+    }
+    try {
+      return await Deno.readTextFile(path);
+    } catch (cause) {
+      throw new ClusterError("BAD_REQUEST", `${what}: ${messageOf(cause)}`, { cause });
+    }
+  };
+  return { cert: await read("cert"), key: await read("key") };
+}
