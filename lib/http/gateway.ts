@@ -3,7 +3,7 @@ import { Hono } from "npm:hono@5.0.3/tiny";
 import type { Client } from "../client/mod.ts";
 import { type MembersDocument, membersDocument } from "../client/surveys/mod.ts";
 import { type Clock, ClusterError, messageOf, type TokenGrant, VERSION } from "../core/mod.ts";
-import type { EventSink } from "../wire/mod.ts";
+import { type EventSink, readMembersView } from "../wire/mod.ts";
 import { logActions } from "./action_log.ts";
 import { addProgramRoutes } from "./program_routes.ts";
 import { answer, errorAnswer, jsonAnswer } from "./answers.ts";
@@ -18,6 +18,7 @@ import { addQueueRoutes } from "./queue_routes.ts";
 import type { Readiness } from "./readiness.ts";
 import type { RequestGuard } from "./request_guard.ts";
 import { laneOf, RequestLanes } from "./request_lanes.ts";
+import { scrapeTargets } from "./scrape_targets.ts";
 import { addViewRoutes, type ViewSources } from "./view_routes.ts";
 import { jsonLinesOf, jsonOf, restOf } from "./request_body.ts";
 import { openStream, type Stream } from "../streams/mod.ts";
@@ -66,6 +67,11 @@ export class Gateway {
     app.get("/metrics", taking(...METRICS_FIELDS), async ({ req, var: { caller: { client } } }) => {
       // One member can serve every member's metrics, so only it needs an HTTP port.
       return await this.#pages.of(client, req.query("node") ?? client.node.id);
+    });
+    app.get("/api/v1/http_sd", taking(), async ({ req, var: { caller } }) => {
+      const { members } = readMembersView(await caller.ask({ type: "members" }));
+      // The guard has checked this host, and Prometheus has just reached it.
+      return jsonAnswer(scrapeTargets(members, new URL(req.url).host));
     });
     const grantOf = async ({ headers }: Request) =>
       await sources.grantOf(tokenIn(headers) ?? "") ?? { principal: null, rules: ["admin"] };

@@ -12,6 +12,7 @@
  * | `GET /` | the console |
  * | `GET /livez`, `/readyz` | liveness and readiness |
  * | `GET /metrics?node=` | this or another member's Prometheus metrics |
+ * | `GET /api/v1/http_sd` | the members, for Prometheus's service discovery |
  * | `GET /api/v1/members`, `/status`, `/why/NODE`, `/services[/NAME]`, `/programs`, `/locks`, `/events?since=ID` | what the commands print with `--json` |
  * | `GET /api/v1/stream` | live `members`, `event` and `numbers`; `Last-Event-ID` resumes |
  * | `GET`, `PUT`, `DELETE /api/v1/kv/KEY`, `GET /api/v1/kv?prefix=` | the key-value store; `If-Match: REVISION`; `?wait=` for a change |
@@ -35,7 +36,7 @@
  * | streaming calls                            | `call_stream.ts`                |
  * | publish and subscribe                      | `topic_routes.ts`               |
  * | the readiness check                        | `readiness.ts`                  |
- * | the metrics cache                          | `metrics_pages.ts`              |
+ * | the metrics cache; service discovery       | `metrics_pages.ts`, `scrape_targets.ts` |
  * | recent events and live streams             | `event_log.ts`, `live_feeds.ts` |
  * | logs, recent errors, reload and scale      | `program_routes.ts`             |
  * | the log of operator actions                | `action_log.ts`                 |

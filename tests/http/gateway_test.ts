@@ -1,5 +1,7 @@
 import { assert, assertEquals, assertMatch, assertObjectMatch, assertRejects } from "@std/assert";
 import { ClusterError } from "../../lib/core/mod.ts";
+import { type ScrapeTarget, scrapeTargets } from "../../lib/http/scrape_targets.ts";
+import type { MemberView } from "../../lib/wire/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { found, joinThrough, NOBODY, run } from "../cli/harness.ts";
@@ -215,6 +217,20 @@ Deno.test("metrics are text for Prometheus, also those of another member", async
   assertMatch(await ofBob.text(), /^muster_is_master 0$/m);
   const { status, body } = await ask(`${cluster.url}/metrics?node=eve`);
   assertEquals([status, body.code], [404, "UNKNOWN_MEMBER"]);
+});
+
+Deno.test("Prometheus can discover each member's metrics", async () => {
+  await using cluster = await pair();
+  const found: ScrapeTarget[] = await (await fetch(`${cluster.url}/api/v1/http_sd`)).json();
+  const scraped = await Promise.all(found.map(async ({ targets, labels }) => {
+    for (const name of Object.keys(labels)) assertMatch(name, /^[a-z_]\w*$/i);
+    const page = await fetch(`http://${targets[0]}/metrics?node=${labels["__param_node"]}`);
+    return [labels["instance"], /^muster_is_master (.)$/m.exec(await page.text())?.[1]];
+  }));
+  assertEquals(scraped.toSorted(), [["ada", "1"], ["bob", "0"]]);
+  const members = ["dead", "left", "guest"].map((state) => ({ name: state, state, tags: {} }));
+  const listed = scrapeTargets(members as MemberView[], "host");
+  assertEquals(listed.map(({ labels }) => labels["instance"]), ["dead"]);
 });
 
 Deno.test("other sites, other hosts and unknown paths are refused by code", async () => {
