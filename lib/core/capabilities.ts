@@ -14,6 +14,7 @@ export const CAPABILITIES = [
   "put-each",
   "meta",
   "program-leases",
+  "deploys",
 ] as const;
 
 /** The name of a protocol extension. */

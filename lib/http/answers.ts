@@ -120,6 +120,8 @@ const STATUS: Readonly<Record<ErrorCode, number>> = {
   REJECT: 422,
   TX_ABORTED: 409,
   TX_UNKNOWN: 504,
+  APP_NOT_FOUND: 404,
+  ROLLOUT_CONFLICT: 409,
 };
 
 /** Unknown codes, from an application or a newer version, map to 500. */

@@ -7,6 +7,7 @@ import {
   relayedRequests,
   type RequestTarget,
 } from "../admin/mod.ts";
+import { APP_TABLE, Apps } from "../apps/mod.ts";
 import { Bootstrap, OtherClusters, Reception } from "../bootstrap/mod.ts";
 import { type Leadership, VoterNames } from "../consensus/mod.ts";
 import { MembershipService } from "../membership/mod.ts";
@@ -59,6 +60,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   QUEUE_TABLE,
   ROUTE_TABLE,
   TRANSACTION_TABLE,
+  APP_TABLE,
 ];
 
 /** The parts that every node has. */
@@ -97,6 +99,8 @@ export interface OwnParts {
   readonly queues: Queues;
   /** Distributed transactions. */
   readonly transactions: Transactions;
+  /** Deployed applications. */
+  readonly apps: Apps;
   /** Builds member listings. */
   readonly members: MembersReport;
   /** Reports on the master and the voters. */
@@ -171,6 +175,7 @@ export function compose(
     parts.workers,
     parts.queues,
     parts.transactions,
+    parts.apps,
     relayedRequests(target, node.options.certified?.kind, () => parts.workers.applyConfig()),
     new MetricsService(node.ports, () => all),
     ...added,
@@ -268,6 +273,7 @@ function composeParts(
     workers,
     queues,
     transactions: new Transactions(node, { membership, consensus, state, rpc, services, queues }),
+    apps: new Apps(node, tags, { membership, consensus, state, rpc, connections, workers, queues }),
     members,
     leader,
     admin,

@@ -106,7 +106,7 @@ export class Workers implements Part {
     const { ports } = this.#node;
     this.#loading = loadSoon(ports.clock, async () => {
       await Promise.all([import("./configuration/mod.ts"), import("./offers/mod.ts")]);
-      await this.#loadProcesses();
+      await this.processes();
     });
   }
 
@@ -188,14 +188,15 @@ export class Workers implements Part {
     await reloadConfig(from, message, this.readPlans, () => this.#load());
   }
 
-  async #loadProcesses(): Promise<Processes> {
+  /** The node's processes, once those that a crash left running have ended. */
+  async processes(): Promise<Processes> {
     const { recoveredProcesses } = await import("./programs/mod.ts");
     return await (this.#processes ??= recoveredProcesses(this.#node));
   }
 
   async #load(): Promise<Programs> {
     const { Programs } = await import("./programs/mod.ts");
-    const processes = await this.#loadProcesses();
+    const processes = await this.processes();
     const { registry } = this.#rpc;
     const call: CallForWorker = (service, body, options) => {
       // Workers are treated as clients, and may not call members-only services.

@@ -19,7 +19,7 @@ export type RolloutStep =
 
 /**
  * How far a member is in a rollout. An `away` member was down or silent: the rollout went on
- * without it, and it catches up by itself.
+ * without it, and it catches up by itself. An `unchanged` one had not switched when it failed.
  */
 export type MemberProgress =
   | "copying"
@@ -31,6 +31,7 @@ export type MemberProgress =
   | "switched"
   | "reverting"
   | "reverted"
+  | "unchanged"
   | "failed"
   | "away";
 

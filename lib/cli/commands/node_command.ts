@@ -82,6 +82,7 @@ export const NODE_FLAGS: readonly Flag[] = [
     value: "FILE",
     summary: "run the programs in this services.json",
   },
+  { name: "deploys", summary: "run the applications that muster deploy sends; needs --data" },
   { name: "resources", value: "FILE", summary: "JSON file of the databases that transactions use" },
   { name: "volatile-transactions", summary: "for development: allow transactions without --data" },
   { name: "profile", value: PROFILES.join("|"), summary: "timing (lan)" },
@@ -176,6 +177,7 @@ async function runNode(args: ParsedArguments, context: CommandContext): Promise<
       missing: "data",
     });
   }
+  const deploys = deployParts(args);
   const engine = await engineOf(args, context);
   const services = args.text("services");
   // Tracing comes first, so that it stops after the other optional parts.
@@ -183,7 +185,7 @@ async function runNode(args: ParsedArguments, context: CommandContext): Promise<
   more.push(...await resourceParts(args, context));
   more.push(...await queuesOf(args, context));
   if (services !== undefined) more.push(await programsIn(services, context));
-  more.push(...await httpParts(args, context));
+  more.push(...deploys, ...await httpParts(args, context));
   return await untilStopped(context, {
     options,
     folder,
@@ -231,6 +233,15 @@ export async function queuesOf(
   } catch (error) {
     throw aboutFlags(error);
   }
+}
+
+/** The part that runs deployed applications, for `--deploys`. */
+export function deployParts(args: ParsedArguments): FurtherPart[] {
+  if (!args.isOn("deploys")) return [];
+  if (args.text("data") !== undefined) return [({ apps }) => apps.accept()];
+  throw new UsageError("--deploys needs --data DIR: the directory that stores the releases", {
+    missing: "data",
+  });
 }
 
 /** The HTTP part; loaded only if its flags are given. */

@@ -14,6 +14,7 @@ import { untilStopped } from "../startup/until_stopped.ts";
 import { UsageError } from "../exit_code.ts";
 import {
   checkOptions,
+  deployParts,
   engineOf,
   httpParts,
   NODE_FLAGS,
@@ -100,7 +101,11 @@ const NOT_OURS: ReadonlySet<string> = new Set([
 export const serveCommand: Command = {
   name: "serve",
   summary: "run a program as a service",
-  usage: ["serve NAME [FLAGS] -- CMD [ARGUMENTS]", "serve --config FILE [FLAGS]"],
+  usage: [
+    "serve NAME [FLAGS] -- CMD [ARGUMENTS]",
+    "serve --config FILE [FLAGS]",
+    "serve --deploys --data DIR [FLAGS]",
+  ],
   flags: [
     { name: "config", value: "FILE", summary: "several programs, from a file (services.json)" },
     ...PROGRAM_FLAGS,
@@ -138,6 +143,7 @@ export const serveCommand: Command = {
     const login = await loginToServeWith(args, context, security);
     const isOpen = security === undefined && login === undefined && folder === undefined;
     checkOptions(isOpen ? options : { ...options, insecure: true });
+    const deploys = deployParts(args);
     const plans = await plansOf(args, context);
     const config = args.text("config");
     const read = config === undefined ? undefined : () => readServicesFile(config, context);
@@ -150,6 +156,7 @@ export const serveCommand: Command = {
         ...await queuesOf(args, context),
         ...await resourceParts(args, context),
         programs,
+        ...deploys,
         ...await httpParts(args, context),
       ],
       security,
@@ -164,7 +171,9 @@ export const serveCommand: Command = {
 async function plansOf(args: ParsedArguments, context: CommandContext): Promise<ProgramPlan[]> {
   const config = args.text("config");
   const [name, ...command] = args.positionals;
+  const extra = PROGRAM_FLAGS.find((flag) => args.text(flag.name) ?? args.isOn(flag.name));
   if (config === undefined) {
+    if (name === undefined && extra === undefined && args.isOn("deploys")) return [];
     if (name === undefined || command.length === 0) {
       throw new UsageError(`Too few arguments: muster ${serveCommand.usage.join(" | muster ")}`);
     }
@@ -175,7 +184,6 @@ async function plansOf(args: ParsedArguments, context: CommandContext): Promise<
       `Unexpected argument "${name}": with --config, the file lists the programs`,
     );
   }
-  const extra = PROGRAM_FLAGS.find((flag) => args.text(flag.name) ?? args.isOn(flag.name));
   if (extra !== undefined) {
     throw new UsageError(`--${extra.name} and --config cannot be combined: set it in the file`);
   }

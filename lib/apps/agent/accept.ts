@@ -1,0 +1,137 @@
+import {
+  CannotRun,
+  ClusterError,
+  isLive,
+  isLoopback,
+  isMetadataInBounds,
+  type Json,
+  type Metric,
+  type NodeId,
+  parseAddress,
+} from "../../core/mod.ts";
+import type { HostNode } from "../../part/mod.ts";
+import type { MemberCalls } from "../../rpc/mod.ts";
+import type { AppSecrets } from "../../secrets/mod.ts";
+import { LeaderCalls } from "../../state/mod.ts";
+import { isOfVoter } from "../../transport/mod.ts";
+import { type MemberFiles, openReleaseFiles } from "../files/mod.ts";
+import type { AppDependencies } from "../ground.ts";
+import { REQUEST_MS } from "../limits.ts";
+import { ACCESS_SERVICE, DEPLOYS_TAG, SYNC_SERVICE } from "../sync.ts";
+import { Agent } from "./agent.ts";
+
+/** A member that accepts deploys, as its node sees it. */
+export interface Accepting {
+  /** Its files. */
+  readonly files: MemberFiles;
+  /** Starts what is on disk, and reports to the master. */
+  joined(): void;
+  /** Stops its hooks and transfers. */
+  stop(): Promise<void>;
+  /** Its metrics. */
+  metrics(): Iterable<Metric>;
+}
+
+const OPEN_CLUSTER = "in an open cluster beyond loopback, anybody could run code on this machine";
+
+/**
+ * Prepares a node to run what is deployed.
+ *
+ * @throws {ClusterError} `NOT_PERMITTED` if that is unsafe, or the process lacks a permission.
+ */
+export async function acceptDeploys(
+  node: HostNode,
+  tags: Readonly<Record<string, string>>,
+  below: AppDependencies,
+  secrets: AppSecrets | undefined,
+): Promise<Accepting> {
+  const { membership, consensus, workers, rpc } = below;
+  const { bound } = node.local.ownAddress;
+  if (!membership.isSecured && !isLoopback(parseAddress(bound).host)) {
+    const reason = `Refusing --deploys on ${bound}: ${OPEN_CLUSTER}; use --secure or --token`;
+    throw new ClusterError("NOT_PERMITTED", reason);
+  }
+  const processes = await workers.processes();
+  checkPermission(() => processes.check("sh"));
+  const master = new LeaderCalls(node.ports.clock, consensus, trustedCalls(node, below));
+  const files = await openReleaseFiles({
+    node,
+    members: rpc.client,
+    mayRead: async (member, app) =>
+      await master.call(ACCESS_SERVICE, { member, app }, REQUEST_MS, undefined, true) === true,
+    nameOf: (member) => consensus.nameOf(member),
+  });
+  const agent = new Agent(
+    { node, tags, store: files, processes, workers, secrets },
+    (request, timeoutMs, signal) =>
+      master.call(SYNC_SERVICE, request as unknown as Json, timeoutMs, signal, true),
+  );
+  const saved = await agent.load();
+  return {
+    files,
+    joined() {
+      const own = membership.record(node.id);
+      const tags = { ...own?.tags, [DEPLOYS_TAG]: "true" };
+      if (isMetadataInBounds(tags, own?.services ?? [])) {
+        membership.step({ type: "describe", tags });
+      }
+      agent.start(saved);
+    },
+    async stop() {
+      master.stop();
+      await agent.stop();
+      await files.stop();
+    },
+    metrics: () => agent.metrics(),
+  };
+}
+
+/** `check` throws if programs cannot be run, and warns if their children cannot be signalled. */
+function checkPermission(check: () => string | undefined): void {
+  let cause: unknown;
+  try {
+    if (check() === undefined) return;
+  } catch (error) {
+    if (error instanceof CannotRun) throw error;
+    cause = error;
+  }
+  const reason = "--deploys runs any program that is deployed: give the permission --allow-run";
+  throw new ClusterError("NOT_PERMITTED", reason, { cause });
+}
+
+/**
+ * Calls whose answers may be obeyed. A joining node learns who the master is from whichever member
+ * admits it, so the master's own certificate must show that it may vote.
+ */
+function trustedCalls(
+  { id, events }: HostNode,
+  { membership, connections, rpc }: AppDependencies,
+): MemberCalls {
+  let hasWarned = false;
+  const check = (master: NodeId): void => {
+    if (membership.isSecured) {
+      const isProven = master === id ||
+        [...connections.open].some(({ link, peer }) =>
+          peer.node === master && peer.role !== "client" && isOfVoter(link)
+        );
+      if (isProven) return;
+      throw new ClusterError("FORBIDDEN", "The master has no voter's certificate");
+    }
+    const remote = membership.members()
+      .find(({ state, address }) => isLive(state) && !isLoopback(parseAddress(address).host));
+    if (remote === undefined) return;
+    const message = `Ignoring deploys while ${remote.address} is a member: ${OPEN_CLUSTER}`;
+    if (!hasWarned) events.emit({ event: "warning", code: "NOT_PERMITTED", message });
+    hasWarned = true;
+    throw new ClusterError("NOT_PERMITTED", message);
+  };
+  return {
+    async call(member, request) {
+      // Checked before too, so that the master sees a member that does not obey as away.
+      if (!membership.isSecured) check(member);
+      const reply = await rpc.client.call(member, request);
+      check(member);
+      return reply;
+    },
+  };
+}

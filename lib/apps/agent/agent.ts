@@ -1,0 +1,179 @@
+import {
+  ClusterError,
+  isJsonObject,
+  type Json,
+  messageOf,
+  type Metric,
+  type NodeId,
+  sleep,
+} from "../../core/mod.ts";
+import { REQUEST_MS, SYNC_RETRY_MS, SYNC_WAIT_MS, TICK_MS } from "../limits.ts";
+import type { Assignment } from "../rollout/mod.ts";
+import type { SyncReply, SyncRequest } from "../sync.ts";
+import { type AgentGround, LocalApp, type LocalState } from "./local_app.ts";
+import { Reconciler } from "./reconciler.ts";
+
+/** The version of the saved state. */
+const FORMAT = 1;
+
+/** Sends a report to the master. */
+export type Sync = (request: SyncRequest, timeoutMs: number, signal: AbortSignal) => Promise<Json>;
+
+/** Runs what is deployed on this member, and reports to the master. */
+export class Agent {
+  readonly #ground: AgentGround;
+  readonly #sync: Sync;
+  readonly #apps = new Map<string, { reconciler: Reconciler; over: AbortController }>();
+  readonly #over = new AbortController();
+  readonly #running = new Set<Promise<void>>();
+  #sources: readonly NodeId[] = [];
+  /** Aborted when the report that the master holds is out of date. */
+  #poll = new AbortController();
+  #reported = "";
+  /** Serializes the writes to the disk. */
+  #written: Promise<unknown> = Promise.resolve();
+  /** The releases that were kept by the last cleanup. */
+  #kept = "";
+  #hasHeard = false;
+
+  /** Does nothing before `start`. */
+  constructor(ground: Omit<AgentGround, "sources" | "save">, sync: Sync) {
+    this.#ground = { ...ground, sources: () => this.#sources, save: () => this.#save() };
+    this.#sync = sync;
+  }
+
+  /** Reads the saved state. */
+  async load(): Promise<Record<string, LocalState>> {
+    const saved = await this.#ground.store.load() ?? { format: FORMAT, apps: {} };
+    if (isJsonObject(saved) && saved["format"] === FORMAT && isJsonObject(saved["apps"])) {
+      return saved["apps"] as unknown as Record<string, LocalState>;
+    }
+    const reason = "The applications in the data directory are from a newer version of Muster";
+    throw new ClusterError("STORE_FAILED", reason);
+  }
+
+  /** Starts the saved applications, which needs no master, and then catches up. */
+  start(saved: Record<string, LocalState>): void {
+    for (const [name, state] of Object.entries(saved)) this.#add(name, state);
+    this.#track(this.#report());
+  }
+
+  /** Resolves once its hooks have ended. */
+  async stop(): Promise<void> {
+    this.#over.abort();
+    this.#poll.abort();
+    for (const { over } of this.#apps.values()) over.abort();
+    await Promise.all(this.#running);
+    await this.#written;
+  }
+
+  /** Each application's release, and whether that is not what this member should run. */
+  *metrics(): Iterable<Metric> {
+    for (const [app, { reconciler }] of this.#apps) {
+      const { release, isCurrent } = reconciler.report();
+      yield ["muster_app_release", release ?? 0, { app }];
+      yield ["muster_app_behind", Number(!isCurrent), { app }];
+    }
+  }
+
+  #track(work: Promise<void>): void {
+    const tracked = work.finally(() => this.#running.delete(tracked));
+    this.#running.add(tracked);
+  }
+
+  #add(name: string, state: LocalState): Reconciler {
+    const local = new LocalApp(name, state, this.#ground);
+    const reconciler = new Reconciler(this.#ground.node, local, () => this.#changed());
+    const over = new AbortController();
+    this.#apps.set(name, { reconciler, over });
+    this.#track(reconciler.run(over.signal));
+    return reconciler;
+  }
+
+  #reports(): SyncRequest["reports"] {
+    return [...this.#apps.values()].map(({ reconciler }) => reconciler.report());
+  }
+
+  #changed(): void {
+    this.#cleanUp();
+    if (JSON.stringify(this.#reports()) !== this.#reported) this.#poll.abort();
+  }
+
+  async #report(): Promise<void> {
+    const { tags, node: { ports: { clock, ids } } } = this.#ground;
+    const boot = ids.next();
+    let stamp: string | null = null;
+    for (let sequence = 0, failures = 0; !this.#over.signal.aborted; sequence++) {
+      const { signal } = this.#poll = new AbortController();
+      const reports = this.#reports();
+      this.#reported = JSON.stringify(reports);
+      try {
+        const request = { boot, sequence, tags, stamp, waitMs: SYNC_WAIT_MS, reports };
+        const reply = await this.#sync(request, REQUEST_MS, signal) as unknown as SyncReply;
+        if (this.#over.signal.aborted) return;
+        failures = 0;
+        this.#sources = reply.sources;
+        if (reply.assignments !== undefined) this.#assign(reply.assignments);
+        stamp = reply.stamp;
+      } catch {
+        // Without a master, everything keeps running as it is.
+        if (signal.aborted) continue;
+        await sleep(clock, failures++ < 4 ? SYNC_RETRY_MS : TICK_MS, signal);
+      }
+    }
+  }
+
+  #assign(assignments: readonly Assignment[]): void {
+    this.#hasHeard = true;
+    for (const [app, { reconciler }] of this.#apps) {
+      if (assignments.some((each) => each.app === app)) continue;
+      reconciler.assign({ app, run: null, keep: [] });
+    }
+    for (const assignment of assignments) {
+      const { app } = assignment;
+      const known = this.#apps.get(app)?.reconciler;
+      (known ?? this.#add(app, { running: null, installed: [] })).assign(assignment);
+    }
+    this.#cleanUp();
+  }
+
+  /** Deletes the releases that are no longer kept, and forgets applications that have none. */
+  #cleanUp(): void {
+    const all = [...this.#apps.values()].map(({ reconciler }) => reconciler);
+    if (!this.#hasHeard || this.#over.signal.aborted) return;
+    const kept = all.flatMap((reconciler) => reconciler.kept());
+    for (const [app, { reconciler, over }] of this.#apps) {
+      const { state } = reconciler.local;
+      state.installed = state.installed.filter(({ number, files }) =>
+        kept.some((each) =>
+          each.app === app && each.release === number && each.files.id === files.id
+        )
+      );
+      if (!reconciler.isOver) continue;
+      over.abort();
+      this.#apps.delete(app);
+    }
+    const names = [...new Set(kept.map(({ app, release, files }) => app + release + files.id))];
+    if (names.sort().join() === this.#kept) return;
+    this.#kept = names.join();
+    // The state goes first, so that it never lists a directory that is gone. A full disk may refuse
+    // it, and then needs the space all the more.
+    const deleted = this.#save().catch(() => {}).then(() => {
+      const current = [...this.#apps.values()].flatMap(({ reconciler }) => reconciler.kept());
+      return this.#ground.store.keepOnly(current);
+    });
+    this.#track(deleted.catch((error) => {
+      const message = `Cannot delete old releases: ${messageOf(error)}`;
+      this.#ground.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
+    }));
+  }
+
+  #save(): Promise<void> {
+    const saved = this.#written.then(() => {
+      const states = [...this.#apps].map(([app, { reconciler }]) => [app, reconciler.local.state]);
+      return this.#ground.store.save({ format: FORMAT, apps: Object.fromEntries(states) });
+    });
+    this.#written = saved.catch(() => {});
+    return saved;
+  }
+}

@@ -1,0 +1,58 @@
+import {
+  type Clock,
+  ClusterError,
+  type Millis,
+  onAbort,
+  type Processes,
+  type ProgramEnd,
+  type ProgramStart,
+  type Timer,
+} from "../../core/mod.ts";
+import { HOOK_GRACE_MS, OUTPUT_LINES } from "../limits.ts";
+
+/**
+ * Runs its arguments, and kills their process group when its input ends. Only the node holds the
+ * other end, so no hook outlives a node that crashes.
+ */
+const GUARD = "exec 3<&0 </dev/null; " +
+  '(trap "" TERM; read -r _ <&3; kill -s KILL -- "-$$") >/dev/null 2>&1 & exec "$@" 3<&-';
+
+/**
+ * Runs `install` or `migrate` to its end. An abort or the time limit stops it.
+ *
+ * @throws {ClusterError} unless it exits with 0; `details.log` has its last lines, secrets masked.
+ */
+export async function runHook(
+  clock: Clock,
+  processes: Processes,
+  start: ProgramStart,
+  limitMs: Millis,
+  signal: AbortSignal,
+): Promise<void> {
+  signal.throwIfAborted();
+  const log: string[] = [];
+  const keep = (line: string) => void (log.push(line) > OUTPUT_LINES && log.shift());
+  const { promise: end, resolve: ended } = Promise.withResolvers<ProgramEnd>();
+  const command = ["sh", "-c", GUARD, "sh", ...start.command];
+  const process = processes.spawn(
+    { ...start, command, isDaemon: true, stopTimeoutMs: HOOK_GRACE_MS },
+    { line: keep, errorLine: keep, tooLong: () => {}, writable: () => {}, ended },
+  );
+  let stopped: string | undefined;
+  let killing: Timer | undefined;
+  const stop = (why: string) => {
+    stopped ??= why;
+    process.kill("TERM");
+    killing ??= clock.setTimer(HOOK_GRACE_MS, () => process.kill("KILL"));
+  };
+  const limit = clock.setTimer(limitMs, () => stop(`it did not end within ${limitMs / 1000} s`));
+  const stopListening = onAbort(signal, () => stop("it was stopped before it had ended"));
+  const { code, signal: killedBy } = await end;
+  stopListening();
+  limit.cancel();
+  killing?.cancel();
+  if (code === 0 && stopped === undefined) return;
+  const reason = stopped ??
+    (code === null ? `it was killed by ${killedBy}` : `it exited with status ${code}`);
+  throw new ClusterError("HANDLER_FAILED", reason, { details: { log } });
+}

@@ -1,0 +1,198 @@
+import { ClusterError, type NodeId, type Processes, retry } from "../../core/mod.ts";
+import type { NodeContext } from "../../part/mod.ts";
+import type { AppSecrets, SecretValues, SecretVersions } from "../../secrets/mod.ts";
+import type { ProgramPlan, Workers } from "../../workers/mod.ts";
+import {
+  type AppProgram,
+  isPlacedOn,
+  programsOf,
+  type ReleaseFiles,
+  type ReleaseStore,
+} from "../files/mod.ts";
+import { HOOK_MS, KEPT_INSTALLS, SYNC_RETRY_MS, TRANSIENT_MS } from "../limits.ts";
+import type { ReleaseContents } from "../records.ts";
+import type { Deployment } from "../rollout/mod.ts";
+import { runHook } from "./hook.ts";
+
+/** What a member keeps on disk about an application. */
+export interface LocalState {
+  /** What it starts at boot. */
+  running: Deployment | null;
+  /** The releases whose `install` has succeeded here, oldest first. */
+  installed: { readonly number: number; readonly files: ReleaseFiles }[];
+}
+
+/** What a member needs to run applications. */
+export interface AgentGround {
+  readonly node: NodeContext;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly store: ReleaseStore;
+  readonly processes: Processes;
+  readonly workers: Pick<Workers, "become">;
+  /** Absent in an open cluster. */
+  readonly secrets: AppSecrets | undefined;
+  /** The members to fetch files from, as last heard. */
+  sources(): readonly NodeId[];
+  /** Makes the state of all applications durable. */
+  save(): Promise<void>;
+}
+
+/** One application on this member: its files, hooks and programs. One operation runs at a time. */
+export class LocalApp {
+  readonly name: string;
+  readonly state: LocalState;
+  /** Whether the programs of `state.running` have been started since the node has. */
+  isStarted: boolean;
+  readonly #ground: AgentGround;
+
+  constructor(name: string, state: LocalState, ground: AgentGround) {
+    this.name = name;
+    this.state = state;
+    this.isStarted = state.running === null;
+    this.#ground = ground;
+  }
+
+  /** Fetches the files that are missing, first from `source`. */
+  async copy({ files }: ReleaseContents, signal: AbortSignal, source?: NodeId): Promise<void> {
+    const { store, node } = this.#ground;
+    if (await store.holds(this.name, files)) return;
+    await this.#retry(signal, () => {
+      const all = this.#ground.sources();
+      // It stays a source even if it is down, so that the error names it.
+      const first = source === undefined || source === node.id ? [] : [source];
+      const sources = all.includes(source as NodeId) ? [...first, ...all] : [...all, ...first];
+      return store.fetch(this.name, files, { sources: [...new Set(sources)], signal });
+    });
+  }
+
+  /** Installs a release unless that has been done, and returns its directory. */
+  async install(deployment: Deployment, signal: AbortSignal, source?: NodeId): Promise<string> {
+    const { release, release: { number, files, application } } = deployment;
+    const { state } = this;
+    // Numbers repeat after a restore.
+    const isInstalled = state.installed.some((each) =>
+      each.number === number && each.files.id === files.id
+    );
+    const stored = { app: this.name, release: number, files };
+    // What an interrupted `install` has left behind is discarded.
+    const materialize = () => this.#ground.store.materialize(stored, { isFresh: !isInstalled });
+    if (isInstalled) return await materialize();
+    await this.copy(release, signal, source);
+    const directory = await materialize().catch(async (error) => {
+      // A stored file was corrupt, and has been deleted.
+      if (!isRetryable(error)) throw error;
+      await this.copy(release, signal, source);
+      return await materialize();
+    });
+    if (application.install !== undefined) {
+      await this.#hook(application.install, deployment, this.#placed(release), directory, signal);
+    }
+    state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
+    await this.#ground.save();
+    return directory;
+  }
+
+  /** Runs `migrate` with the secrets of all programs, wherever those are placed. */
+  async migrate(deployment: Deployment, signal: AbortSignal): Promise<void> {
+    const { application } = deployment.release;
+    if (application.migrate === undefined) return;
+    const directory = await this.install(deployment, signal);
+    await this.#hook(application.migrate, deployment, programsOf(application), directory, signal);
+  }
+
+  /**
+   * Switches the programs, or with `null` stops them.
+   *
+   * @param trial whether the previous programs return unless the new ones stay healthy.
+   */
+  async switchTo(
+    deployment: Deployment | null,
+    trial: boolean,
+    signal: AbortSignal,
+    source?: NodeId,
+  ): Promise<void> {
+    const plans = deployment === null
+      ? []
+      : this.#plans(deployment, await this.install(deployment, signal, source));
+    signal.throwIfAborted();
+    await this.#ground.workers.become(this.name, plans, { trial, signal });
+    this.state.running = deployment;
+    this.isStarted = true;
+    await this.#ground.save();
+  }
+
+  #placed({ application }: ReleaseContents): AppProgram[] {
+    return programsOf(application).filter((program) => isPlacedOn(program, this.#ground.tags));
+  }
+
+  #plans({ release, secrets: pinned }: Deployment, directory: string): ProgramPlan[] {
+    return this.#placed(release).map((program) => {
+      const { plan, plan: { cwd } } = program;
+      const versions = versionsOf([program], pinned);
+      const fetch = (signal: AbortSignal) => this.#values(versions, signal);
+      return {
+        ...plan,
+        app: { name: this.name, release: release.number },
+        cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
+        env: { ...plan.env, ...this.#variables(release) },
+        ...program.secrets.length > 0 && { secrets: { versions, fetch } },
+      };
+    });
+  }
+
+  #variables({ number }: ReleaseContents): Record<string, string> {
+    return { MUSTER_APP: this.name, MUSTER_RELEASE: String(number) };
+  }
+
+  async #hook(
+    command: readonly string[],
+    { release, secrets: pinned }: Deployment,
+    programs: readonly AppProgram[],
+    cwd: string,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { node: { ports: { clock } }, processes } = this.#ground;
+    const versions = versionsOf(programs, pinned);
+    const secrets = await this.#retry(signal, () => this.#values(versions, signal));
+    const start = { command, cwd, env: this.#variables(release), secrets };
+    await runHook(clock, processes, start, release.application.hookTimeoutMs ?? HOOK_MS, signal);
+  }
+
+  async #values(versions: SecretVersions, signal: AbortSignal): Promise<SecretValues> {
+    const { secrets, node: { ports: { clock } } } = this.#ground;
+    if (Object.keys(versions).length === 0) return {};
+    if (secrets === undefined) {
+      throw new ClusterError("NOT_SUPPORTED", "Secrets need a secured cluster");
+    }
+    // A key holder's copy of the table may lag behind what the master has told this member.
+    return await retry(clock, () => secrets.values(this.name, versions, signal), {
+      pauseMs: SYNC_RETRY_MS,
+      giveUpAt: clock.now() + 4 * SYNC_RETRY_MS,
+      signals: [signal],
+      mayPass: (error) => !isRetryable(error),
+    });
+  }
+
+  #retry<Value>(signal: AbortSignal, attempt: () => Promise<Value>): Promise<Value> {
+    const { clock } = this.#ground.node.ports;
+    let giveUpAt: number | undefined;
+    return retry(clock, attempt, {
+      pauseMs: SYNC_RETRY_MS,
+      longestPauseMs: 8 * SYNC_RETRY_MS,
+      signals: [signal],
+      // Counted from the first failure, which may come late in a long transfer.
+      mayPass: (error) =>
+        isRetryable(error) && clock.now() < (giveUpAt ??= clock.now() + TRANSIENT_MS),
+    });
+  }
+}
+
+function isRetryable(error: unknown): boolean {
+  return error instanceof ClusterError && error.retryable;
+}
+
+/** The pinned versions of the secrets that some programs get. */
+function versionsOf(programs: readonly AppProgram[], pinned: SecretVersions): SecretVersions {
+  const names = new Set(programs.flatMap(({ secrets }) => secrets));
+  return Object.fromEntries(Object.entries(pinned).filter(([name]) => names.has(name)).sort());
+}

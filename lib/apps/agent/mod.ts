@@ -1,0 +1,14 @@
+/**
+ * A member's side of deploys. It loads only with `--deploys`.
+ *
+ * | owns                                            | file            |
+ * |-------------------------------------------------|-----------------|
+ * | the checks at startup; whom the member obeys    | `accept.ts`     |
+ * | reports to the master, the saved state, cleanup | `agent.ts`      |
+ * | what to do next for one application             | `reconciler.ts` |
+ * | its files, hooks and programs                   | `local_app.ts`  |
+ * | running a hook                                  | `hook.ts`       |
+ *
+ * @module
+ */
+export { acceptDeploys, type Accepting } from "./accept.ts";

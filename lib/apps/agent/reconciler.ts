@@ -1,0 +1,229 @@
+import {
+  backoffMs,
+  ClusterError,
+  messageOf,
+  type Millis,
+  setNewest,
+  Signal,
+} from "../../core/mod.ts";
+import type { NodeContext } from "../../part/mod.ts";
+import type { StoredRelease } from "../files/mod.ts";
+import { nextEvent } from "../ground.ts";
+import {
+  CATCH_UP_MS,
+  FAILURE_CHARACTERS,
+  KEPT_OUTCOMES,
+  LINE_CHARACTERS,
+  LONGEST_CATCH_UP_MS,
+  OUTPUT_LINES,
+  TICK_MS,
+} from "../limits.ts";
+import {
+  type AppReport,
+  type Assignment,
+  type Deployment,
+  identityOf,
+  type Outcome,
+  type Task,
+} from "../rollout/mod.ts";
+import type { LocalApp } from "./local_app.ts";
+
+/** Something to do, and what it is for. */
+interface Work {
+  /** It is cancelled when the member is no longer to run or prepare this; `undefined`: never. */
+  readonly goal: string | undefined;
+  run(signal: AbortSignal): Promise<void>;
+}
+
+/** Makes one application on this member match its assignment. */
+export class Reconciler {
+  readonly local: LocalApp;
+  readonly #node: NodeContext;
+  readonly #changed: () => void;
+  readonly #onAssigned = new Signal();
+  /** `undefined` until the master has answered. */
+  #assignment: Assignment | undefined;
+  /** The work in progress, with the releases that were kept when it began. */
+  #working: Pick<Work, "goal"> & { abort: AbortController; kept: StoredRelease[] } | undefined;
+  /** Each task runs once in a process, which is what keeps `migrate` from being repeated. */
+  readonly #outcomes = new Map<string, Outcome>();
+  #problem: string | undefined;
+  #failures = 0;
+  #retryAt: Millis = 0;
+
+  /** `changed` is called whenever the report may have changed. */
+  constructor(node: NodeContext, local: LocalApp, changed: () => void) {
+    this.#node = node;
+    this.local = local;
+    this.#changed = changed;
+  }
+
+  /** Whether it runs what it was last told to. */
+  get isCurrent(): boolean {
+    const { state: { running }, isStarted } = this.local;
+    const { run = running } = this.#assignment ?? {};
+    return isStarted && identityOf(run) === identityOf(running);
+  }
+
+  /** Whether nothing of the application is left here, or wanted. */
+  get isOver(): boolean {
+    return this.#assignment?.task === undefined && this.kept().length === 0 && !this.#working;
+  }
+
+  /** Takes a new assignment, and cancels work that it makes pointless. */
+  assign(assignment: Assignment): void {
+    const goal = goalOf(assignment);
+    if (this.#assignment === undefined || goal !== goalOf(this.#assignment)) {
+      this.#failures = this.#retryAt = 0;
+    }
+    this.#assignment = assignment;
+    if ((this.#working?.goal ?? goal) !== goal) this.#working?.abort.abort();
+    this.#onAssigned.emit();
+  }
+
+  /** The releases whose files must stay: those in the table, and those in use here. */
+  kept(): StoredRelease[] {
+    const { name: app, state: { running, installed } } = this.local;
+    const kept = [...this.#assignment?.keep ?? installed, ...running ? [running.release] : []];
+    const stored = kept.map(({ number, files }) => ({ app, release: number, files }));
+    return [...stored, ...this.#working?.kept ?? []];
+  }
+
+  /** What the master needs to know. */
+  report(): AppReport {
+    const { name: app, state: { running, installed }, isStarted } = this.local;
+    const outcome = this.#outcomes.get(this.#assignment?.task?.key ?? "");
+    const problem = this.isCurrent ? undefined : this.#problem;
+    return {
+      app,
+      release: isStarted ? running?.release.number ?? null : null,
+      isCurrent: this.isCurrent,
+      installed: installed.map(({ files }) => files.id),
+      ...outcome && { outcome },
+      ...problem && { problem },
+    };
+  }
+
+  /** Works until `over` aborts, which also stops a running hook. */
+  async run(over: AbortSignal): Promise<void> {
+    const { clock } = this.#node.ports;
+    while (!over.aborted) {
+      const work = this.#node.phase === "member" ? this.#next() : undefined;
+      if (work === undefined) {
+        const waitMs = this.#node.phase === "member" && this.isCurrent
+          ? LONGEST_CATCH_UP_MS
+          : TICK_MS;
+        await nextEvent(clock, this.#onAssigned, waitMs, over);
+        continue;
+      }
+      const abort = new AbortController();
+      this.#working = { goal: work.goal, abort, kept: this.kept() };
+      await work.run(AbortSignal.any([abort.signal, over]));
+      this.#working = undefined;
+      this.#changed();
+    }
+  }
+
+  #next(): Work | undefined {
+    const assignment = this.#assignment;
+    const task = assignment?.task;
+    if (task !== undefined && !this.#outcomes.has(task.key) && this.#hasTriedToStart) {
+      // A migration that is cut short may leave the data in a worse state than one that ends.
+      const goal = task.step === "migrate" ? undefined : identityOf(task.to);
+      return { goal, run: (signal) => this.#perform(task, signal) };
+    }
+    if (this.isCurrent || this.#node.ports.clock.now() < this.#retryAt) return undefined;
+    const catchesUp = assignment !== undefined && task === undefined && this.#hasTriedToStart;
+    if (catchesUp) {
+      return { goal: goalOf(assignment), run: (signal) => this.#catchUp(assignment.run, signal) };
+    }
+    if (this.local.isStarted) return undefined;
+    return { goal: undefined, run: (signal) => this.#attempt(() => this.#resume(signal), signal) };
+  }
+
+  /** What is on disk starts first, so that the member serves however long catching up takes. */
+  get #hasTriedToStart(): boolean {
+    return this.local.isStarted || this.#problem !== undefined;
+  }
+
+  async #perform({ key, step, to, source }: Task, signal: AbortSignal): Promise<void> {
+    const { local } = this;
+    let outcome: Outcome = { key };
+    try {
+      if (step === "switch" || step === "revert") {
+        const isThere = local.isStarted && identityOf(to) === identityOf(local.state.running);
+        if (!isThere) await local.switchTo(to, step === "switch" && to !== null, signal, source);
+      } else if (to !== null) {
+        if (step === "copy") await local.copy(to.release, signal, source);
+        else if (step === "install") await local.install(to, signal, source);
+        else await local.migrate(to, signal);
+      }
+    } catch (error) {
+      // That a member stops is no fault of the release: the rollout goes on without it.
+      const isInterrupted = signal.aborted || this.#node.phase !== "member";
+      if (isInterrupted && step !== "migrate") return;
+      outcome = { key, error: messageOf(error).slice(0, FAILURE_CHARACTERS), output: logOf(error) };
+      this.#warn(`The step "${step}" failed`, error);
+    }
+    setNewest(this.#outcomes, key, outcome, KEPT_OUTCOMES);
+  }
+
+  /** The switch has a trial, so what runs now keeps running if it fails. */
+  async #catchUp(run: Deployment | null, signal: AbortSignal): Promise<void> {
+    const { local } = this;
+    const isOnDisk = identityOf(run) === identityOf(local.state.running);
+    await this.#attempt(async () => {
+      try {
+        await local.switchTo(run, run !== null && !isOnDisk, signal);
+      } catch (error) {
+        if (!isOnDisk && !signal.aborted) await this.#resume(signal, run).catch(() => {});
+        throw error;
+      }
+    }, signal);
+  }
+
+  /**
+   * Starts what is on disk. An earlier release takes the secrets of `live`, since the cluster
+   * keeps no older versions.
+   */
+  async #resume(signal: AbortSignal, live: Deployment | null = null): Promise<void> {
+    const { state: { running }, isStarted } = this.local;
+    if (running === null) return;
+    const { release, secrets } = running;
+    const newer = live?.release.id === release.id ? {} : live?.secrets ?? {};
+    const versions = Object.entries(secrets).map(([name, at]) => [name, newer[name] ?? at]);
+    const resumed = { release, secrets: Object.fromEntries(versions) };
+    if (isStarted && identityOf(resumed) === identityOf(running)) return;
+    await this.local.switchTo(resumed, isStarted, signal);
+  }
+
+  async #attempt(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      if (signal.aborted || this.#node.phase !== "member") return;
+      this.#warn("Cannot run the live release", error);
+      const pauseMs = backoffMs(CATCH_UP_MS, LONGEST_CATCH_UP_MS, this.#failures++);
+      this.#retryAt = this.#node.ports.clock.now() + pauseMs;
+    }
+  }
+
+  #warn(what: string, error: unknown): void {
+    const [last] = logOf(error).slice(-1);
+    const reason = messageOf(error);
+    this.#problem = reason.slice(0, LINE_CHARACTERS);
+    const message = `${this.local.name}: ${what}: ${reason}${last ? `; last line: ${last}` : ""}`;
+    this.#node.events.emit({ event: "warning", code: "RELOAD_FAILED", message });
+  }
+}
+
+/** What a member is working towards. */
+function goalOf({ task, run }: Assignment): string {
+  return identityOf(task === undefined ? run : task.to);
+}
+
+function logOf(error: unknown): string[] {
+  const log = error instanceof ClusterError ? error.details?.["log"] : undefined;
+  return (Array.isArray(log) ? log : []).slice(-OUTPUT_LINES)
+    .map((line) => String(line).slice(0, LINE_CHARACTERS));
+}

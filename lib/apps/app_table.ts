@@ -1,0 +1,87 @@
+import { isInteger, isJsonObject, utf8Bytes } from "../core/mod.ts";
+import {
+  bad,
+  CommandError,
+  malformed,
+  type ReplicatedTable,
+  type SnapshotContents,
+  type SnapshotSection,
+  type TableKind,
+} from "../state/store/mod.ts";
+import type { AppRecord } from "./records.ts";
+
+/** Changes some fields of a record, or with `null` deletes it, if it is still at `version`. */
+export interface AppCommand {
+  /** The command's type. */
+  readonly type: "apps-write";
+  /** The application. */
+  readonly name: string;
+  /** The record's current version; 0 if there is none. */
+  readonly version: number;
+  /** The new values; all of them for a new record. */
+  readonly fields: Partial<AppRecord> | null;
+}
+
+/**
+ * The release table. It only compares and swaps: the master decides, so later versions can change
+ * how a rollout proceeds without changing what a command does.
+ */
+export const APP_TABLE: TableKind = {
+  name: "apps",
+  sections: ["apps"],
+  commands: {
+    "apps-write": {
+      isRepeatable: true,
+      parse: ({ name, version, fields }) =>
+        typeof name === "string" && isInteger(version, 0) &&
+          (fields === null || isJsonObject(fields))
+          ? undefined
+          : bad("A change of an application needs a name, a version and fields"),
+    },
+  },
+  make: () => new AppTable(),
+};
+
+/** The records of all applications. A record is replaced, never modified. */
+export class AppTable implements ReplicatedTable {
+  /** The records by name. */
+  readonly apps: Map<string, AppRecord> = new Map();
+
+  /** Applies a command. */
+  apply({ name, version, fields }: AppCommand): object | CommandError {
+    const record = this.apps.get(name);
+    if ((record?.version ?? 0) !== version) {
+      return new CommandError("COMPARE_FAILED", `The application ${name} has changed meanwhile`);
+    }
+    if (fields === null) this.apps.delete(name);
+    else this.apps.set(name, { ...record, ...fields, name, version: version + 1 } as AppRecord);
+    return { type: "done", changed: true };
+  }
+
+  /** Marks the rollouts in progress, whose later steps may have been lost. */
+  advanced(): void {
+    for (const [name, record] of this.apps) {
+      const [latest, ...earlier] = record.rollouts;
+      if (latest?.endedAt !== null) continue;
+      const rollouts = [{ ...latest, isInterrupted: true as const }, ...earlier];
+      this.apps.set(name, { ...record, version: record.version + 1, rollouts });
+    }
+  }
+
+  /** One item for each application. */
+  snapshot(): SnapshotSection[] {
+    const items = [...this.apps.values()]
+      .map((item) => ({ item, bytes: utf8Bytes(JSON.stringify(item)) }));
+    return [{ type: "apps", count: items.length, items }];
+  }
+
+  /** Fills the table from a snapshot. */
+  restore(contents: SnapshotContents): void {
+    for (const item of contents.of("apps")) {
+      const isRecord = isJsonObject(item) && typeof item["name"] === "string" &&
+        Array.isArray(item["rollouts"]) && Array.isArray(item["releases"]);
+      if (!isRecord) throw malformed("an application's record");
+      this.apps.set(item["name"] as string, item as unknown as AppRecord);
+    }
+  }
+}

@@ -1,0 +1,197 @@
+import {
+  ADMIN_NEEDS,
+  ClusterError,
+  isJsonObject,
+  type Json,
+  type Metric,
+  NO_NEEDS,
+  type NodeId,
+  otherMaster,
+} from "../core/mod.ts";
+import { boolean, integer, nullable, object, shape, string } from "../core/shapes/mod.ts";
+import type { HostNode, Part, SystemServices } from "../part/mod.ts";
+import type { ServedCall } from "../rpc/mod.ts";
+import type { AppSecrets } from "../secrets/mod.ts";
+import type { AgreedTable } from "../state/mod.ts";
+import type { Accepting } from "./agent/mod.ts";
+import { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
+import { type AppDependencies, appPrincipal } from "./ground.ts";
+import { REQUEST_MS } from "./limits.ts";
+import type { Driver, MasterGround } from "./master/mod.ts";
+import { APPS_SERVICE, needsOfAppRequest, parseAppRequest } from "./protocol/mod.ts";
+import { isAdmitted } from "./records.ts";
+import { secretUsers } from "./secret_users.ts";
+import { ACCESS_SERVICE, MASTER_SERVICE, SYNC_SERVICE } from "./sync.ts";
+
+/** An operator's request, as a member passes it on to the master. */
+interface Relayed {
+  readonly request: Json;
+  readonly principal: string | null;
+  readonly seesOutput: boolean;
+}
+
+/** Deploys on one node. The code for the master, and for `--deploys`, loads when it is needed. */
+export class Apps implements Part {
+  /** The part's name. */
+  readonly name = "apps";
+  /** The services for operators, for members' agents, and for files. */
+  readonly services: SystemServices = {
+    [APPS_SERVICE]: {
+      from: "anyone",
+      needs: (body) => needsOfAppRequest(parseAppRequest(body)),
+      serve: (body, call) => this.#relay(body, call),
+    },
+    [MASTER_SERVICE]: {
+      from: "member",
+      needs: (body) => needsOfAppRequest(parseAppRequest(parseRelayed(body).request)),
+      serve: (body, call) => this.#operate(parseRelayed(body), call),
+    },
+    [SYNC_SERVICE]: {
+      from: "member",
+      serve: async (body, { from, signal }) =>
+        await (await this.#driver()).sync(from as NodeId, body, signal) as unknown as Json,
+    },
+    [ACCESS_SERVICE]: { from: "member", serve: (body) => this.#mayRead(body) },
+    "muster.files": {
+      from: "anyone",
+      // Only members may read, which the store checks for each application.
+      needs: (body) => isJsonObject(body) && body["op"] === "read" ? NO_NEEDS : ADMIN_NEEDS,
+      serve: (body, call) => {
+        if (this.#accepting !== undefined) return this.#accepting.files.serve(body, call);
+        const reason = `${this.#node.self.name} does not accept deploys: start it with --deploys`;
+        throw new ClusterError("NOT_SUPPORTED", reason);
+      },
+    },
+  };
+  readonly #node: HostNode;
+  readonly #tags: Readonly<Record<string, string>>;
+  readonly #below: AppDependencies;
+  readonly #table: AgreedTable<AppTable, AppCommand>;
+  #secrets: AppSecrets | undefined;
+  #accepting: Accepting | undefined;
+  /** Set while this node is the master and has been asked about deploys. */
+  #term: { readonly over: AbortController; readonly driver: Promise<Driver> } | undefined;
+  #isStopped = false;
+
+  /** Sets no timer and sends nothing until deploys are used. */
+  constructor(node: HostNode, tags: Readonly<Record<string, string>>, below: AppDependencies) {
+    this.#node = node;
+    this.#tags = tags;
+    this.#below = below;
+    this.#table = below.state.table(APP_TABLE);
+    below.consensus.onLeading.subscribe(() => this.#endTerm());
+  }
+
+  /** Connects the secrets of a secured cluster, before the node starts. */
+  useSecrets(secrets: AppSecrets): void {
+    this.#secrets = secrets;
+    secrets.users = secretUsers(
+      this.#below,
+      (app) => this.#table.copy.apps.get(app),
+      async (...wanted) => await (await this.#driver()).rolled(...wanted),
+    );
+  }
+
+  /** Returns the part that makes this node run what is deployed. */
+  accept(): Part {
+    return {
+      name: "deploys",
+      start: async () => {
+        const { acceptDeploys } = await import("./agent/mod.ts");
+        this.#accepting = await acceptDeploys(this.#node, this.#tags, this.#below, this.#secrets);
+      },
+      joined: () => this.#accepting?.joined(),
+      stop: () => this.#accepting?.stop(),
+      metrics: (): Iterable<Metric> => this.#accepting?.metrics() ?? [],
+    };
+  }
+
+  /** Lets an application feed and consume what it declares: only a deploy sets that definer. */
+  start(): void {
+    const { registry } = this.#below.rpc;
+    const { allows } = registry;
+    registry.allows = (principal, need) =>
+      principal.startsWith(appPrincipal(""))
+        ? ["call", "consume", "enqueue"].includes((need.or ?? need).action)
+        : allows(principal, need);
+  }
+
+  /** Ends the master's work. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#endTerm();
+  }
+
+  #endTerm(): void {
+    this.#term?.over.abort();
+    this.#term = undefined;
+  }
+
+  get #ground(): MasterGround {
+    return { ...this.#below, node: this.#node, table: this.#table, secrets: this.#secrets };
+  }
+
+  /** A new master needs no other trigger: members that accept deploys report to it at once. */
+  #driver(): Promise<Driver> {
+    const { consensus } = this.#below;
+    if (this.#isStopped || !consensus.isLeading) throw otherMaster(consensus.leader);
+    if (this.#term !== undefined) return this.#term.driver;
+    const over = new AbortController();
+    const driver = import("./master/mod.ts")
+      .then(({ Driver }) => new Driver(this.#ground, over.signal));
+    this.#term = { over, driver };
+    return driver;
+  }
+
+  #relay(body: Json, { principal, rights, from, deadline, signal }: ServedCall): Promise<Json> {
+    const { id, ports: { clock, ids } } = this.#node;
+    const request = parseAppRequest(body);
+    // This member's own retries must not start a second rollout either.
+    if (request.op === "deploy" || request.op === "rollback" || request.op === "undeploy") {
+      request.requestId ??= ids.next();
+    }
+    const seesOutput = rights?.allows({ action: "operate" }) ??
+      (!this.#below.membership.isSecured || (principal === undefined && (from ?? id) === id));
+    const waitMs = request.op === "follow" ? request.waitMs ?? 0 : 0;
+    const relayed = { request, principal: principal ?? null, seesOutput, waitMs };
+    const timeoutMs = Math.max(1, Math.min(deadline - clock.now(), waitMs + 3 * REQUEST_MS));
+    const { leaderCalls } = this.#below.state;
+    return leaderCalls.call(MASTER_SERVICE, relayed as unknown as Json, timeoutMs, signal, true);
+  }
+
+  async #operate(relayed: Relayed, { from, signal }: ServedCall): Promise<Json> {
+    const driver = await this.#driver();
+    const { OperatorRequest } = await import("./master/mod.ts");
+    // A member that may not vote is not believed about its client's rights.
+    const mayVote = this.#below.consensus.electorate.mayVote(from as NodeId);
+    const operator = { ...relayed, seesOutput: relayed.seesOutput && mayVote, signal };
+    const request = parseAppRequest(relayed.request);
+    return await new OperatorRequest(this.#ground, driver, operator).serve(
+      request,
+    ) as unknown as Json;
+  }
+
+  async #mayRead(body: Json): Promise<boolean> {
+    accessRequest(body, ACCESS_SERVICE);
+    const { member: id, app } = body as { member: NodeId; app: string };
+    const driver = await this.#driver();
+    const record = (await driver.read()).get(app);
+    return record !== undefined &&
+      isAdmitted(record, { id, isTrusted: driver.roster.isTrusted(id) });
+  }
+}
+
+const accessRequest = object({ member: string, app: string });
+
+const relayedRequest = object({
+  request: shape({}, () => {}),
+  principal: nullable(string),
+  seesOutput: boolean,
+  // It marks the call as a long poll.
+  waitMs: integer(0),
+});
+
+function parseRelayed(body: Json): Relayed {
+  relayedRequest(body, MASTER_SERVICE);
+  return body as unknown as Relayed;
+}

@@ -1,0 +1,45 @@
+import type { Leadership } from "../consensus/mod.ts";
+import type { Clock, Millis, Signal } from "../core/mod.ts";
+import { sleep } from "../core/mod.ts";
+import type { MembershipService } from "../membership/mod.ts";
+import type { QueueEngine } from "../queues/protocol/mod.ts";
+import type { Rpc } from "../rpc/mod.ts";
+import type { SharedState } from "../state/mod.ts";
+import type { Connections } from "../transport/mod.ts";
+import type { Workers } from "../workers/mod.ts";
+
+/** The parts that deploys build on. */
+export interface AppDependencies {
+  /** The member list. */
+  readonly membership: MembershipService;
+  /** The master and the voters. */
+  readonly consensus: Leadership;
+  /** The replicated state. */
+  readonly state: SharedState;
+  /** Calls and services. */
+  readonly rpc: Rpc;
+  /** All open connections. */
+  readonly connections: Connections;
+  /** Runs programs. */
+  readonly workers: Workers;
+  /** Executes queue operations. */
+  readonly queues: QueueEngine;
+}
+
+/** Waits until `event` fires, for at most `ms`, or until one of `signals` aborts. */
+export async function nextEvent(
+  clock: Clock,
+  event: Signal,
+  ms: Millis,
+  ...signals: readonly (AbortSignal | undefined)[]
+): Promise<void> {
+  const fired = new AbortController();
+  const stop = event.subscribe(() => fired.abort());
+  await sleep(clock, ms, fired.signal, ...signals);
+  stop();
+}
+
+/** The principal that defines an application's queues and schedules. No token has this prefix. */
+export function appPrincipal(app: string): string {
+  return `app:${app}`;
+}

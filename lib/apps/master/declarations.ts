@@ -1,0 +1,101 @@
+import { type Clock, ClusterError, messageOf, retry } from "../../core/mod.ts";
+import {
+  DEFAULT_QUEUE_OPTIONS,
+  type QueueEngine,
+  type QueueOptions,
+  type QueueRequest,
+} from "../../queues/protocol/mod.ts";
+import type { Application } from "../files/mod.ts";
+import { REQUEST_MS, SYNC_RETRY_MS, TRANSIENT_MS } from "../limits.ts";
+
+/** A change of an application's queues and schedules. */
+export interface Declaration {
+  /** Defines them. Unlike the deployer's token, it never expires. */
+  readonly principal: string | undefined;
+  /** What was declared before. */
+  readonly before: Application | undefined;
+  /** What to declare. */
+  readonly after: Application | undefined;
+  /** Schedules that stay although `after` lacks them. */
+  readonly spared: readonly string[];
+}
+
+/**
+ * Declares queues and schedules. It may be repeated. A queue is never deleted, since it may hold
+ * jobs. A schedule is, since it would enqueue jobs for ever that no program expects.
+ *
+ * @throws {Error} naming the queue or schedule.
+ */
+export async function declare(
+  clock: Clock,
+  queues: QueueEngine,
+  { principal, before, after, spared }: Declaration,
+  signal: AbortSignal,
+): Promise<void> {
+  /** Resolves to whether it succeeded, rather than failed with the code `expected`. */
+  const execute = async (what: string, request: QueueRequest, expected?: string) => {
+    const attempt = () => {
+      signal.throwIfAborted();
+      return queues.execute(request, { timeoutMs: REQUEST_MS, signal, principal });
+    };
+    try {
+      await retry(clock, attempt, {
+        pauseMs: SYNC_RETRY_MS,
+        giveUpAt: clock.now() + TRANSIENT_MS,
+        mayPass: (error) => error instanceof ClusterError && error.retryable,
+      });
+      return true;
+    } catch (cause) {
+      if (cause instanceof ClusterError && cause.code === expected) return false;
+      throw new Error(`Declaring the ${what} failed: ${messageOf(cause)}`, { cause });
+    }
+  };
+  for (const [queue, given] of Object.entries(after?.queues ?? {})) {
+    // An option that the file no longer sets returns to its default.
+    const earlier = Object.keys(before?.queues[queue] ?? {}) as (keyof QueueOptions)[];
+    const defaults = earlier.map((option) => [option, DEFAULT_QUEUE_OPTIONS[option]]);
+    const options = { ...Object.fromEntries(defaults), ...given };
+    const what = `queue ${queue}`;
+    if (!await execute(what, { op: "create", queue, options }, "QUEUE_EXISTS")) {
+      await execute(what, { op: "alter", queue, options });
+    }
+  }
+  for (const [name, options] of Object.entries(after?.schedules ?? {})) {
+    await execute(`schedule ${name}`, { op: "schedule-set", name, options });
+  }
+  for (const name of Object.keys(before?.schedules ?? {})) {
+    if (Object.hasOwn(after?.schedules ?? {}, name) || spared.includes(name)) continue;
+    await execute(`schedule ${name}`, { op: "schedule-remove", name }, "SCHEDULE_NOT_FOUND");
+  }
+}
+
+/**
+ * Checks, without changing anything, that an application's queues and schedules can be declared.
+ *
+ * @returns the schedules that exist although `live` does not declare them.
+ */
+export async function checkDeclarations(
+  queues: QueueEngine,
+  application: Application,
+  live: Application | undefined,
+): Promise<string[]> {
+  const exists = (request: QueueRequest, absent: string) =>
+    queues.execute(request, { timeoutMs: REQUEST_MS }).then(() => true, (error) => {
+      if (error instanceof ClusterError && error.code === absent) return false;
+      throw error;
+    });
+  const [first] = Object.keys(application.queues);
+  // It fails if the cluster has no queue engine, or cannot reach it.
+  if (first !== undefined) await exists({ op: "show", queue: first }, "QUEUE_NOT_FOUND");
+  const adopted: string[] = [];
+  for (const [name, { queue }] of Object.entries(application.schedules)) {
+    const isDeclared = Object.hasOwn(application.queues, queue);
+    if (!isDeclared && !await exists({ op: "show", queue }, "QUEUE_NOT_FOUND")) {
+      const reason = `The schedule ${name} needs the queue ${queue}: declare it under "queues"`;
+      throw new ClusterError("QUEUE_NOT_FOUND", reason);
+    }
+    if (Object.hasOwn(live?.schedules ?? {}, name)) continue;
+    if (await exists({ op: "schedule-show", name }, "SCHEDULE_NOT_FOUND")) adopted.push(name);
+  }
+  return adopted;
+}

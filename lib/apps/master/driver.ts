@@ -1,0 +1,247 @@
+import {
+  ClusterError,
+  type Json,
+  messageOf,
+  type Millis,
+  type NodeId,
+  otherMaster,
+  Signal,
+  sleep,
+} from "../../core/mod.ts";
+import type { NodeContext } from "../../part/mod.ts";
+import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
+import type { AgreedTable } from "../../state/mod.ts";
+import type { AppCommand, AppTable } from "../app_table.ts";
+import { type AppDependencies, appPrincipal, nextEvent } from "../ground.ts";
+import { SYNC_RETRY_MS, TICK_MS } from "../limits.ts";
+import { type AppRecord, isAdmitted, releaseOf, type Rollout, rolloutOf } from "../records.ts";
+import {
+  advance,
+  assignmentOf,
+  declarationOf,
+  type Observed,
+  stampOf,
+  waitOf,
+} from "../rollout/mod.ts";
+import type { SyncReply } from "../sync.ts";
+import { declare } from "./declarations.ts";
+import { Roster } from "./roster.ts";
+import { started } from "./starts.ts";
+
+/** What the master works with. */
+export interface MasterGround extends AppDependencies {
+  readonly node: NodeContext;
+  readonly table: AgreedTable<AppTable, AppCommand>;
+  /** Absent in an open cluster. */
+  readonly secrets: AppSecrets | undefined;
+}
+
+/** What a rollout is waiting for. */
+interface Wait {
+  readonly key: string;
+  readonly since: Millis;
+  declared?: Observed["declared"];
+}
+
+/** Drives all rollouts, and answers the members' reports, for as long as this node is the master. */
+export class Driver {
+  readonly roster: Roster;
+  readonly #ground: MasterGround;
+  readonly #over: AbortSignal;
+  readonly #onWrite = new Signal();
+  readonly #onInput = new Signal();
+  #hasInput = false;
+  readonly #waits = new Map<string, Wait>();
+
+  /** Works until `over` aborts. */
+  constructor(ground: MasterGround, over: AbortSignal) {
+    this.#ground = ground;
+    this.#over = over;
+    this.roster = new Roster(ground.node.ports.clock, ground);
+    void this.#run();
+  }
+
+  /** Returns the records, with everything that any master has committed so far. */
+  async read(): Promise<ReadonlyMap<string, AppRecord>> {
+    const { table, consensus } = this.#ground;
+    const { apps } = await table.read();
+    if (this.#over.aborted) throw otherMaster(consensus.leader);
+    return apps;
+  }
+
+  /**
+   * Replaces a record, or with `null` deletes it.
+   *
+   * @throws {ClusterError} `COMPARE_FAILED` if it is no longer `before`.
+   */
+  async write(before: AppRecord, after: AppRecord | null): Promise<void> {
+    const { name, version } = before;
+    const isChanged = ([field, value]: [string, unknown]) =>
+      version === 0 || before[field as keyof AppRecord] !== value;
+    const changed = after && Object.fromEntries(Object.entries(after).filter(isChanged));
+    // The leader must apply exactly what the others decode, without `undefined`.
+    const fields = JSON.parse(JSON.stringify(changed));
+    await this.#ground.table.propose({ type: "apps-write", name, version, fields });
+    this.#onWrite.emit();
+    this.#wake();
+  }
+
+  /** Waits until `isReady` holds for the local copy, for at most `waitMs`. Returns `read`. */
+  async until(
+    isReady: (apps: ReadonlyMap<string, AppRecord>) => boolean,
+    waitMs: Millis,
+    signal: AbortSignal,
+  ): Promise<ReadonlyMap<string, AppRecord>> {
+    const { table, node: { ports: { clock } } } = this.#ground;
+    const endAt = clock.now() + waitMs;
+    while (!this.#over.aborted && !signal.aborted && !isReady(table.copy.apps)) {
+      if (clock.now() >= endAt) break;
+      await nextEvent(clock, this.#onWrite, endAt - clock.now(), signal, this.#over);
+    }
+    return await this.read();
+  }
+
+  /** Takes a member's report, and answers with its assignments once they change. */
+  async sync(from: NodeId, body: Json, signal: AbortSignal): Promise<SyncReply> {
+    const { boot, stamp: known, waitMs } = this.roster.hear(from, body);
+    this.#wake();
+    const assignmentsIn = (apps: ReadonlyMap<string, AppRecord>) => {
+      const member = { id: from, isTrusted: this.roster.isTrusted(from) };
+      return [...apps.values()]
+        .filter((record) => isAdmitted(record, member))
+        .filter((record) => record.releases.length > 0 || rolloutOf(record) !== undefined)
+        .map((record) => assignmentOf(record, from, boot));
+    };
+    const isChanged = (apps: ReadonlyMap<string, AppRecord>) =>
+      stampOf(assignmentsIn(apps)) !== known;
+    const assignments = assignmentsIn(await this.until(isChanged, waitMs, signal));
+    // A member that gossip has not introduced yet would be told to remove everything.
+    if (this.#ground.membership.record(from) === undefined) {
+      throw new ClusterError("NOT_READY", "The master does not know this member yet");
+    }
+    const stamp = stampOf(assignments);
+    const sources = assignments.length === 0 ? [] : this.roster.hosts()
+      .filter(({ id, isTrusted, isPresent }) => id !== from && isTrusted && isPresent)
+      .map(({ id }) => id);
+    return { stamp, sources, ...stamp !== known && { assignments } };
+  }
+
+  /** Resolves once the live release runs with these secrets, or throws why it does not. */
+  async rolled(app: string, versions: SecretVersions, signal: AbortSignal): Promise<void> {
+    while (true) {
+      signal.throwIfAborted();
+      this.#wake();
+      const record = (await this.read()).get(app);
+      if (record === undefined) return;
+      if (rolloutOf(record) === undefined) {
+        const live = record.live?.secrets ?? {};
+        const stale = Object.entries(versions).filter(([name, at]) => (live[name] ?? at) < at);
+        if (stale.length === 0) return;
+        if (stale.every(([name, version]) => (record.failedSecrets[name] ?? 0) >= version)) {
+          const failure = record.rollouts.find(({ kind }) => kind === "secrets")?.failure;
+          const reason = failure?.message ?? `The rollout of ${app} failed`;
+          throw new ClusterError("RELOAD_FAILED", reason, { details: { log: failure?.output } });
+        }
+        if (!this.#hasHosts()) {
+          const reason = `No member that runs ${app} is up; its programs change once one is`;
+          throw new ClusterError("UNAVAILABLE", reason, { retryable: false });
+        }
+      }
+      await this.until((apps) => apps.get(app) !== record, TICK_MS, signal);
+    }
+  }
+
+  #wake(): void {
+    this.#hasInput = true;
+    this.#onInput.emit();
+  }
+
+  #hasHosts(): boolean {
+    return this.roster.hosts().some(({ isTrusted, isPresent }) => isTrusted && isPresent);
+  }
+
+  async #run(): Promise<void> {
+    const { table, node: { ports: { clock }, events } } = this.#ground;
+    let isCurrent = false;
+    while (!this.#over.aborted) {
+      this.#hasInput = false;
+      try {
+        const apps = isCurrent ? table.copy.apps : await this.read();
+        isCurrent = true;
+        this.roster.prune();
+        await Promise.all([...apps.values()].map((record) => this.#step(record)));
+      } catch (error) {
+        // Lost leadership, a lost race for a record, or an outage: the next round starts afresh.
+        isCurrent = false;
+        if (!(error instanceof ClusterError)) {
+          const message = `A rollout cannot proceed: ${messageOf(error)}`;
+          events.emit({ event: "warning", code: "HANDLER_FAILED", message });
+        }
+        await sleep(clock, SYNC_RETRY_MS, this.#over);
+      }
+      if (!this.#hasInput) await nextEvent(clock, this.#onInput, TICK_MS, this.#over);
+    }
+  }
+
+  async #step(record: AppRecord): Promise<void> {
+    const rollout = rolloutOf(record);
+    if (rollout === undefined) this.#waits.delete(record.name);
+    const next = rollout === undefined
+      ? this.#rollSecrets(record)
+      : advance(record, this.#observe(record, rollout));
+    if (next !== record) await this.write(record, next);
+  }
+
+  #observe(record: AppRecord, rollout: Rollout): Observed {
+    const { clock } = this.#ground.node.ports;
+    const key = waitOf(rollout);
+    let wait = this.#waits.get(record.name);
+    if (wait?.key !== key) {
+      this.#waits.set(record.name, wait = { key, since: clock.now() });
+      void this.#declare(record, rollout, wait);
+    }
+    return {
+      wallTime: Math.floor(clock.wallTime()),
+      waitedMs: clock.now() - wait.since,
+      declared: wait.declared,
+      member: (id) => {
+        const host = this.roster.host(id);
+        if (host === undefined || !isAdmitted(record, host)) return undefined;
+        return { ...host, outcome: host.reports.find(({ app }) => app === record.name)?.outcome };
+      },
+    };
+  }
+
+  async #declare(record: AppRecord, rollout: Rollout, wait: Wait): Promise<void> {
+    const which = declarationOf(rollout);
+    if (which === undefined) return;
+    const { queues, membership, node } = this.#ground;
+    const declaration = {
+      principal: membership.isSecured ? appPrincipal(record.name) : undefined,
+      before: releaseOf(record, which === "to" ? rollout.from : rollout.to)?.application,
+      after: releaseOf(record, rollout[which])?.application,
+      spared: rollout.adopted ?? [],
+    };
+    wait.declared = await declare(node.ports.clock, queues, declaration, this.#over)
+      .then(() => ({}), (error) => ({ error: messageOf(error) }));
+    this.#wake();
+  }
+
+  /** Starts a rollout of the live release if one of its secrets has a version not yet tried. */
+  #rollSecrets(record: AppRecord): AppRecord {
+    const { secrets, node: { ports: { clock, ids } } } = this.#ground;
+    const { name, live, failedSecrets } = record;
+    if (secrets === undefined || live === null) return record;
+    const latest = secrets.latest(name, Object.keys(live.secrets));
+    const isNew = ([secret, version]: [string, number]) =>
+      version !== live.secrets[secret] && version !== failedSecrets[secret];
+    if (!Object.entries(latest).some(isNew) || !this.#hasHosts()) return record;
+    return started(record, {
+      id: ids.next(),
+      kind: "secrets",
+      to: { release: live.release, secrets: { ...live.secrets, ...latest } },
+      by: { principal: null, user: null },
+      startedAt: Math.floor(clock.wallTime()),
+    }, this.roster.hosts());
+  }
+}

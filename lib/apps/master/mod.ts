@@ -1,0 +1,16 @@
+/**
+ * The master's side of deploys. It loads with the first request or report.
+ *
+ * | owns                                             | file              |
+ * |--------------------------------------------------|-------------------|
+ * | running the rollouts, answering members' reports | `driver.ts`       |
+ * | operators' requests                              | `requests.ts`     |
+ * | the checks before a rollout, and its start       | `starts.ts`       |
+ * | the members that accept deploys                  | `roster.ts`       |
+ * | declaring queues and schedules                   | `declarations.ts` |
+ * | what operators see                               | `views.ts`        |
+ *
+ * @module
+ */
+export { Driver, type MasterGround } from "./driver.ts";
+export { OperatorRequest } from "./requests.ts";

@@ -1,0 +1,293 @@
+import {
+  capabilitiesIn,
+  ClusterError,
+  isLive,
+  type JsonObject,
+  messageOf,
+  utf8Bytes,
+} from "../../core/mod.ts";
+import { suggestion } from "../../core/shapes/mod.ts";
+import type { SecretVersions } from "../../secrets/mod.ts";
+import { APP_TABLE } from "../app_table.ts";
+import { type Application, checkSchedules, readApplication } from "../files/mod.ts";
+import { APPS, TABLE_BYTES } from "../limits.ts";
+import type { AppReply, AppRequest, RolloutView } from "../protocol/mod.ts";
+import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../records.ts";
+import { checkDeclarations } from "./declarations.ts";
+import type { Driver, MasterGround } from "./driver.ts";
+import {
+  checkHosts,
+  checkIdle,
+  checkScheduleNames,
+  majorityOf,
+  newRecord,
+  rollbackTarget,
+  secretsOf,
+  type Start,
+  started,
+  withApproved,
+} from "./starts.ts";
+import { appView, planView, rolloutView } from "./views.ts";
+
+/** Who makes a request. */
+export interface Operator {
+  readonly principal: string | null;
+  /** Whether it may see the output of programs and hooks. */
+  readonly seesOutput: boolean;
+  readonly signal: AbortSignal;
+}
+
+type Records = ReadonlyMap<string, AppRecord>;
+
+/** Serves one request of an operator, on the master. */
+export class OperatorRequest {
+  readonly #ground: MasterGround;
+  readonly #driver: Driver;
+  readonly #operator: Operator;
+
+  constructor(ground: MasterGround, driver: Driver, operator: Operator) {
+    this.#ground = ground;
+    this.#driver = driver;
+    this.#operator = operator;
+  }
+
+  /** A request that loses the race for a record is decided again, on the winner's record. */
+  async serve(request: AppRequest): Promise<AppReply> {
+    while (true) {
+      const apps = await this.#driver.read();
+      this.#checkVersions(request, apps);
+      try {
+        return await this.#serve(request, apps);
+      } catch (error) {
+        const hasLost = error instanceof ClusterError && error.code === "COMPARE_FAILED";
+        if (!hasLost || this.#operator.signal.aborted) throw error;
+      }
+    }
+  }
+
+  async #serve(request: AppRequest, apps: Records): Promise<AppReply> {
+    const { roster } = this.#driver;
+    const view = (record: AppRecord) => appView(record, roster.hosts(), this.#operator.seesOutput);
+    switch (request.op) {
+      case "plan": {
+        const application = await parse(request.application);
+        const before = apps.get(application.name) ?? newRecord(application.name);
+        const { record, adopted } = await this.#validate(apps, before, application, request);
+        return planView(record, application, roster.hosts(), adopted);
+      }
+      case "deploy":
+        return await this.#deploy(request, apps);
+      case "rollback":
+        return await this.#rollback(request, apps);
+      case "undeploy": {
+        const repeated = this.#repeated(apps.get(request.app), request);
+        if (repeated !== undefined) return repeated;
+        const record = find(apps, request.app);
+        checkIdle(record);
+        const start = { ...this.#origin(request), kind: "undeploy", to: null } as const;
+        return await this.#start(record, started(record, start, roster.hosts()));
+      }
+      case "approve": {
+        const record = find(apps, request.app);
+        const { nodes, revoke = false } = request;
+        const next = revoke ? withoutApproved(record, nodes) : this.#approve(record, nodes);
+        await this.#driver.write(record, next);
+        return view(next);
+      }
+      case "follow":
+        return await this.#follow(request);
+      case "show":
+        return view(find(apps, request.app));
+      case "list": {
+        const records = [...apps.values()].filter(isDeployed);
+        return { apps: records.sort((a, b) => a.name < b.name ? -1 : 1).map(view) };
+      }
+    }
+  }
+
+  /**
+   * Refuses while a member that could become the master has an older version. The Raft log has its
+   * own gate, but etcd has none. Once there are applications, they can always be looked at.
+   */
+  #checkVersions({ op }: AppRequest, apps: Records): void {
+    const { state, membership } = this.#ground;
+    state.log?.checkKnown(APP_TABLE);
+    if (apps.size > 0 && op !== "plan" && op !== "deploy") return;
+    const missing = membership.members().filter(({ id, state, tags, services }) =>
+      isLive(state) && !capabilitiesIn(tags, services).includes("deploys") &&
+      this.#driver.roster.isTrusted(id)
+    ).map(({ name }) => name);
+    if (missing.length === 0) return;
+    const reason = "Deploys need this version on every member that may vote: upgrade or remove";
+    throw new ClusterError("NOT_READY", `${reason} ${missing.join(", ")}`, {
+      details: { missing },
+    });
+  }
+
+  async #deploy(request: AppRequest<"deploy">, apps: Records): Promise<RolloutView> {
+    const application = await parse(request.application);
+    const before = apps.get(application.name) ?? newRecord(application.name);
+    const repeated = this.#repeated(before, request);
+    if (repeated !== undefined) return repeated;
+    checkIdle(before, request.after);
+    const { record, adopted, secrets } = await this.#validate(apps, before, application, request);
+    const { files, source, message = "" } = request;
+    const origin = this.#origin(request);
+    const { id, by, startedAt: deployedAt } = origin;
+    const number = record.lastRelease + 1;
+    const pending = { number, id, application, files, by, message, deployedAt, wasLive: false };
+    const to = { release: number, secrets };
+    const start: Start = { ...origin, kind: "deploy", to, source, pending, adopted };
+    const isOver = (other: AppRecord) => other !== before && !isDeployed(other);
+    // The record of an undeployed application is kept only for those who follow its last rollout.
+    const evicted = apps.size < APPS ? undefined : [...apps.values()].find(isOver);
+    if (evicted !== undefined) await this.#driver.write(evicted, null);
+    return await this.#start(before, started(record, start, this.#driver.roster.hosts()));
+  }
+
+  async #rollback(request: AppRequest<"rollback">, apps: Records): Promise<RolloutView> {
+    const record = find(apps, request.app);
+    const repeated = this.#repeated(record, request);
+    if (repeated !== undefined) return repeated;
+    checkIdle(record);
+    const { number, application } = rollbackTarget(record, request.release);
+    const hosts = this.#driver.roster.hosts();
+    checkHosts(record, application, hosts, 1);
+    checkScheduleNames(application, apps.values());
+    // The values that are live have proven themselves; newer ones may have failed.
+    const secrets = await this.#secrets(application, record.live?.secrets);
+    const live = releaseOf(record, record.live)?.application;
+    const adopted = await checkDeclarations(this.#ground.queues, application, live);
+    const to = { release: number, secrets };
+    const start: Start = { ...this.#origin(request), kind: "rollback", to, adopted };
+    return await this.#start(record, started(record, start, hosts));
+  }
+
+  async #follow(request: AppRequest<"follow">): Promise<RolloutView> {
+    const { app, rollout: number, seen, waitMs = 0 } = request;
+    const rolloutIn = (record: AppRecord | undefined) =>
+      record?.rollouts.find((each) => each.number === number);
+    const isNews = (apps: Records) =>
+      apps.get(app)?.version !== seen || rolloutIn(apps.get(app))?.endedAt !== null;
+    const record = (await this.#driver.until(isNews, waitMs, this.#operator.signal)).get(app);
+    const rollout = rolloutIn(record);
+    if (record === undefined || rollout === undefined) {
+      const reason = `The rollout ${number} of ${app} is not kept: see muster releases ${app}`;
+      throw new ClusterError("APP_NOT_FOUND", reason);
+    }
+    return rolloutView(record, rollout, this.#operator.seesOutput);
+  }
+
+  /** Everything that can be checked before a deploy changes anything. */
+  async #validate(
+    apps: Records,
+    before: AppRecord,
+    application: Application,
+    { approve = [] }: { readonly approve?: readonly string[] },
+  ): Promise<{ record: AppRecord; adopted: string[]; secrets: SecretVersions }> {
+    checkIdle(before);
+    checkSpace(apps, application);
+    const record = this.#approve(before, approve);
+    const hosts = this.#driver.roster.hosts();
+    checkHosts(record, application, hosts, majorityOf(hosts));
+    checkScheduleNames(application, apps.values());
+    const secrets = await this.#secrets(application);
+    const live = releaseOf(record, record.live)?.application;
+    const adopted = await checkDeclarations(this.#ground.queues, application, live);
+    return { record, adopted, secrets };
+  }
+
+  /** The versions of an application's secrets: those in `pinned`, or else the latest. */
+  async #secrets(application: Application, pinned: SecretVersions = {}): Promise<SecretVersions> {
+    const { secrets } = this.#ground;
+    const { name: app } = application;
+    const names = secretsOf(application);
+    if (names.length === 0) return {};
+    if (secrets === undefined) {
+      const reason = `${app} names the secret ${names[0]}, and secrets need a secured cluster`;
+      throw new ClusterError("NOT_SUPPORTED", `${reason} (--secure)`);
+    }
+    const missing = await secrets.missing(app, names);
+    if (missing.length > 0) {
+      const what = `${missing.length === 1 ? "secret" : "secrets"} ${missing.join(", ")}`;
+      const reason = `${app} lacks the ${what}: run muster secret set ${app} ${missing[0]}`;
+      throw new ClusterError("BAD_REQUEST", reason, { details: { missing } });
+    }
+    const kept = Object.entries(pinned).filter(([name]) => names.includes(name));
+    return { ...secrets.latest(app, names), ...Object.fromEntries(kept) };
+  }
+
+  /** An approval is for an id, so that no other machine inherits it by taking the name. */
+  #approve(record: AppRecord, nodes: readonly string[]): AppRecord {
+    const members = nodes.map((node) => this.#ground.membership.directory.findOnly(node));
+    return withApproved(record, members.filter(({ id }) => !this.#driver.roster.isTrusted(id)));
+  }
+
+  #origin(
+    { requestId, user }: { readonly requestId?: string; readonly user?: string },
+  ): Pick<Start, "id" | "by" | "startedAt"> {
+    const { ids, clock } = this.#ground.node.ports;
+    const by = { principal: this.#operator.principal, user: user ?? null };
+    return { id: requestId ?? ids.next(), by, startedAt: Math.floor(clock.wallTime()) };
+  }
+
+  /** The rollout that an earlier attempt of this request started. */
+  #repeated(
+    record: AppRecord | undefined,
+    { op, requestId }: { readonly op: string; readonly requestId?: string },
+  ): RolloutView | undefined {
+    const rollout = record?.rollouts.find(({ id, kind }) => id === requestId && kind === op);
+    return record && rollout && rolloutView(record, rollout, this.#operator.seesOutput);
+  }
+
+  async #start(before: AppRecord, after: AppRecord): Promise<RolloutView> {
+    await this.#driver.write(before, after);
+    const written = { ...after, version: before.version + 1 };
+    return rolloutView(written, rolloutOf(after) as Rollout, this.#operator.seesOutput);
+  }
+}
+
+async function parse(given: JsonObject): Promise<Application> {
+  try {
+    const application = readApplication(given);
+    await checkSchedules(application);
+    return application;
+  } catch (cause) {
+    throw new ClusterError("BAD_REQUEST", messageOf(cause), { cause });
+  }
+}
+
+function isDeployed({ rollouts: [latest] }: AppRecord): boolean {
+  return latest?.kind !== "undeploy" || latest.step !== "done";
+}
+
+function find(apps: Records, name: string): AppRecord {
+  const record = apps.get(name);
+  if (record !== undefined && isDeployed(record)) return record;
+  const names = [...apps.values()].filter(isDeployed).map(({ name }) => name);
+  const reason = `No application "${name}" is deployed${suggestion(name, names)}`;
+  throw new ClusterError("APP_NOT_FOUND", reason);
+}
+
+function checkSpace(apps: Records, application: Application): void {
+  const others = [...apps.values()].filter((record) => record.name !== application.name);
+  if (others.filter(isDeployed).length >= APPS) {
+    throw new ClusterError("NO_SPACE", `A cluster has at most ${APPS} applications: undeploy one`);
+  }
+  if (utf8Bytes(JSON.stringify([...apps.values(), application])) <= TABLE_BYTES) return;
+  const reason = `The application files of all kept releases would exceed ${TABLE_BYTES} bytes`;
+  throw new ClusterError("NO_SPACE", `${reason}: undeploy an application`);
+}
+
+/** A member that the cluster has forgotten can still be named by its approval. */
+function withoutApproved(record: AppRecord, nodes: readonly string[]): AppRecord {
+  const unknown = nodes.find((node) =>
+    !record.approved.some(({ id, name }) => node === id || node === name)
+  );
+  if (unknown !== undefined) {
+    throw new ClusterError("UNKNOWN_MEMBER", `${unknown} is not approved for ${record.name}`);
+  }
+  const isKept = ({ id, name }: AppRecord["approved"][number]) =>
+    !nodes.includes(id) && !nodes.includes(name);
+  return { ...record, approved: record.approved.filter(isKept) };
+}

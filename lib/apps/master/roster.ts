@@ -1,0 +1,158 @@
+import { type Clock, isJsonObject, isLive, type Millis, type NodeId } from "../../core/mod.ts";
+import {
+  array,
+  boolean,
+  expect,
+  integer,
+  nullable,
+  object,
+  type Shape,
+  string,
+} from "../../core/shapes/mod.ts";
+import { isObserver, type Member } from "../../membership/swim/mod.ts";
+import type { AppDependencies } from "../ground.ts";
+import {
+  APPS,
+  FAILURE_CHARACTERS,
+  KEPT_INSTALLS,
+  LINE_CHARACTERS,
+  OUTPUT_LINES,
+  SILENT_MS,
+  SYNC_WAIT_MS,
+  TAGS_CHARACTERS,
+} from "../limits.ts";
+import type { AppReport } from "../rollout/mod.ts";
+import { DEPLOYS_TAG, SYNC_SERVICE, type SyncRequest } from "../sync.ts";
+
+/** A member that accepts deploys. */
+export interface Host {
+  readonly id: NodeId;
+  readonly name: string;
+  readonly address: string;
+  readonly tags: Readonly<Record<string, string>>;
+  /** Whether it may vote. */
+  readonly isTrusted: boolean;
+  /** Whether it is up and reports. */
+  readonly isPresent: boolean;
+  /** Whether it stopped gracefully. It then counts toward no majority. */
+  readonly hasLeft: boolean;
+  /** The time since its last report, or since this master first saw it. */
+  readonly silentMs: Millis;
+  /** Identifies its process; `undefined` until it has reported to this master. */
+  readonly boot: string | undefined;
+  readonly reports: readonly AppReport[];
+}
+
+function text(characters: number): Shape<string> {
+  return expect(
+    "a short string",
+    (value) => typeof value === "string" && value.length <= characters,
+  );
+}
+
+const tags = expect(
+  "tags",
+  (value) =>
+    isJsonObject(value) && Object.values(value).every((each) => typeof each === "string") &&
+    JSON.stringify(value).length <= TAGS_CHARACTERS,
+);
+
+const syncRequest = object({
+  boot: text(64),
+  sequence: integer(0),
+  tags,
+  stamp: nullable(string),
+  waitMs: integer(0, SYNC_WAIT_MS),
+  reports: array(
+    object({
+      app: text(64),
+      release: nullable(integer(1)),
+      isCurrent: boolean,
+      installed: array(text(64), KEPT_INSTALLS),
+    }, {
+      outcome: object({ key: text(128) }, {
+        error: text(FAILURE_CHARACTERS),
+        output: array(text(LINE_CHARACTERS), OUTPUT_LINES),
+      }),
+      problem: text(LINE_CHARACTERS),
+    }),
+    // A member that was away may still have applications that others have replaced.
+    2 * APPS,
+  ),
+});
+
+/** The members that accept deploys, from gossip and from their reports to this master. */
+export class Roster {
+  readonly #clock: Clock;
+  readonly #below: Pick<AppDependencies, "membership" | "consensus">;
+  readonly #heard = new Map<NodeId, { at: Millis; request?: Omit<SyncRequest, "stamp"> }>();
+
+  constructor(clock: Clock, below: Pick<AppDependencies, "membership" | "consensus">) {
+    this.#clock = clock;
+    this.#below = below;
+  }
+
+  /** Validates and records a report. */
+  hear(from: NodeId, body: unknown): SyncRequest {
+    syncRequest(body, SYNC_SERVICE);
+    const { stamp: _stamp, ...request } = body as SyncRequest;
+    const last = this.#heard.get(from)?.request;
+    if (last?.boot !== request.boot || last.sequence < request.sequence) {
+      this.#heard.set(from, { at: this.#clock.now(), request });
+    }
+    return body as SyncRequest;
+  }
+
+  /** Whether a member may vote. In a secured cluster its token decides, whatever its tags say. */
+  isTrusted(id: NodeId): boolean {
+    const { membership, consensus } = this.#below;
+    const described = this.#heard.get(id)?.request ?? membership.record(id);
+    return described !== undefined && !isObserver(described) && consensus.electorate.mayVote(id);
+  }
+
+  /** One member, if it accepts deploys. */
+  host(id: NodeId): Host | undefined {
+    const member = this.#below.membership.member(id);
+    return member && this.#hostOf(member);
+  }
+
+  /** All members that accept deploys, by name. */
+  hosts(): Host[] {
+    const members = this.#below.membership.members();
+    const names = new Set(members.filter(({ state }) => isLive(state)).map(({ name }) => name));
+    // A machine that was set up again has a new id, and its old one never returns.
+    return members.filter(({ state, name }) => isLive(state) || !names.has(name))
+      .flatMap((member) => this.#hostOf(member) ?? [])
+      .sort((a, b) => a.name < b.name ? -1 : 1);
+  }
+
+  /** Forgets the members that the cluster has forgotten. */
+  prune(): void {
+    for (const id of this.#heard.keys()) {
+      if (this.#below.membership.record(id) === undefined) this.#heard.delete(id);
+    }
+  }
+
+  #hostOf({ id, name, address, tags, state, since, removed }: Member): Host | undefined {
+    const now = this.#clock.now();
+    const isTagged = DEPLOYS_TAG in tags;
+    if (isTagged && !this.#heard.has(id)) this.#heard.set(id, { at: now });
+    const { at, request } = this.#heard.get(id) ?? {};
+    if (at === undefined || removed) return undefined;
+    const silentMs = now - at;
+    if (!isTagged && silentMs >= SILENT_MS) return undefined;
+    const isUp = isLive(state) || (state === "dead" && request !== undefined && at > since);
+    return {
+      id,
+      name,
+      address,
+      tags: request?.tags ?? tags,
+      isTrusted: this.isTrusted(id),
+      isPresent: isUp && silentMs < SILENT_MS,
+      hasLeft: state === "left",
+      silentMs,
+      boot: request?.boot,
+      reports: request?.reports ?? [],
+    };
+  }
+}

@@ -1,0 +1,29 @@
+/**
+ * Deploys: one command puts an application on every member that accepts it.
+ *
+ *     operator ─ muster.apps ─► any member ─► the master ─ writes ─► the release table
+ *                                               ▲     │
+ *                                       reports │     ▼ assignments
+ *                                         each member's agent ─► files, hooks, programs
+ *
+ * The design is level-triggered: the table says what each member should run, and agents ask for it
+ * and reconcile. Catching up after downtime is therefore the ordinary path.
+ *
+ * | owns                                       | file                         |
+ * |--------------------------------------------|------------------------------|
+ * | the node's part: services and lazy loading | `apps_part.ts`, `ground.ts`  |
+ * | the replicated table and its records       | `app_table.ts`, `records.ts` |
+ * | operators' requests and views              | `protocol/`                  |
+ * | messages between members and the master    | `sync.ts`                    |
+ * | the pure rollout machine                   | `rollout/`                   |
+ * | the master's side                          | `master/`                    |
+ * | a member's side                            | `agent/`                     |
+ * | the application file; files of releases    | `files/`                     |
+ * | who may have which secret                  | `secret_users.ts`            |
+ * | bounds                                     | `limits.ts`                  |
+ *
+ * @module
+ */
+export { APP_TABLE } from "./app_table.ts";
+export { Apps } from "./apps_part.ts";
+export type { AppDependencies } from "./ground.ts";

@@ -1,0 +1,116 @@
+import type { NodeId } from "../core/mod.ts";
+import type { SecretVersions } from "../secrets/mod.ts";
+import type { Application, ReleaseFiles } from "./files/mod.ts";
+import type { Author, Failure, RolloutKind, RolloutMember, RolloutStep } from "./protocol/mod.ts";
+
+/** What a member needs to run a release. */
+export interface ReleaseContents {
+  /** Counts the application's releases, from 1. */
+  readonly number: number;
+  /** Tells releases apart whose numbers repeat, as they do after a restore. */
+  readonly id: string;
+  /** The application file. */
+  readonly application: Application;
+  /** The hash of the manifest. The manifest itself stays out of the log. */
+  readonly files: ReleaseFiles;
+}
+
+/** A row of the release table. */
+export interface Release extends ReleaseContents {
+  /** Who deployed it. */
+  readonly by: Author;
+  /** The message of the deploy. */
+  readonly message: string;
+  /** When it was deployed, in Unix milliseconds. */
+  readonly deployedAt: number;
+  /** Whether it has been live, and so has passed `migrate`. */
+  readonly wasLive: boolean;
+}
+
+/** A release, with the versions of the secrets that it runs with. */
+export interface Target {
+  /** The release's number. */
+  readonly release: number;
+  /** The version of each secret that it names. */
+  readonly secrets: SecretVersions;
+}
+
+/** A rollout, in progress or finished. */
+export interface Rollout {
+  /** Counts the application's rollouts, from 1. */
+  readonly number: number;
+  /** The id of the request that started it. */
+  readonly id: string;
+  /** What started it. */
+  readonly kind: RolloutKind;
+  /** What was live before. */
+  readonly from: Target | null;
+  /** What it switches to. */
+  readonly to: Target | null;
+  /** Its step. */
+  readonly step: RolloutStep;
+  /** Who started it. */
+  readonly by: Author;
+  /** When it started, in Unix milliseconds. */
+  readonly startedAt: number;
+  /** When it ended. */
+  readonly endedAt: number | null;
+  /** Its members, the trusted ones first. */
+  readonly members: readonly RolloutMember[];
+  /** Why it failed. */
+  readonly failure: Failure | null;
+  /** The trusted members that must hold the files before anything else happens. */
+  readonly quorum: number;
+  /** The member to which the files were uploaded. */
+  readonly source?: NodeId;
+  /** The new release, until `quorum` members hold its files and it becomes a row. */
+  readonly pending?: Release | undefined;
+  /** Schedules that it takes over from an operator. A failure must not delete them. */
+  readonly adopted?: readonly string[];
+  /**
+   * The one process that may run `migrate`. It is committed before that process hears of it, and
+   * never changes, so the hook runs at most once.
+   */
+  readonly migration?: { readonly node: NodeId; readonly boot: string };
+  /** Set by a restore or a forced cluster, which may have lost `migration`. */
+  readonly isInterrupted?: true;
+}
+
+/** All that the cluster stores about an application. */
+export interface AppRecord {
+  /** The application's name. */
+  readonly name: string;
+  /** Counts the changes of this record. */
+  readonly version: number;
+  /** The highest release number so far. */
+  readonly lastRelease: number;
+  /** What members run, unless a rollout has switched them. Its release is in `releases`. */
+  readonly live: Target | null;
+  /** Newest first. */
+  readonly releases: readonly Release[];
+  /** Newest first. Only the first can be in progress. */
+  readonly rollouts: readonly Rollout[];
+  /** The members that may not vote, but may run it. */
+  readonly approved: readonly { readonly id: NodeId; readonly name: string }[];
+  /** The versions of secrets whose rollout failed, and is not repeated. */
+  readonly failedSecrets: SecretVersions;
+}
+
+/** The rollout in progress, if any. */
+export function rolloutOf({ rollouts: [latest] }: AppRecord): Rollout | undefined {
+  return latest?.endedAt === null ? latest : undefined;
+}
+
+/** The release of a target, which may still be pending. */
+export function releaseOf(record: AppRecord, target: Target | null): Release | undefined {
+  return [rolloutOf(record)?.pending, ...record.releases]
+    .find((release) => release !== undefined && release.number === target?.release);
+}
+
+/** Whether a member may have an application's files and secrets. */
+export function isAdmitted(
+  { approved }: AppRecord,
+  member: { readonly id: NodeId; readonly isTrusted: boolean },
+): boolean {
+  return member.isTrusted || approved.some(({ id }) => id === member.id);
+}

@@ -1,0 +1,129 @@
+import type { NodeId } from "../../core/mod.ts";
+import type { SecretVersions } from "../../secrets/mod.ts";
+import type { ReleaseFiles } from "../files/mod.ts";
+import type { MemberProgress } from "../protocol/mod.ts";
+import {
+  type AppRecord,
+  type ReleaseContents,
+  releaseOf,
+  type Rollout,
+  rolloutOf,
+  type Target,
+} from "../records.ts";
+
+/** A step of a rollout that members carry out. */
+export type TaskStep = "copy" | "install" | "migrate" | "switch" | "revert";
+
+/** A target, with all that a member needs to run it. */
+export interface Deployment {
+  /** The release. */
+  readonly release: ReleaseContents;
+  /** The versions of its secrets. */
+  readonly secrets: SecretVersions;
+}
+
+/** What a member does once, and reports on. Each step includes those before it, except `migrate`. */
+export interface Task {
+  /** Names the rollout and the step. */
+  readonly key: string;
+  /** The step. */
+  readonly step: TaskStep;
+  /** What it applies to; `null` stops the application. */
+  readonly to: Deployment | null;
+  /** The member that had the files first. */
+  readonly source?: NodeId | undefined;
+}
+
+/** What the master wants of one member for one application. */
+export interface Assignment {
+  /** The application. */
+  readonly app: string;
+  /** What the member should run. While it has no task, it keeps trying to. */
+  readonly run: Deployment | null;
+  /** Its part in the rollout in progress. */
+  readonly task?: Task | undefined;
+  /** The releases whose files it keeps, in addition to the one that it runs. */
+  readonly keep: readonly { readonly number: number; readonly files: ReleaseFiles }[];
+}
+
+/** How a task ended. */
+export interface Outcome {
+  /** The task's key. */
+  readonly key: string;
+  /** Why it failed; absent if it succeeded. */
+  readonly error?: string | undefined;
+  /** The last lines of output of what failed. */
+  readonly output?: readonly string[] | undefined;
+}
+
+/** What a member tells the master about one application. */
+export interface AppReport {
+  /** The application. */
+  readonly app: string;
+  /** The release that it runs. */
+  readonly release: number | null;
+  /** Whether that is what it was told to run. */
+  readonly isCurrent: boolean;
+  /** The ids of the files of the releases that it has installed. */
+  readonly installed: readonly string[];
+  /** The outcome of its current task, once that has ended. */
+  readonly outcome?: Outcome | undefined;
+  /** Why its last attempt to start or catch up failed. */
+  readonly problem?: string | undefined;
+}
+
+/** A member keeps its finished task until the next, so that it starts no catch-up in between. */
+const TASKS: Readonly<Partial<Record<MemberProgress, TaskStep>>> = {
+  copying: "copy",
+  copied: "copy",
+  installing: "install",
+  installed: "install",
+  migrating: "migrate",
+  switching: "switch",
+  switched: "switch",
+  reverting: "revert",
+  reverted: "revert",
+};
+
+/** The key of the task of a member in that state. */
+export function taskKey({ number, id }: Rollout, state: MemberProgress): string {
+  return `${number}/${id}/${TASKS[state]}`;
+}
+
+/** What a member's process, identified by `boot`, should do for an application. */
+export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Assignment {
+  const rollout = rolloutOf(record);
+  const keep = [...record.releases, ...rollout?.pending === undefined ? [] : [rollout.pending]]
+    .map(({ number, files }) => ({ number, files }));
+  const idle = { app: record.name, run: deploymentOf(record, record.live), keep };
+  const state = rollout?.members.find(({ id }) => id === node)?.state ?? "away";
+  const step = TASKS[state];
+  if (rollout === undefined || step === undefined) return idle;
+  // A restarted process cannot know whether its predecessor ran the hook.
+  const isForOther = rollout.migration?.boot !== boot || rollout.isInterrupted === true;
+  if (step === "migrate" && isForOther) return idle;
+  const to = step === "revert" ? idle.run : deploymentOf(record, rollout.to);
+  const task = { key: taskKey(rollout, state), step, to, source: rollout.source };
+  return { ...idle, run: step === "switch" ? to : idle.run, task };
+}
+
+/** A string that is equal for equal deployments. */
+export function identityOf(deployment: Deployment | null): string {
+  if (deployment === null) return "";
+  const { release: { number, id }, secrets } = deployment;
+  return `${number}/${id}/${Object.entries(secrets).sort().join()}`;
+}
+
+/** A short string that changes whenever the assignments do. */
+export function stampOf(assignments: readonly Assignment[]): string {
+  return assignments.map(({ app, run, task, keep }) =>
+    [app, identityOf(run), task?.key, keep.map(({ number }) => number)].join(" ")
+  ).join(";");
+}
+
+function deploymentOf(record: AppRecord, target: Target | null): Deployment | null {
+  const release = releaseOf(record, target);
+  if (target === null || release === undefined) return null;
+  const { number, id, application, files } = release;
+  return { release: { number, id, application, files }, secrets: target.secrets };
+}

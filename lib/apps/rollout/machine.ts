@@ -1,0 +1,254 @@
+import { invariant, type Millis, type NodeId } from "../../core/mod.ts";
+import {
+  FAILURE_CHARACTERS,
+  HOOK_MS,
+  KEPT_RELEASES,
+  LINE_CHARACTERS,
+  SILENT_MS,
+  STEP_MS,
+  UNTRUSTED_STEP_MS,
+} from "../limits.ts";
+import type { MemberProgress, RolloutMember, RolloutStep } from "../protocol/mod.ts";
+import { type AppRecord, type Release, releaseOf, type Rollout, rolloutOf } from "../records.ts";
+import { type Outcome, taskKey } from "./assignments.ts";
+
+/** What the master knows of a member. */
+export interface MemberStatus {
+  /** Whether it is up and reports. */
+  readonly isPresent: boolean;
+  /** The time since its last report, or since this master took over. */
+  readonly silentMs: Millis;
+  /** Identifies its process; `undefined` until it has reported to this master. */
+  readonly boot: string | undefined;
+  /** The outcome of its current task. */
+  readonly outcome: Outcome | undefined;
+}
+
+/** What the master observes, apart from the record. None of it needs to survive a failover. */
+export interface Observed {
+  /** Unix milliseconds. */
+  readonly wallTime: number;
+  /** For how long {@linkcode waitOf} has not changed. */
+  readonly waitedMs: Millis;
+  /** The result of {@linkcode declarationOf}; `undefined` until there is one. */
+  readonly declared: { readonly error?: string } | undefined;
+  /** A member's status; `undefined` if it is gone, or no longer approved. */
+  member(id: NodeId): MemberStatus | undefined;
+}
+
+/** The states in which a member works, each with the state that follows its success. */
+const FINISHED: Readonly<Partial<Record<MemberProgress, MemberProgress>>> = {
+  copying: "copied",
+  installing: "installed",
+  migrating: "installed",
+  switching: "switched",
+  reverting: "reverted",
+};
+
+/** Takes the rollout in progress one step further. Returns the same record if it has to wait. */
+export function advance(record: AppRecord, observed: Observed): AppRecord {
+  const before = rolloutOf(record);
+  if (before === undefined) return record;
+  const rollout = collect(record, before, observed);
+  const isWaiting = rollout.members.some((member) => isAwaited(rollout, member));
+  if (isWaiting || rollout.step !== before.step) return replace(record, rollout);
+  const { members, quorum, pending, failure } = rollout;
+  const trusted = members.filter(({ isTrusted }) => isTrusted);
+  const count = (state: MemberProgress) => trusted.filter((each) => each.state === state).length;
+  switch (rollout.step) {
+    case "copy": {
+      if (count("copied") < quorum) {
+        const message = `Only ${count("copied")} of the ${quorum} members that must hold the ` +
+          "files could be reached";
+        return replace(record, fail(rollout, message));
+      }
+      const releases = pending === undefined ? record.releases : [pending, ...record.releases];
+      const installing = moved(members, ["copying", "copied"], "installing");
+      const next = {
+        ...rollout,
+        step: "install",
+        members: installing,
+        pending: undefined,
+      } as const;
+      return replace({ ...record, releases }, next);
+    }
+    case "install":
+      return replace(record, afterInstall(record, rollout, observed));
+    case "migrate":
+      return replace(record, { ...rollout, step: "declare" });
+    case "declare": {
+      const { declared } = observed;
+      if (declared === undefined) return replace(record, rollout);
+      if (declared.error !== undefined) return replace(record, fail(rollout, declared.error));
+      return switchNext(record, { ...rollout, step: "switch" }, observed);
+    }
+    case "switch":
+      return switchNext(record, rollout, observed);
+    default: {
+      invariant(failure !== null, "a rollout reverts only after a failure");
+      if (declarationOf(rollout) === undefined) return end(record, rollout, observed);
+      if (observed.declared === undefined) return replace(record, rollout);
+      const { error } = observed.declared;
+      if (error === undefined || failure.step === "declare") return end(record, rollout, observed);
+      const message = `${failure.message}. While going back: ${error}`;
+      return end(record, { ...rollout, failure: { ...failure, message } }, observed);
+    }
+  }
+}
+
+/** Names what a rollout is waiting for. Its time limits start again whenever that changes. */
+export function waitOf({ number, step, members }: Rollout): string {
+  return `${number} ${step} ${members.find(({ state }) => state === "switching")?.id}`;
+}
+
+/** Whose queues and schedules the master is to declare now: the new release's, or the old one's. */
+export function declarationOf({ kind, step, failure }: Rollout): "to" | "from" | undefined {
+  if (step === "declare") return "to";
+  const hasDeclared = failure?.step === "declare" || failure?.step === "switch";
+  return step === "revert" && kind !== "secrets" && hasDeclared ? "from" : undefined;
+}
+
+/** Members that may not vote prepare at their own pace: only their turn to switch is waited for. */
+function isAwaited({ step }: Rollout, { state, isTrusted }: RolloutMember): boolean {
+  return state in FINISHED && (isTrusted || (step === "switch" && state === "switching"));
+}
+
+/** Records the outcomes of the members' tasks. The first failure of a trusted member reverts. */
+function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollout {
+  const { step, migration, isInterrupted } = rollout;
+  if (isInterrupted && ["copy", "install", "migrate"].includes(step)) {
+    const message = "The cluster was restored or recovered during the rollout";
+    return fail(rollout, `${message}; whether migrate has run is unknown`);
+  }
+  const hookMs = releaseOf(record, rollout.to)?.application.hookTimeoutMs ?? HOOK_MS;
+  let failed: { name: string; message: string; output?: readonly string[] | undefined } | undefined;
+  const members = rollout.members.map((member): RolloutMember => {
+    const { id, name, state, isTrusted } = member;
+    const finished = FINISHED[state];
+    if (finished === undefined) return member;
+    const failure = (why: string, output?: readonly string[]): RolloutMember => {
+      if (isTrusted) failed ??= { name, message: `${FAILURES[step]} on ${name}: ${why}`, output };
+      return { ...member, state: "failed", problem: why.slice(0, LINE_CHARACTERS) };
+    };
+    const status = observed.member(id);
+    if (status?.outcome?.key === taskKey(rollout, state)) {
+      const { error, output } = status.outcome;
+      return error === undefined ? { ...member, state: finished } : failure(error, output);
+    }
+    if (state === "migrating") {
+      // Gossip alone does not count here: it is often wrong, and the hook may be about to finish.
+      const isLost = status === undefined || status.silentMs >= SILENT_MS ||
+        (status.boot ?? migration?.boot) !== migration?.boot;
+      if (isLost) return failure(UNKNOWN_MIGRATION);
+    } else if (status?.isPresent !== true) return { ...member, state: "away" };
+    const limitMs = isTrusted ? STEP_MS + hookMs : UNTRUSTED_STEP_MS;
+    if (!isAwaited(rollout, member) || observed.waitedMs < limitMs) return member;
+    return failure(`it did not finish within ${Math.round(limitMs / 60_000)} minutes`);
+  });
+  if (members.every((member, at) => member === rollout.members[at])) return rollout;
+  const next = { ...rollout, members };
+  if (failed === undefined || step === "revert") return next;
+  return fail(next, failed.message, failed.name, failed.output);
+}
+
+const FAILURES: Readonly<Partial<Record<RolloutStep, string>>> = {
+  copy: "Copying the files failed",
+  install: "install failed",
+  migrate: "migrate failed",
+  switch: "Switching the programs failed",
+};
+
+const UNKNOWN_MIGRATION = "the member restarted or stopped answering, so the outcome is unknown. " +
+  "It is not repeated: check the data before you deploy again";
+
+function afterInstall(record: AppRecord, rollout: Rollout, observed: Observed): Rollout {
+  const ready = rollout.members.filter(({ id, isTrusted, state }) =>
+    isTrusted && state === "installed" && observed.member(id)?.isPresent === true
+  );
+  if (ready.length === 0) return fail(rollout, "No member that has installed the release is up");
+  const hook = releaseOf(record, rollout.to)?.application.migrate;
+  if (rollout.kind !== "deploy" || hook === undefined) return { ...rollout, step: "declare" };
+  for (const { id } of ready) {
+    const boot = observed.member(id)?.boot;
+    if (boot === undefined) continue;
+    const members = withState(rollout.members, id, "migrating");
+    return { ...rollout, step: "migrate", members, migration: { node: id, boot } };
+  }
+  return rollout;
+}
+
+/** Gives the next member its turn, or ends the rollout after the last. */
+function switchNext(record: AppRecord, rollout: Rollout, observed: Observed): AppRecord {
+  const { members, kind } = rollout;
+  const next = members.find(({ state }) => state === "installed" || state === "installing");
+  const isProven = members.some(({ isTrusted, state }) => isTrusted && state === "switched");
+  if (next?.isTrusted !== true && !isProven && kind !== "undeploy") {
+    return replace(record, fail(rollout, "No member was up to switch to the release"));
+  }
+  if (next === undefined) return end(record, rollout, observed);
+  return replace(record, { ...rollout, members: withState(members, next.id, "switching") });
+}
+
+/** Starts to go back. All members do so at once, since the previous release has proven itself. */
+function fail(
+  rollout: Rollout,
+  message: string,
+  member: string | null = null,
+  output: readonly string[] = [],
+): Rollout {
+  const { step } = rollout;
+  const failure = { step, member, message: message.slice(0, FAILURE_CHARACTERS), output };
+  const reverting = moved(rollout.members, ["switching", "switched"], "reverting");
+  const untouched = ["copying", "copied", "installing", "installed", "migrating"] as const;
+  const members = moved(reverting, untouched, "unchanged");
+  return { ...rollout, step: "revert", failure, members, pending: undefined };
+}
+
+function end(record: AppRecord, rollout: Rollout, { wallTime }: Observed): AppRecord {
+  const { kind, to, failure } = rollout;
+  if (failure !== null) {
+    const failedSecrets = kind === "secrets" && to !== null ? to.secrets : record.failedSecrets;
+    // A failed release displaces only the failed one before it.
+    const latest = record.releases.find(({ wasLive }) => !wasLive);
+    const releases = record.releases.filter((release) => release.wasLive || release === latest);
+    const failed = { ...rollout, step: "failed", endedAt: wallTime } as const;
+    return replace({ ...record, releases, failedSecrets }, failed);
+  }
+  const done = { ...rollout, step: "done", endedAt: wallTime } as const;
+  if (to === null) {
+    return replace({ ...record, live: null, releases: [], approved: [], failedSecrets: {} }, done);
+  }
+  const releases = kind === "deploy" ? keptAfter(record.releases, rollout) : record.releases;
+  return replace({ ...record, live: to, releases }, done);
+}
+
+/** The newest releases that have been live. The one just replaced stays, even if it is old. */
+function keptAfter(releases: readonly Release[], { from, to }: Rollout): Release[] {
+  const proven = releases
+    .map((release) => release.number === to?.release ? { ...release, wasLive: true } : release)
+    .filter(({ wasLive }) => wasLive);
+  const dropped = proven.filter(({ number }) => number !== from?.release)
+    .slice(from === null ? KEPT_RELEASES : KEPT_RELEASES - 1);
+  return proven.filter((release) => !dropped.includes(release));
+}
+
+function replace(record: AppRecord, rollout: Rollout): AppRecord {
+  const [latest, ...earlier] = record.rollouts;
+  return rollout === latest ? record : { ...record, rollouts: [rollout, ...earlier] };
+}
+
+function moved(
+  members: readonly RolloutMember[],
+  from: readonly MemberProgress[],
+  state: MemberProgress,
+): RolloutMember[] {
+  return members.map((member) => from.includes(member.state) ? { ...member, state } : member);
+}
+
+function withState(
+  members: readonly RolloutMember[],
+  id: NodeId,
+  state: MemberProgress,
+): RolloutMember[] {
+  return members.map((member) => member.id === id ? { ...member, state } : member);
+}

@@ -1,0 +1,14 @@
+/**
+ * The rollout, as pure functions of an application's record.
+ *
+ *     copy ─► install ─► migrate ─► declare ─► switch, one member at a time ─► done
+ *       └────────┴──────────┴──────────┴─────────┴─► revert ─► failed
+ *
+ * The record says what each member should do (`assignments.ts`), and members report what they have
+ * done. `advance` (`machine.ts`) turns the reports into the next record, which the master commits
+ * before any member hears of it. A new master therefore needs only the record and fresh reports.
+ *
+ * @module
+ */
+export * from "./assignments.ts";
+export * from "./machine.ts";

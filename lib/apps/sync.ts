@@ -1,0 +1,37 @@
+import { type Millis, type NodeId, RESERVED_TAG_PREFIX } from "../core/mod.ts";
+import type { AppReport, Assignment } from "./rollout/mod.ts";
+
+/** The master's service for members that accept deploys: it takes a {@linkcode SyncRequest}. */
+export const SYNC_SERVICE = "muster.apps-sync";
+/** The master's service for operators' requests: it takes `{request, principal}`. */
+export const MASTER_SERVICE = "muster.apps-master";
+/** The master's service that says whether a member may have files: it takes `{node, app}`. */
+export const ACCESS_SERVICE = "muster.apps-access";
+/** The tag of members that accept deploys, by which a rollout knows of those that are down. */
+export const DEPLOYS_TAG: string = `${RESERVED_TAG_PREFIX}deploys`;
+
+/** A member's report. It sends one whenever something has changed, or the last was answered. */
+export interface SyncRequest {
+  /** Identifies its process. */
+  readonly boot: string;
+  /** Counts that process's reports, which may overtake each other. */
+  readonly sequence: number;
+  /** Its tags, which unlike those in gossip no other member can forge. */
+  readonly tags: Readonly<Record<string, string>>;
+  /** The stamp of the assignments that it has; `null` before the first. */
+  readonly stamp: string | null;
+  /** How long the answer may wait. */
+  readonly waitMs: Millis;
+  /** Its applications. */
+  readonly reports: readonly AppReport[];
+}
+
+/** The master's answer, which waits for a while if the member's stamp is current. */
+export interface SyncReply {
+  /** The stamp of the member's assignments. */
+  readonly stamp: string;
+  /** All its assignments, unless it has them. It removes any other application. */
+  readonly assignments?: readonly Assignment[] | undefined;
+  /** The members to fetch files from. */
+  readonly sources: readonly NodeId[];
+}
