@@ -34,6 +34,7 @@ export async function startSecuredNode(
   { more = [], tables = [], startEngine }: FurtherParts = {},
 ): Promise<Node> {
   const { prepareSecurity, Security, SECURITY_TABLE } = await import("../security/mod.ts");
+  const { Secrets, SECRETS_TABLE } = await import("../secrets/mod.ts");
   const { secured, founded, founding, ...wish } = start;
   const isNew = ports.store === undefined || !isSecured(ports.store);
   const prepare = async () => {
@@ -51,9 +52,14 @@ export async function startSecuredNode(
   });
   if (isNew && identity.founding !== undefined) founding?.();
   const begin = { founded, isForced: options.forceNewCluster };
+  let security: InstanceType<typeof Security>;
   return await startNode(world, { ...options, certified: identity }, listener, signal, {
-    more: [(below, node) => new Security(node, identity, below, begin), ...more],
-    tables: [SECURITY_TABLE, ...tables],
+    more: [
+      (below, node) => security = new Security(node, identity, below, begin),
+      (below, node) => new Secrets(node, security.voterKeys, below),
+      ...more,
+    ],
+    tables: [SECURITY_TABLE, SECRETS_TABLE, ...tables],
     startEngine,
   });
 }

@@ -1,6 +1,25 @@
 /**
- * Secrets of deployed applications.
+ * Write-only secrets of deployed applications. Only secured nodes load this.
+ *
+ *     admin ─ set ─► any voter ─► the master encrypts ─► the table: ciphertext, on every replica
+ *     member ─ values ─► a holder of the key ─ `SecretUsers.mayHave`? ─► decrypts ─► a program
+ *
+ * The key is a seal key (`security/voter_keys.ts`): members that may vote keep it in their data
+ * directories, outside the replicated state. A new key and all rows under it are committed in one
+ * command, so a crash at any point leaves a table that a majority can decrypt.
+ *
+ * | owns                                       | file                |
+ * |--------------------------------------------|---------------------|
+ * | the interface to deploys                   | `app_secrets.ts`    |
+ * | the part: services, and handing out values | `secrets.ts`        |
+ * | the master's writes, and key rotation      | `secrets_writer.ts` |
+ * | the replicated table                       | `secrets_table.ts`  |
+ * | requests, replies and their validation     | `requests.ts`       |
  *
  * @module
  */
 export type * from "./app_secrets.ts";
+export { SECRET_BYTES, SECRET_REQUEST_MS } from "./limits.ts";
+export { checkSecretName, SECRETS_SERVICE, type SecretsSet, type SecretView } from "./requests.ts";
+export * from "./secrets.ts";
+export { SECRETS_TABLE } from "./secrets_table.ts";

@@ -6,8 +6,15 @@ import type { AuthorityRecord } from "./rules/mod.ts";
 const SEAL_DIGITS = 16;
 
 /**
- * The seal keys, which decrypt the CA private keys that every replica stores. Only voters have
- * them, and share them with each other. If all copies are lost, the cluster needs a new CA.
+ * The replicated record of a seal key: its id, and a ciphertext bound to `pin` that only the right
+ * key decrypts.
+ */
+export type SealRecord = Pick<AuthorityRecord, "pin" | "seal" | "sealedKey">;
+
+/**
+ * The seal keys, which decrypt the CA private keys and the secrets that every replica stores. Only
+ * voters have them, and share them with each other. If all copies of a CA's are lost, the cluster
+ * needs a new CA.
  */
 export class AuthorityKeys {
   readonly #cryptography: Cryptography;
@@ -26,19 +33,28 @@ export class AuthorityKeys {
   }
 
   /** Encrypts a new CA's private key with a new seal key, which it keeps. */
-  seal(authority: Authority): AuthorityRecord {
-    const sealKey = this.#cryptography.randomHex(32);
-    const [facts] = this.#cryptography.factsOf([authority.certificate]);
-    const pin = facts?.key as string;
-    const seal = this.#nameOf(sealKey);
-    this.#sealKeys.set(seal, sealKey);
-    const { certificate, privateKey } = authority;
-    return { pin, certificate, seal, sealedKey: this.#cryptography.seal(sealKey, privateKey, pin) };
+  seal({ certificate, privateKey }: Authority): AuthorityRecord {
+    const [facts] = this.#cryptography.factsOf([certificate]);
+    const { pin, seal, sealedKey } = this.create(privateKey, facts?.key as string);
+    return { pin, certificate, seal, sealedKey };
   }
 
-  /** Whether this node can sign with that CA. */
-  has({ seal }: AuthorityRecord): boolean {
+  /** Creates and keeps a seal key, whose record holds `text`. */
+  create(text: string, pin: string): SealRecord {
+    const sealKey = this.#cryptography.randomHex(32);
+    const seal = this.#nameOf(sealKey);
+    this.#sealKeys.set(seal, sealKey);
+    return { pin, seal, sealedKey: this.#cryptography.seal(sealKey, text, pin) };
+  }
+
+  /** Whether this node has that seal key. */
+  has({ seal }: SealRecord): boolean {
     return this.#sealKeys.has(seal);
+  }
+
+  /** Drops a seal key by its id, and returns whether this node had it. */
+  forget(seal: string): boolean {
+    return this.#sealKeys.delete(seal);
   }
 
   /** Decrypts a CA for signing; `undefined` without its seal key. */
@@ -49,13 +65,13 @@ export class AuthorityKeys {
     return privateKey === undefined ? undefined : { certificate, privateKey };
   }
 
-  /** A CA's seal key, for another voter. */
-  keyOf({ seal }: AuthorityRecord): string | undefined {
+  /** A seal key, if this node has it. */
+  keyOf({ seal }: SealRecord): string | undefined {
     return this.#sealKeys.get(seal);
   }
 
-  /** Keeps a seal key if it decrypts that CA, and returns whether it does. */
-  take(sealKey: string, { pin, sealedKey, seal }: AuthorityRecord): boolean {
+  /** Keeps a seal key if it decrypts that record, and returns whether it does. */
+  take(sealKey: string, { pin, sealedKey, seal }: SealRecord): boolean {
     const isSound = /^[0-9a-f]{64}$/.test(sealKey) && this.#nameOf(sealKey) === seal &&
       this.#cryptography.open(sealKey, sealedKey, pin) !== undefined;
     if (isSound) this.#sealKeys.set(seal, sealKey);

@@ -10,6 +10,7 @@ import {
 import { type AgreedTable, INTERRUPTED_ROTATION_GATE, type MasterLog } from "../state/mod.ts";
 import type { AdmissionCalls } from "./admission_calls.ts";
 import { newClusterAuthority } from "./certificates.ts";
+import { offerKey } from "./key_sharing.ts";
 import { newAdminToken } from "./token_desk.ts";
 import type { PolicyKeeper } from "./policy_keeper.ts";
 import {
@@ -103,12 +104,8 @@ export class AuthorityRotation {
     const sealed = keys.seal(next);
     const record = isStolen ? sealed : await this.#withBridge(table, sealed, next.certificate, now);
     const key = keys.keyOf(record) as string;
-    const others = this.#members.otherVoters();
-    const offer = { op: "take-seal", keys: [key], authority: record as unknown as JsonObject };
-    const taken = await Promise.all(others.map(async (node) => {
-      return await this.#calls.member(node, offer) === undefined ? [] : [node];
-    }));
-    const lacking = new Set(this.#members.voters()).difference(new Set(taken.flat()));
+    const taken = await offerKey(this.#calls, this.#members.otherVoters(), key, record);
+    const lacking = new Set(this.#members.voters()).difference(new Set(taken));
     // Every majority must include a voter that can sign. This node, the leader, has the key.
     if (2 * (lacking.size - 1) > this.#members.voters().length) {
       throw new ClusterError("NO_QUORUM", "No majority of the voters has accepted the new key");

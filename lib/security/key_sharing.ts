@@ -1,16 +1,31 @@
 import { type Clock, type NodeId, sleep } from "../core/mod.ts";
 import type { AgreedTable } from "../state/mod.ts";
+import type { SealRecord } from "./authority_keys.ts";
 import type { AdmissionCalls } from "./admission_calls.ts";
-import { type AuthorityRecord, SEAL_LOOK_MS, SEAL_RETRY_MS } from "./rules/mod.ts";
+import { SEAL_LOOK_MS, SEAL_RETRY_MS } from "./rules/mod.ts";
 import type { SecuredIdentity } from "./secured_identity.ts";
 import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
 
+/** Sends a new seal key to other voters, and returns those that have stored it. */
+export async function offerKey(
+  calls: AdmissionCalls,
+  others: readonly NodeId[],
+  key: string,
+  record: SealRecord,
+): Promise<NodeId[]> {
+  const offer = { op: "take-seal", keys: [key], authority: { ...record } };
+  const replies = await Promise.all(others.map((node) => calls.member(node, offer)));
+  return others.filter((_, at) => replies[at] !== undefined);
+}
+
 /**
- * Makes sure that every voter can sign: it fetches missing seal keys from other voters, and hands
- * over its own before it leaves.
+ * Makes sure that every voter has the seal keys in use: it fetches missing ones from other voters,
+ * and hands over its own before it leaves.
  */
 export class KeySharing {
+  /** The keys in use besides those of the CAs. */
+  further: () => readonly SealRecord[] = () => [];
   readonly #clock: Clock;
   readonly #identity: SecuredIdentity;
   readonly #table: AgreedTable<SecurityTable, SecurityCommand>;
@@ -32,15 +47,16 @@ export class KeySharing {
     this.#others = others;
   }
 
-  /** This node's seal keys for the current CAs. Only for other voters. */
+  /** This node's seal keys that are in use. Only for other voters. */
   get own(): string[] {
-    return this.#table.copy.authorities.map((authority) => this.#identity.keys.keyOf(authority))
+    return this.#inUse().map((record) => this.#identity.keys.keyOf(record))
       .filter((key) => key !== undefined);
   }
 
   /** Whether this node can sign with every current CA. */
   get isComplete(): boolean {
-    return this.#table.copy.authorities.length > 0 && this.#missing().length === 0;
+    const { authorities } = this.#table.copy;
+    return authorities.length > 0 && authorities.every((each) => this.#identity.keys.has(each));
   }
 
   /** Keeps fetching missing keys. */
@@ -54,8 +70,8 @@ export class KeySharing {
     }
   }
 
-  /** Keeps the offered keys that decrypt a CA. `coming` is a CA that is not announced yet. */
-  take(offered: unknown, coming?: AuthorityRecord): void {
+  /** Keeps the offered keys that are in use, or the one of `coming`, which is not committed yet. */
+  take(offered: unknown, coming?: SealRecord): void {
     const authorities = coming === undefined ? this.#missing() : [coming];
     for (const key of Array.isArray(offered) ? offered : []) {
       const isTaken = typeof key === "string" &&
@@ -72,7 +88,11 @@ export class KeySharing {
     await Promise.all(given);
   }
 
-  #missing(): readonly AuthorityRecord[] {
-    return this.#table.copy.authorities.filter((each) => !this.#identity.keys.has(each));
+  #inUse(): readonly SealRecord[] {
+    return [...this.#table.copy.authorities, ...this.further()];
+  }
+
+  #missing(): readonly SealRecord[] {
+    return this.#inUse().filter((each) => !this.#identity.keys.has(each));
   }
 }

@@ -21,6 +21,7 @@
  * | managing tokens and roles                 | `token_desk.ts`                             |
  * | the replicated table                      | `security_table.ts`, `security_commands.ts` |
  * | seal keys, and sharing them among voters  | `authority_keys.ts`, `key_sharing.ts`       |
+ * | seal keys for other parts                 | `voter_keys.ts`                             |
  * | distributing trusted CAs and removals     | `policy_keeper.ts`, `admission_calls.ts`    |
  * | CA rotation                               | `authority_rotation.ts`                     |
  * | certificate renewal, also after downtime  | `renewal.ts`, `returning_member.ts`         |
@@ -57,3 +58,4 @@ export * from "./secured_identity.ts";
 export * from "./security.ts";
 export type * from "./security_commands.ts";
 export * from "./security_table.ts";
+export type * from "./voter_keys.ts";

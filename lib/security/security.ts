@@ -41,6 +41,7 @@ import {
 import { WrongTokens } from "./wrong_tokens.ts";
 import { gateActions, type SecurityCommand } from "./security_commands.ts";
 import { SECURITY_TABLE, type SecurityTable } from "./security_table.ts";
+import { VoterKeys } from "./voter_keys.ts";
 import { TokenBook } from "./token_book.ts";
 import { isSecurityOperation, TokenDesk } from "./token_desk.ts";
 
@@ -94,6 +95,8 @@ export class Security implements Part {
       serve: (body, { from }) => this.#operate(body as JsonObject, from),
     },
   };
+  /** Seal keys for other parts. */
+  readonly voterKeys: VoterKeys;
   readonly #context: NodeContext;
   readonly #identity: SecuredIdentity;
   readonly #below: SecurityParts;
@@ -163,6 +166,11 @@ export class Security implements Part {
       otherVoters: () => this.#otherVoters(),
       voters: () => consensus.view.voters,
     };
+    const present = () => idsOf(({ state }) => state !== "left");
+    this.voterKeys = new VoterKeys(identity, table, calls, this.#keys, {
+      ...this.#members,
+      present,
+    });
     const asked = [calls, this.#policy, this.#members] as const;
     this.#rotation = new AuthorityRotation(clock, identity, table, ...asked, this.#below.state.log);
     const programs = new ProgramTokens(identity, () => this.#programLeaseFault());
@@ -417,7 +425,8 @@ export class Security implements Part {
         const overMs = isInteger(body["overMs"]) ? body["overMs"] : 0;
         const cluster = this.#below.membership.cluster as ClusterId;
         const isStolen = body["isStolen"] === true;
-        return await this.#rotation.begin(cluster, overMs, isStolen) as Json;
+        const begun = await this.#rotation.begin(cluster, overMs, isStolen);
+        return { ...begun, ...isStolen && this.voterKeys.exposed() } as Json;
       }
       case "remove": {
         const node = body["node"] as NodeId;

@@ -19,7 +19,7 @@ export function hideFromPrograms(variable: string): void {
 export function environmentOf(
   { cwd, env, secrets }: Omit<ProgramStart, "command">,
 ): { cwd?: string; env: Record<string, string> } {
-  const variables = { ...withoutSecrets, ...env, ...secrets };
+  const variables = { ...withoutSecrets, ...secrets, ...env };
   if (cwd === undefined) return { env: variables };
   if (Deno.build.os === "windows") return { cwd, env: variables };
   const PWD = cwd.startsWith("/") ? cwd : pathFrom(Deno.cwd(), cwd);

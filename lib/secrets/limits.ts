@@ -1,0 +1,26 @@
+/** Characters of a secret's name: far more than any variable needs. */
+export const SECRET_NAME_CHARACTERS = 128;
+/** Bytes of a value: room for a certificate chain, and half of what Linux allows a variable. */
+export const SECRET_BYTES = 65_536;
+/** Secrets per cluster: their names must fit the first line of a backup. */
+export const SECRETS = 1_024;
+/** Bytes of all encrypted versions as JSON: one command re-encrypts them, and etcd has one key. */
+export const SECRETS_BYTES = 786_432;
+/** Ids of replaced keys that are remembered, for a voter that missed that many rotations. */
+export const RETIRED_KEYS = 16;
+/** Milliseconds that an unused version is kept: a rollout that is starting may yet name it. */
+export const REPLACED_KEPT_MS = 60_000;
+/** Milliseconds between checks for a new CA and for unused versions: they cost nothing. */
+export const UPKEEP_MS = 1_000;
+/** Milliseconds that a write waits for the key: a new master fetches it in about a second. */
+export const KEY_WAIT_MS = 4_000;
+/** Milliseconds between checks for that. */
+export const KEY_LOOK_MS = 100;
+/** Milliseconds that a holder of the key may take to answer, before the next one is asked. */
+export const HOLDER_TIMEOUT_MS = 2_000;
+/** Milliseconds of a long poll for a rollout's result. */
+export const ROLL_POLL_MS = 5_000;
+/** Milliseconds for a request to the master: a long poll or a new key, and an election. */
+export const SECRET_REQUEST_MS = 15_000;
+/** Writes queued on the master: they are made by hand, and each may hold a frame. */
+export const WRITES_WAITING = 32;

@@ -1,0 +1,251 @@
+import { ADMIN_NEEDS, ClusterError, type Json, type NodeId, Signal, sleep } from "../core/mod.ts";
+import type { Leadership } from "../consensus/mod.ts";
+import type { NodeContext, Part, SystemServices } from "../part/mod.ts";
+import type { MemberCalls } from "../rpc/mod.ts";
+import type { VoterKeys } from "../security/mod.ts";
+import type { AgreedTable, SharedState } from "../state/mod.ts";
+import type { AppSecrets, SecretUsers, SecretValues, SecretVersions } from "./app_secrets.ts";
+import { HOLDER_TIMEOUT_MS, ROLL_POLL_MS, SECRET_REQUEST_MS, UPKEEP_MS } from "./limits.ts";
+import {
+  checked,
+  SECRET_VALUES_SERVICE,
+  SECRETS_MASTER_SERVICE,
+  SECRETS_REQUEST,
+  SECRETS_SERVICE,
+  type SecretsRequest,
+  type SecretView,
+  VALUES_REQUEST,
+} from "./requests.ts";
+import { idOf, SECRETS_TABLE, type SecretsTable, type SecretsWrite } from "./secrets_table.ts";
+import { SecretsWriter, versionIn } from "./secrets_writer.ts";
+
+/** The parts that secrets depend on. */
+export interface SecretsParts {
+  /** Leader election and replication. */
+  readonly consensus: Leadership;
+  /** The shared state. */
+  readonly state: SharedState;
+  /** Calls to specific members. */
+  readonly rpc: { readonly client: MemberCalls };
+}
+
+/** The part of a secured member that stores secrets and hands them to the members that need them. */
+export class Secrets implements Part, AppSecrets {
+  /** The part's name. */
+  readonly name = "secrets";
+  /** See {@linkcode AppSecrets.users}. */
+  users: SecretUsers | undefined;
+  /** See {@linkcode AppSecrets.onChange}. */
+  readonly onChange: Signal<[app: string]> = new Signal();
+  /** Only the last returns values, and no client can call it. */
+  readonly services: SystemServices = {
+    [SECRETS_SERVICE]: {
+      from: "anyone",
+      needs: () => ADMIN_NEEDS,
+      serve: (body, { from, signal }) => this.#relay(body, from, signal),
+    },
+    [SECRETS_MASTER_SERVICE]: {
+      from: "voter",
+      serve: (body, { from, signal }) => this.#serve(body, String(from), signal) as Promise<Json>,
+    },
+    [SECRET_VALUES_SERVICE]: {
+      from: "member",
+      serve: (body, { from = this.#node.id }) => {
+        const { app, versions } = checked(VALUES_REQUEST, body);
+        return this.#decryptFor(from, app, versions);
+      },
+    },
+  };
+  readonly #node: NodeContext;
+  readonly #keys: VoterKeys;
+  readonly #below: SecretsParts;
+  readonly #table: AgreedTable<SecretsTable, SecretsWrite>;
+  readonly #writer: SecretsWriter;
+  readonly #over = new AbortController();
+  /** The copy that `onChange` last reported on. */
+  #seen: SecretsTable;
+
+  /** Does nothing before the node is a member. */
+  constructor(node: NodeContext, keys: VoterKeys, below: SecretsParts) {
+    const table = below.state.table<SecretsTable, SecretsWrite>(SECRETS_TABLE);
+    this.#node = node;
+    this.#keys = keys;
+    this.#below = below;
+    this.#table = table;
+    this.#seen = table.copy.clone();
+    const inUse = (app: string) => this.users?.inUse(app);
+    this.#writer = new SecretsWriter(node.ports.clock, table, keys, inUse, this.#over.signal);
+    keys.keepShared(() => table.copy.key === undefined ? [] : [table.copy.key]);
+    keys.exposed = () => table.copy.names();
+    below.consensus.onApplied.subscribe(() => this.#follow());
+  }
+
+  /** Starts the background task. */
+  joined(): void {
+    void this.#run(this.#over.signal);
+  }
+
+  /** Stops it. */
+  stop(): void {
+    this.#over.abort();
+  }
+
+  /** See {@linkcode AppSecrets.latest}. */
+  latest(app: string, names: readonly string[]): SecretVersions {
+    const rows = this.#table.copy.latest(app).filter(({ name }) => names.includes(name));
+    return Object.fromEntries(rows.map(({ name, version }) => [name, version]));
+  }
+
+  /** See {@linkcode AppSecrets.missing}. */
+  async missing(app: string, names: readonly string[]): Promise<string[]> {
+    await this.#table.read();
+    const latest = this.latest(app, names);
+    return names.filter((name) => !Object.hasOwn(latest, name));
+  }
+
+  /** See {@linkcode AppSecrets.values}. */
+  async values(app: string, versions: SecretVersions, signal?: AbortSignal): Promise<SecretValues> {
+    if (Object.keys(versions).length === 0) return {};
+    const { consensus: { leader, view }, rpc } = this.#below;
+    const { id } = this.#node;
+    const body = { app, versions };
+    const request = { service: SECRET_VALUES_SERVICE, body, timeoutMs: HOLDER_TIMEOUT_MS, signal };
+    let refusal: ClusterError | undefined;
+    for (const holder of new Set([id, leader ?? id, ...view.voters, ...this.#keys.others])) {
+      try {
+        return holder === id
+          ? this.#decryptFor(id, app, versions)
+          : await rpc.client.call(holder, request) as SecretValues;
+      } catch (thrown) {
+        const error = ClusterError.from(thrown);
+        const isRefusal = error.code === "FORBIDDEN" || error.code === "BAD_REQUEST";
+        // Only the master's copy is sure to be current.
+        if (signal?.aborted === true || (isRefusal && holder === leader)) throw error;
+        if (isRefusal) refusal = error;
+      }
+    }
+    throw refusal ??
+      new ClusterError("UNAVAILABLE", "No member that holds the secrets' key is reachable");
+  }
+
+  #decryptFor(node: NodeId, app: string, versions: SecretVersions): SecretValues {
+    const { key, rows } = this.#table.copy;
+    const isDoubtful = this.#keys.isCompromised && node !== this.#node.id;
+    if (key === undefined || !this.#keys.has(key) || isDoubtful) {
+      throw new ClusterError("UNAVAILABLE", "This member cannot hand out secrets now");
+    }
+    return Object.fromEntries(
+      Object.entries(versions).map(([name, version]) => {
+        if (this.users?.mayHave(node, app, name) !== true) {
+          const reason = `No program of ${app} that uses ${name} is placed on this member`;
+          throw new ClusterError("FORBIDDEN", reason);
+        }
+        const id = idOf({ app, name, version });
+        const row = rows.get(id);
+        const value = row && this.#keys.decrypt(key, row.sealed, id);
+        if (value !== undefined) return [name, value];
+        const fault = row === undefined ? "does not exist" : "is corrupt";
+        throw new ClusterError("BAD_REQUEST", `Version ${version} of the secret ${name} ${fault}`);
+      }),
+    );
+  }
+
+  /** Reports new versions, and deletes replaced keys. */
+  #follow(): void {
+    const table = this.#table.copy;
+    if (table.revision === this.#seen.revision) return;
+    const [before, now] = [this.#seen.latest(), table.latest()];
+    this.#seen = table.clone();
+    this.#keys.forget(table.retired);
+    const same = new Set(before.map(idOf)).intersection(new Set(now.map(idOf)));
+    const changed = [...before, ...now].filter((row) => !same.has(idOf(row)));
+    for (const app of new Set(changed.map(({ app }) => app))) this.onChange.emit(app);
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      this.#follow();
+      // A failure is retried in the next round, by whichever node leads then.
+      if (this.#below.consensus.isLeading) await this.#writer.upkeep().catch(() => {});
+      await sleep(this.#node.ports.clock, UPKEEP_MS, signal);
+    }
+  }
+
+  /** Passes on a request whose token this node has checked. Code in this process is trusted. */
+  async #relay(body: Json, from: string | undefined, signal: AbortSignal): Promise<Json> {
+    if (from !== undefined && from !== this.#node.id) throw notAdmin();
+    const { op } = checked(SECRETS_REQUEST, body);
+    const isRepeatable = op === "list" || op === "rolled";
+    const { leaderCalls } = this.#below.state;
+    return await leaderCalls
+      .call(SECRETS_MASTER_SERVICE, body, SECRET_REQUEST_MS, signal, isRepeatable);
+  }
+
+  async #serve(body: Json, from: NodeId, signal: AbortSignal): Promise<object> {
+    await this.#keys.refresh();
+    if (!this.#keys.mayVote(from)) throw notAdmin();
+    const request = checked(SECRETS_REQUEST, body);
+    await this.#checkVersions();
+    switch (request.op) {
+      case "set":
+        return await this.#writer.set(request.app, request.values);
+      case "delete":
+        await this.#writer.delete(request.app, request.name);
+        return { app: request.app, deleted: request.name };
+      case "list":
+        return { secrets: this.#list(await this.#table.read(), request.app) };
+      case "rolled":
+        return await this.#rolled(request, signal);
+    }
+  }
+
+  /** Throws `NOT_READY` while a member that may vote has a version without secrets. */
+  async #checkVersions(): Promise<void> {
+    const { state: { log }, rpc, consensus } = this.#below;
+    if (log !== undefined) return log.checkKnown(SECRETS_TABLE);
+    if (this.#table.copy.revision > 0) return;
+    // With the etcd backend nothing diverges, but an older master would serve no secrets.
+    const request = { service: SECRET_VALUES_SERVICE, body: {}, timeoutMs: HOLDER_TIMEOUT_MS };
+    await Promise.all(
+      this.#keys.others.map((node) =>
+        rpc.client.call(node, request).catch((error) => {
+          if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") return;
+          const name = consensus.nameOf(node);
+          const reason = `${name} runs a version without secrets: upgrade it, or remove it`;
+          throw new ClusterError("NOT_READY", reason, { details: { missing: [name] } });
+        })
+      ),
+    );
+  }
+
+  #list(table: SecretsTable, only: string | undefined): SecretView[] {
+    return table.latest(only).map(({ app, name, version, setAt, isExposed = false }) => {
+      const { live, rolling } = this.users?.inUse(app) ?? {};
+      const liveVersion = versionIn(live, name) ?? null;
+      const isRolling = liveVersion !== version && versionIn(rolling, name) === version;
+      return { app, name, version, setAt, liveVersion, isRolling, isExposed };
+    }).sort((a, b) => `${a.app} ${a.name}` < `${b.app} ${b.name}` ? -1 : 1);
+  }
+
+  /** A long poll. The reply is `{isLive: false}` if the rollout goes on. */
+  async #rolled(
+    { app, versions }: Extract<SecretsRequest, { op: "rolled" }>,
+    signal: AbortSignal,
+  ): Promise<{ isLive: boolean }> {
+    const poll = new AbortController();
+    const timer = this.#node.ports.clock.setTimer(ROLL_POLL_MS, () => poll.abort());
+    try {
+      await this.users?.rolled(app, versions, AbortSignal.any([signal, poll.signal]));
+      return { isLive: !poll.signal.aborted };
+    } catch (error) {
+      if (poll.signal.aborted) return { isLive: false };
+      throw error;
+    } finally {
+      timer.cancel();
+    }
+  }
+}
+
+function notAdmin(): ClusterError {
+  return new ClusterError("FORBIDDEN", "That requires an admin token");
+}

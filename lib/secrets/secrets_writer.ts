@@ -1,0 +1,214 @@
+import { type Clock, ClusterError, sleep } from "../core/mod.ts";
+import type { VoterKeys } from "../security/mod.ts";
+import type { AgreedTable } from "../state/mod.ts";
+import { CommandError } from "../state/store/mod.ts";
+import type { SecretsInUse, SecretValues, SecretVersions } from "./app_secrets.ts";
+import { KEY_LOOK_MS, KEY_WAIT_MS, REPLACED_KEPT_MS, WRITES_WAITING } from "./limits.ts";
+import type { SecretsSet } from "./requests.ts";
+import {
+  idOf,
+  type SecretRow,
+  type SecretsKey,
+  type SecretsTable,
+  type SecretsWrite,
+} from "./secrets_table.ts";
+
+/** A secret's version in a set, if it has one. A name may be `constructor`. */
+export function versionIn(versions: SecretVersions | undefined, name: string): number | undefined {
+  return versions !== undefined && Object.hasOwn(versions, name) ? versions[name] : undefined;
+}
+
+/** Makes the master's changes to the table, one at a time. */
+export class SecretsWriter {
+  readonly #clock: Clock;
+  readonly #table: AgreedTable<SecretsTable, SecretsWrite>;
+  readonly #keys: VoterKeys;
+  readonly #inUse: (app: string) => SecretsInUse | undefined;
+  readonly #signal: AbortSignal;
+  #last: Promise<unknown> = Promise.resolve();
+  #waiting = 0;
+  /** A key that was offered but not proposed. Offering it again leaves no pile of unused keys. */
+  #offered: SecretsKey | undefined;
+
+  /** `signal` ends waits when the node stops. */
+  constructor(
+    clock: Clock,
+    table: AgreedTable<SecretsTable, SecretsWrite>,
+    keys: VoterKeys,
+    inUse: (app: string) => SecretsInUse | undefined,
+    signal: AbortSignal,
+  ) {
+    this.#clock = clock;
+    this.#table = table;
+    this.#keys = keys;
+    this.#inUse = inUse;
+    this.#signal = signal;
+  }
+
+  /** Sets all of these values or none. */
+  set(app: string, values: SecretValues): Promise<SecretsSet> {
+    return this.#inTurn(async () => {
+      const table = await this.#readWithKey();
+      const { live, rolling } = this.#inUse(app) ?? {};
+      // After a restore, the live release names versions that this table never had.
+      const version = Math.max(table.revision, ...Object.values(live ?? {})) + 1;
+      const latest = new Map(table.latest(app).map((row) => [row.name, row]));
+      const changes = Object.entries(values).filter(([name, value]) => {
+        const row = latest.get(name);
+        if (row === undefined || this.#open(table, row) !== value) return true;
+        // Setting a value again retries a rollout that failed.
+        return versionIn(live, name) !== undefined && !this.#isInUse(row);
+      });
+      const changed = changes.map(([name]) => name);
+      if (changes.length > 0) {
+        const key = this.#currentKey(table) ?? await this.#newKey();
+        const setAt = Math.floor(this.#clock.wallTime());
+        const put = changes.map(([name, value]): SecretRow => {
+          const id = { app, name, version };
+          return { ...id, sealed: this.#keys.encrypt(key, value, idOf(id)), setAt };
+        });
+        const drop = this.#replaced(table, (row) => row.app === app && changed.includes(row.name));
+        await this.#write(table, key, { revision: version, put, drop });
+      }
+      const versions = Object.keys(values).map((name) =>
+        [name, changed.includes(name) ? version : latest.get(name)?.version as number] as const
+      );
+      const behind = versions.filter(([name, now]) =>
+        (versionIn(live, name) ?? versionIn(rolling, name) ?? now) !== now
+      );
+      const names = behind.map(([name]) => name);
+      return { versions: Object.fromEntries(versions), changed, rolling: names };
+    });
+  }
+
+  /** Deletes every version of a secret. Throws `BAD_REQUEST` if it is in use or does not exist. */
+  delete(app: string, name: string): Promise<void> {
+    return this.#inTurn(async () => {
+      const table = (await this.#table.read()).clone();
+      const rows = [...table.rows.values()].filter((row) => row.app === app && row.name === name);
+      if (rows.length === 0) throw new ClusterError("BAD_REQUEST", `${app} has no secret ${name}`);
+      const { live, rolling } = this.#inUse(app) ?? {};
+      if ((versionIn(live, name) ?? versionIn(rolling, name)) !== undefined) {
+        throw new ClusterError(
+          "BAD_REQUEST",
+          `${name} is in use: first deploy a release of ${app} without it, or undeploy ${app}`,
+        );
+      }
+      await this.#write(table, undefined, { put: [], drop: rows.map(idOf) });
+    });
+  }
+
+  /** Re-encrypts after a CA rotation, and deletes versions that nothing uses any more. */
+  async upkeep(): Promise<void> {
+    if (!this.#isKeyDue(this.#table.copy) && this.#expired(this.#table.copy).length === 0) return;
+    await this.#inTurn(async () => {
+      await this.#keys.refresh();
+      const table = (await this.#table.read()).clone();
+      const key = this.#isKeyDue(table) ? await this.#newKey() : undefined;
+      const drop = this.#expired(table);
+      if (key !== undefined || drop.length > 0) await this.#write(table, key, { put: [], drop });
+    });
+  }
+
+  async #inTurn<T>(act: () => Promise<T>): Promise<T> {
+    if (this.#waiting >= WRITES_WAITING) {
+      throw new ClusterError("OVERLOADED", "Too many changes of secrets are waiting");
+    }
+    this.#waiting++;
+    const done = this.#last.then(act).finally(() => this.#waiting--);
+    this.#last = done.catch(() => {});
+    return await done;
+  }
+
+  /** Reads the table once this node can decrypt it, and no compromised CA is trusted. */
+  async #readWithKey(): Promise<SecretsTable> {
+    const giveUpAt = this.#clock.now() + KEY_WAIT_MS;
+    while (true) {
+      await this.#keys.refresh();
+      const table = (await this.#table.read()).clone();
+      const isReadable = this.#isReadable(table);
+      if (isReadable && !this.#keys.isCompromised) return table;
+      if (this.#clock.now() >= giveUpAt || this.#signal.aborted) {
+        throw new ClusterError(
+          "UNAVAILABLE",
+          isReadable
+            ? "The compromised CA is still being replaced: try again when muster ca shows one CA"
+            : "The master cannot get the secrets' key: start a member that may vote and has it",
+        );
+      }
+      await sleep(this.#clock, KEY_LOOK_MS, this.#signal);
+    }
+  }
+
+  #isReadable({ key, rows }: SecretsTable): boolean {
+    return key === undefined || rows.size === 0 || this.#keys.has(key);
+  }
+
+  #currentKey({ key }: SecretsTable): SecretsKey | undefined {
+    const isCurrent = key !== undefined && key.authority === this.#keys.authority?.pin;
+    return isCurrent && this.#keys.has(key) ? key : undefined;
+  }
+
+  /** A key that is shared while a compromised CA is trusted could reach an impostor. */
+  #isKeyDue(table: SecretsTable): boolean {
+    return table.key !== undefined && table.key.authority !== this.#keys.authority?.pin &&
+      !this.#keys.isCompromised && this.#isReadable(table);
+  }
+
+  async #newKey(): Promise<SecretsKey> {
+    const authority = this.#keys.authority?.pin;
+    if (authority === undefined) throw new ClusterError("NOT_READY", "The cluster has no CA yet");
+    if (this.#offered?.authority !== authority) {
+      this.#offered = { ...this.#keys.create("secrets"), authority };
+    }
+    await this.#keys.store(this.#offered);
+    return this.#offered;
+  }
+
+  /** Proposes a change. If `key` is not the table's, the same command re-encrypts all rows. */
+  async #write(
+    table: SecretsTable,
+    key: SecretsKey | undefined,
+    change: Pick<SecretsWrite, "put" | "drop"> & { revision?: number },
+  ): Promise<void> {
+    const base = table.revision;
+    const write: SecretsWrite = { type: "secrets-write", base, revision: base + 1, ...change };
+    // Check first: even a refused command would mark the data as unreadable for older versions.
+    const rows = table.rowsAfter(write);
+    if (rows instanceof CommandError) throw ClusterError.from(rows.error);
+    if (key === undefined || key === table.key) return void await this.#table.propose(write);
+    const isExposed = this.#keys.authority?.isBreak === true;
+    const put = [...rows.values()].map((row) => {
+      const value = change.put.includes(row) ? undefined : this.#open(table, row);
+      if (value === undefined) return row;
+      const sealed = this.#keys.encrypt(key, value, idOf(row));
+      return { ...row, sealed, ...isExposed && { isExposed } };
+    });
+    this.#offered = undefined;
+    await this.#table.propose({ ...write, key, put, drop: [] });
+  }
+
+  #open({ key }: SecretsTable, row: SecretRow): string | undefined {
+    return key && this.#keys.decrypt(key, row.sealed, idOf(row));
+  }
+
+  #isInUse({ app, name, version }: SecretRow): boolean {
+    const { live, rolling } = this.#inUse(app) ?? {};
+    return versionIn(live, name) === version || versionIn(rolling, name) === version;
+  }
+
+  /** The ids of the unused older versions of those secrets whose latest version `isMeant`. */
+  #replaced(table: SecretsTable, isMeant: (latest: SecretRow) => boolean): string[] {
+    const latest = new Map(
+      table.latest().filter(isMeant).map(({ app, name, version }) => [`${app}/${name}`, version]),
+    );
+    return [...table.rows.values()].filter((row) =>
+      row.version < (latest.get(`${row.app}/${row.name}`) ?? 0) && !this.#isInUse(row)
+    ).map(idOf);
+  }
+
+  #expired(table: SecretsTable): string[] {
+    const before = this.#clock.wallTime() - REPLACED_KEPT_MS;
+    return this.#replaced(table, ({ setAt }) => setAt < before);
+  }
+}
