@@ -6,6 +6,7 @@ import {
   inputText,
   ProgressLine,
   progressTerminal,
+  promptHidden,
   systemTerminal,
   TextWriter,
 } from "./terminal/mod.ts";
@@ -78,6 +79,7 @@ export function systemContext(early?: EarlySignals): CommandContext {
     takeSecret,
     mayReadVariable,
     readInput: (limitBytes) => inputText(Deno.stdin.readable, limitBytes),
+    promptHidden,
     openInput: async (path) =>
       path === "-" || path === "/dev/stdin"
         ? { bytes: Deno.stdin.readable, isFile: false }

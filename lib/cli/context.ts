@@ -91,6 +91,8 @@ export interface CommandContext {
   mayReadVariable?(name: string): boolean;
   /** Reads all of stdin. Throws `UsageError` if it exceeds `limitBytes` or is not UTF-8. */
   readInput(limitBytes: number): Promise<string>;
+  /** Asks for a line without echoing it; `undefined` if stdin is not a terminal. */
+  promptHidden?(question: string): Promise<string | undefined>;
   /**
    * Streams a file, or stdin for `-`, failing as `readFile` does. `isFile` marks a regular file,
    * which can be read again.

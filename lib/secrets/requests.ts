@@ -78,7 +78,10 @@ function byName<Value>(check: (value: unknown, name: string) => void): Shape<Val
   });
 }
 
-const app: Shape<string> = matching("an application's name", /^[a-z0-9][a-z0-9._-]{0,63}$/);
+const app: Shape<string> = matching(
+  "an application name: up to 63 lowercase letters, digits, - and _",
+  /^[a-z0-9][a-z0-9_-]{0,62}$/,
+);
 const name: Shape<string> = shape({ type: "string" }, checkSecretName);
 const versions: Shape<SecretVersions> = byName(checkVersion);
 

@@ -51,9 +51,11 @@ export interface ProgramView {
   readonly services: readonly string[];
   /**
    * `crash-looping`: its workers keep exiting. `stopped`: by an operator. `waiting`: its group runs
-   * on another member.
+   * on another member, or see `reason`.
    */
   readonly state: "running" | "crash-looping" | "stopped" | "waiting";
+  /** Why it has not started, if it waits for its secrets. */
+  readonly reason?: string;
   /** The description that a worker reports, if any. */
   readonly description: string | null;
   /** Its group, if it has one. */

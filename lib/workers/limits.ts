@@ -78,3 +78,7 @@ export const GROUP_MARGIN_MS = 1_000;
 export const GROUP_RETRY_MS = 500;
 /** Milliseconds for the streams of a withdrawn offer to finish: as for a program's drain. */
 export const WITHDRAWN_STREAM_MS = 30_000;
+/** Milliseconds between attempts to get a program's secrets, and until other programs go ahead. */
+export const SECRETS_RETRY_MS = 1_000;
+/** Milliseconds that a new version waits for its secrets: enough for an election. */
+export const SECRETS_PATIENCE_MS = 10_000;

@@ -90,6 +90,8 @@ export interface ProgramPlan {
   readonly fileEnv?: Readonly<Record<string, string>> | undefined;
   /** The rules of its token; absent if it gets neither a token nor an address. */
   readonly allow?: readonly string[];
+  /** A deployed program's secrets, which become environment variables. */
+  readonly secrets?: SecretSource | undefined;
   /** Programs that must be ready before it starts. */
   readonly after: readonly string[];
   /** Its singleton group, if any. */
@@ -98,6 +100,14 @@ export interface ProgramPlan {
   readonly minHealthyMs?: Millis;
   /** How its workers are supervised. */
   readonly supervision: SupervisionOptions;
+}
+
+/** Where a program's secrets come from. A plan has no values, so comparing it shows none. */
+export interface SecretSource {
+  /** Their names and versions. Other versions make it another plan. */
+  readonly versions: Readonly<Record<string, number>>;
+  /** Gets the values, or throws why not: `UNAVAILABLE` if it may soon succeed. */
+  fetch(signal?: AbortSignal): Promise<Readonly<Record<string, string>>>;
 }
 
 /** How an owner switches to other programs. */

@@ -27,6 +27,7 @@ import "../../lib/cli/startup/secured_start.ts";
 import "../../lib/cli/access/shown_token.ts";
 import "../../lib/cli/startup/state_choice.ts";
 import "../../lib/metrics/own_numbers.ts";
+import "../../lib/secrets/mod.ts";
 import "../../lib/security/mod.ts";
 import "../../lib/workers/programs/mod.ts";
 

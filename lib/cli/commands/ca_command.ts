@@ -3,6 +3,7 @@ import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS, durationOf } from "../arguments/flag_values.ts";
 import { askSecurity } from "../access/security_request.ts";
+import { secretLines } from "../output/secret_names.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 
 /** `muster ca`: the authority that signs the members' certificates, and its replacement. */
@@ -23,7 +24,7 @@ export const caCommand: Command = {
   ],
   details: "Every member that may vote knows the CA key, which is enough to impersonate the " +
     "cluster. If such a machine was removed and may be compromised, use --stolen. It prints a " +
-    "new admin token, which becomes the only valid token.\n" +
+    "new admin token, which becomes the only valid token, and lists the secrets to change.\n" +
     "Rotation needs no downtime: members first trust both CAs, then get new certificates, and " +
     "finally drop the old CA. It waits up to ten minutes for offline members (not at all with " +
     "--stolen). Start a member that missed it once with a new --token; it keeps its identity. " +
@@ -56,6 +57,9 @@ export const caCommand: Command = {
         "This will be the only valid token: log in with it (muster login), and reissue the " +
           "others. muster ca shows the progress",
       );
+      const heading = "The thief may know these secrets. Change each at its source, then with " +
+        "muster secret set:";
+      for (const line of secretLines(heading, view["secrets"])) context.output.err(line);
     } else {
       const all = Array.isArray(view["authorities"])
         ? view["authorities"].filter(isJsonObject)

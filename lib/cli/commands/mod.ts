@@ -70,6 +70,7 @@ const TOPICS: Catalog["topics"] = {
   "Security": {
     token: async () => (await import("./token_command.ts")).tokenCommand,
     role: async () => (await import("./role_command.ts")).roleCommand,
+    secret: async () => (await import("./secret_command.ts")).secretCommand,
     ca: async () => (await import("./ca_command.ts")).caCommand,
     login: async () => (await import("./login_command.ts")).loginCommand,
     context: async () => (await import("./context_command.ts")).contextCommand,
@@ -109,6 +110,9 @@ export const ALIASES: Readonly<Record<string, string>> = {
   "schedules": "schedule list",
   "schedule ls": "schedule list",
   "schedule delete": "schedule remove",
+  "secrets": "secret list",
+  "secret ls": "secret list",
+  "secret rm": "secret delete",
   "kv ls": "kv list",
   "kv rm": "kv del",
   "kv delete": "kv del",

@@ -124,6 +124,11 @@ export function programsTable({ programs, silent }: ClusterPrograms, paint: Pain
       columns: paint.columns,
       leaveOut: [3, ...hasVersions ? [11] : [], 10, 7, 9, 4, 6, 8, 5],
     }),
+    ...programs.flatMap(({ program, member, reason }) =>
+      reason === undefined
+        ? []
+        : paint("bad", sanitize(`${program} on ${member.name} is ${reason}`))
+    ),
     ...silentLines(silent, paint),
   ].join("\n");
 }

@@ -4,6 +4,7 @@ import { BackupReader } from "../backup_file.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { JSON_FLAG } from "../arguments/flag_values.ts";
+import { secretLines } from "../output/secret_names.ts";
 import { formatBytes, jsonLine } from "../terminal/mod.ts";
 
 /** The first byte of a gzip file. */
@@ -26,7 +27,7 @@ export const restoreCommand: Command = {
     "Lock tokens and MUSTER_TERM keep increasing even if a backup is restored twice, and old " +
     "watches end with COMPACTED.\n" +
     "A backup of a secured cluster includes roles, but no tokens or certificates: start the " +
-    "node with --secure to create new ones.",
+    "node with --secure to create new ones. It has only the names of secrets, which are listed.",
   examples: [
     ["muster restore state.backup --data /var/lib/muster", "offline; needs no cluster"],
     ["gunzip -c state.gz | muster restore - --data new", "read from stdin"],
@@ -58,8 +59,8 @@ export const restoreCommand: Command = {
         const chunk = reader.read(text);
         if (chunk !== undefined) restore.take(chunk);
       }
-      const { term, secured, roles } = reader.finish();
-      return restore.finish({ term, isSecured: secured === true, roles });
+      const { term, secured, roles, secrets } = reader.finish();
+      return { ...restore.finish({ term, isSecured: secured === true, roles }), secrets };
     });
     const { backupRevision, revision, isSecured } = restored;
     const flags = isSecured
@@ -69,11 +70,13 @@ export const restoreCommand: Command = {
       ? "\nqueues and schedules are paused, because jobs that finished after the backup would " +
         "run again: check them, then use muster queue resume and muster schedule resume"
       : "";
+    const heading = "a backup has no values of secrets, so set these again with muster secret:";
+    const unset = secretLines(heading, restored.secrets).map((line) => `\n${line}`).join("");
     context.output.out(
       args.isOn("json")
         ? jsonLine({ ...restored })
         : `restored revision ${backupRevision} into ${folder}, as revision ${revision}: ` +
-          `start with --data ${folder}${flags}${paused}`,
+          `start with --data ${folder}${flags}${paused}${unset}`,
     );
     return EXIT.done;
   },

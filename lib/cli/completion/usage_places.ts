@@ -24,6 +24,7 @@ export type WordKind =
  */
 const KINDS: Readonly<Record<string, WordKind>> = {
   "@FILE": "files",
+  "APP": "free",
   "ARGUMENTS": "files",
   "CMD": "shell commands",
   "COMMAND": "commands",

@@ -10,6 +10,7 @@
  * | full-screen output           | `screen.ts`, `system_terminal.ts`               |
  * | progress lines               | `progress_line.ts`                              |
  * | writing and reading text     | `text_writer.ts`                                |
+ * | the hidden prompt            | `hidden_prompt.ts`                              |
  * | terminal-safe JSON           | `json_lines.ts`                                 |
  *
  * @module
@@ -40,3 +41,4 @@ export { type Paint, paletteFor } from "./palette.ts";
 export { ProgressLine, type ProgressTerminal } from "./progress_line.ts";
 export { jsonLine, jsonLines } from "./json_lines.ts";
 export { progressTerminal, systemTerminal } from "./system_terminal.ts";
+export { promptHidden } from "./hidden_prompt.ts";

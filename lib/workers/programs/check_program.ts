@@ -7,6 +7,7 @@ import {
 } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
+import { secretsOf } from "./program_secrets.ts";
 import { withEnvFileOnce } from "./env_files.ts";
 
 /**
@@ -41,16 +42,19 @@ export async function checkProgram(
  * has the variables for `allow`.
  */
 export function startOf(
-  { command, cwd, env, fileEnv, supervision }: ProgramPlan,
+  plan: ProgramPlan,
   token?: number,
   identity?: ProgramStart["env"],
 ): ProgramStart {
+  const { command, cwd, env, fileEnv, supervision } = plan;
+  const secrets = secretsOf(plan)?.held?.values;
   const group: Record<string, string> = token === undefined
     ? {}
     : { MUSTER_GROUP_TOKEN: String(token) };
   return {
     command,
-    env: { ...fileEnv, ...env, ...identity, ...group },
+    env: { ...fileEnv, ...secrets, ...env, ...identity, ...group },
+    ...secrets && { secrets },
     isDaemon: supervision.protocol === "none",
     stopTimeoutMs: supervision.stopTimeoutMs,
     ...(cwd === undefined ? {} : { cwd }),

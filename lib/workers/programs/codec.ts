@@ -71,6 +71,8 @@ export interface Listener {
   log(text: string, level?: string, trace?: string): void;
   /** It wrote a line to standard output that is not a message. */
   strayLine(text: string): void;
+  /** Hides the program's secrets. Call it before cutting a line short, which could split one. */
+  mask?(text: string): string;
 }
 
 /** Encodes messages to one worker and parses its output. There is one for each `WorkerProtocol`. */

@@ -195,14 +195,17 @@ export class MessageCodec implements Codec {
   #unreadable(text: string, fault: string | undefined): void {
     const { type, id } = envelopeOf(text);
     if (type === "chunk" || type === "input") {
-      this.#pipeOf(type, id)?.receive({ refused: fault ?? syntaxFaultOf(text) }, false);
+      this.#pipeOf(type, id)?.receive(
+        { refused: fault ?? syntaxFaultOf(this.#masked(text)) },
+        false,
+      );
     }
     // An "error" without an id may well be a logger's.
     if (type !== "reply" && (type !== "error" || id === undefined)) {
       return this.#listener.strayLine(text);
     }
     const what = fault === undefined
-      ? `is not JSON: ${syntaxFaultOf(text)}`
+      ? `is not JSON: ${syntaxFaultOf(this.#masked(text))}`
       : `is invalid: ${fault}`;
     const reason = `The worker's ${type} ${what}`;
     const fail = (call: CallNumber): void => {
@@ -261,10 +264,17 @@ export class MessageCodec implements Codec {
     this.#listener.ready({
       isPinged: ping === true,
       ...(message["prepared"] === undefined ? {} : { prepared: message["prepared"] }),
-      about: { version: textOf(message["version"]), description: textOf(message["description"]) },
+      about: {
+        version: textOf(this.#masked(message["version"])),
+        description: textOf(this.#masked(message["description"])),
+      },
       ...(services === undefined ? {} : { services: services as string[] }),
       ...(concurrency === undefined ? {} : { concurrency }),
     });
+  }
+
+  #masked(text: unknown): string {
+    return typeof text === "string" ? this.#listener.mask?.(text) ?? text : "";
   }
 
   #log({ level, message, fields, parent }: JsonObject): void {
@@ -275,9 +285,9 @@ export class MessageCodec implements Codec {
   }
 }
 
-/** A truncated string for display, or `null` for any other value. */
-function textOf(value: unknown): string | null {
-  return typeof value === "string" && value !== "" ? value.slice(0, ABOUT_CHARACTERS) : null;
+/** A truncated string for display, or `null` if it is empty. */
+function textOf(text: string): string | null {
+  return text === "" ? null : text.slice(0, ABOUT_CHARACTERS);
 }
 
 function messageIn(line: string): JsonObject | undefined {

@@ -11,6 +11,7 @@
  * | matching a garbled line to its call | `envelope.ts`                                |
  * | calls that a worker makes           | `worker_calls.ts`                            |
  * | `allow` and `envFile`               | `worker_identity.ts`, `env_files.ts`         |
+ * | secrets of deployed programs        | `program_secrets.ts`                         |
  * | worker logs                         | `worker_logs.ts`                             |
  * | singleton groups                    | `program_group.ts`                           |
  * | memory checks                       | `memory_watch.ts`                            |

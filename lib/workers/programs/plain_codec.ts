@@ -63,14 +63,14 @@ export class PlainCodec implements Codec {
     if (!this.#isJq || call === undefined) return;
     if (Number(JQ_ERROR.exec(text)?.[1]) !== this.#linesSent) return;
     this.#call = undefined;
-    this.#listener.skipped(call, new ClusterError("HANDLER_FAILED", shown(text)));
+    this.#listener.skipped(call, new ClusterError("HANDLER_FAILED", this.#shown(text)));
   }
 
   line(text: string, isMalformed = false): void {
     const call = this.#call;
     if (call === undefined || this.#isUnsent) {
       const reason = "it wrote more than a line for a call (jq needs -c)";
-      return this.#listener.faulty(reason, undefined, shown(text));
+      return this.#listener.faulty(reason, undefined, this.#shown(text));
     }
     this.#call = undefined;
     let body: Json;
@@ -78,7 +78,7 @@ export class PlainCodec implements Codec {
       body = JSON.parse(text) as Json;
     } catch {
       const reason = "it answered with a line that is not JSON (jq needs -c)";
-      return this.#listener.faulty(reason, call, shown(text));
+      return this.#listener.faulty(reason, call, this.#shown(text));
     }
     this.#hasAnswered = true;
     const fault = valueFaultIn(text, isMalformed);
@@ -88,10 +88,11 @@ export class PlainCodec implements Codec {
   }
 
   ended(): void {}
-}
 
-function shown(line: string): string {
-  return line.length <= SHOWN_CHARACTERS ? line : `${line.slice(0, SHOWN_CHARACTERS)}…`;
+  #shown(text: string): string {
+    const line = this.#listener.mask?.(text) ?? text;
+    return line.length <= SHOWN_CHARACTERS ? line : `${line.slice(0, SHOWN_CHARACTERS)}…`;
+  }
 }
 
 /** The protocol `none`: the program gets no messages, and all its output is logged. */

@@ -16,6 +16,7 @@ import { fullName, type ProgramView } from "../../wire/mod.ts";
 import type { GroupView } from "../views.ts";
 import { checkProgram } from "./check_program.ts";
 import { withEnvFileIfReadable } from "./env_files.ts";
+import { fetchSecrets, holdingSecrets } from "./program_secrets.ts";
 import { WorkerLogs } from "./worker_logs.ts";
 import { MemoryWatch } from "./memory_watch.ts";
 import {
@@ -127,13 +128,19 @@ export class Programs implements OperatedPrograms {
     return this.#inTurn(app, async () => {
       const plans = given.map((plan) =>
         withEnvFileIfReadable(this.#host.processes, ownedBy(app, plan))
-      );
+      ).map((plan) => holdingSecrets(plan, this.#programs.get(plan.name)?.plan));
       const changes = changesBetween(this.#programsOf(app).map(({ plan }) => plan), plans);
       const renewed = [...changes.added, ...changes.replaced];
       try {
         // Without a trial, supervision reports a program that cannot start, and retries it.
         for (const plan of options.trial === false ? [] : renewed) {
           await checkProgram(this.#host.processes, plan);
+          await fetchSecrets(
+            this.#host.node.ports.clock,
+            plan,
+            options.signal,
+            this.#leaving.signal,
+          );
         }
         this.#checkConflicts(app, plans);
       } catch (cause) {

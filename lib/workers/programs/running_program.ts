@@ -31,6 +31,7 @@ import type { MemoryWatch } from "./memory_watch.ts";
 import type { HeldGroup, ProgramGroup } from "./program_group.ts";
 import { MessageCodec } from "./message_codec.ts";
 import { DaemonCodec, PlainCodec } from "./plain_codec.ts";
+import { secretsOf, SecretsWait } from "./program_secrets.ts";
 import { ProgramCalls } from "./program_calls.ts";
 import { doneEvent, messageOfNews, viewOf } from "./program_view.ts";
 import type { OperatedProgram, ProgramOrder } from "./serving_requests.ts";
@@ -64,6 +65,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   readonly #program: Program;
   readonly #machine: MachineRunner<ProgramInput, ProgramEffect>;
   readonly #calls: ProgramCalls;
+  readonly #secretsWait: SecretsWait;
   readonly #workers = new Map<WorkerNumber, Worker>();
   readonly #asked = new Map<ProgramOrder, PromiseWithResolvers<void>>();
   /** Withdraws each offered service. */
@@ -98,6 +100,15 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
         other !== this && other.#workers.values().some(({ slot }) => slot === number)
       );
     this.#program = new Program(plan.supervision, ports.random, isTaken);
+    this.#secretsWait = new SecretsWait(
+      ports.clock,
+      (reason) =>
+        host.node.events.emit({
+          event: "warning",
+          code: "UNAVAILABLE",
+          message: `${plan.name} is ${reason}`,
+        }),
+    );
     this.#calls = new ProgramCalls(ports.clock, (input) => this.input(input));
     this.#machine = new MachineRunner<ProgramInput, ProgramEffect>(
       ports.clock,
@@ -182,6 +193,11 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   }
 
   async #carryOut(order: ProgramOrder): Promise<void> {
+    const secrets = secretsOf(this.#plan);
+    if (order === "stop") this.#secretsWait.cancel();
+    else if (secrets !== undefined && secrets.held === undefined) {
+      return await this.#secretsWait.run(secrets, () => this.#carryOut("start"));
+    }
     if (this.#group === undefined) return await this.#ask(order);
     if (order === "start") return await this.#group.want(this);
     if (order === "stop") return await this.#group.unwant(this);
@@ -238,6 +254,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
 
   /** Stops the workers gracefully and for good; resolves when all have ended. */
   leave(): Promise<void> {
+    this.#secretsWait.cancel();
     this.input({ type: "leave" });
     if (this.#workers.size === 0) return Promise.resolve();
     return new Promise((resolve) => this.#gone.add(resolve));
@@ -260,7 +277,9 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   view(usage?: UsageOfGroups): ProgramView {
     const supervised = this.#program.view(this.#host.node.ports.clock.now());
     const isWaiting = this.#held === undefined && this.#group?.wants(this) === true;
-    return viewOf(this.plan, supervised, this.#workers, isWaiting, usage);
+    const view = viewOf(this.plan, supervised, this.#workers, isWaiting, usage);
+    const { reason } = this.#secretsWait;
+    return reason === undefined ? view : { ...view, state: "waiting", reason };
   }
 
   get pids(): ReadonlyMap<WorkerNumber, number> {
@@ -393,7 +412,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   #spawn(number: WorkerNumber, slot: number): void {
     const { logs, processes } = this.#host;
     logs.begin(this.plan.name, slot, this.plan.supervision.protocol === "none");
-    const worker = new Worker(number, slot, this);
+    const worker = new Worker(number, slot, this, secretsOf(this.plan)?.held?.masker);
     this.#workers.set(number, worker);
     try {
       const { name, allow } = this.#plan = withEnvFileOnce(processes, this.#plan);

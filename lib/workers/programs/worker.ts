@@ -1,9 +1,10 @@
-import type {
+import {
   ClusterError,
-  Json,
-  ProcessHandler,
-  ProgramEnd,
-  RunningProcess,
+  type Json,
+  type Masker,
+  type ProcessHandler,
+  type ProgramEnd,
+  type RunningProcess,
 } from "../../core/mod.ts";
 import { WORKER_INPUT_CHARACTERS } from "../limits.ts";
 import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
@@ -40,6 +41,7 @@ export class Worker implements ProcessHandler, Listener {
   /** The worker number that users see. */
   readonly slot: number;
   readonly #handler: WorkerHandler;
+  readonly #masker: Masker | undefined;
   #process: RunningProcess | undefined;
   #codec: Codec | undefined;
   /** Characters written since its input was last drained. */
@@ -52,7 +54,9 @@ export class Worker implements ProcessHandler, Listener {
   /** Set if its program has `allow`. */
   identity: WorkerIdentity | undefined;
 
-  constructor(worker: WorkerNumber, slot: number, handler: WorkerHandler) {
+  /** `masker` hides its secrets in its log and its errors. Replies are the program's business. */
+  constructor(worker: WorkerNumber, slot: number, handler: WorkerHandler, masker?: Masker) {
+    this.#masker = masker;
     this.worker = worker;
     this.slot = slot;
     this.#handler = handler;
@@ -146,7 +150,7 @@ export class Worker implements ProcessHandler, Listener {
   }
 
   failed(call: CallNumber, error: ClusterError): void {
-    this.#handler.answered(this.worker, call, error);
+    this.#handler.answered(this.worker, call, this.#masked(error));
   }
 
   skipped(call: CallNumber, error: ClusterError): void {
@@ -157,18 +161,31 @@ export class Worker implements ProcessHandler, Listener {
     this.#handler.input({ type: "heard", worker: this.worker });
   }
 
-  faulty(reason: string, shownBy?: CallNumber, output?: string): void {
+  faulty(fault: string, shownBy?: CallNumber, output?: string): void {
+    const reason = this.mask(fault);
     const detailed = output === undefined ? reason : `${reason}: ${output}`;
     this.log(detailed, "error");
     this.#handler.faulty(this.worker, reason, shownBy, detailed);
   }
 
   log(text: string, level?: string, trace?: string): void {
-    this.#handler.log(this.slot, text, level, trace);
+    this.#handler.log(this.slot, this.mask(text), level, trace);
   }
 
   strayLine(text: string): void {
     this.heard();
-    this.#handler.strayLine(this.slot, text);
+    this.#handler.strayLine(this.slot, this.mask(text));
+  }
+
+  mask(text: string): string {
+    return this.#masker?.mask(text) ?? text;
+  }
+
+  #masked(error: ClusterError): ClusterError {
+    if (this.#masker === undefined) return error;
+    const hide = (_: string, value: unknown) =>
+      typeof value === "string" ? this.mask(value) : value;
+    const [data, masked] = [JSON.stringify(error), JSON.stringify(error, hide)];
+    return data === masked ? error : ClusterError.from(JSON.parse(masked));
   }
 }
