@@ -39,6 +39,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   remove: "remove a member permanently",
   token: "create, list or revoke join tokens and access tokens",
   role: "list, define or delete access control roles",
+  secret: "set, import, list or delete an application's secrets",
   ca: "show, export or rotate the certificate authority (CA)",
   login: "save a secured cluster's address and token for later commands",
   context: "list, select or delete saved logins",
