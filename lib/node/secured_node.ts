@@ -56,7 +56,11 @@ export async function startSecuredNode(
   return await startNode(world, { ...options, certified: identity }, listener, signal, {
     more: [
       (below, node) => security = new Security(node, identity, below, begin),
-      (below, node) => new Secrets(node, security.voterKeys, below),
+      (below, node) => {
+        const secrets = new Secrets(node, security.voterKeys, below);
+        below.apps.useSecrets(secrets);
+        return secrets;
+      },
       ...more,
     ],
     tables: [SECURITY_TABLE, SECRETS_TABLE, ...tables],
