@@ -14,6 +14,7 @@ export const SECTIONS = [
     "engines",
     "queues",
     "transactions",
+    "deploy",
   ] as const,
 ] as const;
 
@@ -59,6 +60,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   engines  writes, watches and idle load with the etcd backend, against etcd alone
   queues   jobs enqueued and run on one and three durable members, against BullMQ if Redis is installed
   transactions  commits across PostgreSQL and MariaDB, against the same SQL without a log; failover
+  deploy   10,000 files to three members, then one changed, against rsync if it is installed
 
   --only SECTION  run only these sections; comma-separated or repeated (default: all)
   --seconds N     the duration of each measurement (default: 1)

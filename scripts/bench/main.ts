@@ -6,6 +6,7 @@
  */
 import { compareWith } from "./against.ts";
 import { type CallResult, measureCalls, measureSecured } from "./calls.ts";
+import { deployTable, measureDeploy } from "./deploy.ts";
 import { measureEngines } from "./engines.ts";
 import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts";
 import { measureIdle, measureStarts } from "./idle.ts";
@@ -71,6 +72,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
     const { measureTransactions, transactionTable } = await import("./transactions.ts");
     report("transactions", await measureTransactions(flags), transactionTable);
   }
+  if (sections.has("deploy")) report("deploy", await measureDeploy(rounds), deployTable);
 }
 
 if (import.meta.main) {

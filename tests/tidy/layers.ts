@@ -62,6 +62,7 @@ const CAPABILITY = [...SERVICES, "services", "services/routing"];
 const ADMIN = [...CAPABILITY, "security"];
 const NODE = [
   ...ADMIN,
+  "apps",
   "secrets",
   ...["workers", "workers/supervision", "pubsub", "queues", "transactions", "metrics", "http"],
   ...["bootstrap", "client", "admin", "tutorial", "maelstrom", "middleware"],
@@ -95,6 +96,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   pubsub: [...CAPABILITY, "pubsub/fanout"],
   queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
   "apps/files": [...CAPABILITY, "workers", "queues"],
+  apps: [...CAPABILITY, "workers", "queues", "secrets", "apps/files"],
   transactions: [...CAPABILITY, "queues"],
   bootstrap: [...SERVICES, "security"],
   client: [
@@ -112,7 +114,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   admin: ADMIN,
   metrics: ["core", "wire", "part"],
   // A client of its own node: that judges what each request may do.
-  http: [...CAPABILITY, "pubsub", "queues", "client", "metrics"],
+  http: [...CAPABILITY, "pubsub", "queues", "client", "metrics", "apps"],
   // It is told of calls by those who make and serve them, who know no more than an interface.
   tracing: ["core", "rpc", "part", "tracing/spans"],
   tutorial: ["core", "wire", "transport", "membership", "admin"],
@@ -120,6 +122,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   rehearsal: ["core", "simulation", "membership/swim", "node"],
   node: NODE,
   cli: [
+    "apps",
     "apps/files",
     ...["core", "wire", "client", "node", "state", "workers", "admin", "http", "rehearsal", "door"],
     "etcd",

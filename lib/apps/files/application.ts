@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { isJsonObject, type JsonObject, messageOf, utf8Bytes } from "../../core/mod.ts";
 import { checkSchedule } from "../../queues/mod.ts";
 import {
@@ -108,6 +109,7 @@ export function programsOf({ programs, groups }: Application): AppProgram[] {
   return readServices({ programs, groups }, ["on", "secrets"]).map((plan) => {
     const options = programs[plan.name] as JsonObject;
     const fields = new FieldReader(within(`programs.${plan.name}`), options, Object.keys(options));
+    checkPaths(fields, plan);
     return { plan, on: readTags(fields), secrets: readSecrets(fields, plan) };
   });
 }
@@ -156,6 +158,15 @@ function readDeclarations(
   return declared;
 }
 
+/** An absolute path names something on each member, and is the user's choice. */
+function checkPaths(fields: FieldReader, { cwd = ".", envFile = "." }: ProgramPlan): void {
+  for (const [field, path] of [["cwd", cwd], ["envFile", posix.join(cwd, envFile)]] as const) {
+    const isRelative = !posix.isAbsolute(String(fields.value(field)));
+    if (!isRelative || !/^\.\.(\/|$)/.test(posix.normalize(path))) continue;
+    throw fields.wrong(field, "it leaves the release; use a path inside it, or an absolute one");
+  }
+}
+
 function readTags(fields: FieldReader): Record<string, string> {
   const on = fields.value("on") ?? {};
   if (isJsonObject(on) && Object.values(on).every((value) => typeof value === "string")) {
@@ -165,20 +176,21 @@ function readTags(fields: FieldReader): Record<string, string> {
 }
 
 function readSecrets(fields: FieldReader, { env }: ProgramPlan): string[] {
-  if (isJsonObject(fields.value("secrets"))) {
-    // Not `fields.wrong`, which would show the values.
-    const advice = "expected an array of names; set the values with muster secret";
-    throw new TypeError(`${fields.placeOf("secrets")} is an object: ${advice}`);
+  const names = fields.value("secrets") ?? [];
+  // Not `fields.wrong`, which would show a value that was put here by mistake.
+  if (!Array.isArray(names) || !names.every(isSecretName)) {
+    throw new TypeError(
+      `${fields.placeOf("secrets")} must be an array of variable names, like ["DATABASE_URL"]: ` +
+        "set their values with muster secret",
+    );
   }
-  const names = fields.texts("secrets", "names of secrets") ?? [];
-  for (const [at, name] of names.entries()) {
-    if (!/^[A-Za-z_]\w*$/.test(name)) {
-      const rule = "expected letters, digits and _; set the value with muster secret";
-      throw new TypeError(`${fields.placeOf("secrets")}[${at}] is not a variable name: ${rule}`);
-    }
-    if (Object.hasOwn(env, name)) throw fields.wrong("secrets", `"env" also sets ${name}`);
-  }
+  const twice = names.find((name) => Object.hasOwn(env, name));
+  if (twice !== undefined) throw fields.wrong("secrets", `"env" also sets ${twice}`);
   return [...new Set(names)];
+}
+
+function isSecretName(name: unknown): name is string {
+  return typeof name === "string" && /^[A-Za-z_]\w*$/.test(name);
 }
 
 /** Rejects a program that could be placed on a member without the programs that it needs there. */

@@ -197,9 +197,8 @@ function checkReferences(
   { files, directory, application }: PackOptions,
   entries: readonly Entry[],
 ): void {
-  for (const { plan: { name, cwd = "." } } of programsOf(application)) {
-    const envFile = application.programs[name]?.["envFile"];
-    if (typeof envFile !== "string" || posix.isAbsolute(envFile) || posix.isAbsolute(cwd)) continue;
+  for (const { plan: { name, cwd = ".", envFile } } of programsOf(application)) {
+    if (envFile === undefined || posix.isAbsolute(envFile) || posix.isAbsolute(cwd)) continue;
     const path = posix.join(cwd, envFile);
     const isSent = entries.some(([each, kind]) =>
       each === path || (kind === "link" && path.startsWith(`${each}/`))

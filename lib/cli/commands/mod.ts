@@ -60,6 +60,12 @@ const TOPICS: Catalog["topics"] = {
     start: async () => (await import("./order_commands.ts")).startCommand,
     scale: async () => (await import("./order_commands.ts")).scaleCommand,
   },
+  "Applications": {
+    deploy: async () => (await import("./apps/mod.ts")).deployCommand,
+    releases: async () => (await import("./apps/mod.ts")).releasesCommand,
+    rollback: async () => (await import("./apps/mod.ts")).rollbackCommand,
+    undeploy: async () => (await import("./apps/mod.ts")).undeployCommand,
+  },
   "Maintenance": {
     transfer: async () => (await import("./transfer_command.ts")).transferCommand,
     backup: async () => (await import("./backup_command.ts")).backupCommand,
@@ -110,6 +116,7 @@ export const ALIASES: Readonly<Record<string, string>> = {
   "schedules": "schedule list",
   "schedule ls": "schedule list",
   "schedule delete": "schedule remove",
+  "apps": "releases",
   "secrets": "secret list",
   "secret ls": "secret list",
   "secret rm": "secret delete",

@@ -12,6 +12,7 @@ import { commandWords, flagWords, type Word } from "./known_words.ts";
 import { type LastWord, readTyped } from "./typed_words.ts";
 import type { WordKind } from "./usage_places.ts";
 import { isJsonObject, type JsonObject, LIST_ENTRIES, readListing } from "../../core/mod.ts";
+import { type AppReply, APPS_SERVICE } from "../../apps/protocol/mod.ts";
 import { QUEUE_SERVICE } from "../../queues/protocol/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { askState } from "../../client/mod.ts";
@@ -143,6 +144,13 @@ const CLUSTER_WORDS: Partial<Readonly<Record<WordKind, Ask>>> = {
     return Object.entries(roles).map(([text, allows]) => ({
       text,
       summary: Array.isArray(allows) ? allows.join(" ") : "",
+    }));
+  },
+  apps: async ({ client, timeoutMs }) => {
+    const reply = await client.call({ service: APPS_SERVICE, body: { op: "list" }, timeoutMs });
+    return (reply as unknown as AppReply<"list">).apps.map(({ name, live }) => ({
+      text: name,
+      summary: live === null ? "no live release" : `release ${live}`,
     }));
   },
   queues: (access) => queueWords(access, "list", "queues"),

@@ -4,6 +4,7 @@ import { type Flag, flagNamed } from "../arguments/flags.ts";
 /** The kinds of name that can be completed. */
 export type WordKind =
   | "addresses"
+  | "apps"
   | "commands"
   | "contexts"
   | "files"
@@ -24,7 +25,7 @@ export type WordKind =
  */
 const KINDS: Readonly<Record<string, WordKind>> = {
   "@FILE": "files",
-  "APP": "free",
+  "APP": "apps",
   "ARGUMENTS": "files",
   "CMD": "shell commands",
   "COMMAND": "commands",

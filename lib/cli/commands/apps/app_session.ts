@@ -1,0 +1,167 @@
+import {
+  type AppReply,
+  type AppRequest,
+  APPS_SERVICE,
+  FOLLOW_WAIT_MS,
+  type RolloutView,
+} from "../../../apps/protocol/mod.ts";
+import { FailoverClient } from "../../../client/mod.ts";
+import {
+  ClusterError,
+  formatAge,
+  isInDoubt,
+  type Json,
+  type JsonObject,
+  type Millis,
+} from "../../../core/mod.ts";
+import { membersOf } from "../../access/with_client.ts";
+import { timeoutOf } from "../../arguments/flag_values.ts";
+import type { ParsedArguments } from "../../arguments/flags.ts";
+import type { CommandContext } from "../../context.ts";
+import { EXIT, exitCodeOf } from "../../exit_code.ts";
+import { APP_REQUEST_MS, LIVE_CHECK_MS, ROLLOUT_OUTAGE_MS, ROLLOUT_REDRAW_MS } from "./limits.ts";
+import { reportError } from "../../output/error_report.ts";
+import { exitCodeOfSignal } from "../../process/mod.ts";
+import { jsonLine, sanitize } from "../../terminal/mod.ts";
+import { changeLines, isOver, liveLine, unfinishedLines } from "./app_text.ts";
+
+/** A request that starts a rollout. */
+type Start = AppRequest<"deploy" | "rollback" | "undeploy">;
+
+/** A command's requests about applications, through whichever member answers. */
+export class AppSession implements AsyncDisposable {
+  /** Fails over to other members. */
+  readonly client: FailoverClient;
+  /** Fields for the JSON report, besides `app`, `live` and `rollout`. */
+  readonly facts: JsonObject = {};
+  readonly #args: ParsedArguments;
+  readonly #context: CommandContext;
+  readonly #abort = new AbortController();
+  /** The rollout as it was last seen; `unknown` while its start is unconfirmed. */
+  #rollout: RolloutView | "unknown" | undefined;
+
+  private constructor(client: FailoverClient, args: ParsedArguments, context: CommandContext) {
+    this.client = client;
+    this.#args = args;
+    this.#context = context;
+  }
+
+  /** Connects, or throws `NO_CLUSTER`. */
+  static async open(args: ParsedArguments, context: CommandContext): Promise<AppSession> {
+    const bounds = { withinMs: timeoutOf(args) };
+    const client = await FailoverClient.connect(context.ports(), membersOf(args), bounds);
+    return new AppSession(client, args, context);
+  }
+
+  /** Aborted by Ctrl-C or `--timeout` during `report`. */
+  get signal(): AbortSignal {
+    return this.#abort.signal;
+  }
+
+  /** Prints a line of progress, unless the output is JSON. */
+  say(line: string): void {
+    if (!this.#args.isOn("json")) this.#context.output.out(sanitize(line));
+  }
+
+  /** Sends a request to the master, repeating it for up to `timeoutMs`. */
+  async ask<Request extends AppRequest>(
+    request: Request,
+    timeoutMs: Millis = timeoutOf(this.#args) ?? APP_REQUEST_MS,
+    signal: AbortSignal = this.signal,
+  ): Promise<AppReply<Request["op"]>> {
+    const waitMs = request.op === "follow" ? request.waitMs : 0;
+    const body = request as unknown as Json;
+    try {
+      const reply = await this.client.askMaster(APPS_SERVICE, body, { timeoutMs, signal }, waitMs);
+      return reply as unknown as AppReply<Request["op"]>;
+    } catch (error) {
+      if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
+      const reason = "A member runs a version without deploys: upgrade the cluster first";
+      throw new ClusterError("NOT_READY", reason);
+    }
+  }
+
+  /** Starts a rollout and prints its progress. It throws unless the rollout succeeds. */
+  async rollOut(request: Start): Promise<void> {
+    const { output, environment } = this.#context;
+    const name = environment("USER") ?? environment("USERNAME");
+    const user = name === undefined ? {} : { user: sanitize(name).slice(0, 128) };
+    const requestId = this.#context.ports().ids.next();
+    this.signal.throwIfAborted();
+    this.#rollout = "unknown";
+    let view = await this.ask<Start>({ ...request, ...user, requestId }).catch((error) => {
+      if (!isInDoubt(error) && !this.signal.aborted) this.#rollout = undefined;
+      throw error;
+    });
+    using progress = this.#context.progress(request.op);
+    const waitMs = output.isTerminal ? ROLLOUT_REDRAW_MS : FOLLOW_WAIT_MS;
+    for (let before: RolloutView | undefined;;) {
+      this.#rollout = view;
+      const lines = changeLines(before, view);
+      if (lines.length > 0) progress[Symbol.dispose]();
+      for (const line of lines) this.say(line);
+      if (isOver(view)) break;
+      if (lines.length === 0) progress.tell(0, 0, view.step);
+      const { app, number: rollout, version: seen } = before = view;
+      view = await this.ask({ op: "follow", app, rollout, seen, waitMs }, ROLLOUT_OUTAGE_MS);
+    }
+    for (const line of unfinishedLines(view)) this.say(line);
+    if (view.step === "done") return;
+    const { message = "The rollout failed", output: log = [], ...details } = view.failure ?? {};
+    throw ClusterError.from({ code: "ROLLOUT_FAILED", message, details: { ...details, log } });
+  }
+
+  /**
+   * Runs what changes an application, and returns the exit code. However that ends, the last line
+   * says which release is live.
+   */
+  async report(app: string, change: () => Promise<void>): Promise<number> {
+    const { output } = this.#context;
+    const isJson = this.#args.isOn("json");
+    let code: number = EXIT.done;
+    const stop = (exitCode: number, reason: ClusterError) => {
+      if (!this.signal.aborted) code = exitCode;
+      this.#abort.abort(reason);
+    };
+    const stopListening = this.#context.onEndSignal((signal) =>
+      stop(exitCodeOfSignal(signal), new ClusterError("CANCELLED", "Interrupted"))
+    );
+    const limitMs = timeoutOf(this.#args);
+    const timer = limitMs === undefined ? undefined : this.#context.ports().clock.setTimer(
+      limitMs,
+      () => stop(EXIT.failed, new ClusterError("TIMEOUT", `Timed out after ${formatAge(limitMs)}`)),
+    );
+    try {
+      await change();
+      code = EXIT.done;
+    } catch (error) {
+      await output.flush();
+      reportError(output, this.signal.aborted ? this.signal.reason : error, isJson);
+      if (!this.signal.aborted) code = exitCodeOf(error);
+      await output.flush();
+    } finally {
+      timer?.cancel();
+      stopListening();
+    }
+    const rollout = typeof this.#rollout === "object" ? this.#rollout : null;
+    const live = rollout === null ? await this.#liveRelease(app) : rollout.live;
+    if (isJson) output.out(jsonLine({ app, live, rollout, ...this.facts }));
+    else this.say(liveLine(app, live, this.#rollout));
+    return code;
+  }
+
+  /** `undefined` if the cluster does not say. */
+  async #liveRelease(app: string): Promise<number | null | undefined> {
+    try {
+      const { signal } = new AbortController();
+      return (await this.ask({ op: "show", app }, LIVE_CHECK_MS, signal)).live;
+    } catch (error) {
+      return ClusterError.from(error).code === "APP_NOT_FOUND" ? null : undefined;
+    }
+  }
+
+  /** Disconnects. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.client[Symbol.asyncDispose]();
+  }
+}

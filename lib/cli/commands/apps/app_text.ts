@@ -1,0 +1,187 @@
+import type {
+  AppView,
+  Author,
+  Changes,
+  MemberProgress,
+  RolloutKind,
+  RolloutStep,
+  RolloutView,
+} from "../../../apps/protocol/mod.ts";
+import { formatAge, formatBytes, formatTable, type Paint, sanitize } from "../../terminal/mod.ts";
+
+const NOTHING = "-";
+
+const PROGRESS: Readonly<Record<MemberProgress, string>> = {
+  copying: "copying the files",
+  copied: "has the files",
+  installing: "installing",
+  installed: "installed",
+  migrating: "running migrate",
+  switching: "switching",
+  switched: "switched",
+  reverting: "reverting",
+  reverted: "reverted",
+  unchanged: "unchanged",
+  failed: "failed",
+  away: "away",
+};
+
+/** The steps that no member's progress shows. */
+const STEPS: Readonly<Partial<Record<RolloutStep, string>>> = {
+  declare: "Declaring the queues and schedules",
+  revert: "The rollout has failed; reverting",
+};
+
+/** A count and its noun: `1 file`, `1,200 files`. */
+export function counted(count: number, noun: string): string {
+  return `${String(count).replace(/\B(?=(\d{3})+$)/g, ",")} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** Whether a rollout has ended. */
+export function isOver({ step }: RolloutView): boolean {
+  return step === "done" || step === "failed";
+}
+
+/** What a rollout does, such as `deploy of release 3`. */
+function titleOf({ kind, to }: RolloutView): string {
+  if (kind === "secrets") return `restart of release ${to} with changed secrets`;
+  if (kind === "rollback") return `rollback to release ${to}`;
+  return kind === "deploy" ? `deploy of release ${to}` : kind;
+}
+
+/** A line for each thing that has happened between two views of a rollout. */
+export function changeLines(before: RolloutView | undefined, view: RolloutView): string[] {
+  const members = view.members.flatMap(({ id, name, state, problem }) => {
+    const earlier = before?.members.find((each) => each.id === id)?.state;
+    const text = earlier === state ? undefined : progressText(view.kind, earlier, state);
+    return text === undefined ? [] : `  ${name}: ${text}${problem ? `: ${problem}` : ""}`;
+  });
+  const step = before?.step === view.step ? undefined : STEPS[view.step];
+  const title = `${view.app}: ${titleOf(view)} on ${counted(view.members.length, "member")}`;
+  return [...before === undefined ? [title] : [], ...members, ...step === undefined ? [] : [step]];
+}
+
+/** `undefined` for the hooks' states in a rollout that runs no hooks. */
+function progressText(
+  kind: RolloutKind,
+  earlier: MemberProgress | undefined,
+  state: MemberProgress,
+): string | undefined {
+  if (kind !== "deploy" && /^(cop|install)/.test(state)) return undefined;
+  if (kind === "undeploy" && state.startsWith("switch")) return state.replace("switch", "stopp");
+  return earlier === "migrating" && state === "installed" ? "migrated" : PROGRESS[state] ?? state;
+}
+
+/** The members that a finished rollout has left behind. */
+export function unfinishedLines({ members, step }: RolloutView): string[] {
+  return members.flatMap(({ name, state, problem = "see muster releases" }) => {
+    if (state === "away") return `${name} was away, and will catch up by itself`;
+    return state === "failed" && step === "done" ? `${name} was left behind: ${problem}` : [];
+  });
+}
+
+/**
+ * The last line of a command.
+ *
+ * @param live `undefined` if the cluster did not say.
+ * @param rollout `unknown` if one may have started, and `undefined` if none has.
+ */
+export function liveLine(
+  app: string,
+  live: number | null | undefined,
+  rollout: RolloutView | "unknown" | undefined,
+): string {
+  const state = live === undefined
+    ? "the cluster did not say which release is live"
+    : `${live === null ? "no release" : `release ${live}`} is live`;
+  const advice = `see muster releases ${app}`;
+  if (rollout === undefined) return `${app}: nothing has changed; ${state}`;
+  if (rollout === "unknown") return `${app}: the rollout may have started (${advice}); ${state}`;
+  if (!isOver(rollout)) return `${app}: the rollout goes on (${advice}); until it ends, ${state}`;
+  if (rollout.step === "failed") return `${app}: the ${titleOf(rollout)} failed; ${state}`;
+  return rollout.kind === "undeploy" ? `${app}: undeployed; ${state}` : `${app}: ${state}`;
+}
+
+/** A heading, and a line for each name with `+`, `~` or `-`. At most `most` are listed. */
+export function changesLines(title: string, changes: Changes, most = Infinity): string[] {
+  const { added, changed, removed } = changes;
+  const signed = ([["+", added], ["~", changed], ["-", removed]] as const)
+    .flatMap(([sign, names]) => names.map((name) => `  ${sign} ${name}`));
+  if (signed.length === 0) return [`${title}: no change`];
+  return [
+    `${title}: ${added.length} added, ${changed.length} changed, ${removed.length} removed`,
+    ...signed.slice(0, most),
+    ...signed.length > most ? [`  and ${signed.length - most} more; --json lists them all`] : [],
+  ];
+}
+
+/** A row for each application. */
+export function appsTable(apps: readonly AppView[], now: number, paint: Paint): string {
+  if (apps.length === 0) return "There are no applications: see muster deploy --help";
+  const rows = apps.map(({ name, live, releases, members, rollout }) => {
+    const release = releases.find(({ number }) => number === live);
+    const approved = members.filter(({ state }) => state !== "unapproved");
+    return [
+      name,
+      String(live ?? NOTHING),
+      release === undefined ? NOTHING : ago(release.deployedAt, now),
+      `${approved.filter(({ state }) => state === "current").length}/${approved.length}`,
+      rollout === null ? NOTHING : `${titleOf(rollout)}: ${rollout.step}`,
+    ];
+  });
+  const header = ["APP", "LIVE", "DEPLOYED", "CURRENT", "LAST ROLLOUT"];
+  const notes = apps.flatMap(({ name, notes }) => notes.map((note) => `${name}: ${note}`));
+  return [table(header, rows, [1, 2, 3], paint), ...notes.map(sanitize)].join("\n");
+}
+
+/** An application's releases, its members, and a rollout that has not succeeded. */
+export function releasesText(view: AppView, now: number, paint: Paint): string {
+  const releases = view.releases.map(({ number, state, deployedAt, by, files, message }) => [
+    String(number),
+    state,
+    ago(deployedAt, now),
+    authorOf(by),
+    String(files.count),
+    formatBytes(files.bytes),
+    message,
+  ]);
+  const members = view.members.map(({ name, release, state, programs, problem }) => [
+    name,
+    String(release ?? NOTHING),
+    problem === undefined ? state : `${state}: ${problem}`,
+    programs.join(",") || NOTHING,
+  ]);
+  const header = ["RELEASE", "STATE", "DEPLOYED", "BY", "FILES", "SIZE", "MESSAGE"];
+  return [
+    table(header, releases, [0, 2, 4, 5], paint),
+    table(["MEMBER", "RELEASE", "STATE", "PROGRAMS"], members, [1], paint),
+    [...rolloutLines(view.rollout), ...view.notes].map(sanitize).join("\n"),
+  ].filter((part) => part !== "").join("\n\n");
+}
+
+function rolloutLines(rollout: RolloutView | null): string[] {
+  if (rollout === null || rollout.step === "done") return [];
+  const { failure, step, members } = rollout;
+  const title = `The ${titleOf(rollout)}`;
+  return [
+    isOver(rollout) ? `${title} failed` : `${title} is in progress, at the step ${step}`,
+    ...isOver(rollout) ? [] : members.map(({ name, state }) => `  ${name}: ${PROGRESS[state]}`),
+    ...failure === null ? [] : [failure.message, ...failure.output.map((line) => `  ${line}`)],
+  ];
+}
+
+function table(header: string[], rows: string[][], right: number[], paint: Paint): string {
+  if (rows.length === 0) return "";
+  const cells = [header.map((title) => paint("heading", title))]
+    .concat(rows.map((row) => row.map(sanitize)));
+  return formatTable(cells, right, { columns: paint.columns });
+}
+
+function authorOf({ user, principal }: Author): string {
+  if (user === null || principal === null) return user ?? principal ?? NOTHING;
+  return `${user} (${principal})`;
+}
+
+function ago(at: number, now: number): string {
+  return `${formatAge(Math.max(0, now - at))} ago`;
+}

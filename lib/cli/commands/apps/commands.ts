@@ -1,0 +1,139 @@
+import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../../arguments/flag_values.ts";
+import type { Flag } from "../../arguments/flags.ts";
+import type { Command } from "../../command.ts";
+import { EXIT, UsageError } from "../../exit_code.ts";
+import { jsonLine, paletteFor, sanitize } from "../../terminal/mod.ts";
+import { AppSession } from "./app_session.ts";
+import { appsTable, releasesText } from "./app_text.ts";
+
+const ROLLOUT_FLAGS: readonly Flag[] = [
+  CLUSTER_FLAG,
+  JSON_FLAG,
+  { ...TIMEOUT_FLAG, summary: "stop waiting after this long; the rollout goes on (no limit)" },
+];
+
+/** `muster deploy`: puts a directory on the cluster. */
+export const deployCommand: Command = {
+  name: "deploy",
+  summary: "upload an application and roll it out to the members",
+  usage: ["deploy [DIR] [--message TEXT] [--dry-run] [--approve NODE]"],
+  flags: [
+    {
+      name: "message",
+      aliases: ["m"],
+      value: "TEXT",
+      summary: "a note to show in muster releases",
+    },
+    { name: "dry-run", summary: "show what would change, and change nothing" },
+    {
+      name: "approve",
+      value: "NODE",
+      isRepeatable: true,
+      summary: "let a --join machine have this application's files and secrets",
+    },
+    ...ROLLOUT_FLAGS,
+  ],
+  details: 'DIR (default: the current directory) has a services.json with a "name". Its files go ' +
+    "to every member that was started with --deploys, except .git, .env*, node_modules if there " +
+    'is an "install", and what .musterignore lists. Only changed files are sent.\n' +
+    'The cluster runs "install" on every member and "migrate" on one, declares the queues and ' +
+    "schedules, and switches one member at a time. If anything fails, all members return to the " +
+    "previous release. The exit code is 0 only if the new release is live. Ctrl-C does not stop " +
+    "a rollout that has begun. A secured cluster needs an admin token.",
+  examples: [
+    ["muster deploy", "the application in this directory"],
+    ['muster deploy ./shop --message "Fix the checkout"', "with a note"],
+    ["muster deploy --dry-run", "the files, programs, queues and schedules that would change"],
+  ],
+  arguments: [0, 1],
+  run: async (args, context) => await (await import("./deploy.ts")).deploy(args, context),
+};
+
+/** `muster releases`: the applications, or one's releases. */
+export const releasesCommand: Command = {
+  name: "releases",
+  summary: "list deployed applications, or an application's releases",
+  usage: ["releases [APP]"],
+  flags: [CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG],
+  details: "With APP, it also shows the release that each member runs, and a rollout that is in " +
+    "progress or has failed.",
+  examples: [
+    ["muster releases", "every application and its live release"],
+    ["muster releases shop", "who deployed what, and what each member runs"],
+  ],
+  arguments: [0, 1],
+  async run(args, context) {
+    const { output } = context;
+    const app = args.positionals[0];
+    const paint = paletteFor(output.isTerminal, output.columns);
+    await using session = await AppSession.open(args, context);
+    const now = context.ports().clock.wallTime();
+    const reply = await session.ask(app === undefined ? { op: "list" } : { op: "show", app });
+    if (args.isOn("json")) output.out(jsonLine(reply));
+    else if ("apps" in reply) output.out(appsTable(reply.apps, now, paint));
+    else output.out(releasesText(reply, now, paint));
+    return EXIT.done;
+  },
+};
+
+/** `muster rollback`: makes an earlier release live. */
+export const rollbackCommand: Command = {
+  name: "rollback",
+  summary: "return an application to an earlier release",
+  usage: ["rollback APP [N]"],
+  flags: ROLLOUT_FLAGS,
+  details: "Switches one member at a time to release N, by default the one before the live " +
+    'release. It runs neither "install" nor "migrate", and changes no data. The exit code is 0 ' +
+    "only if that release is live.",
+  examples: [
+    ["muster rollback shop", "to the previous release"],
+    ["muster rollback shop 7", "to release 7; see muster releases shop"],
+  ],
+  arguments: [1, 2],
+  async run(args, context) {
+    const [app, number] = args.positionals as [string, string?];
+    if (number !== undefined && !/^[1-9]\d{0,14}$/.test(number)) {
+      throw new UsageError(`Invalid release "${number}": expected a number from muster releases`);
+    }
+    await using session = await AppSession.open(args, context);
+    const release = number === undefined ? {} : { release: Number(number) };
+    return await session.report(app, () => session.rollOut({ op: "rollback", app, ...release }));
+  },
+};
+
+/** `muster undeploy`: removes an application. */
+export const undeployCommand: Command = {
+  name: "undeploy",
+  summary: "stop an application and delete its releases",
+  usage: ["undeploy APP [--node NODE]"],
+  flags: [
+    {
+      name: "node",
+      value: "NODE",
+      isRepeatable: true,
+      summary: "only withdraw the approval of this --join machine",
+    },
+    ...ROLLOUT_FLAGS,
+  ],
+  details: "Stops the application's programs on every member, and deletes its releases and " +
+    "schedules. Its queues and their jobs stay.",
+  examples: [
+    ["muster undeploy shop", "from the whole cluster"],
+    ["muster undeploy shop --node gpu1", "from a machine that was added with deploy --approve"],
+  ],
+  arguments: [1, 1],
+  async run(args, context) {
+    const app = args.positionals[0] as string;
+    const nodes = args.texts("node");
+    await using session = await AppSession.open(args, context);
+    if (nodes.length === 0) {
+      return await session.report(app, () => session.rollOut({ op: "undeploy", app }));
+    }
+    const after = await session.ask({ op: "approve", app, nodes, revoke: true });
+    const names = nodes.join(", ");
+    context.output.out(
+      args.isOn("json") ? jsonLine(after) : sanitize(`${app} is no longer approved for ${names}`),
+    );
+    return EXIT.done;
+  },
+};

@@ -1,0 +1,165 @@
+import {
+  ChangedFile,
+  type Entry,
+  FILES_SERVICE,
+  type Packed,
+  Transfer,
+} from "../../../apps/files/mod.ts";
+import { type Changes, type DeployPlan, MESSAGE_CHARACTERS } from "../../../apps/protocol/mod.ts";
+import { ClusterError, type Json, type JsonObject, messageOf } from "../../../core/mod.ts";
+import { openStream, type Stream } from "../../../streams/mod.ts";
+import type { ParsedArguments } from "../../arguments/flags.ts";
+import type { CommandContext } from "../../context.ts";
+import { UsageError } from "../../exit_code.ts";
+import { DRY_RUN_FILES, UPLOAD_LINE_MS, UPLOAD_TRIES } from "./limits.ts";
+import { formatBytes } from "../../terminal/mod.ts";
+import { AppSession } from "./app_session.ts";
+import { changesLines, counted } from "./app_text.ts";
+import { LocalFiles } from "./local_files.ts";
+
+type Member = DeployPlan["members"][number];
+
+/** Runs `muster deploy`, and returns its exit code. */
+export async function deploy(args: ParsedArguments, context: CommandContext): Promise<number> {
+  const message = messageIn(args);
+  const approve = args.texts("approve");
+  const local = await LocalFiles.open(args.positionals[0] ?? ".", context);
+  const application = local.application as unknown as JsonObject;
+  await using session = await AppSession.open(args, context);
+  return await session.report(local.application.name, async () => {
+    const plan = await session.ask({ op: "plan", application, approve });
+    const packed = await local.pack(session.signal);
+    const { files } = packed;
+    const notes = session.facts["notes"] = [...plan.notes, ...packed.notes];
+    for (const note of notes) session.say(`Note: ${note}`);
+    session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
+    if (args.isOn("dry-run")) return await describe(session, plan, packed);
+    const saved = local.saveCache(packed.cache);
+    const source = await upload(session, context, plan, packed).catch(async (error) => {
+      await saved;
+      // The file may have changed without its times, in which case the cache is wrong.
+      if (error instanceof ChangedFile) await local.saveCache({});
+      throw error;
+    });
+    const { after } = plan;
+    await session.rollOut({ op: "deploy", application, files, source, after, message, approve })
+      .finally(() => saved);
+  });
+}
+
+/** The first line of `--message`, so that a whole commit message can be passed. */
+function messageIn(args: ParsedArguments): string {
+  const [line = ""] = (args.text("message") ?? "").trim().split(/[\r\n]/);
+  if (line.length <= MESSAGE_CHARACTERS) return line.replace(/\p{Cc}/gu, " ");
+  throw new UsageError(`Invalid --message: expected at most ${MESSAGE_CHARACTERS} characters`);
+}
+
+/** The members that may have the files. The one connected to is first: it saves a hop. */
+function holdersOf({ client }: AppSession, { members }: DeployPlan): Member[] {
+  const rank = ({ name }: Member) => name === client.member ? 0 : 1;
+  return members.filter(({ isTrusted, isAway }) => isTrusted && !isAway)
+    .sort((one, other) => rank(one) - rank(other));
+}
+
+function openFiles({ client, signal }: AppSession, { id: node }: Member, body: object): Stream {
+  const request = { service: FILES_SERVICE, body: body as Json, node };
+  return openStream({ signal }, (options) => client.call({ ...request, ...options }));
+}
+
+/** Sends one member what it lacks, trying others if it fails. Returns that member's id. */
+async function upload(
+  session: AppSession,
+  context: CommandContext,
+  plan: DeployPlan,
+  packed: Packed,
+): Promise<string> {
+  const members = holdersOf(session, plan);
+  const { clock } = context.ports();
+  let sentBytes = 0;
+  for (let tries = 0;; tries++) {
+    const member = members[tries % members.length];
+    if (member === undefined) {
+      throw new ClusterError("UNAVAILABLE", "No member that accepts deploys is up: see --deploys");
+    }
+    const earlierBytes = sentBytes;
+    using line = context.progress("upload");
+    let printedAt = clock.now();
+    const progress = (bytes: number, leftBytes: number) => {
+      sentBytes = earlierBytes + bytes;
+      if (leftBytes === 0) return;
+      const detail = `${formatBytes(bytes)} of ${formatBytes(bytes + leftBytes)}`;
+      line.tell(bytes, bytes + leftBytes, detail);
+      if (context.output.isTerminal || clock.now() - printedAt < UPLOAD_LINE_MS) return;
+      printedAt = clock.now();
+      line[Symbol.dispose]();
+      session.say(`Uploading to ${member.name}: ${detail}`);
+    };
+    try {
+      const body = { op: "upload", app: plan.app, files: packed.files };
+      await using stream = openFiles(session, member, body);
+      const transfer = new Transfer({ send: stream.send, incoming: stream }, clock, member.name);
+      await transfer.supply(packed.read, progress);
+      await stream.result;
+      line[Symbol.dispose]();
+      session.facts["upload"] = { member: member.name, bytes: sentBytes };
+      session.say(`Uploaded ${formatBytes(sentBytes)} to ${member.name}`);
+      return member.id;
+    } catch (error) {
+      const mayPass = error instanceof ClusterError && error.retryable && !session.signal.aborted;
+      if (!mayPass || tries + 1 >= UPLOAD_TRIES) throw error;
+      line[Symbol.dispose]();
+      session.say(`The upload to ${member.name} failed, trying again: ${messageOf(error)}`);
+    }
+  }
+}
+
+/** Prints what a deploy would change. */
+async function describe(session: AppSession, plan: DeployPlan, packed: Packed): Promise<void> {
+  const live = await liveEntries(session, plan);
+  const files = changesBetween(live ?? [], packed.entries);
+  session.facts["plan"] = { ...plan, files } as unknown as Json;
+  const lines = [
+    ...live === undefined ? ["No member has the live release's files to compare with"] : [],
+    ...changesLines("Files", files, DRY_RUN_FILES),
+    ...changesLines("Programs", plan.programs),
+    ...changesLines("Queues", plan.queues),
+    ...plan.queues.removed.length > 0 ? ["  A removed queue is kept, with its jobs"] : [],
+    ...changesLines("Schedules", plan.schedules),
+    `Release ${plan.release} would go to:`,
+    ...plan.members.map(({ name, programs, isAway }) =>
+      `  ${name}${isAway ? " (away)" : ""}: ${programs.join(", ") || "no programs"}`
+    ),
+  ];
+  for (const line of lines) session.say(line);
+}
+
+/** The live release's manifest; `undefined` if no member supplies it, as after a restore. */
+async function liveEntries(session: AppSession, plan: DeployPlan): Promise<Entry[] | undefined> {
+  if (plan.live === null) return [];
+  const body = { op: "list", app: plan.app, files: plan.live.files };
+  for (const member of holdersOf(session, plan)) {
+    try {
+      return (await Array.fromAsync(openFiles(session, member, body))).flat() as unknown as Entry[];
+    } catch (error) {
+      if (!ClusterError.from(error).retryable) throw error;
+    }
+  }
+  return undefined;
+}
+
+/** Directories count only if they are empty, and end in a slash. */
+function changesBetween(before: readonly Entry[], after: readonly Entry[]): Changes {
+  const byPath = (entries: readonly Entry[]) =>
+    new Map(entries.flatMap((entry, at) => {
+      if (entry[1] !== "directory") return [[entry[0], entry.join()]];
+      const path = `${entry[0]}/`;
+      return entries[at + 1]?.[0].startsWith(path) ? [] : [[path, entry.join()]];
+    }));
+  const [old, now] = [byPath(before), byPath(after)];
+  const paths = [...now.keys()];
+  return {
+    added: paths.filter((path) => !old.has(path)),
+    changed: paths.filter((path) => old.has(path) && old.get(path) !== now.get(path)),
+    removed: [...old.keys()].filter((path) => !now.has(path)),
+  };
+}

@@ -1,0 +1,16 @@
+/** The limits of the commands that deploy, each with its unit and reason. */
+
+/** Milliseconds for which a request is repeated: enough for a failover of master and member. */
+export const APP_REQUEST_MS = 15_000;
+/** Milliseconds without an answer after which a rollout is no longer followed: hosts can reboot. */
+export const ROLLOUT_OUTAGE_MS = 120_000;
+/** Milliseconds between redraws of a rollout's progress line, which counts seconds. */
+export const ROLLOUT_REDRAW_MS = 1_000;
+/** Milliseconds to ask which release is live after an error: the person is waiting. */
+export const LIVE_CHECK_MS = 2_000;
+/** Attempts of an upload, each to the next member: more would hide a lasting fault. */
+export const UPLOAD_TRIES = 4;
+/** Milliseconds between lines about an upload in a pipe, so that a CI log shows it alive. */
+export const UPLOAD_LINE_MS = 3_000;
+/** Changed files that a dry run lists as text: about two screens. */
+export const DRY_RUN_FILES = 100;

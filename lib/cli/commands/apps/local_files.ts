@@ -1,0 +1,106 @@
+import {
+  type Application,
+  checkSchedules,
+  type HashCache,
+  pack,
+  type Packed,
+  readApplication,
+} from "../../../apps/files/mod.ts";
+import { ClusterError, type FileSystem, isJsonObject, messageOf } from "../../../core/mod.ts";
+import { parseFile } from "../../arguments/json_body.ts";
+import type { CommandContext } from "../../context.ts";
+import { UsageError } from "../../exit_code.ts";
+import { formatBytes, sanitize } from "../../terminal/mod.ts";
+
+const APPLICATION_FILE = "services.json";
+
+/** An application's directory on this machine. */
+export class LocalFiles {
+  /** Its validated application file. */
+  readonly application: Application;
+  readonly #context: CommandContext;
+  readonly #files: FileSystem;
+  readonly #directory: string;
+
+  private constructor(
+    context: CommandContext,
+    files: FileSystem,
+    directory: string,
+    application: Application,
+  ) {
+    this.application = application;
+    this.#context = context;
+    this.#files = files;
+    this.#directory = directory;
+  }
+
+  /** Reads the application file. A `UsageError` names the file, field, value and rule. */
+  static async open(given: string, context: CommandContext): Promise<LocalFiles> {
+    const { loadFileSystem } = context.ports();
+    if (loadFileSystem === undefined) throw new ClusterError("NOT_PERMITTED", "Cannot read files");
+    const files = await new Promise<FileSystem>((loaded) => loadFileSystem(loaded));
+    const typed = given.replace(/(^|\/)services\.json$|(?<=.)\/+$/, "") || ".";
+    const directory = files.resolve(typed, "read");
+    const path = typed === "." ? APPLICATION_FILE : `${typed}/${APPLICATION_FILE}`;
+    if (files.info(`${directory}/${APPLICATION_FILE}`) === undefined) {
+      throw new UsageError(
+        `${directory} has no ${APPLICATION_FILE}. It describes the application, like this:\n` +
+          '{"name": "shop", "programs": {"web": {"command": "node server.js", "http": {"port": 3000}}}}',
+      );
+    }
+    const file = parseFile(path, await context.readFile(`${directory}/${APPLICATION_FILE}`));
+    try {
+      const application = readApplication(file);
+      await checkSchedules(application);
+      return new LocalFiles(context, files, directory, application);
+    } catch (cause) {
+      throw new UsageError(`${sanitize(path)}: ${sanitize(messageOf(cause))}`, { cause });
+    }
+  }
+
+  /** Lists the files, and hashes those that have changed since the last time. */
+  async pack(signal: AbortSignal): Promise<Packed> {
+    const [context, files, directory] = [this.#context, this.#files, this.#directory];
+    const ignoreFile = `${directory}/.musterignore`;
+    const ignored = files.info(ignoreFile) === undefined ? "" : await context.readFile(ignoreFile);
+    using line = context.progress("reading");
+    const progress = (bytes: number, totalBytes: number) => {
+      signal.throwIfAborted();
+      line.tell(bytes, totalBytes, formatBytes(bytes));
+    };
+    const { application } = this;
+    const { clock } = context.ports();
+    const cache = await this.#readCache();
+    return await pack({ files, clock, directory, application, ignored, cache, progress });
+  }
+
+  /** Saves hashes for the next deploy. Without them it is only slower, so errors are ignored. */
+  async saveCache(cache: HashCache | undefined): Promise<void> {
+    const path = this.#cachePath;
+    if (path === undefined || cache === undefined) return;
+    try {
+      await using file = await this.#context.replaceFile(path, true);
+      await file.write(JSON.stringify(cache));
+      await file.finish();
+    } catch {
+      // A read-only home, for example.
+    }
+  }
+
+  async #readCache(): Promise<HashCache | undefined> {
+    const path = this.#cachePath;
+    try {
+      const cache = path === undefined ? undefined : JSON.parse(await this.#context.readFile(path));
+      return isJsonObject(cache) ? cache as unknown as HashCache : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  get #cachePath(): string | undefined {
+    const { environment } = this.#context;
+    const home = environment("HOME");
+    const caches = environment("XDG_CACHE_HOME") || (home && `${home}/.cache`);
+    return caches ? `${caches}/muster/hashes/${this.application.name}.json` : undefined;
+  }
+}

@@ -1,0 +1,17 @@
+/**
+ * The commands that deploy applications.
+ *
+ *     deploy:  read the file ─► plan ─► pack ─► upload to one member ─► deploy ─► follow
+ *
+ * | owns                                               | file                |
+ * |----------------------------------------------------|---------------------|
+ * | the commands and their help                        | `commands.ts`       |
+ * | the steps of a deploy, and its dry run             | `deploy.ts`         |
+ * | the application's directory, and the hash cache    | `local_files.ts`    |
+ * | requests, following a rollout, and the last line   | `app_session.ts`    |
+ * | tables and sentences                               | `app_text.ts`       |
+ * | timeouts                                           | `limits.ts`         |
+ *
+ * @module
+ */
+export * from "./commands.ts";

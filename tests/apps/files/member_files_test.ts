@@ -1,0 +1,357 @@
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import {
+  COLLECT_MS,
+  SILENCE_MS,
+  SPARE_AFTER_MS,
+  UNCLAIMED_MS,
+} from "../../../lib/apps/files/limits.ts";
+import { hashOf } from "../../../lib/apps/files/manifest.ts";
+import {
+  FILES_SERVICE,
+  type FilesDependencies,
+  MemberFiles,
+  pack,
+  type Packed,
+  type PackOptions,
+  readApplication,
+  Transfer,
+} from "../../../lib/apps/files/mod.ts";
+import {
+  type Clock,
+  ClusterError,
+  type FileSystem,
+  type Json,
+  type NodeId,
+} from "../../../lib/core/mod.ts";
+import { SYSTEM_FILES } from "../../../lib/io/disk/mod.ts";
+import { ServedCall } from "../../../lib/rpc/mod.ts";
+import { openStream, type Pipe } from "../../../lib/streams/mod.ts";
+import { eventually } from "../../support/eventually.ts";
+import { NO_FULL_DISK, onSmallDisk } from "../../support/full_disk.ts";
+import { namesIn } from "../../support/in_folder.ts";
+
+const WEB = { command: "true" };
+const application = readApplication({ name: "shop", programs: { web: WEB } });
+
+/** A clock whose long timers fire only when a test says so. */
+class HeldClock implements Clock {
+  skewMs = 0;
+  readonly held = new Map<() => void, number>();
+  now = () => performance.now();
+  wallTime = () => Date.now() + this.skewMs;
+
+  setTimer(delay: number, callback: () => void) {
+    const timer = delay === 0 ? setTimeout(callback) : void this.held.set(callback, delay);
+    return { cancel: () => void (clearTimeout(timer), this.held.delete(callback)) };
+  }
+
+  fire(delay: number): void {
+    for (const [callback, each] of [...this.held]) {
+      if (each === delay && this.held.delete(callback)) callback();
+    }
+  }
+}
+
+/** An application's directory, and members with real data directories that call each other. */
+class Lab implements AsyncDisposable {
+  readonly top = Deno.realPathSync(Deno.makeTempDirSync());
+  readonly clock = new HeldClock();
+  readonly members = new Map<string, MemberFiles>();
+  /** Members that accept a call and never answer. */
+  readonly silent = new Set<string>();
+
+  write(path: string, contents: string | Uint8Array, mode = 0o644): void {
+    const full = `${this.top}/app/${path}`;
+    Deno.mkdirSync(full.slice(0, full.lastIndexOf("/")), { recursive: true });
+    Deno.writeFileSync(full, typeof contents === "string" ? encode(contents) : contents, { mode });
+  }
+
+  pack(options: Partial<PackOptions> = {}): Promise<Packed> {
+    const { clock, top } = this;
+    const usual = { files: SYSTEM_FILES, clock, directory: `${top}/app`, application, ignored: "" };
+    return pack({ ...usual, ...options });
+  }
+
+  /** Starts or restarts a member. */
+  async start(name: string, files: FileSystem = SYSTEM_FILES, data = `${this.top}/${name}`) {
+    await this.members.get(name)?.stop();
+    Deno.mkdirSync(data, { recursive: true });
+    const dependencies = {
+      node: { id: name, self: { name }, ports: { clock: this.clock } },
+      members: {
+        call: (to: string, { body, pipe }: { body: Json; pipe: Pipe }) =>
+          this.serve(to, name, body, pipe),
+      },
+      mayRead: (member: string, app: string) => member !== "guest" || app === "blog",
+    };
+    const member = new MemberFiles(dependencies as unknown as FilesDependencies, files, data);
+    this.members.set(name, member);
+    return member;
+  }
+
+  serve(to: string, from: string | undefined, body: Json, pipe: Pipe): Promise<Json> {
+    if (this.silent.has(to)) return new Promise(() => {});
+    const call = new ServedCall(FILES_SERVICE, from as NodeId, Infinity, body);
+    call.pipe = pipe;
+    pipe.clock = this.clock;
+    return (this.members.get(to) as MemberFiles).serve(body, call);
+  }
+
+  /** Returns the bytes sent. */
+  async upload(to: string, { files, read }: Pick<Packed, "files" | "read">): Promise<number> {
+    const body = { op: "upload", app: "shop", files } as unknown as Json;
+    await using stream = openStream({}, ({ pipe }) => this.serve(to, undefined, body, pipe));
+    let sent = 0;
+    const channel = { send: stream.send, incoming: stream as AsyncIterable<Json> };
+    await new Transfer(channel, this.clock, to).supply(read, (bytes) => sent = bytes);
+    await stream.result;
+    return sent;
+  }
+
+  objectPath(member: string, contents: string): string {
+    return `${this.top}/${member}/apps/shop/objects/${hashOf(encode(contents))}`;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const member of this.members.values()) await member.stop();
+    Deno.removeSync(this.top, { recursive: true });
+  }
+}
+
+function encode(text: string): Uint8Array {
+  return new TextEncoder().encode(text);
+}
+
+function from(...names: string[]) {
+  return { sources: names as NodeId[] };
+}
+
+function release(number: number, { files }: Packed) {
+  return { app: "shop", release: number, files };
+}
+
+/** Everything in a directory, read without the code under test. */
+function treeOf(directory: string): unknown {
+  return namesIn(directory).map((name) => {
+    const path = `${directory}/${name}`;
+    const { isSymlink, isDirectory, mode } = Deno.lstatSync(path);
+    if (isSymlink) return [name, Deno.readLinkSync(path)];
+    return [name, mode, isDirectory ? treeOf(path) : hashOf(Deno.readFileSync(path))];
+  });
+}
+
+Deno.test("a directory arrives whole on a second member, and a change sends little", async () => {
+  await using lab = new Lab();
+  const [ada, bob] = [await lab.start("ada"), await lab.start("bob")];
+  for (let at = 0; at < 200; at++) lab.write(`lib/${at % 7}/é ${at}.js`, `file ${at % 190}`);
+  lab.write("bin/run", "#!/bin/sh", 0o777);
+  lab.write("empty.txt", "", 0o400);
+  lab.write("large", new Uint8Array(1_500_000).map((_, at) => at % 251));
+  lab.write("becomes-file/x", "x");
+  lab.write("becomes-link", "y");
+  Deno.mkdirSync(`${lab.top}/app/uploads`, { mode: 0o700 });
+  Deno.symlinkSync("../bin/run", `${lab.top}/app/lib/run`);
+  const original = treeOf(`${lab.top}/app`);
+  const first = await lab.pack();
+  assert(await lab.upload("ada", first) > 1_500_000);
+  assertEquals([await ada.holds("shop", first.files), await bob.holds("shop", first.files)], [
+    true,
+    false,
+  ]);
+  await bob.fetch("shop", first.files, from("bob", "ada"));
+  const one = await bob.materialize(release(1, first));
+  assertEquals(treeOf(one), original);
+
+  lab.write("lib/3/é 3.js", "changed");
+  assert(await lab.upload("ada", await lab.pack()) < 50_000);
+
+  // The next release is made from the spare copy, which a program's writes do not reach.
+  Deno.writeTextFileSync(`${one}/lib/0/é 0.js`, "overwritten in place");
+  const spare = await spareOf(lab, "bob");
+  const { ino } = Deno.statSync(`${spare}/large`);
+  for (const name of ["becomes-file", "becomes-link", "lib/5"]) {
+    Deno.removeSync(`${lab.top}/app/${name}`, { recursive: true });
+  }
+  lab.write("becomes-file", "z");
+  Deno.symlinkSync("bin", `${lab.top}/app/becomes-link`);
+  Deno.chmodSync(`${lab.top}/app/bin`, 0o750);
+  const second = await lab.pack();
+  await lab.upload("bob", second);
+  const two = await bob.materialize(release(2, second));
+  assertEquals([treeOf(two), Deno.statSync(`${two}/large`).ino], [treeOf(`${lab.top}/app`), ino]);
+  assertEquals(treeOf(await bob.materialize(release(1, first), { isFresh: true })), original);
+
+  // A spare copy that was changed is not used.
+  Deno.writeTextFileSync(`${await spareOf(lab, "bob")}/bin/run`, "changed");
+  assertEquals(treeOf(await bob.materialize(release(3, first))), original);
+});
+
+/** Has the spare copy written, and returns its path. */
+async function spareOf(lab: Lab, member: string): Promise<string> {
+  const temporaries = `${lab.top}/${member}/apps/.tmp`;
+  lab.clock.fire(SPARE_AFTER_MS);
+  const find = () =>
+    namesIn(temporaries).find((name) => SYSTEM_FILES.info(`${temporaries}/${name}/uploads`));
+  await eventually("the spare copy has its last entry", () => find() !== undefined);
+  return `${temporaries}/${find()}`;
+}
+
+Deno.test("packing leaves out what it should, and reads only files that have changed", async () => {
+  await using lab = new Lab();
+  for (const path of ["a.js", "b.js", ".env", ".git/HEAD", "x.log", "data/muster.record"]) {
+    lab.write(path, path);
+  }
+  lab.write("node_modules/m.js", "m", 0o4755);
+  lab.clock.skewMs = 5_000;
+  const first = await lab.pack({ ignored: "*.log" });
+  const paths = ["a.js", "b.js", "node_modules", "node_modules/m.js"];
+  assertEquals([first.entries.map(([path]) => path), first.entries[3]?.[2]], [paths, 0o755]);
+  assertStringIncludes(first.notes.join(), "data is left out: it is a node's data directory");
+
+  lab.write("b.js", "longer");
+  const reads: string[] = [];
+  const read: FileSystem["read"] = (path, limit) => {
+    reads.push(path.slice(-4));
+    return SYSTEM_FILES.read(path, limit);
+  };
+  const options = { ignored: "*.log", cache: first.cache, files: { ...SYSTEM_FILES, read } };
+  assertEquals((await lab.pack(options)).files, (await lab.pack({ ignored: "*.log" })).files);
+  assertEquals(reads, ["b.js"]);
+
+  const withEnv = readApplication({ name: "shop", programs: { web: { ...WEB, envFile: ".env" } } });
+  await assertRejects(
+    () => lab.pack({ application: withEnv }),
+    ClusterError,
+    "muster secret import",
+  );
+  await lab.pack({ application: withEnv, ignored: "!.env" });
+  Deno.symlinkSync("../elsewhere", `${lab.top}/app/out`);
+  await assertRejects(() => lab.pack(), ClusterError, '"out" is a link to "../elsewhere"');
+});
+
+Deno.test("an upload that is changed or corrupted on its way is refused, and can resume", async () => {
+  await using lab = new Lab();
+  const ada = await lab.start("ada");
+  lab.write("a", "a".repeat(300_000));
+  lab.write("b", "right");
+  const packed = await lab.pack();
+  for (const wrong of ["wrong", "right and more", "rig"]) {
+    const read: Packed["read"] = (wanted) =>
+      wanted[1] === 5 ? [encode(wrong)] : packed.read(wanted);
+    await assertRejects(() => lab.upload("ada", { ...packed, read }), Error, "b arrived corrupted");
+  }
+  lab.write("b", "other");
+  await assertRejects(() => lab.upload("ada", packed), ClusterError, "b changed during the deploy");
+  assertEquals(await ada.holds("shop", packed.files), false);
+  lab.write("b", "right");
+  assertEquals(await lab.upload("ada", packed), 5);
+  assertEquals(namesIn(`${lab.top}/ada/apps/.tmp`), []);
+});
+
+Deno.test("a member validates a manifest itself, before it asks for any file", async () => {
+  await using lab = new Lab();
+  const ada = await lab.start("ada");
+  const hash = hashOf(encode("x"));
+  const cases: [unknown[], number, string][] = [
+    [[["a", "link", "b"], ["a/x", "file", 0o644, 1, hash]], 1, "is not in a directory"],
+    [[["a", "file", 0o644, 1, hash]], 0, "another number of files or bytes"],
+    [[["a", "file", 0o644, 0, hash], ["b", "file", 0o644, 1, hash]], 1, "wrong size"],
+  ];
+  for (const [entries, bytes, reason] of cases) {
+    const page = encode(JSON.stringify(entries));
+    const index = encode(JSON.stringify({ format: 1, pages: [hashOf(page)] }));
+    const files = { id: hashOf(index), count: entries.length, bytes };
+    const read: Packed["read"] = ([id]) => [index, page].filter((each) => hashOf(each) === id);
+    await assertRejects(() => lab.upload("ada", { files, read }), ClusterError, reason);
+    await assertRejects(() => ada.materialize({ app: "shop", release: 1, files }), ClusterError);
+  }
+  assertEquals(namesIn(`${lab.top}/ada/apps/shop/releases`), []);
+});
+
+Deno.test("a fetch passes over silent and corrupt sources, and repairs a corrupt store", async () => {
+  await using lab = new Lab();
+  const [ada, , cy] = [await lab.start("ada"), await lab.start("bob"), await lab.start("cy")];
+  lab.write("a", "right");
+  const packed = await lab.pack();
+  for (const member of ["ada", "bob"]) await lab.upload(member, packed);
+  Deno.writeTextFileSync(lab.objectPath("ada", "right"), "wrong");
+  lab.silent.add("mute");
+  const fetched = cy.fetch("shop", packed.files, from("mute", "ada", "bob"));
+  await eventually("it waits", () => [...lab.clock.held.values()].includes(SILENCE_MS));
+  lab.clock.fire(SILENCE_MS);
+  await fetched;
+  assertEquals(await ada.holds("shop", packed.files), false);
+
+  Deno.writeTextFileSync(lab.objectPath("cy", "right"), "wrong");
+  const lost = await assertRejects(() => cy.materialize(release(1, packed)), ClusterError);
+  assertEquals([lost.message, lost.retryable], ["The copy of a on cy was corrupted", true]);
+  assertEquals(namesIn(`${lab.top}/cy/apps/shop/releases`), []);
+  await assertRejects(() => cy.fetch("shop", packed.files, from("ada")), Error, "cannot get");
+  await cy.fetch("shop", packed.files, from("bob"));
+  assertEquals(Deno.readTextFileSync(`${await cy.materialize(release(1, packed))}/a`), "right");
+});
+
+Deno.test("a member gets only the files of applications that it may read, and a client none", async () => {
+  await using lab = new Lab();
+  await lab.start("ada");
+  const guest = await lab.start("guest");
+  lab.write("a", "private");
+  const packed = await lab.pack();
+  await lab.upload("ada", packed);
+  await assertRejects(() => guest.fetch("shop", packed.files, from("ada")), Error, "may not have");
+  await assertRejects(() => guest.fetch("blog", packed.files, from("ada")), Error, "is missing");
+  const body = { op: "read", app: "shop" };
+  const { result } = openStream({}, ({ pipe }) => lab.serve("ada", undefined, body, pipe));
+  await assertRejects(() => result, ClusterError, "may not have");
+});
+
+Deno.test("old releases are deleted at once, and an abandoned upload after an hour", async () => {
+  await using lab = new Lab();
+  let ada = await lab.start("ada");
+  lab.write("shared", "shared");
+  const packs: Packed[] = [];
+  for (const text of ["one", "two", "abandoned"]) {
+    lab.write("a", text);
+    packs.push(await lab.pack());
+    await lab.upload("ada", packs.at(-1) as Packed);
+  }
+  const [one, two] = [release(1, packs[0] as Packed), release(2, packs[1] as Packed)];
+  const directories = [await ada.materialize(one), await ada.materialize(two)];
+  await ada.keepOnly([one, two]);
+  await ada.save({ live: 2 });
+  Deno.writeTextFileSync(`${lab.top}/ada/apps/.tmp/left-by-a-crash`, "");
+  ada = await lab.start("ada");
+  await ada.keepOnly([two]);
+  const exists = (path: string) => SYSTEM_FILES.info(path) !== undefined;
+  const stored = () =>
+    ["shared", "one", "two", "abandoned"].filter((text) => exists(lab.objectPath("ada", text)));
+  assertEquals([stored(), directories.map(exists)], [["shared", "two", "abandoned"], [
+    false,
+    true,
+  ]]);
+  assertEquals([await ada.load(), namesIn(`${lab.top}/ada/apps/.tmp`)], [{ live: 2 }, []]);
+  lab.clock.skewMs = UNCLAIMED_MS + 1_000;
+  lab.clock.fire(COLLECT_MS);
+  await eventually("it is collected", () => stored().join() === "shared,two");
+  await ada.keepOnly([]);
+  assertEquals(namesIn(`${lab.top}/ada/apps`), [".tmp", "state.json"]);
+});
+
+Deno.test({
+  name: `a release that does not fit is refused, and leaves the disk free${NO_FULL_DISK}`,
+  ignore: NO_FULL_DISK !== "",
+  fn: () =>
+    onSmallDisk(4_194_304, async (data) => {
+      await using lab = new Lab();
+      for (let at = 0; at < 5; at++) lab.write(`${at}`, new Uint8Array(1_000_000).fill(at));
+      const packed = await lab.pack();
+      // Without the permission to measure the disk, the write itself fails.
+      for (const files of [SYSTEM_FILES, { ...SYSTEM_FILES, room: () => undefined }]) {
+        const ada = await lab.start("ada", files, data);
+        await ada.keepOnly([]);
+        const error = await assertRejects(() => lab.upload("ada", packed), ClusterError, "ada");
+        assertEquals([error.code, await ada.holds("shop", packed.files)], ["NO_SPACE", false]);
+        assertEquals([namesIn(`${data}/apps`), namesIn(`${data}/apps/.tmp`)], [[".tmp"], []]);
+      }
+    }),
+});
