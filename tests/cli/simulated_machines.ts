@@ -14,6 +14,7 @@ import {
   SimDisk,
 } from "../../lib/simulation/mod.ts";
 import type { CommandContext } from "../../lib/cli/context.ts";
+import { MemoryFileSystem } from "../apps/files/memory_file_system.ts";
 import { NodeWorld } from "../sim/node_world.ts";
 import { PaperCertificates } from "../sim/paper_certificates.ts";
 import { SecuredNetwork } from "../sim/secured_network.ts";
@@ -39,7 +40,7 @@ for (const load of [nodeCommand, ...Object.values(COMMANDS)]) {
 /** Milliseconds that pass at once, and how many of these at the most until something has come. */
 const [STEP_MS, STEPS] = [5, 20_000];
 /** Where commands run that are to end soon. */
-const DESK = 200;
+export const DESK = 200;
 
 /** Programs that each machine can run. */
 const SCRIPTS: Scripts = {
@@ -61,7 +62,7 @@ export interface MachineProgram extends RunningProgram {
  */
 export class SimulatedMachines {
   /** The network between them. */
-  readonly world: NodeWorld = new NodeWorld(1);
+  readonly world: NodeWorld;
   /** The files of all machines. */
   readonly files = new Map<string, string>();
   /** The paths of those that only their user may read. */
@@ -72,7 +73,23 @@ export class SimulatedMachines {
   readonly disks = new Map<string, SimDisk>();
   /** What DNS answers. Other names are unknown. */
   readonly names = new Map<string, LookupResult | "silent">();
-  readonly #certificates = new PaperCertificates(this.world.random);
+  /** Further programs that a machine can run. */
+  scriptsOf: (process: HostProcess) => Scripts = () => ({});
+  readonly #fileSystems = new Map<number, MemoryFileSystem>();
+  readonly #certificates: PaperCertificates;
+
+  constructor(seed = 1) {
+    this.world = new NodeWorld(seed);
+    this.#certificates = new PaperCertificates(this.world.random);
+  }
+
+  /** The files of one machine that deploys read and write. Commands run on the default one. */
+  fileSystem(machine: number = DESK): MemoryFileSystem {
+    const found = this.#fileSystems.get(machine) ??
+      new MemoryFileSystem({ wallTime: () => this.world.now });
+    this.#fileSystems.set(machine, found);
+    return found;
+  }
 
   /** Starts the program on a machine, which had none, or whose last one is gone. */
   start(
@@ -81,7 +98,9 @@ export class SimulatedMachines {
     { machine: more, ...surroundings }: Surroundings = {},
   ): MachineProgram {
     const process = this.world.boot(machine);
-    const scripts = Object.entries(SCRIPTS).map(([name, script]): [string, Scripts[string]] => [
+    const scripts = Object.entries({ ...SCRIPTS, ...this.scriptsOf(process) }).map((
+      [name, script],
+    ): [string, Scripts[string]] => [
       name,
       (world) => {
         this.served.push(world.start);
@@ -92,9 +111,10 @@ export class SimulatedMachines {
     const ports: Ports = {
       ...{ ...portsOf(process), clock: clockOf(process) },
       loadProcesses: (loaded) => loaded(processes),
+      loadFileSystem: (loaded) => loaded(this.fileSystem(machine)),
     };
     this.#withDns(ports.network, process);
-    const own = { ...this.#machineOf(process), ...more };
+    const own = { ...this.#machineOf(process, args.includes("--deploys")), ...more };
     return { ...startProgram(args, { ports, ...surroundings, machine: own }), process };
   }
 
@@ -145,12 +165,12 @@ export class SimulatedMachines {
     return Object.assign(network, { lookup });
   }
 
-  #machineOf(process: HostProcess): Partial<CommandContext> {
+  #machineOf(process: HostProcess, hasDirectory: boolean): Partial<CommandContext> {
     const cryptography = this.#certificates;
     const disk = (folder: string) => {
       const found = this.disks.get(folder) ?? new SimDisk(1);
       this.disks.set(folder, found);
-      return found.mount(process);
+      return Object.assign(found.mount(process), hasDirectory ? { directory: folder } : {});
     };
     return {
       ...filesIn(this.files, this.secrets),

@@ -272,6 +272,7 @@ function permissionsFor(flags: readonly string[]): string[] {
       ? []
       : [`--allow-read=${folder}`, `--allow-write=${folder}`, "--allow-sys=statfs"]),
     ...(services === undefined ? [] : [`--allow-read=${services}`, "--allow-run"]),
+    ...(flags.includes("--deploys") ? ["--allow-run"] : []),
     ...(resources === undefined ? [] : [`--allow-read=${resources}`, "--allow-env=PG*,TZ"]),
     ...(flags.includes("--queues") && resources === undefined ? ["--allow-env=PG*"] : []),
   ];
