@@ -1,0 +1,127 @@
+import { assert, assertEquals, assertNotEquals, assertRejects } from "@std/assert";
+import { ClusterError } from "../../lib/core/mod.ts";
+import { connect } from "../../lib/mod.ts";
+import { run } from "../cli/harness.ts";
+import { eventually } from "../support/eventually.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
+import { HAS_RELEASES, mainOf } from "../support/release.ts";
+
+const path = (relative: string) => new URL(relative, import.meta.url).pathname;
+
+/** Starts a secured voter, and returns a function that runs commands as its admin. */
+async function found(cluster: ProcessCluster, folder: string, ...flags: string[]) {
+  const ada = await cluster.start("ada", undefined, "--secure", "--data", folder, ...flags);
+  const read = () => Deno.readTextFileSync(`${folder}/admin.token`).trim();
+  const isWritten = () => [...Deno.readDirSync(folder)].some(({ name }) => name === "admin.token");
+  await eventually("the admin token is written", () => isWritten() && read() !== "");
+  const environment = { MUSTER_CLUSTERIP: ada.address, MUSTER_TOKEN: read() };
+  const muster = async (typed: string) => {
+    const { code, out, err } = await run(typed.split(" "), { environment });
+    assertEquals(code, 0, `${typed}: ${err}`);
+    return out;
+  };
+  return { ada, muster, environment };
+}
+
+/** Starts a `--join` machine that runs these programs. */
+async function join(
+  cluster: ProcessCluster,
+  folder: string,
+  { ada, muster }: Awaited<ReturnType<typeof found>>,
+  programs: object,
+): Promise<ProcessNode> {
+  const file = `${folder}/services.json`;
+  Deno.writeTextFileSync(file, JSON.stringify({ programs }));
+  const token = await muster("token create --join");
+  return await cluster.start("edsger", ada, "--token", token, "--services", file);
+}
+
+function printed(node: ProcessNode, text: string): Promise<number> {
+  return eventually(
+    text,
+    () => node.events.some(({ event }) => JSON.stringify(event).includes(text)),
+  );
+}
+
+async function codeOf(promise: Promise<unknown>): Promise<string> {
+  return (await assertRejects(() => promise, ClusterError)).code;
+}
+
+Deno.test("a consumer on a --join machine has its rules and no more, until it stops", () =>
+  inFolder(async (folder) => {
+    await using cluster = new ProcessCluster();
+    const founded = await found(cluster, `${folder}/ada`);
+    const { ada, muster, environment } = founded;
+    await muster("queue create mail");
+    const main = HAS_RELEASES ? await mainOf("a27030e0") : path("../../main.ts");
+    const library = main.replace("main.ts", "lib/mod.ts");
+    const edsger = await join(cluster, folder, founded, {
+      mailer: {
+        command: [Deno.execPath(), "run", "-qA", path("identity_consumer.ts"), library],
+        protocol: "none",
+        minHealthyMs: 0,
+        allow: ["consume:mail", "read:mail/*", "lock:mail", "see"],
+      },
+    });
+    const job = async (body: string) =>
+      JSON.parse(await muster(`queue put mail "${body}" --wait --json --timeout 60s`)).result;
+    assertEquals([await job("mail/a"), await job("billing/a")], ["read", "FORBIDDEN"]);
+
+    const token = await job("token");
+    await using own = await connect({ clusterip: edsger.address, token });
+    assertEquals(await codeOf(own.queue("mail").put("x")), "FORBIDDEN");
+    assertEquals(await codeOf(own.call("muster.security", { op: "token-list" })), "FORBIDDEN");
+    assertEquals(await codeOf(connect({ clusterip: ada.address, token })), "NO_CLUSTER");
+    await using roundabout = await connect({ clusterip: [ada.address, edsger.address], token });
+    const lock = await roundabout.lock("mail");
+    assert((await muster("locks --json")).includes("program:mailer"));
+
+    // The master reviews all leases after a revocation: it ends this one, but not the program's.
+    const other = await muster("token create --role client");
+    await using doomed = await connect({ clusterip: ada.address, token: other });
+    await doomed.lock("other", { ttlMs: 600_000 });
+    await muster(`token revoke ${other.split("-")[3]}`);
+    await using admin = await connect({ clusterip: ada.address, token: environment.MUSTER_TOKEN });
+    await (await admin.lock("other")).release();
+    assert((await muster("locks --json")).includes("program:mailer"));
+    await lock.release();
+
+    await muster("restart mailer");
+    assertEquals(await codeOf(own.kv.get("mail/a")), "TOKEN_INVALID");
+    assertEquals(await codeOf(connect({ clusterip: edsger.address, token })), "TOKEN_INVALID");
+    assertNotEquals(await job("token"), token);
+
+    // The old token does not trust the new CA, so the node replaces the process.
+    environment.MUSTER_TOKEN = await muster("ca --rotate --stolen");
+    await printed(edsger, "was reloaded");
+    await (await connect({ clusterip: edsger.address, token: await job("token") })).close();
+
+    const held = job("hold");
+    await printed(edsger, "holding");
+    assertEquals((await cluster.leave(edsger)).code, 0);
+    assertEquals(await held, "finished");
+  }));
+
+Deno.test({
+  name: "a program enqueues through a master of 0.2.0, which would revoke its leases",
+  ignore: !HAS_RELEASES,
+  fn: () =>
+    inFolder(async (folder) => {
+      await using old = new ProcessCluster(await mainOf("a27030e0"));
+      await using cluster = new ProcessCluster();
+      const founded = await found(old, `${folder}/ada`);
+      await founded.muster("queue create mail");
+      const command = `echo "$MUSTER_TOKEN" > ${folder}/token; echo written >&2; exec cat`;
+      const allow = ["enqueue:mail", "lock:*", "write:*"];
+      const edsger = await join(cluster, folder, founded, {
+        web: { command, protocol: "plain", allow },
+      });
+      await printed(edsger, "written");
+      await using own = await connect({ clusterip: edsger.address, token: `@${folder}/token` });
+      const { id } = await own.queue("mail").put("x");
+      assert((await founded.muster(`queue job mail ${id} --json`)).includes("program:web"));
+      await own.kv.put("a", 1);
+      assertEquals(await codeOf(own.lock("a")), "NOT_SUPPORTED");
+    }),
+});
