@@ -2,11 +2,13 @@
 PREFIX ?= /usr/local
 BUILD ?= build
 CFLAGS ?= -O2 -g -Wall -Wextra
+LIBS = -lcjson -ldl -pthread
 
 VERSION := $(shell sed -n 's/.*MUSTER_VERSION "\(.*\)"/\1/p' muster.h)
 OBJECTS := $(patsubst %.c,$(BUILD)/%.o,$(wildcard *.c))
 
 $(BUILD)/libmuster.a: $(OBJECTS)
+	rm -f $@
 	$(AR) rcs $@ $^
 
 $(BUILD)/%.o: %.c $(wildcard *.h)

@@ -1,46 +1,61 @@
 /* One incoming call: its handler, its answer and its cancellation. */
 #include "internal.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 const cJSON *muster_message(const muster_call *call) { return call->message; }
 
+muster_client *muster_client_of(const muster_call *call) { return &call->worker->client; }
+
+static bool is_cancelled(const void *call) { return ((const muster_call *)call)->is_cancelled; }
+
 bool muster_cancelled(const muster_call *call) {
-    pthread_mutex_lock(&call->worker->mutex);
-    bool is_cancelled = call->is_cancelled;
-    pthread_mutex_unlock(&call->worker->mutex);
-    return is_cancelled;
+    pthread_mutex_lock(&call->worker->client.mutex);
+    bool result = is_cancelled(call);
+    pthread_mutex_unlock(&call->worker->client.mutex);
+    return result;
 }
 
 bool muster_wait_cancelled(muster_call *call, int ms) {
-    struct timespec deadline = muster_after(ms);
-    pthread_mutex_t *mutex = &call->worker->mutex;
-    pthread_mutex_lock(mutex);
-    while (!call->is_cancelled) {
-        if (pthread_cond_timedwait(&call->changed, mutex, &deadline) != 0) break;
+    muster_client *client = muster_client_of(call);
+    pthread_mutex_lock(&client->mutex);
+    bool result = muster_await(client, is_cancelled, call, muster_deadline(ms > 0 ? ms : 0));
+    pthread_mutex_unlock(&client->mutex);
+    return result;
+}
+
+muster_error *muster_write(muster_worker *worker, cJSON *message) {
+    muster_client *client = &worker->client;
+    muster_buffer line = {0};
+    muster_error *error = muster_encode(&line, message, 1);
+    if (!error) error = muster_check_size(&line);
+    if (!error) {
+        pthread_mutex_lock(&client->mutex);
+        muster_await(client, muster_has_room, client, NEVER);
+        muster_link_queue(client->current, line.data, line.end);
+        muster_transmit(client, client->current, false);
+        pthread_mutex_unlock(&client->mutex);
     }
-    pthread_mutex_unlock(mutex);
-    return muster_cancelled(call);
+    cJSON_Delete(message);
+    free(line.data);
+    return error;
 }
 
 static cJSON *run_handler(muster_call *call) {
     if (call->is_lossy) return muster_fail_with(call, muster_lossy_error("BAD_REQUEST"));
-    const char *name = muster_string_at(call->message, "service");
-    for (size_t i = 0; i < call->worker->service_count; i++) {
-        const muster_service *service = &call->worker->services[i];
-        if (strcmp(service->name, name) == 0) {
-            const cJSON *body = cJSON_GetObjectItem(call->message, "body");
-            return service->handler(call, body, service->data);
-        }
+    if (!call->handler) {
+        return muster_fail(call, "UNKNOWN_SERVICE", "This worker has no service \"%s\"",
+                           muster_string_at(call->message, "service"));
     }
-    return muster_fail(call, "UNKNOWN_SERVICE", "This worker has no service \"%s\"", name);
+    return call->handler(call, cJSON_GetObjectItem(call->message, "body"), call->data);
 }
 
 /* Sends the call's error if it has one, and otherwise `body`. */
 static muster_error *send_answer(muster_call *call, cJSON *body) {
     const muster_error *error = call->error;
-    cJSON *answer = muster_new_message(error ? "error" : "reply");
-    muster_put(answer, "id", cJSON_CreateNumber(call->id));
+    cJSON *answer = muster_object_with("type", error ? "error" : "reply");
+    muster_put(answer, "id", cJSON_CreateNumber((double)call->id));
     if (error) {
         muster_put(answer, "code", cJSON_CreateString(error->code));
         muster_put(answer, "message", cJSON_CreateString(error->message));
@@ -48,7 +63,8 @@ static muster_error *send_answer(muster_call *call, cJSON *body) {
         if (error->details) muster_put(answer, "details", cJSON_Duplicate(error->details, true));
         cJSON_Delete(body);
     } else {
-        if (call->forward) muster_put(answer, "forward", cJSON_CreateString(call->forward));
+        muster_put_string(answer, "forward", call->forward);
+        if (call->forward_meta) muster_put(answer, "meta", muster_copy(call->forward_meta));
         muster_put(answer, "body", body);
     }
     return muster_write(call->worker, answer);
@@ -67,9 +83,7 @@ void muster_answer(muster_call *call) {
     bool is_too_large = strcmp(unsent->code, "TOO_LARGE") == 0;
     muster_fail(call, is_too_large ? "TOO_LARGE" : "HANDLER_FAILED", "%.200s", unsent->message);
     if (is_reply) {
-        call->error->details = muster_allocated(cJSON_CreateObject());
-        muster_put(call->error->details, "invalidReply",
-                   cJSON_CreateString(muster_string_at(call->message, "service")));
+        muster_detailed(call->error, "invalidReply", muster_string_at(call->message, "service"));
     }
     muster_error_free(unsent);
     muster_error_free(send_answer(call, NULL));

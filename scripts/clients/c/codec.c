@@ -1,32 +1,63 @@
-/* JSON lines. On its own cJSON would print NaN as null, round some doubles to 15 digits, pass
+/* JSON. On its own cJSON would print NaN as null, round some doubles to 15 digits, pass
  * invalid UTF-8 and cut a string at U+0000. Here a value arrives unchanged or is an error. */
 #include "internal.h"
 
 #include <inttypes.h>
 #include <math.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { MESSAGE_BYTES = 1048576, MESSAGE_DEPTH = 64, NUMBER_BYTES = 40 };
+enum { MESSAGE_DEPTH = 64, NUMBER_BYTES = 40 };
 
 void muster_put(cJSON *object, const char *name, cJSON *value) {
     cJSON_AddItemToObjectCS(object, name, muster_allocated(value));
 }
 
-cJSON *muster_new_message(const char *type) {
-    cJSON *message = muster_allocated(cJSON_CreateObject());
-    muster_put(message, "type", cJSON_CreateString(type));
-    return message;
+void muster_put_string(cJSON *object, const char *name, const char *value) {
+    if (value) muster_put(object, name, cJSON_CreateString(value));
+}
+
+cJSON *muster_new_object(void) { return muster_allocated(cJSON_CreateObject()); }
+
+cJSON *muster_object_with(const char *name, const char *value) {
+    cJSON *object = muster_new_object();
+    muster_put_string(object, name, value);
+    return object;
+}
+
+cJSON *muster_array_of(cJSON *item) {
+    cJSON *array = muster_allocated(cJSON_CreateArray());
+    if (item) cJSON_AddItemToArray(array, item);
+    return array;
+}
+
+cJSON *muster_copy(const cJSON *value) {
+    return muster_allocated(value ? cJSON_Duplicate(value, true) : cJSON_CreateNull());
+}
+
+bool muster_has_string(const cJSON *array, const char *wanted) {
+    for (const cJSON *each = array ? array->child : NULL; each; each = each->next) {
+        if (cJSON_IsString(each) && strcmp(each->valuestring, wanted) == 0) return true;
+    }
+    return false;
+}
+
+bool muster_field_is(const cJSON *object, const char *name, const char *value) {
+    return strcmp(muster_string_at(object, name), value) == 0;
+}
+
+int64_t muster_count_at(const cJSON *object, const char *name) {
+    double value = muster_number_at(object, name);
+    return value > 0 && value < 1e16 ? (int64_t)value : 0;
 }
 
 const char *muster_string_at(const cJSON *object, const char *name) {
-    const cJSON *field = cJSON_GetObjectItem(object, name);
+    const cJSON *field = cJSON_GetObjectItemCaseSensitive(object, name);
     return cJSON_IsString(field) ? field->valuestring : "";
 }
 
 double muster_number_at(const cJSON *object, const char *name) {
-    const cJSON *field = cJSON_GetObjectItem(object, name);
+    const cJSON *field = cJSON_GetObjectItemCaseSensitive(object, name);
     return cJSON_IsNumber(field) ? field->valuedouble : 0;
 }
 
@@ -63,97 +94,135 @@ cJSON *muster_decode(char *line, bool *is_lossy) {
 }
 
 muster_error *muster_lossy_error(const char *code) {
-    return muster_error_new(code, "A C worker cannot receive U+0000 or a lone surrogate");
+    return muster_error_new(code, "A C program cannot receive U+0000 or a lone surrogate");
 }
 
-/* RFC 3629, section 3. */
-static bool is_utf8(const char *text) {
+/* Returns the length of the multi-byte character at `at`, or 0. RFC 3629, section 3. */
+static size_t character_bytes(const unsigned char *at) {
     static const uint32_t smallest[] = {0, 0x80, 0x800, 0x10000};
-    for (const unsigned char *at = (const unsigned char *)text; *at;) {
-        uint32_t point = *at++;
-        if (point < 0x80) continue;
-        if (point < 0xC0 || point > 0xF4) return false;
-        int following = 1 + (point >= 0xE0) + (point >= 0xF0);
-        point &= 0x3Fu >> following;
-        for (int i = 0; i < following; i++) {
-            if ((*at & 0xC0) != 0x80) return false;
-            point = point << 6 | (*at++ & 0x3Fu);
-        }
-        bool is_surrogate = point >= 0xD800 && point <= 0xDFFF;
-        if (point < smallest[following] || point > 0x10FFFF || is_surrogate) return false;
+    uint32_t point = *at;
+    if (point < 0xC0 || point > 0xF4) return 0;
+    size_t following = 1u + (point >= 0xE0) + (point >= 0xF0);
+    point &= 0x3Fu >> following;
+    for (size_t i = 1; i <= following; i++) {
+        if ((at[i] & 0xC0) != 0x80) return 0;
+        point = point << 6 | (at[i] & 0x3Fu);
     }
-    return true;
+    bool is_surrogate = point >= 0xD800 && point <= 0xDFFF;
+    return point < smallest[following] || point > 0x10FFFF || is_surrogate ? 0 : following + 1;
 }
 
-/* Turns a number into raw text that parses back to the same double. */
-static void spell_number(cJSON *item) {
-    char *text = muster_allocated(cJSON_malloc(NUMBER_BYTES));
-    double value = item->valuedouble;
-    snprintf(text, NUMBER_BYTES, "%.15g", value);
-    if (strtod(text, NULL) != value) snprintf(text, NUMBER_BYTES, "%.16e", value);
-    char *comma = strchr(text, ','); /* the locale's decimal point */
-    if (comma) *comma = '.';
-    item->valuestring = text;
-    item->type = cJSON_Raw | (item->type & cJSON_StringIsConst);
+cJSON *muster_readable(const char *text, size_t most) {
+    char *copy = muster_allocated(strndup(text, most));
+    for (unsigned char *at = (unsigned char *)copy; *at;) {
+        size_t length = *at < 0x80 ? 1 : character_bytes(at);
+        if (length == 0) *at = '?';
+        at += length;
+    }
+    cJSON *string = muster_allocated(cJSON_CreateString(copy));
+    free(copy);
+    return string;
 }
 
 static muster_error *unsendable(const char *what) {
     return muster_error_new("BAD_REQUEST", "Cannot send %s", what);
 }
 
-static muster_error *prepare(cJSON *item, int depth) {
-    if (item->string && strcmp(item->string, "__proto__") == 0) {
-        return unsendable("the key \"__proto__\"");
+muster_error *muster_encode_string(muster_buffer *out, const char *text) {
+    static const char named[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt";
+    muster_append_text(out, "\"");
+    for (const unsigned char *at = (const unsigned char *)(text ? text : ""); *at;) {
+        const unsigned char *run = at;
+        while (*at >= 0x20 && *at != '"' && *at != '\\') {
+            size_t length = *at < 0x80 ? 1 : character_bytes(at);
+            if (length == 0) return unsendable("a string that is not UTF-8");
+            at += length;
+        }
+        muster_append(out, run, (size_t)(at - run));
+        if (!*at) break;
+        char escape[8];
+        const char *name = strchr(named, *at);
+        if (name) {
+            snprintf(escape, sizeof escape, "\\%c", letters[name - named]);
+        } else {
+            snprintf(escape, sizeof escape, "\\u%04x", (unsigned)*at);
+        }
+        muster_append_text(out, escape);
+        at++;
     }
-    if (cJSON_IsRaw(item)) {
-        const char *text = item->valuestring;
-        if (text[strspn(text, "-0123456789")]) return unsendable("raw JSON: parse it first");
+    muster_append_text(out, "\"");
+    return NULL;
+}
+
+/* Writes text that parses back to the same double. */
+static muster_error *encode_number(muster_buffer *out, double value) {
+    if (!isfinite(value)) return unsendable("NaN or infinity");
+    if (value > -1e15 && value < 1e15 && value == (double)(int64_t)value) {
+        muster_append_integer(out, (int64_t)value);
+        return NULL;
+    }
+    char text[NUMBER_BYTES];
+    snprintf(text, sizeof text, "%.15g", value);
+    if (strtod(text, NULL) != value) snprintf(text, sizeof text, "%.16e", value);
+    char *comma = strchr(text, ','); /* the locale's decimal point */
+    if (comma) *comma = '.';
+    muster_append_text(out, text);
+    return NULL;
+}
+
+static muster_error *encode_children(muster_buffer *out, const cJSON *parent, int depth) {
+    if (depth > MESSAGE_DEPTH) return unsendable("a message nested more than 64 levels deep");
+    bool is_object = cJSON_IsObject(parent);
+    muster_append_text(out, is_object ? "{" : "[");
+    for (const cJSON *child = parent->child; child; child = child->next) {
+        if (child != parent->child) muster_append_text(out, ",");
+        muster_error *error = NULL;
+        if (is_object) {
+            if (child->string && strcmp(child->string, "__proto__") == 0) {
+                return unsendable("the key \"__proto__\"");
+            }
+            error = muster_encode_string(out, child->string);
+            muster_append_text(out, ":");
+        }
+        if (error || (error = muster_encode(out, child, depth + 1))) return error;
+    }
+    muster_append_text(out, is_object ? "}" : "]");
+    return NULL;
+}
+
+muster_error *muster_encode(muster_buffer *out, const cJSON *value, int depth) {
+    switch (value ? value->type & 0xFF : cJSON_NULL) {
+    case cJSON_NULL: muster_append_text(out, "null"); return NULL;
+    case cJSON_True: muster_append_text(out, "true"); return NULL;
+    case cJSON_False: muster_append_text(out, "false"); return NULL;
+    case cJSON_Number: return encode_number(out, value->valuedouble);
+    case cJSON_String: return muster_encode_string(out, value->valuestring);
+    case cJSON_Array:
+    case cJSON_Object: return encode_children(out, value, depth);
+    case cJSON_Raw: {
+        const char *text = value->valuestring;
+        if (!text || text[strspn(text, "-0123456789")]) return unsendable("raw JSON: parse it first");
         return muster_error_new("BAD_REQUEST", "%s would arrive as a double: send a string", text);
     }
-    if (cJSON_IsNumber(item)) {
-        if (!isfinite(item->valuedouble)) return unsendable("NaN or infinity");
-        spell_number(item);
+    default: return unsendable("an invalid cJSON value");
     }
-    if (depth > MESSAGE_DEPTH && (cJSON_IsArray(item) || cJSON_IsObject(item))) {
-        return unsendable("a message nested more than 64 levels deep");
-    }
-    for (cJSON *child = item->child; child; child = child->next) {
-        muster_error *error = prepare(child, depth + 1);
-        if (error) return error;
-    }
-    return NULL;
 }
 
-static muster_error *write_line(FILE *output, const char *line) {
-    if (!line) return unsendable("an invalid cJSON value");
-    if (!is_utf8(line)) return unsendable("a string that is not UTF-8");
-    size_t length = strlen(line);
-    if (length > MESSAGE_BYTES) {
-        return muster_error_new("TOO_LARGE", "The message has %zu bytes; the limit is %d", length,
-                                MESSAGE_BYTES);
-    }
-    /* A signal handler of the program would make stdio drop the rest of the line. */
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, &before);
-    flockfile(output);
-    fprintf(output, "%s\n", line); /* If the node is gone, the reader notices. */
-    fflush(output);
-    funlockfile(output);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return NULL;
+void muster_begin_message(muster_buffer *out, const char *type, int64_t id) {
+    muster_append_text(out, "{\"type\":\"");
+    muster_append_text(out, type);
+    muster_append_text(out, "\",\"id\":");
+    muster_append_integer(out, id);
 }
 
-muster_error *muster_write(muster_worker *worker, cJSON *message) {
-    /* The message may refer to the user's values, which prepare must not change. */
-    cJSON *copy = muster_allocated(cJSON_Duplicate(message, true));
-    cJSON_Delete(message);
-    muster_error *error = prepare(copy, 1);
-    if (!error) {
-        char *line = cJSON_PrintUnformatted(copy);
-        error = write_line(worker->output, line);
-        cJSON_free(line);
-    }
-    cJSON_Delete(copy);
-    return error;
+void muster_begin_field(muster_buffer *out, const char *name) {
+    muster_append_text(out, ",\"");
+    muster_append_text(out, name);
+    muster_append_text(out, "\":");
+}
+
+muster_error *muster_check_size(const muster_buffer *message) {
+    if (muster_length(message) <= MESSAGE_BYTES) return NULL;
+    return muster_error_new("TOO_LARGE", "The message has %zu bytes; the limit is %d",
+                            muster_length(message), MESSAGE_BYTES);
 }

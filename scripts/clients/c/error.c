@@ -36,8 +36,53 @@ muster_error *muster_error_from(const cJSON *message) {
                                            muster_string_at(message, "message"));
     error->retryable = cJSON_IsTrue(cJSON_GetObjectItem(message, "retryable"));
     error->details = cJSON_Duplicate(cJSON_GetObjectItem(message, "details"), true);
+    error->is_unstarted = cJSON_IsFalse(cJSON_GetObjectItem(message, "started"));
     return error;
 }
+
+muster_error *muster_retryable(muster_error *error) {
+    error->retryable = true;
+    return error;
+}
+
+muster_error *muster_unstarted(muster_error *error) {
+    error->is_unstarted = true;
+    return error;
+}
+
+muster_error *muster_detailed(muster_error *error, const char *name, const char *value) {
+    if (!cJSON_IsObject(error->details)) {
+        cJSON_Delete(error->details);
+        error->details = muster_new_object();
+    }
+    cJSON_DeleteItemFromObjectCaseSensitive(error->details, name);
+    muster_put_string(error->details, name, value);
+    return error;
+}
+
+muster_error *muster_doubtful(muster_error *error) {
+    error->is_unstarted = false;
+    return muster_detailed(error, "outcome", "unknown");
+}
+
+muster_error *muster_missing(const char *what) {
+    return muster_unstarted(muster_error_new("BAD_REQUEST", "The %s is NULL", what));
+}
+
+void *muster_report(muster_error **out, muster_error *error) {
+    if (out) {
+        *out = error;
+    } else {
+        muster_error_free(error);
+    }
+    return NULL;
+}
+
+bool muster_in_doubt(const muster_error *error) {
+    return error && strcmp(muster_string_at(error->details, "outcome"), "unknown") == 0;
+}
+
+bool muster_not_started(const muster_error *error) { return error && error->is_unstarted; }
 
 void muster_error_free(muster_error *error) {
     if (!error) return;

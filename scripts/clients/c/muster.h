@@ -27,7 +27,8 @@ typedef struct muster_error {
     char *code;
     char *message;
     bool retryable;
-    cJSON *details; /* or NULL */
+    cJSON *details;    /* or NULL */
+    bool is_unstarted; /* see muster_not_started */
 } muster_error;
 
 /* Borrows `body`. Returns a new value, which the library frees, or the result of muster_fail. */
@@ -64,6 +65,10 @@ cJSON *muster_end(muster_call *call, cJSON *result);
 /* Hands the call over to another service: `return muster_forward(call, "ship", body);`.
  * Borrows `body`; NULL is sent as null. */
 cJSON *muster_forward(muster_call *call, const char *service, const cJSON *body);
+
+/* Like muster_forward, with muster_options.meta for the next service. */
+cJSON *muster_forward_with(muster_call *call, const char *service, const cJSON *body,
+                           const cJSON *meta);
 
 /* Fails the call and returns NULL: `return muster_fail(call, "SOLD_OUT", "No %s", item);` */
 cJSON *muster_fail(muster_call *call, const char *code, const char *format, ...) MUSTER_PRINTF(3);
@@ -168,13 +173,14 @@ typedef struct muster_options {
     const char *node;    /* the member to serve it */
     const char *key;     /* calls with equal keys go to one member */
     const char *traceparent;
+    const cJSON *meta; /* an object that travels beside the body */
 } muster_options;
 
 /* Returns a client that has reached a member, or NULL. `config` may be NULL. */
 muster_client *muster_connect(const muster_config *config, muster_error **error);
 
-/* Sends what is buffered, disconnects and frees a client from muster_connect. First end its calls,
- * transactions, jobs and subscriptions. Accepts NULL. */
+/* Waits for detached calls, for at most the default timeout, then disconnects. Frees the client and
+ * its subscriptions. First end its other calls, transactions and jobs. Accepts NULL. */
 void muster_close(muster_client *client);
 
 /* The worker's own client. Any thread may use it until muster_serve returns. Do not close it. */
@@ -200,13 +206,14 @@ muster_pending *muster_start(muster_client *client, const char *service, const c
  * The calls belong to one client. NULL items are skipped; with no others it returns -1 at once. */
 int muster_wait_any(muster_pending *const *calls, size_t count, int wait_ms);
 
-/* Waits for the reply, or a stream's result, and frees `pending`. Unread chunks are dropped. */
+/* Waits for the reply and frees `pending`. Of a stream, it ends the input, drops unread chunks and
+ * returns the result. */
 cJSON *muster_finish(muster_pending *pending, muster_error **error);
 
 /* Cancels the call unless it has finished, and frees it. Its transaction can no longer commit. */
 void muster_cancel(muster_pending *pending);
 
-/* Lets the call run, discards its answer, and frees it. */
+/* Lets the call run, discards its answer, and frees it. A stream is cancelled instead. */
 void muster_detach(muster_pending *pending);
 
 /* Streams */
@@ -221,6 +228,9 @@ typedef enum muster_flow {
 /* Calls a service as a two-way stream, or returns NULL. One thread may send while one receives. */
 muster_pending *muster_open_stream(muster_client *client, const char *service, const cJSON *body,
                                    const muster_options *options, muster_error **error);
+
+/* Waits until the handler has sent a chunk or begun to read (MUSTER_OK), or the stream is over. */
+muster_flow muster_await_open(muster_pending *stream, int wait_ms);
 
 /* Sends a chunk of at most 64 KiB, once the handler reads and is not behind. MUSTER_END: the stream
  * is over. MUSTER_FAILED sets `*error`: this chunk cannot be sent, and the stream goes on. */
@@ -350,14 +360,18 @@ typedef struct muster_server {
     bool transactional; /* as muster_serve_transactional */
     const muster_hooks *hooks; /* `prepared` is read after `start` */
     /* Runs before the first call, within 10 s, and may use `client`. If it returns false, the
-     * worker fails. It runs on the first handler thread, as does `stop` after the last call. */
+     * worker fails. It runs on a handler thread, the same as `stop` after the last call. */
     bool (*start)(muster_client *client, void *data);
     void (*stop)(muster_client *client, void *data);
     void *data;
+    const char *const *capabilities; /* more protocol extensions for `ready`, ended by NULL */
 } muster_server;
 
 /* Like muster_serve. */
 int muster_run(const muster_server *server);
+
+/* Makes muster_run return once the current calls are answered. The node starts another worker. */
+void muster_stop(muster_client *client);
 
 /* Makes this worker offer a service, or replaces its handler. `client` is the worker's own. */
 muster_error *muster_advertise(muster_client *client, const muster_service *service);

@@ -140,7 +140,7 @@ static void add_to_vote(cJSON *vote, const char *gid, cJSON *resource) {
 
 static cJSON *prepare(muster_call *call) {
     muster_branch *branch = call->branch;
-    const muster_hooks *hooks = call->worker->hooks;
+    const muster_hooks *hooks = call->worker->server.hooks;
     if (branch->has_voted) return muster_fail(call, "TX_ABORTED", "The transaction has ended here");
     branch->has_voted = true;
     cJSON *vote = muster_allocated(cJSON_CreateArray());
@@ -209,12 +209,12 @@ cJSON *muster_run_in_branch(muster_call *call, cJSON *(*run_handler)(muster_call
                    : requested == PREPARE ? prepare(call)
                                           : cJSON_CreateNull();
     muster_branch *branch = call->branch;
-    pthread_mutex_lock(&call->worker->mutex);
+    pthread_mutex_lock(&call->worker->client.mutex);
     bool has_ended = --branch->users == 0 && branch->ending != NONE;
     if (has_ended) *link_to(call->worker, branch->id) = branch->next;
-    pthread_mutex_unlock(&call->worker->mutex);
+    pthread_mutex_unlock(&call->worker->client.mutex);
     bool commits = has_ended && branch->ending == COMMIT;
-    muster_error *error = has_ended ? end(branch, call->worker->hooks) : NULL;
+    muster_error *error = has_ended ? end(branch, call->worker->server.hooks) : NULL;
     /* Only the request that ran the hook may confirm a commit. The node repeats the others. */
     if (!error && requested == COMMIT && !commits) {
         error = muster_error_new("UNAVAILABLE", "The branch is busy");
@@ -227,6 +227,6 @@ void muster_end_branches(muster_worker *worker) {
     for (muster_branch *branch; (branch = worker->branches);) {
         worker->branches = branch->next;
         branch->ending = branch->has_voted ? RELEASE : ABORT;
-        muster_error_free(end(branch, worker->hooks));
+        muster_error_free(end(branch, worker->server.hooks));
     }
 }

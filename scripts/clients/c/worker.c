@@ -1,8 +1,8 @@
 /* The worker's life: the calling thread reads messages, and a pool of threads runs handlers. */
 #include "internal.h"
 
-#include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,75 +10,30 @@
 enum { EXIT_GRACE_MS = 500 }; /* for handlers that still run when the input ends */
 
 /* Moves the protocol off descriptors 0 and 1, out of reach of handlers and their children. */
-static bool take_stdio(muster_worker *worker) {
-    worker->input = fdopen(fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3), "r");
-    worker->output = fdopen(fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3), "w");
-    return worker->input && worker->output && freopen("/dev/null", "r", stdin) &&
+static bool take_stdio(muster_client *client) {
+    muster_link *link = muster_link_new(fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3),
+                                        fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3), true);
+    client->links[client->link_count++] = client->current = link;
+    return link->input >= 0 && link->output >= 0 && freopen("/dev/null", "r", stdin) &&
            dup2(STDERR_FILENO, STDOUT_FILENO) >= 0 && fflush(stdout) == 0;
 }
 
-/* Returns NULL at the end of the input, or at a line that is not JSON. */
-static cJSON *read_message(muster_worker *worker, bool *is_lossy) {
-    char *line = NULL;
-    size_t length = 0;
-    FILE *collected = muster_allocated(open_memstream(&line, &length));
-    /* Not getline, which drops or cuts a line when a signal handler of the program runs. */
-    for (int byte; (byte = getc_unlocked(worker->input)) != '\n';) {
-        if (byte != EOF) {
-            putc_unlocked(byte, collected);
-        } else if (!feof(worker->input) && errno == EINTR) {
-            clearerr(worker->input);
-        } else {
-            break;
-        }
-    }
-    fclose(collected);
-    cJSON *message = muster_decode(muster_allocated(line), is_lossy);
-    if (!message && length > 0) fputs("muster: the input is not JSON\n", stderr);
-    free(line);
-    return message;
-}
-
-/* Returns the names of our services that are in `wanted`, or all of them for NULL. */
-static cJSON *service_names(const muster_worker *worker, const cJSON *wanted) {
-    cJSON *names = muster_allocated(cJSON_CreateArray());
-    for (size_t i = 0; i < worker->service_count; i++) {
-        const char *name = worker->services[i].name;
-        bool is_wanted = !wanted;
-        for (const cJSON *each = wanted ? wanted->child : NULL; each; each = each->next) {
-            if (cJSON_IsString(each) && strcmp(each->valuestring, name) == 0) is_wanted = true;
-        }
-        if (is_wanted) cJSON_AddItemToArray(names, muster_allocated(cJSON_CreateString(name)));
-    }
-    return names;
-}
-
-muster_error *muster_require(const muster_worker *worker, const char *capability) {
-    const cJSON *known = cJSON_GetObjectItem(worker->hello, "capabilities");
-    for (const cJSON *each = known ? known->child : NULL; each; each = each->next) {
-        if (cJSON_IsString(each) && strcmp(each->valuestring, capability) == 0) return NULL;
-    }
-    const char *name = muster_string_at(cJSON_GetObjectItem(worker->hello, "node"), "name");
-    return muster_error_new("NOT_SUPPORTED", "Member %s does not support %s: upgrade it", name,
-                            capability);
-}
-
-static void send_ready(muster_worker *worker, const cJSON *hello) {
-    cJSON *names = service_names(worker, cJSON_GetObjectItem(hello, "services"));
-    if (!names->child) { /* The node rejects our names and reports why. */
-        cJSON_Delete(names);
-        names = service_names(worker, NULL);
-    }
-    cJSON *ready = muster_new_message("ready");
-    muster_put(ready, "services", names);
+static void send_ready(muster_worker *worker) {
+    const muster_server *server = &worker->server;
+    cJSON *ready = muster_object_with("type", "ready");
+    pthread_mutex_lock(&worker->client.mutex);
+    muster_put(ready, "services", muster_ready_services(worker));
+    worker->is_ready = true;
+    pthread_mutex_unlock(&worker->client.mutex);
     muster_put(ready, "ping", cJSON_CreateTrue());
-    muster_put(ready, "capabilities", cJSON_Parse("[\"streams\",\"forward\"]"));
-    if (worker->is_transactional) {
-        cJSON_AddItemToArray(cJSON_GetObjectItem(ready, "capabilities"),
-                             muster_allocated(cJSON_CreateString("transactions")));
+    const char *const own[] = {"streams", "forward", "transactions"};
+    cJSON *capabilities = cJSON_CreateStringArray(own, server->transactional ? 3 : 2);
+    muster_put(ready, "capabilities", capabilities);
+    for (const char *const *name = server->capabilities; name && *name; name++) {
+        cJSON_AddItemToArray(capabilities, muster_allocated(cJSON_CreateString(*name)));
     }
-    if (worker->hooks && worker->hooks->prepared) {
-        muster_put(ready, "prepared", cJSON_Duplicate(worker->hooks->prepared, true));
+    if (server->hooks && server->hooks->prepared) {
+        muster_put(ready, "prepared", muster_copy(server->hooks->prepared));
     }
     muster_error_free(muster_write(worker, ready));
 }
@@ -86,9 +41,14 @@ static void send_ready(muster_worker *worker, const cJSON *hello) {
 static void add_call(muster_worker *worker, cJSON *message, bool is_lossy) {
     muster_call *call = muster_allocated(malloc(sizeof *call));
     *call = (muster_call){.worker = worker, .message = message, .is_lossy = is_lossy};
-    call->id = muster_number_at(message, "id");
-    muster_condition_init(&call->changed);
-    if (worker->is_transactional) muster_enter_branch(call);
+    call->id = muster_count_at(message, "id");
+    call->window.send_limit = WINDOW_BYTES;
+    const muster_service *service = muster_find_service(worker, muster_string_at(message, "service"));
+    if (service) {
+        call->handler = service->handler;
+        call->data = service->data;
+    }
+    if (worker->server.transactional) muster_enter_branch(call);
     muster_call **link = &worker->calls;
     while (*link) link = &(*link)->next;
     *link = call;
@@ -99,150 +59,200 @@ static void remove_call(muster_worker *worker, muster_call *call) {
     muster_call **link = &worker->calls;
     while (*link != call) link = &(*link)->next;
     *link = call->next;
-    pthread_cond_destroy(&call->changed);
+    muster_window_clear(&call->window);
     muster_error_free(call->error);
     cJSON_Delete(call->message);
+    cJSON_Delete(call->forward_meta);
     free(call->forward);
     free(call);
-    pthread_cond_signal(&worker->call_finished);
+    pthread_cond_broadcast(&worker->call_finished);
+    if (worker->is_exiting) muster_interrupt_poll(&worker->client);
 }
 
 static void cancel_call(muster_call *call) {
     call->is_cancelled = true;
-    pthread_cond_broadcast(&call->changed);
+    muster_cancel_children(muster_client_of(call), call->id);
 }
 
-static void *run_calls(void *argument) {
-    muster_worker *worker = argument;
-    pthread_mutex_lock(&worker->mutex);
-    for (;;) {
-        muster_call *call = worker->calls;
-        while (call && call->is_running) call = call->next;
-        if (call) {
-            call->is_running = true;
-            pthread_mutex_unlock(&worker->mutex);
-            muster_answer(call);
-            pthread_mutex_lock(&worker->mutex);
-            remove_call(worker, call);
-        } else if (worker->is_stopping) {
-            break;
-        } else {
-            pthread_cond_wait(&worker->call_arrived, &worker->mutex);
-        }
-    }
-    pthread_mutex_unlock(&worker->mutex);
-    return NULL;
-}
-
-/* Takes ownership of the message. The mutex is held. */
-static void dispatch(muster_worker *worker, cJSON *message, bool is_lossy) {
+static void receive(muster_client *client, cJSON *message, bool is_lossy) {
+    muster_worker *worker = client->worker;
     const char *type = muster_string_at(message, "type");
-    double id = muster_number_at(message, "id");
-    if (strcmp(type, "call") == 0) {
+    if (!client->current->greeting) {
+        client->current->greeting = message;
+        return;
+    }
+    if (strcmp(type, "call") == 0 && !worker->is_exiting) {
         add_call(worker, message, is_lossy);
         return;
     }
-    if (strcmp(type, "cancel") == 0) {
-        for (muster_call *call = worker->calls; call; call = call->next) {
-            if (call->id == id) cancel_call(call);
-        }
-    } else if (strcmp(type, "credit") == 0) {
-        for (muster_call *call = worker->calls; call; call = call->next) {
-            if (call->id != id) continue;
-            call->consumed = muster_number_at(message, "bytes");
-            pthread_cond_broadcast(&call->changed);
-        }
-    } else if (strcmp(type, "reply") == 0 || strcmp(type, "error") == 0) {
-        for (muster_waiting *request = worker->requests; request; request = request->next) {
-            if (request->id != id || request->answer) continue;
-            request->answer = message;
-            request->is_lossy = is_lossy;
-            pthread_cond_broadcast(&request->parent->changed);
-            return;
-        }
+    muster_call *call = worker->calls;
+    for (int64_t id = muster_count_at(message, "id"); call && call->id != id;) call = call->next;
+    bool is_flow = !strcmp(type, "credit") || !strcmp(type, "input") || !strcmp(type, "end");
+    if (call && (is_flow ? !muster_window_put(&call->window, message, is_lossy)
+                         : strcmp(type, "cancel") == 0)) {
+        cancel_call(call);
     }
     cJSON_Delete(message);
 }
 
-static void read_messages(muster_worker *worker) {
-    bool is_lossy;
-    for (cJSON *message; (message = read_message(worker, &is_lossy));) {
-        if (strcmp(muster_string_at(message, "type"), "ping") == 0) {
-            muster_error_free(muster_write(worker, muster_new_message("pong")));
+static void *run_calls(void *argument) {
+    muster_worker *worker = argument;
+    pthread_mutex_t *mutex = &worker->client.mutex;
+    pthread_mutex_lock(mutex);
+    for (;;) {
+        muster_call *call = worker->is_starting ? NULL : worker->calls;
+        while (call && call->is_running) call = call->next;
+        if (call) {
+            call->is_running = true;
+            pthread_mutex_unlock(mutex);
+            muster_answer(call);
+            pthread_mutex_lock(mutex);
+            remove_call(worker, call);
+        } else if (worker->is_stopping) {
+            break;
+        } else {
+            pthread_cond_wait(&worker->call_arrived, mutex);
         }
-        pthread_mutex_lock(&worker->mutex);
-        dispatch(worker, message, is_lossy);
-        pthread_mutex_unlock(&worker->mutex);
     }
+    pthread_mutex_unlock(mutex);
+    return NULL;
 }
 
-static void stop_calls(muster_worker *worker) {
-    struct timespec deadline = muster_after(EXIT_GRACE_MS);
-    pthread_mutex_lock(&worker->mutex);
-    worker->is_stopping = true;
+/* One thread of the pool also runs `start` and `stop`, which may set thread-local state. */
+static void *run_first(void *argument) {
+    muster_worker *worker = argument;
+    muster_client *client = &worker->client;
+    const muster_server *server = &worker->server;
+    bool has_started = !server->start || server->start(client, server->data);
+    fflush(stdout);
+    if (has_started) send_ready(worker);
+    pthread_mutex_lock(&client->mutex);
+    worker->is_starting = false;
     pthread_cond_broadcast(&worker->call_arrived);
-    for (muster_call *call = worker->calls; call; call = call->next) cancel_call(call);
-    while (worker->calls) {
-        int late = pthread_cond_timedwait(&worker->call_finished, &worker->mutex, &deadline);
-        /* Returning would let the program free what a handler still uses. */
-        if (late && worker->calls) _exit(EXIT_SUCCESS);
-    }
-    pthread_mutex_unlock(&worker->mutex);
+    pthread_cond_broadcast(&worker->call_finished);
+    pthread_mutex_unlock(&client->mutex);
+    if (!has_started) muster_stop(client);
+    run_calls(worker);
+    pthread_mutex_lock(&client->mutex);
+    while (worker->calls) pthread_cond_wait(&worker->call_finished, &client->mutex);
+    pthread_mutex_unlock(&client->mutex);
+    muster_end_branches(worker);
+    if (has_started && server->stop) server->stop(client, server->data);
+    return NULL;
 }
 
-static void run_pool(muster_worker *worker, const cJSON *hello) {
-    double concurrency = muster_number_at(hello, "concurrency");
+void muster_stop(muster_client *client) {
+    if (!client || !client->worker) return;
+    pthread_mutex_lock(&client->mutex);
+    client->worker->is_exiting = true;
+    muster_interrupt_poll(client);
+    pthread_mutex_unlock(&client->mutex);
+}
+
+/* Writes the last answers, now that nobody polls. Locked. */
+static void drain_output(muster_link *link) {
+    int64_t deadline = muster_deadline(EXIT_GRACE_MS);
+    while (muster_length(&link->unsent) > 0 && muster_now() < deadline) {
+        poll(&(struct pollfd){link->output, POLLOUT, 0}, 1, muster_ms_until(deadline));
+        muster_link_flush(link);
+    }
+}
+
+/* Locked. */
+static void stop_calls(muster_worker *worker) {
+    muster_client *client = &worker->client;
+    int64_t deadline = muster_deadline(EXIT_GRACE_MS);
+    worker->is_stopping = true;
+    muster_close_link(client, client->current);
+    for (muster_call *call = worker->calls; call; call = call->next) cancel_call(call);
+    muster_notify(client);
+    pthread_cond_broadcast(&worker->call_arrived);
+    while (worker->calls || worker->is_starting) {
+        bool is_late = !muster_wait_until(&worker->call_finished, &client->mutex, deadline);
+        /* Returning would let the program free what a handler still uses. */
+        if (is_late && (worker->calls || worker->is_starting)) _exit(EXIT_SUCCESS);
+    }
+    drain_output(client->current);
+}
+
+/* Locked. */
+static void run_pool(muster_worker *worker) {
+    muster_client *client = &worker->client;
+    int64_t concurrency = muster_count_at(client->current->greeting, "concurrency");
     size_t wanted = concurrency > 1 ? (size_t)concurrency : 1, started = 0;
     pthread_t *threads = muster_allocated(calloc(wanted, sizeof *threads));
-    pthread_mutex_init(&worker->mutex, NULL);
-    muster_condition_init(&worker->call_arrived);
-    muster_condition_init(&worker->call_finished);
-    while (started < wanted && pthread_create(&threads[started], NULL, run_calls, worker) == 0) {
+    while (started < wanted && pthread_create(&threads[started], NULL,
+                                              started + 1 < wanted ? run_calls : run_first,
+                                              worker) == 0) {
         started++;
     }
-    if (started == wanted) {
-        send_ready(worker, hello);
-        read_messages(worker);
-    } else {
+    worker->is_starting = started == wanted;
+    if (started < wanted) {
         fprintf(stderr, "muster: cannot start %zu threads: lower --concurrency\n", wanted);
     }
+    while (started == wanted && !client->current->is_closed &&
+           (!worker->is_exiting || worker->calls || worker->is_starting)) {
+        muster_poll(client, worker->is_exiting ? muster_deadline(EXIT_GRACE_MS) : NEVER);
+    }
+    if (!client->current->is_closed && !worker->is_ready) worker->has_failed = true;
     stop_calls(worker);
+    pthread_mutex_unlock(&client->mutex);
     for (size_t i = 0; i < started; i++) pthread_join(threads[i], NULL);
-    muster_end_branches(worker);
-    pthread_cond_destroy(&worker->call_finished);
-    pthread_cond_destroy(&worker->call_arrived);
-    pthread_mutex_destroy(&worker->mutex);
+    muster_client_end_attachments(client);
+    pthread_mutex_lock(&client->mutex);
     free(threads);
 }
 
-static int serve(muster_worker worker) {
+static bool serve(muster_worker *worker) {
+    muster_client *client = &worker->client;
+    if (!take_stdio(client)) {
+        perror("muster: cannot redirect standard input and output");
+        return false;
+    }
+    muster_link *link = client->current;
+    /* A terminal's mode is shared with the shell, so it stays blocking. */
+    int flags = fcntl(link->output, F_GETFL);
+    if (!isatty(link->output)) fcntl(link->output, F_SETFL, flags | O_NONBLOCK);
+    pthread_mutex_lock(&client->mutex);
+    while (!link->greeting && !link->is_closed) muster_poll(client, NEVER);
+    if (link->greeting) run_pool(worker);
+    pthread_mutex_unlock(&client->mutex);
+    fcntl(link->output, F_SETFL, flags);
+    if (link->is_garbled) fputs("muster: the input is not JSON\n", stderr);
+    return !link->is_garbled && !worker->has_failed;
+}
+
+int muster_run(const muster_server *server) {
     if (isatty(STDIN_FILENO)) {
         fputs("This program waits for calls, as lines of JSON: "
               "run it with muster serve NAME -- CMD\n",
               stderr);
     }
-    int status = EXIT_FAILURE;
-    if (take_stdio(&worker)) {
-        bool is_lossy;
-        cJSON *hello = read_message(&worker, &is_lossy);
-        worker.hello = hello;
-        if (hello) run_pool(&worker, hello);
-        cJSON_Delete(hello);
-        if (feof(worker.input)) status = EXIT_SUCCESS;
-    } else {
-        perror("muster: cannot redirect standard input and output");
+    muster_worker worker = {.server = *server};
+    worker.client.worker = &worker;
+    worker.client.receive = receive;
+    worker.client.timeout_ms = CALL_MS;
+    if (!muster_client_init(&worker.client)) {
+        perror("muster: cannot create an eventfd");
+        return EXIT_FAILURE;
     }
-    if (worker.input) fclose(worker.input);
-    if (worker.output) fclose(worker.output);
-    return status;
+    muster_condition_init(&worker.call_arrived);
+    muster_condition_init(&worker.call_finished);
+    muster_add_services(&worker);
+    bool has_served = serve(&worker);
+    muster_free_services(&worker);
+    pthread_cond_destroy(&worker.call_finished);
+    pthread_cond_destroy(&worker.call_arrived);
+    muster_client_destroy(&worker.client);
+    return has_served ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 int muster_serve(const muster_service *services, size_t count) {
-    return serve((muster_worker){.services = services, .service_count = count});
+    return muster_run(&(muster_server){.services = services, .count = count});
 }
 
 int muster_serve_transactional(const muster_service *services, size_t count,
                                const muster_hooks *hooks) {
-    return serve((muster_worker){
-        .services = services, .service_count = count, .is_transactional = true, .hooks = hooks});
+    return muster_run(&(muster_server){
+        .services = services, .count = count, .transactional = true, .hooks = hooks});
 }

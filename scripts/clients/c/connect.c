@@ -1,0 +1,320 @@
+/* A standalone client: choosing and dialing members, and the thread that covers for idle programs. */
+#include "internal.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+enum {
+    DIAL_MS = 2000, /* for each address */
+    DISCOVERED = 8, /* enough to include every voter */
+    IDLE_MS = 250,  /* how late an idle client sees a ping or a deadline */
+};
+
+typedef struct candidate {
+    muster_address address;
+    int64_t tried; /* the number of the latest attempt */
+} candidate;
+
+struct muster_connector {
+    muster_settings settings;
+    char *authority;
+    pthread_t thread;
+    /* The given addresses, then discovered members, which come last since NAT may hide them. */
+    candidate *candidates;
+    size_t count;
+    char cluster[64]; /* of the discovered members: another cluster may have an address by now */
+    int64_t attempts;
+};
+
+static const candidate *find(const candidate *all, size_t count, const muster_address *address) {
+    for (size_t i = 0; i < count; i++) {
+        const muster_address *other = &all[i].address;
+        if (!strcmp(other->host, address->host) && !strcmp(other->port, address->port)) return &all[i];
+    }
+    return NULL;
+}
+
+static void discover(muster_connector *self, const cJSON *page) {
+    size_t given = self->settings.address_count, count = 0;
+    const cJSON *members = cJSON_GetObjectItem(page, "members");
+    candidate found[DISCOVERED];
+    for (int wants_voters = 1; wants_voters >= 0 && members; wants_voters--) {
+        for (const cJSON *each = members->child; each && count < DISCOVERED; each = each->next) {
+            bool is_voter = muster_field_is(each, "role", "master") || muster_field_is(each, "role", "voter");
+            muster_address *address = &found[count].address;
+            if (is_voter != wants_voters || !muster_field_is(each, "state", "alive") ||
+                !muster_parse_address(muster_string_at(each, "address"), address) ||
+                find(self->candidates, given, address)) {
+                continue;
+            }
+            const candidate *known = find(self->candidates, self->count, address);
+            found[count++].tried = known ? known->tried : 0;
+        }
+    }
+    if (count > 0) memcpy(self->candidates + given, found, count * sizeof *found);
+    self->count = given + count;
+    snprintf(self->cluster, sizeof self->cluster, "%s", muster_string_at(page, "cluster"));
+}
+
+static void receive(muster_client *client, cJSON *message, bool is_lossy) {
+    (void)is_lossy;
+    if (muster_field_is(message, "type", "members")) discover(client->connector, message);
+    cJSON_Delete(message);
+}
+
+static muster_error *unreachable(const char *reason) {
+    return muster_retryable(muster_error_new("UNREACHABLE", "%s", reason));
+}
+
+/* Returns the events, or 0 after the deadline. */
+static int wait_for(int socket, short events, int64_t deadline) {
+    struct pollfd watched = {socket, events, 0};
+    while (poll(&watched, 1, muster_ms_until(deadline)) < 0 && errno == EINTR) continue;
+    return watched.revents;
+}
+
+static muster_error *open_socket(const muster_address *to, int64_t deadline, muster_link **link) {
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV}, *all;
+    int failure = getaddrinfo(to->host, to->port, &hints, &all);
+    if (failure) return unreachable(gai_strerror(failure));
+    for (const struct addrinfo *each = all; each && !*link; each = each->ai_next) {
+        int fd = socket(each->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        if (fd < 0) {
+            failure = errno;
+            continue;
+        }
+        *link = muster_link_new(fd, fd, false);
+        setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+        failure = connect(fd, each->ai_addr, each->ai_addrlen) == 0 ? 0 : errno;
+        if (failure == EINPROGRESS) {
+            /* An address that drops packets leaves time for the host's next one. */
+            int64_t until = each->ai_next ? muster_deadline(muster_ms_until(deadline) / 2) : deadline;
+            failure = ETIMEDOUT;
+            if (wait_for(fd, POLLOUT, until)) {
+                getsockopt(fd, SOL_SOCKET, SO_ERROR, &failure, &(socklen_t){sizeof failure});
+            }
+        }
+        if (failure) {
+            muster_link_free(*link);
+            *link = NULL;
+        }
+    }
+    freeaddrinfo(all);
+    return *link ? NULL : unreachable(strerror(failure));
+}
+
+static void take_greeting(void *context, muster_link *link, cJSON *message, bool is_lossy) {
+    (void)context, (void)is_lossy;
+    if (!link->greeting) {
+        link->greeting = message;
+        return;
+    }
+    /* A member that is cut off says so at once. It is used until a request fails there. */
+    cJSON_Delete(message);
+}
+
+/* One step of the handshake. */
+static muster_error *exchange(muster_link *link, int64_t deadline) {
+    muster_link_flush(link);
+    short events = muster_length(&link->unsent) > 0 ? POLLIN | POLLOUT : POLLIN;
+    if (!wait_for(link->input, events, deadline)) return unreachable("no answer");
+    muster_link_read(link);
+    muster_link_parse(link, take_greeting, NULL);
+    if (link->greeting) return NULL;
+    if (!link->is_closed) return muster_now() > deadline ? unreachable("no answer") : NULL;
+    muster_error *failure = link->tls ? link->tls->failure : NULL;
+    if (!failure) return unreachable(link->is_garbled ? "it is not a Muster node" : "connection closed");
+    link->tls->failure = NULL;
+    return failure;
+}
+
+static muster_error *greet(const muster_connector *self, muster_link *link, const char *cluster,
+                           int64_t deadline) {
+    const char *secret = *self->settings.secret ? self->settings.secret : NULL;
+    muster_error *error = NULL;
+    if (secret) {
+        link->tls = muster_tls_new(&self->settings, self->authority);
+        if (!link->tls || !link->tls->decrypt(link->tls, NULL, 0, &link->received, &link->unsent)) {
+            return unreachable("OpenSSL cannot start a session");
+        }
+        while (!error && !link->tls->is_verified) error = exchange(link, deadline);
+        if (error) return error;
+    }
+    cJSON *hello = muster_allocated(
+        cJSON_Parse("{\"type\":\"hello\",\"protocol\":1,\"role\":\"client\",\"batch\":true,"
+                    "\"capabilities\":[\"streams\",\"forward\",\"transactions\"]}"));
+    muster_put_string(hello, "cluster", *cluster ? cluster : NULL);
+    muster_put_string(hello, "token", secret);
+    muster_buffer text = {0};
+    error = muster_encode(&text, hello, 1);
+    muster_append_text(&text, "\n\n"); /* A line-based server then answers instead of waiting. */
+    if (!error) muster_link_queue(link, text.data, text.end);
+    cJSON_Delete(hello);
+    free(text.data);
+    while (!error && !link->greeting) error = exchange(link, deadline);
+    if (error) return error;
+    link->has_batches = cJSON_IsTrue(cJSON_GetObjectItem(link->greeting, "batch"));
+    if (muster_field_is(link->greeting, "type", "welcome")) return NULL;
+    if (*muster_string_at(link->greeting, "code")) return muster_error_from(link->greeting);
+    return unreachable("it is not a Muster node");
+}
+
+/* The least recently tried of those that this round has not tried, or NULL. */
+static candidate *next_candidate(muster_connector *self, int64_t round) {
+    candidate *best = NULL;
+    for (size_t i = 0; i < self->count && !(best && i == self->settings.address_count); i++) {
+        candidate *each = &self->candidates[i];
+        if (each->tried <= round && (!best || each->tried < best->tried)) best = each;
+    }
+    return best;
+}
+
+static bool has_free_slot(const void *client) {
+    return ((const muster_client *)client)->link_count < MAX_LINKS;
+}
+
+static void adopt(muster_client *client, muster_link *link) {
+    if (!has_free_slot(client)) {
+        muster_close_link(client, client->links[0]);
+        muster_interrupt_poll(client);
+        muster_await(client, has_free_slot, client, NEVER);
+    }
+    static const char members[] = "{\"type\":\"members\"}";
+    link->serial = client->connector->attempts;
+    client->links[client->link_count++] = client->current = link;
+    muster_link_queue(link, members, strlen(members));
+    muster_transmit(client, link, false);
+}
+
+static void describe(muster_buffer *out, const muster_address *address, const muster_error *error) {
+    char text[sizeof *address + 512];
+    snprintf(text, sizeof text, strchr(address->host, ':') ? "%s[%s]:%s (%.400s)" : "%s%s:%s (%.400s)",
+             out->end > 0 ? ", " : "", address->host, address->port, error->message);
+    muster_append_text(out, text);
+}
+
+static muster_error *dial(muster_client *client, int64_t deadline) {
+    muster_connector *self = client->connector;
+    muster_buffer failures = {0};
+    char code[64] = ""; /* of the first refusal */
+    bool is_refused = true;
+    muster_link *link = NULL;
+    client->is_dialing = true;
+    int64_t round = self->attempts;
+    for (candidate *next; !link && (next = next_candidate(self, round));) {
+        if (failures.end > 0 && muster_now() >= deadline) {
+            is_refused = false;
+            break;
+        }
+        next->tried = ++self->attempts;
+        muster_address address = next->address;
+        char cluster[sizeof self->cluster] = "";
+        if (next >= self->candidates + self->settings.address_count) strcpy(cluster, self->cluster);
+        pthread_mutex_unlock(&client->mutex);
+        int64_t until = muster_min(deadline, muster_deadline(DIAL_MS));
+        muster_error *error = open_socket(&address, until, &link);
+        if (!error && (error = greet(self, link, cluster, until))) {
+            muster_link_free(link);
+            link = NULL;
+        }
+        pthread_mutex_lock(&client->mutex);
+        if (!error) break;
+        describe(&failures, &address, error);
+        is_refused = is_refused && !error->retryable;
+        if (!*code) snprintf(code, sizeof code, "%s", error->code);
+        muster_error_free(error);
+    }
+    muster_error *error = NULL;
+    if (link) {
+        adopt(client, link);
+    } else {
+        error = muster_error_new(is_refused ? code : "NO_CLUSTER", "Cannot connect to %s",
+                                 muster_terminated(&failures));
+        error->retryable = !is_refused;
+    }
+    free(failures.data);
+    client->is_dialing = false;
+    muster_notify(client);
+    muster_interrupt_poll(client);
+    return error;
+}
+
+/* Sends deferred calls and answers pings while no thread of the program waits. */
+static void *run_background(void *argument) {
+    muster_client *client = argument;
+    pthread_mutex_lock(&client->mutex);
+    while (!client->is_closing) {
+        int64_t now = muster_now();
+        muster_wait_until(&client->tick, &client->mutex, now + (now < client->hurried_until ? 1 : IDLE_MS));
+        for (size_t i = 0; i < client->link_count; i++) muster_transmit(client, client->links[i], false);
+        muster_refresh(client);
+    }
+    pthread_mutex_unlock(&client->mutex);
+    return NULL;
+}
+
+static void free_client(muster_client *client) {
+    free(client->connector->settings.addresses);
+    free(client->connector->candidates);
+    free(client->connector->authority);
+    free(client->connector);
+    free(client);
+}
+
+static muster_error *start_client(muster_client *client) {
+    muster_connector *self = client->connector;
+    self->count = self->settings.address_count;
+    self->candidates = muster_allocated(calloc(self->count + DISCOVERED, sizeof(candidate)));
+    for (size_t i = 0; i < self->count; i++) self->candidates[i].address = self->settings.addresses[i];
+    client->timeout_ms = self->settings.timeout_ms;
+    client->dial = dial;
+    client->receive = receive;
+    if (!muster_client_init(client)) {
+        return muster_error_new("NOT_PERMITTED", "Cannot create an eventfd: %s", strerror(errno));
+    }
+    pthread_mutex_lock(&client->mutex);
+    muster_error *error = dial(client, NEVER);
+    pthread_mutex_unlock(&client->mutex);
+    if (!error) error = muster_spawn(&self->thread, run_background, client);
+    if (error) muster_client_destroy(client);
+    return error;
+}
+
+muster_client *muster_connect(const muster_config *config, muster_error **out) {
+    static const muster_config defaults;
+    if (!config) config = &defaults;
+    muster_client *client = muster_allocated(calloc(1, sizeof *client));
+    muster_connector *self = client->connector = muster_allocated(calloc(1, sizeof *self));
+    if (config->authority) self->authority = muster_allocated(strdup(config->authority));
+    muster_error *error = muster_resolve(config, &self->settings);
+    if (!error && *self->settings.secret) error = muster_tls_check(self->authority);
+    if (!error) error = start_client(client);
+    muster_report(out, error ? muster_unstarted(error) : NULL);
+    if (!error) return client;
+    free_client(client);
+    return NULL;
+}
+
+static bool has_no_detached(const void *client) {
+    return ((const muster_client *)client)->detached_count == 0;
+}
+
+void muster_close(muster_client *client) {
+    if (!client || !client->connector) return;
+    muster_client_end_attachments(client);
+    pthread_mutex_lock(&client->mutex);
+    /* Disconnecting would cancel them. */
+    muster_await(client, has_no_detached, client, muster_deadline(client->timeout_ms));
+    client->is_closing = true;
+    pthread_cond_signal(&client->tick);
+    pthread_mutex_unlock(&client->mutex);
+    pthread_join(client->connector->thread, NULL);
+    muster_client_destroy(client);
+    free_client(client);
+}

@@ -1,0 +1,394 @@
+/* Producing and consuming jobs; see docs/reference/queue-protocol.md. */
+#include "internal.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+enum {
+    MAX_WAIT_MS = 20000,     /* the protocol's longest poll */
+    HEARTBEAT_MS = 1000,     /* at most */
+    LEASE_MARGIN_MS = 200,   /* a lease counts as lost this much early */
+    IDLE_CONSUMER_MS = 5000, /* an unused consumer is kept this long for the next dequeue */
+    CONSUMER_JOBS = 1000,    /* the most that one consumer may hold */
+    ERROR_BYTES = 4096,      /* what the cluster keeps of an error */
+};
+
+/* The client's mutex guards what changes. Only the heartbeat thread frees a consumer. */
+typedef struct consumer {
+    struct consumer *next;
+    muster_client *client;
+    char *queue, *id;
+    int64_t cursor, lease_ms, held_until, beat_at, used_at;
+    muster_job *jobs;
+    size_t job_count;
+    bool is_taking;
+    bool is_retired; /* it takes no more jobs */
+} consumer;
+
+struct muster_job {
+    muster_job *next;
+    consumer *holder;
+    cJSON *message;
+    int64_t deadline;
+    bool is_cancelled;
+};
+
+struct muster_consumers {
+    muster_attachment attachment;
+    muster_client *client;
+    consumer *first;
+    pthread_t thread;
+    pthread_cond_t changed;
+    bool is_ending;
+};
+
+static cJSON *new_request(const char *op, const char *queue) {
+    cJSON *request = muster_object_with("op", op);
+    muster_put_string(request, "queue", queue);
+    return request;
+}
+
+/* Takes the request, and gives it an id if repeating it would repeat its effect. */
+static cJSON *ask(muster_client *client, cJSON *request, muster_retry retry, muster_error **error) {
+    static const char *const counted[] = {"put", "retry", "move", "purge", "schedule-run"};
+    for (size_t i = 0; i < sizeof counted / sizeof *counted; i++) {
+        if (!muster_field_is(request, "op", counted[i]) || cJSON_HasObjectItem(request, "requestId")) continue;
+        unsigned long long random[2];
+        if (getrandom(random, sizeof random, 0) != sizeof random) {
+            cJSON_Delete(request);
+            return muster_report(error, muster_error_new("NOT_PERMITTED", "getrandom: %s", strerror(errno)));
+        }
+        char id[40];
+        snprintf(id, sizeof id, "%016llx%016llx", random[0], random[1]);
+        muster_put_string(request, "requestId", id);
+    }
+    retry.service = "muster.queue";
+    if (retry.timeout_ms == 0) retry.timeout_ms = STATE_MS;
+    if (retry.wait_until) retry.timeout_ms += muster_ms_until(retry.wait_until);
+    return muster_ask(client, retry, request, error);
+}
+
+cJSON *muster_queue_request(muster_client *client, const cJSON *request, muster_error **error) {
+    if (!cJSON_IsObject(request)) {
+        return muster_report(error, muster_error_new("BAD_REQUEST", "The request is not an object"));
+    }
+    int wait_ms = (int)muster_min(muster_count_at(request, "waitMs"), MAX_WAIT_MS);
+    muster_retry retry = {.wait_until = wait_ms > 0 ? muster_now() + wait_ms : 0};
+    return ask(client, muster_copy(request), retry, error);
+}
+
+static muster_error *check_enqueue(const char *queue, const cJSON *job_options,
+                                   const muster_options *options) {
+    if (!queue) return muster_missing("queue name");
+    if (job_options && !cJSON_IsObject(job_options)) {
+        return muster_error_new("BAD_REQUEST", "The job's options are not an object");
+    }
+    if (options->parent && !options->tx && !options->outside &&
+        *muster_string_at(options->parent->message, "tx")) {
+        return muster_error_new("NOT_SUPPORTED", "Only the program that began a transaction can enqueue in it");
+    }
+    return NULL;
+}
+
+cJSON *muster_enqueue(muster_client *client, const char *queue, const cJSON *body,
+                      const cJSON *job_options, const muster_options *options, muster_error **out) {
+    static const muster_options defaults;
+    if (!options) options = &defaults;
+    muster_error *error = check_enqueue(queue, job_options, options);
+    if (error) return muster_report(out, muster_unstarted(error));
+    cJSON *job = job_options ? muster_copy(job_options) : muster_new_object();
+    muster_put(job, "body", muster_copy(body));
+    if (options->tx) {
+        muster_put_string(job, "queue", queue);
+        error = muster_tx_add(options->tx, "jobs", job);
+        cJSON *result = error ? NULL : muster_new_object();
+        muster_report(out, error);
+        return result;
+    }
+    cJSON *request = new_request("put", queue);
+    muster_put(request, "jobs", muster_array_of(job));
+    /* Retries must end well within the minute for which the cluster remembers the request's id. */
+    muster_retry retry = {.traceparent = options->traceparent};
+    retry.timeout_ms = options->timeout_ms < 0 ? 3 * STATE_MS : (int)muster_min(options->timeout_ms, 3 * STATE_MS);
+    if (!retry.traceparent && options->parent) {
+        retry.traceparent = cJSON_GetStringValue(cJSON_GetObjectItem(options->parent->message, "traceparent"));
+    }
+    cJSON *reply = ask(client, request, retry, out);
+    if (!reply) return NULL;
+    cJSON *result = muster_copy(cJSON_GetArrayItem(cJSON_GetObjectItem(reply, "jobs"), 0));
+    cJSON_Delete(reply);
+    return result;
+}
+
+static cJSON *consumer_request(const consumer *self, const char *op) {
+    cJSON *request = new_request(op, self->queue);
+    muster_put_string(request, "consumer", self->id);
+    return request;
+}
+
+static int64_t heartbeat_ms(const consumer *self) { return muster_min(HEARTBEAT_MS, self->lease_ms / 4 + 1); }
+
+/* Locked, and unlocks meanwhile. A lease that has run out is not revived. */
+static void send_heartbeat(consumer *self) {
+    int64_t sent_at = muster_now();
+    int left_ms = muster_ms_until(self->held_until);
+    muster_error *error = NULL;
+    cJSON *reply = NULL;
+    pthread_mutex_unlock(&self->client->mutex);
+    if (left_ms > 0) {
+        reply = ask(self->client, consumer_request(self, "heartbeat"), (muster_retry){.timeout_ms = left_ms}, &error);
+    }
+    pthread_mutex_lock(&self->client->mutex);
+    self->beat_at = sent_at + heartbeat_ms(self);
+    if (reply) {
+        self->held_until = sent_at + self->lease_ms - LEASE_MARGIN_MS;
+    } else if (!error || !error->retryable) {
+        self->held_until = 0;
+    }
+    const cJSON *cancelled = cJSON_GetObjectItem(reply, "cancelled");
+    for (muster_job *job = self->jobs; job; job = job->next) {
+        if (muster_has_string(cancelled, muster_string_at(job->message, "token"))) job->is_cancelled = true;
+    }
+    cJSON_Delete(reply);
+    muster_error_free(error);
+}
+
+/* Locked, and unlocks meanwhile. Closing releases the jobs whose delivery was lost. */
+static void close_consumer(muster_consumers *all, consumer *self) {
+    consumer **place = &all->first;
+    while (*place != self) place = &(*place)->next;
+    *place = self->next;
+    pthread_mutex_unlock(&all->client->mutex);
+    cJSON_Delete(ask(all->client, consumer_request(self, "close"), (muster_retry){.timeout_ms = HEARTBEAT_MS}, NULL));
+    for (muster_job *job; (job = self->jobs); free(job)) {
+        self->jobs = job->next;
+        cJSON_Delete(job->message);
+    }
+    free(self->queue);
+    free(self->id);
+    free(self);
+    pthread_mutex_lock(&all->client->mutex);
+}
+
+static void *run_heartbeats(void *argument) {
+    muster_consumers *all = argument;
+    pthread_mutex_lock(&all->client->mutex);
+    while (!all->is_ending || all->first) {
+        consumer *due = all->first;
+        for (consumer *each = due; each; each = each->next) {
+            if (each->beat_at < due->beat_at) due = each;
+        }
+        int64_t now = muster_now();
+        if (!due || (due->beat_at > now && !all->is_ending)) {
+            muster_wait_until(&all->changed, &all->client->mutex, due ? due->beat_at : NEVER);
+            continue;
+        }
+        bool is_spent = due->is_retired || due->held_until <= now || now - due->used_at > IDLE_CONSUMER_MS;
+        if (all->is_ending || (is_spent && !due->is_taking && !due->jobs)) {
+            close_consumer(all, due);
+        } else {
+            send_heartbeat(due);
+        }
+    }
+    pthread_mutex_unlock(&all->client->mutex);
+    return NULL;
+}
+
+static void end_consumers(muster_attachment *attachment) {
+    muster_consumers *all = (muster_consumers *)attachment;
+    pthread_mutex_lock(&all->client->mutex);
+    muster_remove_attachment(all->client, attachment);
+    all->client->consumers = NULL;
+    all->is_ending = true;
+    pthread_cond_signal(&all->changed);
+    pthread_mutex_unlock(&all->client->mutex);
+    pthread_join(all->thread, NULL);
+    pthread_cond_destroy(&all->changed);
+    free(all);
+}
+
+/* Locked. */
+static muster_error *start_heartbeats(muster_client *client) {
+    muster_consumers *all = muster_allocated(malloc(sizeof *all));
+    *all = (muster_consumers){.attachment = {NULL, end_consumers}, .client = client};
+    muster_condition_init(&all->changed);
+    muster_error *error = muster_spawn(&all->thread, run_heartbeats, all);
+    if (error) {
+        free(all);
+        return error;
+    }
+    /* It ends last, since a listener may hold jobs. */
+    muster_attachment **place = &client->attachments;
+    while (*place) place = &(*place)->next;
+    *place = &all->attachment;
+    client->consumers = all;
+    return NULL;
+}
+
+/* Returns a consumer on which only this thread takes jobs, or NULL. */
+static consumer *borrow_consumer(muster_client *client, const char *queue, muster_error **error) {
+    int64_t now = muster_now();
+    pthread_mutex_lock(&client->mutex);
+    *error = client->consumers ? NULL : start_heartbeats(client);
+    consumer *self = *error ? NULL : client->consumers->first;
+    while (self && (self->is_taking || self->is_retired || self->held_until <= now ||
+                    self->job_count == CONSUMER_JOBS || strcmp(self->queue, queue) != 0)) {
+        self = self->next;
+    }
+    if (self) self->is_taking = true;
+    pthread_mutex_unlock(&client->mutex);
+    if (self || *error) return self;
+
+    cJSON *opened = ask(client, new_request("open", queue), (muster_retry){0}, error);
+    if (!opened) return NULL;
+    self = muster_allocated(malloc(sizeof *self));
+    *self = (consumer){.client = client, .is_taking = true, .lease_ms = muster_count_at(opened, "leaseMs")};
+    self->queue = muster_allocated(strdup(queue));
+    self->id = muster_allocated(strdup(muster_string_at(opened, "consumer")));
+    self->held_until = now + self->lease_ms - LEASE_MARGIN_MS;
+    self->beat_at = now + heartbeat_ms(self);
+    cJSON_Delete(opened);
+    pthread_mutex_lock(&client->mutex);
+    self->next = client->consumers->first;
+    client->consumers->first = self;
+    pthread_cond_signal(&client->consumers->changed);
+    pthread_mutex_unlock(&client->mutex);
+    return self;
+}
+
+/* Locked. Closing the consumer, once its other jobs are over, releases what it holds unknowingly. */
+static void retire(consumer *self) {
+    self->is_retired = true;
+    self->beat_at = 0;
+    if (self->client->consumers) pthread_cond_signal(&self->client->consumers->changed);
+}
+
+/* Gives the consumer back. */
+static muster_job *take(consumer *self, int64_t deadline, bool *is_lossy, muster_error **error) {
+    muster_client *client = self->client;
+    cJSON *request = consumer_request(self, "take");
+    muster_put(request, "cursor", cJSON_CreateNumber((double)self->cursor));
+    muster_put(request, "max", cJSON_CreateNumber(1));
+    muster_retry retry = {.is_lossy = is_lossy, .wait_until = muster_min(deadline, muster_now() + MAX_WAIT_MS)};
+    cJSON *reply = ask(client, request, retry, error);
+    cJSON *message = cJSON_DetachItemFromArray(cJSON_GetObjectItem(reply, "jobs"), 0);
+    int64_t now = muster_now(), run_ms = muster_count_at(reply, "runTimeoutMs");
+    muster_job *job = NULL;
+    pthread_mutex_lock(&client->mutex);
+    /* After a pause of this process, the job may belong to another consumer. */
+    if (reply && self->held_until <= now) {
+        *error = muster_error_new("LEASE_NOT_FOUND", "The consumer's lease has expired");
+        cJSON_Delete(message);
+    } else if (message) {
+        job = muster_allocated(malloc(sizeof *job));
+        *job = (muster_job){self->jobs, self, message, run_ms > 0 ? now + run_ms : NEVER, false};
+        self->jobs = job;
+        self->job_count++;
+    }
+    if (*error) retire(self);
+    self->cursor = muster_count_at(reply, "cursor");
+    self->used_at = now;
+    self->is_taking = false;
+    pthread_mutex_unlock(&client->mutex);
+    cJSON_Delete(reply);
+    return job;
+}
+
+muster_job *muster_dequeue(muster_client *client, const char *queue, int wait_ms, muster_error **out) {
+    if (!client || !queue) return muster_report(out, muster_missing(client ? "queue name" : "client"));
+    int64_t deadline = muster_deadline(wait_ms);
+    muster_error *error = NULL;
+    muster_job *job = NULL;
+    bool is_lossy = false;
+    for (int lost_leases = 0; !job && !error;) {
+        consumer *self = borrow_consumer(client, queue, &error);
+        if (self) job = take(self, deadline, &is_lossy, &error);
+        if (!error && muster_now() >= deadline) break;
+        if (!error) {
+            lost_leases = 0;
+        } else if (strcmp(error->code, "LEASE_NOT_FOUND") == 0 && lost_leases++ < 2) {
+            muster_error_free(error);
+            error = NULL;
+        }
+    }
+    if (job && is_lossy) { /* Released, it would block the queue for good. */
+        error = muster_lossy_error("BAD_MESSAGE");
+        cJSON *reason = muster_readable(error->message, ERROR_BYTES);
+        muster_error_free(muster_settle(job, MUSTER_JOB_FAIL, reason));
+        cJSON_Delete(reason);
+        job = NULL;
+    }
+    muster_report(out, error);
+    return job;
+}
+
+const cJSON *muster_job_message(const muster_job *job) { return job->message; }
+
+bool muster_job_cancelled(const muster_job *job) {
+    pthread_mutex_lock(&job->holder->client->mutex);
+    bool is_over = job->is_cancelled || muster_now() >= muster_min(job->deadline, job->holder->held_until);
+    pthread_mutex_unlock(&job->holder->client->mutex);
+    return is_over;
+}
+
+static void free_job(muster_job *job, bool may_be_held) {
+    consumer *holder = job->holder;
+    muster_client *client = holder->client;
+    pthread_mutex_lock(&client->mutex);
+    muster_job **place = &holder->jobs;
+    while (*place != job) place = &(*place)->next;
+    *place = job->next;
+    holder->job_count--;
+    holder->used_at = muster_now();
+    if (may_be_held) retire(holder);
+    pthread_mutex_unlock(&client->mutex);
+    cJSON_Delete(job->message);
+    free(job);
+}
+
+muster_error *muster_settle(muster_job *job, muster_settlement how, const cJSON *value) {
+    static const char *const actions[] = {"done", "fail", "dead", "release"};
+    if (!job) return muster_missing("job");
+    const char *token = muster_string_at(job->message, "token");
+    cJSON *settlement = muster_object_with("action", (unsigned)how <= MUSTER_JOB_RELEASE ? actions[how] : "");
+    muster_put_string(settlement, "token", token);
+    if (how == MUSTER_JOB_DONE) {
+        muster_put(settlement, "result", muster_copy(value));
+    } else if (how != MUSTER_JOB_RELEASE && cJSON_IsString(value)) {
+        muster_put(settlement, "error", muster_readable(value->valuestring, ERROR_BYTES));
+    }
+    cJSON *request = new_request("settle", job->holder->queue);
+    muster_put(request, "settle", muster_array_of(settlement));
+    muster_error *error;
+    cJSON *reply = ask(job->holder->client, request, (muster_retry){0}, &error);
+    const cJSON *refusal = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItem(reply, "refused"), token);
+    /* "settled" means that an attempt whose reply was lost took effect. */
+    if (refusal && !cJSON_IsTrue(cJSON_GetObjectItem(cJSON_GetObjectItem(refusal, "details"), "settled"))) {
+        error = muster_error_from(refusal);
+    }
+    cJSON_Delete(reply);
+    free_job(job, error != NULL);
+    return error;
+}
+
+/* After an unknown outcome, failing is safe too: either it or the commit finds the token stale. */
+static void end_with_transaction(void *job, bool is_committed) {
+    if (is_committed) {
+        free_job(job, false);
+        return;
+    }
+    cJSON *reason = muster_readable("Its transaction did not commit", ERROR_BYTES);
+    muster_error_free(muster_settle(job, MUSTER_JOB_FAIL, reason));
+    cJSON_Delete(reason);
+}
+
+muster_error *muster_tx_done(muster_tx *tx, muster_job *job, const cJSON *result) {
+    if (!tx || !job) return muster_missing(tx ? "job" : "transaction");
+    cJSON *effect = muster_object_with("queue", job->holder->queue);
+    muster_put_string(effect, "token", muster_string_at(job->message, "token"));
+    muster_put(effect, "result", muster_copy(result));
+    muster_tx_on_end(tx, end_with_transaction, job);
+    return muster_tx_add(tx, "done", effect);
+}
