@@ -87,6 +87,7 @@ export type { Handler, Handlers, Offer, OfferOptions } from "./client/serving/mo
 
 // Supervised worker programs.
 export type {
+  HttpOptions,
   ProgramOptions,
   ProgramView,
   ServedProgram,

@@ -7,7 +7,13 @@ import {
   onAbort,
   OUTCOME_UNKNOWN,
 } from "../core/mod.ts";
-import { DRAIN_REST_MS, JOB_RELEASE_MS, LAST_ANSWER_MS, PROGRAMS_END_MS } from "./limits.ts";
+import {
+  DRAIN_REST_MS,
+  JOB_RELEASE_MS,
+  LAST_ANSWER_MS,
+  PROGRAMS_END_MS,
+  REQUESTS_END_MS,
+} from "./limits.ts";
 import type { Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext, Part } from "../part/mod.ts";
@@ -17,6 +23,8 @@ import type { HeldLeases } from "../state/mod.ts";
 
 /** The programs that stop with their node. */
 export interface LeavingWorkers {
+  /** Stops accepting HTTP requests, and finishes those in flight, if there are web programs. */
+  drainRequests?(limitMs: Millis): Promise<void> | undefined;
   /** Stops them gracefully, if there are any. */
   drain(): Promise<void> | undefined;
   /** Kills those that are left. */
@@ -52,8 +60,8 @@ export interface LeaveParts {
 /**
  * A graceful leave. The components drain from the top down, within one timeout:
  *
- *     withdraw services, send `bye`, finish calls ─► stop workers ─► release leases
- *       └─► hand over the vote ─► gossip "left" ─► close the last connections
+ *     finish HTTP requests ─► withdraw services, send `bye`, finish calls ─► stop workers
+ *       └─► release leases ─► hand over the vote ─► gossip "left" ─► close the last connections
  *
  * The node keeps reading meanwhile, and rejects late calls as unstarted with `SHUTTING_DOWN`.
  * Callers close their own connections, so that no response is lost; the node closes the rest 1 s
@@ -130,6 +138,14 @@ export class Leave {
     const { more, rpc, connections, workers, state, membership, consensus } = this.#below;
     const { departures } = consensus;
     const restart = this.#isRestart ? consensus.restart : undefined;
+    const beganAt = this.#startedAt;
+    // First, because a web program may need this node's services and queues to answer a request.
+    const requestsMs = this.#isLenient ? REQUESTS_END_MS : this.#boundMs / 2;
+    const requests = workers.drainRequests?.(requestsMs);
+    if (requests !== undefined) {
+      await this.#until(beganAt + requestsMs, requests);
+      if (this.#isLenient) this.#startedAt = this.#now();
+    }
     const boundAt = this.#startedAt + this.#boundMs;
     for (const part of more.toReversed()) {
       const draining = part.drain?.(this.#over);
@@ -150,7 +166,7 @@ export class Leave {
     if (hasCalls && !restart?.keepsVote) await departures.mayLeave(this.#isForced);
     const draining = workers.drain();
     if (draining !== undefined) {
-      await this.#until(this.#startedAt + programsEndMs, draining);
+      await this.#until(beganAt + programsEndMs, draining);
       // Work that a lock protects must have ended before the lock is released.
       await workers.stop();
     }

@@ -22,6 +22,11 @@ export const DRAIN_REST_MS = 3_000;
  */
 export const PROGRAMS_END_MS = 28_000;
 /**
+ * Milliseconds that a leave without a drain timeout waits for HTTP requests before it goes on: a
+ * load balancer needs about half, and daemons must keep `DRAIN_MS` of `PROGRAMS_END_MS`.
+ */
+export const REQUESTS_END_MS = 15_000;
+/**
  * Milliseconds beyond `DRAIN_MS` that a leave waits for jobs: aborted handlers get a second to
  * stop.
  */

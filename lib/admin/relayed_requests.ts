@@ -13,6 +13,7 @@ import type { RequestTarget } from "./admin_api.ts";
 /**
  * The service `muster.node`: `status`, `leave` and `reload-config` as a voter relays them. A
  * machine that joined with a `--join` token never sees an admin token, so the voter checks it.
+ * Any member accepts `reload-config` with `remote`, which `reload --config --all` sends.
  *
  * @param kind what this node's certificate makes it; `undefined` in a plain cluster.
  */
@@ -22,10 +23,14 @@ export function relayedRequests(
   reloadConfig: () => Promise<JsonObject>,
 ): Part {
   const answer = async (body: Json, principal: string | undefined): Promise<JsonObject> => {
-    const { type, force, restart }: JsonObject = isJsonObject(body) ? body : {};
+    const { type, force, restart, remote }: JsonObject = isJsonObject(body) ? body : {};
     if (type === "status") return node.statusView();
     if (type !== "leave" && type !== "reload-config") {
       throw new ClusterError("BAD_REQUEST", 'The "type" is status, leave or reload-config');
+    }
+    if (type === "reload-config" && remote === true) {
+      if (kind === undefined || principal !== undefined) return await reloadConfig();
+      throw new ClusterError("FORBIDDEN", "Reloading a configuration needs an operator's token");
     }
     // Supervised programs call without a token. Other nodes apply their own rules when asked.
     if (kind !== "node" || principal === undefined) {

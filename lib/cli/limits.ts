@@ -68,3 +68,8 @@ export const SAME_SIGNAL_MS = 300;
 export const ROLL_RETRY_MS = 250;
 /** Milliseconds without an answer after which its result is unknown: several elections. */
 export const ROLL_UNSEEN_MS = 60_000;
+/**
+ * Milliseconds that a restarted worker must have been ready for `health --wait`: the default
+ * `minHealthyMs` of a daemon.
+ */
+export const HEALTH_STABLE_MS = 10_000;

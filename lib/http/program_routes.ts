@@ -4,6 +4,7 @@ import {
   CALL_TIMEOUT_MAX_MS,
   type Clock,
   ClusterError,
+  type ErrorCode,
   isJsonObject,
   type Json,
 } from "../core/mod.ts";
@@ -47,12 +48,18 @@ export function addProgramRoutes(app: Hono<WithCaller>, clock: Clock): void {
       for (const [index, { id: node, name }] of found.members.entries()) {
         await caller.client.call({ service: SERVING, node, body, timeoutMs: CALL_TIMEOUT_MAX_MS })
           .catch((cause: ClusterError) => {
-            if (index === 0) throw cause;
-            const done = found.members.slice(0, index).map((member) => member.name).join(", ");
-            const message =
-              `The ${op} succeeded on ${done}, then failed on ${name}: ${cause.message}`;
-            throw new ClusterError(op === "reload" ? "RELOAD_FAILED" : "HANDLER_FAILED", message, {
+            const names = found.members.map((member) => member.name);
+            if (names.length === 1) throw cause;
+            const done = index === 0
+              ? ""
+              : `succeeded on ${names.slice(0, index).join(", ")}, then `;
+            const rest = names.slice(index + 1).join(", ");
+            const message = `The ${op} ${done}failed on ${name}: ${cause.message}` +
+              (rest === "" ? "" : `; not touched: ${rest}`);
+            const partial = op === "reload" ? "RELOAD_FAILED" : "HANDLER_FAILED";
+            throw new ClusterError(index === 0 ? cause.code as ErrorCode : partial, message, {
               cause,
+              details: cause.details ?? {},
             });
           });
       }

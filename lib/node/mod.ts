@@ -55,7 +55,7 @@ export type { Stream, StreamLimits } from "../streams/mod.ts";
 export type { BackedUpState, RestoredNode } from "../bootstrap/mod.ts";
 export type { MemberState, ProfileName } from "../membership/swim/mod.ts";
 export type { FoundedSecurity, SecuredPorts } from "../security/mod.ts";
-export type { ProgramOptions, ServedProgram, WorkerProtocol } from "../workers/mod.ts";
+export type { HttpOptions, ProgramOptions, ServedProgram, WorkerProtocol } from "../workers/mod.ts";
 export type { ProgramView, WorkerState, WorkerView } from "../wire/mod.ts";
 export { identityIn } from "../bootstrap/mod.ts";
 export type { ParticipantHooks, TransactionalOptions } from "../rpc/mod.ts";

@@ -60,6 +60,8 @@ export interface ProgramView {
   readonly description: string | null;
   /** Its group, if it has one. */
   readonly group: string | null;
+  /** Where its proxy listens, while a web program's port is open. */
+  readonly http?: { readonly host: string; readonly port: number };
   /** Calls that wait for a worker. */
   readonly waiting: number;
   /** Its workers, by their numbers. */

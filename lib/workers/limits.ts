@@ -82,3 +82,14 @@ export const WITHDRAWN_STREAM_MS = 30_000;
 export const SECRETS_RETRY_MS = 1_000;
 /** Milliseconds that a new version waits for its secrets: enough for an election. */
 export const SECRETS_PATIENCE_MS = 10_000;
+/** Default milliseconds for a web worker to become ready: large frameworks take over 10 s. */
+export const WEB_START_MS = 30_000;
+/**
+ * Default requests in flight per web worker above which a range of workers grows: about what a
+ * browser sends for one page.
+ */
+export const WEB_CONCURRENCY = 8;
+/** Milliseconds for a health check: a single-threaded server may have to finish a request first. */
+export const CHECK_TIMEOUT_MS = 5_000;
+/** Milliseconds between samples of a web program's load: as often as the proxy reports it. */
+export const TRAFFIC_SAMPLE_MS = 250;

@@ -20,6 +20,7 @@
  * @module
  */
 export type * from "./program_options.ts";
+export type { HttpOptions } from "../web/mod.ts";
 export type { WorkerProtocol } from "./supervision/mod.ts";
 export type * from "./views.ts";
 export * from "./workers.ts";

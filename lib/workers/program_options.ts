@@ -1,5 +1,6 @@
 import type { Millis } from "../core/mod.ts";
 import type { SupervisionOptions, WorkerProtocol } from "./supervision/mod.ts";
+import type { HttpOptions } from "../web/mod.ts";
 import type { ProgramView } from "../wire/mod.ts";
 import type { ServiceFeatures } from "../rpc/mod.ts";
 
@@ -13,7 +14,10 @@ export interface ProgramOptions extends ServiceFeatures {
   perService?: Readonly<Record<string, ServiceFeatures>>;
   /** The number of processes, or `"MIN..MAX"` to scale up while calls are queued. Default: 1. */
   workers?: number | string;
-  /** Concurrent calls per worker. Default: 1. Not allowed with the protocol `plain`. */
+  /**
+   * Concurrent calls per worker. Default: 1. Not allowed with the protocol `plain`. For a web
+   * program, the requests per worker above which a range of `workers` grows. Default: 8.
+   */
   concurrency?: number;
   /** The most queued calls; further calls fail with `OVERLOADED`. Default: 256. */
   queue?: number;
@@ -22,6 +26,11 @@ export interface ProgramOptions extends ServiceFeatures {
    * that serves no calls. Default: `messages`.
    */
   protocol?: WorkerProtocol;
+  /**
+   * Makes it a web program: each worker serves HTTP on the loopback port in `PORT`, behind a proxy
+   * that listens on `http.port`.
+   */
+  http?: HttpOptions;
   /** The working directory. Default: the node's. */
   cwd?: string;
   /** Environment variables, added to the node's. */
@@ -41,7 +50,7 @@ export interface ProgramOptions extends ServiceFeatures {
    * limit.
    */
   maxMemory?: number | string;
-  /** Milliseconds for a worker to become ready. Default: 10,000. */
+  /** Milliseconds for a worker to become ready. Default: 10,000, or 30,000 with `http`. */
   startTimeoutMs?: Millis;
   /** Milliseconds for a stopping worker to finish its calls. Default: 30,000. */
   drainTimeoutMs?: Millis;
@@ -96,6 +105,8 @@ export interface ProgramPlan {
   readonly after: readonly string[];
   /** Its singleton group, if any. */
   readonly group: string | undefined;
+  /** Its public port and health check, if it is a web program. */
+  readonly http?: HttpOptions;
   /** How long a new version must stay up in a reload. Default: 0. */
   readonly minHealthyMs?: Millis;
   /** How its workers are supervised. */
@@ -127,13 +138,17 @@ export interface ServedProgram {
   status(): ProgramView;
   /**
    * Replaces the workers one by one without losing calls: each new one is ready before the old one
-   * stops. A daemon's old process stops first.
+   * stops. A daemon's old process stops first. A web program's are all replaced at once, and the
+   * old ones stay as standby for `minHealthyMs`.
    *
    * @throws {ClusterError} `RELOAD_FAILED` if a new worker fails; the remaining old ones keep
    * running.
    */
   reload(): Promise<void>;
-  /** Stops all workers gracefully, starts new ones, and resets the crash counts. */
+  /**
+   * Stops all workers gracefully, starts new ones, and resets the crash counts. A web program's new
+   * workers start first.
+   */
   restart(): Promise<void>;
   /** Stops it gracefully: running calls finish, and queued calls are rejected. */
   stop(): Promise<void>;

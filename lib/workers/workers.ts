@@ -5,6 +5,7 @@ import {
   loadSoon,
   type Message,
   type Metric,
+  type Millis,
   NO_NEEDS,
   OPERATE_NEEDS,
   type Processes,
@@ -151,6 +152,11 @@ export class Workers implements Part {
     if (phase === "leaving" || phase === "stopped") {
       throw new ClusterError("SHUTTING_DOWN", `${self.name} is leaving the cluster`);
     }
+  }
+
+  /** Closes the web programs' ports gracefully, before the leaving node drains anything else. */
+  drainRequests(limitMs: Millis): Promise<void> | undefined {
+    return this.#programs?.drainRequests(limitMs);
   }
 
   /** Stops the programs gracefully, after the leaving node has drained its calls. */

@@ -18,5 +18,10 @@ Deno.test("a relayed order needs an operator's token and a node that cannot take
       const answer = Promise.resolve(serve({ type }, { principal } as never));
       assertEquals(await answer.then(() => "done", ({ code }) => code), expected);
     }
+    const remote = serve({ type: "reload-config", remote: true }, { principal } as never);
+    assertEquals(
+      await Promise.resolve(remote).then(() => "done", ({ code }) => code),
+      principal === undefined ? "FORBIDDEN" : "done",
+    );
   }
 });

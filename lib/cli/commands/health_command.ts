@@ -8,7 +8,7 @@ import {
   sleep,
 } from "../../core/mod.ts";
 import { clusterHealth, quorumReadMs, timeOfView } from "../../client/surveys/mod.ts";
-import { HEALTH_POLL_MS, HEALTH_WAIT_MS } from "../limits.ts";
+import { HEALTH_POLL_MS, HEALTH_STABLE_MS, HEALTH_WAIT_MS } from "../limits.ts";
 import { KEY_VALUE_SERVICE } from "../../state/access/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
@@ -65,7 +65,8 @@ export const healthCommand: Command = {
   details: "A node is healthy if it is a member, knows the master, and can read from a quorum. " +
     "Exit code 0: healthy; 1: unhealthy; 3: unreachable. Use muster status for details. A " +
     "restarted node can be healthy before it votes again: use --may-fail 1 before you restart " +
-    "the next one.",
+    "the next one. With --wait, a program must not be crash-looping, and a worker that has " +
+    "crashed must have been back for 10 s.",
   examples: [
     ["muster health", "the node on port 8001"],
     ["muster health --wait --timeout 30s && ./deploy.sh", "deploy once the cluster is up"],
@@ -183,7 +184,14 @@ async function stillMissing(
   for (const { program, state, workers } of programs) {
     const isMeantToServe = state !== "stopped" && state !== "waiting" && workers.length > 0;
     const doesServe = workers.some(({ state }) => state === "ready" || state === "draining");
+    // A program that dies soon after every start is ready most of the time.
+    const hasJustCrashed = workers.some(({ state, restarts, sinceMs }) =>
+      restarts > 0 &&
+      (state === "ready" ? sinceMs < HEALTH_STABLE_MS : state === "starting" || state === "waiting")
+    );
     if (isMeantToServe && !doesServe) missing.push(`its program ${program} is not ready`);
+    else if (state === "crash-looping") missing.push(`its program ${program} is crash-looping`);
+    else if (hasJustCrashed) missing.push(`its program ${program} has just crashed`);
   }
   return missing;
 }

@@ -41,6 +41,31 @@ const PROGRAM_FLAGS: readonly Flag[] = [
   { name: "plain", summary: "CMD is a filter like jq: one line of JSON in, one line out" },
   { name: "daemon", summary: "only keep CMD running; it takes no calls" },
   {
+    name: "web",
+    value: "[HOST:]PORT",
+    summary: "CMD is a web server that listens on $PORT; a proxy serves it at this port",
+  },
+  {
+    name: "health",
+    value: "PATH",
+    summary: "with --web: a path that answers 2xx when it is ready",
+  },
+  {
+    name: "web-host",
+    value: "NAME",
+    isRepeatable: true,
+    summary: "with --web: serve only this host name, like example.com",
+  },
+  { name: "web-cert", value: "FILE", summary: "with --web: serve HTTPS with this PEM certificate" },
+  { name: "web-key", value: "FILE", summary: "with --web-cert: its PEM private key" },
+  {
+    name: "trusted-proxy",
+    value: "CIDR",
+    isRepeatable: true,
+    summary: "with --web: keep the X-Forwarded-* headers that come from there",
+  },
+  { name: "access-log", summary: "with --web: log each request" },
+  {
     name: "max-memory",
     value: "SIZE",
     summary: "replace a worker that, with its children, exceeds this size, like 300M",
@@ -60,7 +85,11 @@ const PROGRAM_FLAGS: readonly Flag[] = [
     isRepeatable: true,
     summary: "give CMD this node's address and a token with this right, like consume:mail",
   },
-  { name: "start-timeout", value: "DURATION", summary: "time for a worker to become ready (10s)" },
+  {
+    name: "start-timeout",
+    value: "DURATION",
+    summary: "time for a worker to become ready (10s; --web 30s)",
+  },
   {
     name: "stop-timeout",
     value: "DURATION",
@@ -90,6 +119,19 @@ const FLAG_OF: Readonly<Record<string, string>> = {
   drainTimeoutMs: "--drain-timeout",
   stopTimeoutMs: "--stop-timeout",
   minHealthyMs: "--min-healthy",
+  http: "--web",
+};
+/** The same for the fields of `http`. */
+const HTTP_FLAG_OF: Readonly<Record<string, string>> = {
+  port: "--web",
+  bind: "--web",
+  health: "--health",
+  hosts: "--web-host",
+  tls: "--web-cert",
+  "tls.cert": "--web-cert",
+  "tls.key": "--web-key",
+  trustedProxies: "--trusted-proxy",
+  accessLog: "--access-log",
 };
 /** Node flags that do not apply to `serve`. */
 const NOT_OURS: ReadonlySet<string> = new Set([
@@ -117,6 +159,8 @@ export const serveCommand: Command = {
   details: "CMD reads calls from stdin and writes replies to stdout as JSON lines; see Workers " +
     "in the protocol reference. With --plain, each input line is a request body and each output " +
     "line is its reply. Its stderr is logged, and it should exit when stdin closes.\n\n" +
+    "With --web, CMD is an HTTP server instead. Each worker must listen on 127.0.0.1 at the port " +
+    "in the variable PORT, which also replaces '$PORT' in the arguments.\n\n" +
     "A worker that exits is restarted with a backoff of 0.1 s to 30 s, while calls queue. Calls " +
     "go to a free worker, and finish before shutdown on Ctrl-C. muster ps, logs, reload, " +
     "restart, stop, start and scale work from anywhere in the cluster.\n\n" +
@@ -133,6 +177,7 @@ export const serveCommand: Command = {
     ["muster serve greet -- python3 greet.py", "offer the service greet"],
     ["muster serve upper --plain -- jq -c --unbuffered ascii_upcase", "use a filter as a service"],
     ["muster serve thumbs --workers 2..8 --max-memory 300M -- ./thumbs", "scale with the load"],
+    ["muster serve web --web 3000 --workers 2 -- node server.js", "a web server on port 3000"],
     ["muster serve --config services.json", "several programs"],
   ],
   arguments: [0, Infinity],
@@ -194,6 +239,9 @@ function planOf(name: string, command: readonly string[], args: ParsedArguments)
   if (args.isOn("plain") && args.isOn("daemon")) {
     throw new UsageError("--plain and --daemon cannot be combined");
   }
+  if (args.isOn("plain") && args.text("web") !== undefined) {
+    throw new UsageError("--plain and --web cannot be combined");
+  }
   const given: Record<keyof ProgramOptions, unknown> = {
     command,
     services: undefined,
@@ -215,6 +263,7 @@ function planOf(name: string, command: readonly string[], args: ParsedArguments)
     drainTimeoutMs: durationOf(args, "drain-timeout"),
     stopTimeoutMs: durationOf(args, "stop-timeout"),
     hungAfterMs: undefined,
+    http: httpOf(args),
     minHealthyMs: durationOf(args, "min-healthy"),
     schema: undefined,
     cache: undefined,
@@ -224,6 +273,35 @@ function planOf(name: string, command: readonly string[], args: ParsedArguments)
   try {
     return readProgram(name, given, (field) => FLAG_OF[field] ?? field);
   } catch (error) {
-    throw new UsageError(sanitize(messageOf(error)), { cause: error });
+    const reason = messageOf(error).replace(
+      /^--web\.([\w.]+)/,
+      (path, field) => HTTP_FLAG_OF[field] ?? path,
+    );
+    throw new UsageError(sanitize(reason), { cause: error });
   }
+}
+
+/** The `http` options, not yet validated. */
+function httpOf(args: ParsedArguments): object | undefined {
+  const list = (name: string) => args.texts(name).length > 0 ? args.texts(name) : undefined;
+  const [cert, key] = [args.text("web-cert"), args.text("web-key")];
+  const options = Object.entries({
+    health: args.text("health"),
+    hosts: list("web-host"),
+    tls: (cert ?? key) === undefined ? undefined : { cert, key },
+    trustedProxies: list("trusted-proxy"),
+    accessLog: args.isOn("access-log") || undefined,
+  }).filter(([, value]) => value !== undefined);
+  const web = args.text("web");
+  if (web === undefined) {
+    const [field] = options[0] ?? [];
+    if (field !== undefined) throw new UsageError(`${HTTP_FLAG_OF[field]} needs --web PORT`);
+    return undefined;
+  }
+  const [, ipv6, other, port] = /^(?:(?:\[(.+)\]|([^:]+)):)?(\d+)$/.exec(web) ?? [];
+  const host = ipv6 ?? other;
+  if (port === undefined) {
+    throw new UsageError(`--web is "${sanitize(web)}": expected a port, like 3000 or 0.0.0.0:80`);
+  }
+  return { port: Number(port), ...host && { bind: host }, ...Object.fromEntries(options) };
 }

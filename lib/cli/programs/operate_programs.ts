@@ -1,4 +1,4 @@
-import { CALL_TIMEOUT_MAX_MS, ClusterError } from "../../core/mod.ts";
+import { CALL_TIMEOUT_MAX_MS, ClusterError, type ErrorCode } from "../../core/mod.ts";
 import type { ServingRequest } from "../../workers/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, type ExitCode, UsageError } from "../exit_code.ts";
@@ -60,6 +60,7 @@ export async function operatePrograms(
   const { output } = context;
   const paint = paletteFor(output.isTerminal, output.columns);
   const outcomes: MemberOutcome[] = [];
+  const untouched: AskedMember[] = [];
   const what = "group" in request ? `group ${request.group}` : request.program;
   await withClient(args, context, async (access) => {
     const node = args.text("node");
@@ -73,7 +74,7 @@ export async function operatePrograms(
       try {
         await askServing(access, member, request, access.timeoutMs);
       } catch (thrown) {
-        error = ClusterError.from(thrown);
+        error = memberFailure(thrown);
       }
       outcomes.push({ member, error });
       if (!args.isOn("json")) {
@@ -89,7 +90,8 @@ export async function operatePrograms(
       return error === null;
     };
     if (!isOneByOne) await Promise.all(members.map(ask));
-    else for (const member of members) if (!await ask(member)) break;
+    else untouched.push(...await oneByOne(members, ask));
+    if (untouched.length > 0 && !args.isOn("json")) output.out(untouchedLine(untouched));
     for (const { member, error } of silent) {
       outcomes.push({ member, error });
       if (args.isOn("json")) continue;
@@ -100,7 +102,32 @@ export async function operatePrograms(
   }, { wholeMs: timeoutOf(args), eachMs: CALL_TIMEOUT_MAX_MS });
   if (args.isOn("json")) {
     const { op: _op, ...about } = request;
-    output.out(jsonLine({ ...about, members: outcomes }));
+    output.out(jsonLine({ ...about, members: outcomes, ...untouched.length > 0 && { untouched } }));
   }
   return outcomes.every(({ error }) => error === null) ? EXIT.done : EXIT.failed;
+}
+
+/** Handles members in turn until `handle` returns false. Returns those that were not reached. */
+export async function oneByOne(
+  members: readonly AskedMember[],
+  handle: (member: AskedMember) => Promise<boolean>,
+): Promise<readonly AskedMember[]> {
+  for (const [at, member] of members.entries()) {
+    if (!await handle(member)) return members.slice(at + 1);
+  }
+  return [];
+}
+
+/** Names the members that a failed reload did not reach. */
+export function untouchedLine(members: readonly AskedMember[]): string {
+  return `Stopped there. Not touched: ${members.map(({ name }) => sanitize(name)).join(", ")}`;
+}
+
+/** A member's error. If its answer was lost, the message says that it may still do the work. */
+export function memberFailure(thrown: unknown): ClusterError {
+  const error = ClusterError.from(thrown);
+  const { code, message, details } = error;
+  if (details?.["outcome"] !== "unknown") return error;
+  const advice = "it may still finish, so check with muster ps";
+  return new ClusterError(code as ErrorCode, `${message}; ${advice}`, { details, cause: error });
 }

@@ -14,6 +14,8 @@ import {
   MIN_HEALTHY_MAX_MS,
   MIN_HEALTHY_MS,
   PHASE_MAX_MS,
+  WEB_CONCURRENCY,
+  WEB_START_MS,
   WORKER_LEAST_BYTES,
   WORKER_STOP_MS,
   WORKERS_PER_PROGRAM,
@@ -22,6 +24,7 @@ import type { ProgramOptions, ProgramPlan } from "../program_options.ts";
 import type { SupervisionOptions, WorkerProtocol } from "../supervision/mod.ts";
 import { FieldReader, type PlaceOf, within } from "./field_reader.ts";
 import { readAllow } from "./read_allow.ts";
+import { readHttp } from "./read_http.ts";
 import { readFeatures } from "../../middleware/mod.ts";
 
 const FEATURES = ["schema", "cache", "subscribe"] as const;
@@ -30,7 +33,7 @@ const FIELDS: readonly (keyof ProgramOptions)[] = [
   ...["command", "services", "workers", "concurrency", "queue", "protocol", "cwd", "env"] as const,
   ...["envFile", "allow"] as const,
   ...["maxMemory", "startTimeoutMs", "drainTimeoutMs", "stopTimeoutMs", "hungAfterMs"] as const,
-  ...["minHealthyMs", "after", "group", "fenced", ...FEATURES, "perService"] as const,
+  ...["http", "minHealthyMs", "after", "group", "fenced", ...FEATURES, "perService"] as const,
 ];
 
 const PROTOCOLS: readonly WorkerProtocol[] = ["messages", "plain", "none"];
@@ -83,6 +86,7 @@ export function readProgram(
     ...allow && { allow },
     after: fields.texts("after", "names of programs") ?? [],
     group,
+    ...supervision.isWeb && { http: readHttp(fields.value("http"), within(placeOf("http"))) },
     ...minHealthyMs > 0 && { minHealthyMs },
     supervision,
   };
@@ -101,9 +105,15 @@ function checkName(name: string): void {
 }
 
 function readSupervision(fields: FieldReader): SupervisionOptions {
-  const protocol = PROTOCOLS.find((each) => each === (fields.value("protocol") ?? "messages"));
+  const isWeb = fields.value("http") !== undefined;
+  const named = fields.value("protocol") ?? (isWeb ? "none" : "messages");
+  const protocol = PROTOCOLS.find((each) => each === named);
   if (protocol === undefined) throw fields.wrong("protocol", `it is ${PROTOCOLS.join(", ")}`);
-  const most = protocol === "messages" ? CALLS_PER_WORKER : 1;
+  if (isWeb && protocol !== "none") {
+    throw fields.wrong("protocol", `a program with ${fields.placeOf("http")} serves only HTTP`);
+  }
+  const most = protocol === "messages" || isWeb ? CALLS_PER_WORKER : 1;
+  const usual = isWeb ? WEB_CONCURRENCY : 1;
   if (protocol === "plain" && fields.value("concurrency") !== undefined) {
     throw fields.wrong("concurrency", "a plain program answers one call at a time");
   }
@@ -111,10 +121,11 @@ function readSupervision(fields: FieldReader): SupervisionOptions {
     fields.integer(field, 1, PHASE_MAX_MS, "in milliseconds", absent);
   return {
     protocol,
+    ...isWeb && { isWeb },
     workers: readWorkers(fields),
-    concurrency: fields.integer("concurrency", 1, most, "the concurrent calls per worker", 1),
+    concurrency: fields.integer("concurrency", 1, most, "the concurrent calls per worker", usual),
     queue: fields.integer("queue", 0, CALLS_QUEUED, "the calls that may wait for a worker", 256),
-    startTimeoutMs: time("startTimeoutMs", 10_000),
+    startTimeoutMs: time("startTimeoutMs", isWeb ? WEB_START_MS : 10_000),
     drainTimeoutMs: time("drainTimeoutMs", 30_000),
     stopTimeoutMs: time("stopTimeoutMs", protocol === "none" ? DAEMON_STOP_MS : WORKER_STOP_MS),
     hungAfterMs: time("hungAfterMs", 30_000),
@@ -163,7 +174,12 @@ function readServices(
   const given = fields.texts("services", "names of services");
   if (protocol === "none") {
     if (given === undefined || given.length === 0) return [];
-    throw fields.wrong("services", 'a program with the protocol "none" serves no calls');
+    throw fields.wrong(
+      "services",
+      fields.value("http") === undefined
+        ? 'a program with the protocol "none" serves no calls'
+        : "a web program serves no calls",
+    );
   }
   const services = given ?? [name];
   if (services.length === 0 || services.length > SERVICES_PER_NODE) {

@@ -46,7 +46,9 @@ export async function applyConfig(
 ): Promise<Record<string, string[]>> {
   if (read === undefined) {
     const how = "muster --services FILE, or muster serve --config FILE";
-    throw new ClusterError("BAD_REQUEST", `This node was started without a file: ${how}`);
+    throw new ClusterError("BAD_REQUEST", `This node was started without a file: ${how}`, {
+      details: { noFile: true },
+    });
   }
   const plans = await read().catch((error) => {
     throw new ClusterError("BAD_REQUEST", `Nothing has changed: ${messageOf(error)}`);

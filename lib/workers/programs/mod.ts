@@ -13,6 +13,9 @@
  * | `allow` and `envFile`               | `worker_identity.ts`, `env_files.ts`         |
  * | secrets of deployed programs        | `program_secrets.ts`                         |
  * | worker logs                         | `worker_logs.ts`                             |
+ * | the handle that users hold          | `program_handle.ts`                          |
+ * | a web program's ports and route     | `web_workers.ts`, `web_host.ts`              |
+ * | free ports and health checks        | `loopback.ts`                                |
  * | singleton groups                    | `program_group.ts`                           |
  * | memory checks                       | `memory_watch.ts`                            |
  * | operator requests                   | `serving_requests.ts`                        |
@@ -31,4 +34,5 @@ export type { ProgramChanges } from "./program_succession.ts";
 export { Programs } from "./programs.ts";
 export type { OperatedProgram, OperatedPrograms, ProgramOrder } from "./serving_requests.ts";
 export type { AcquireLock } from "./program_group.ts";
+export type { WebPorts } from "./web_host.ts";
 export type { CallForWorker } from "./worker_calls.ts";

@@ -81,11 +81,18 @@ export interface SuccessionHost {
   swap(before: readonly RunningProgram[], after: readonly RunningProgram[]): void;
 }
 
+/** How a succession runs. */
+export interface SuccessionOptions extends SwitchOptions {
+  /** The operator's command, if it replaces a program with itself. A restart does not wait. */
+  readonly order?: "reload" | "restart";
+}
+
 /**
  * One switch of an owner's programs, all or nothing, without losing calls or requests.
  *
  * 1. The new programs start beside the old ones. Those that serve calls must survive a second.
- * 2. They all take over in one event-loop turn. The old ones stay as standby.
+ * 2. They all take over in one event-loop turn. The old ones stay as standby: a web
+ *    program's get the requests that the new workers cannot answer.
  * 3. A daemon, which may hold a port, or a program in a group stops, and its successor starts.
  * 4. After the longest `minHealthyMs` among the new programs, the old ones stop.
  *
@@ -129,7 +136,7 @@ export class ProgramSuccession {
    *
    * @throws {ClusterError} `RELOAD_FAILED` once the old programs are back.
    */
-  async run({ trial = true, signal }: SwitchOptions): Promise<void> {
+  async run({ trial = true, signal, order }: SuccessionOptions): Promise<void> {
     const { leaving, aside } = this.#host;
     this.#isTrial = trial;
     const cancel = (reason: string) => () =>
@@ -141,6 +148,8 @@ export class ProgramSuccession {
       ...this.#outgoing.map((program) => program.pinGroup()),
     ];
     for (const program of this.#fresh) {
+      const predecessor = named(this.#old, program.plan);
+      if (predecessor?.route !== undefined) program.scaleLike(predecessor, order !== undefined);
       aside.add(program);
       program.onFailure = (reason, details) => this.#fail(program, reason, details);
     }
@@ -148,7 +157,7 @@ export class ProgramSuccession {
       onAbort(this.#failure.signal, () => reject(this.#failure.signal.reason))
     );
     try {
-      await Promise.race([failed, this.#try()]);
+      await Promise.race([failed, this.#try(order !== "restart")]);
     } catch (error) {
       throw await this.#goBack(ClusterError.from(error));
     } finally {
@@ -159,12 +168,13 @@ export class ProgramSuccession {
     await endInOrder(this.#outgoing, (program) => this.#end(program));
   }
 
-  async #try(): Promise<void> {
-    const blockers = this.#outgoing.filter(({ plan }) => {
-      const successor = named(this.#fresh, plan);
-      return successor !== undefined && (isSingle(plan) || isSingle(successor.plan));
-    });
-    const late = this.#fresh.filter(({ plan }) => named(blockers, plan) !== undefined);
+  async #try(mustLast: boolean): Promise<void> {
+    const blockers = this.#outgoing.filter((old) =>
+      this.#fresh.some(({ plan }) => isInTheWay(old.plan, plan))
+    );
+    const late = this.#fresh.filter(({ plan }) =>
+      blockers.some((old) => isInTheWay(old.plan, plan))
+    );
     const early = this.#fresh.filter((program) => !late.includes(program));
     // With nothing to protect, a program can call those in its `after` while it starts.
     if (this.#old.length === 0) this.#switch();
@@ -173,13 +183,12 @@ export class ProgramSuccession {
     this.#switch();
     await endInOrder(blockers, (program) => this.#stop(program));
     await this.#start(late);
+    if (!mustLast) return;
     const running = this.#fresh.filter((program) => program.view().state !== "waiting");
     await this.#watch(Math.max(
       0,
       ...running.map(({ plan }) => Math.max(plan.minHealthyMs ?? 0, isSingle(plan) ? TRIAL_MS : 0)),
     ));
-    const stopped = this.#fresh.find((program) => program.view().state === "stopped");
-    if (stopped !== undefined) this.#fail(stopped, "it was stopped");
   }
 
   /** Starts programs in order. Starting them together would take CPU from those that serve. */
@@ -240,7 +249,7 @@ export class ProgramSuccession {
       const stopped = this.#stopped.get(program);
       if (stopped === undefined) return program;
       const again = this.#host.make(program.plan);
-      again.scaleLike(program);
+      again.scaleLike(program, true);
       if (stopped.isWanted) restarting.push(again);
       return again;
     });
@@ -273,5 +282,14 @@ function named(
 
 /** Whether two instances of a program must not overlap. */
 function isSingle({ group, supervision }: ProgramPlan): boolean {
-  return group !== undefined || supervision.protocol === "none";
+  return group !== undefined || (supervision.protocol === "none" && supervision.isWeb !== true);
+}
+
+/** Whether an old program must stop before a new one can start. */
+function isInTheWay(old: ProgramPlan, fresh: ProgramPlan): boolean {
+  if (old.name === fresh.name) return isSingle(old) || isSingle(fresh);
+  // Only versions of the same program can share a host name on a port.
+  if (old.http === undefined || !old.http.port || old.http.port !== fresh.http?.port) return false;
+  const { hosts: wanted = [""] } = fresh.http;
+  return (old.http.hosts ?? [""]).some((host) => wanted.includes(host));
 }

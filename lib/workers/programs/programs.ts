@@ -3,6 +3,7 @@ import {
   type Json,
   messageOf,
   type Metric,
+  type Millis,
   nearestOf,
   type Processes,
   SERVICE_NAME_CHARACTERS,
@@ -15,7 +16,10 @@ import type { ProgramPlan, ServedProgram, SwitchOptions } from "../program_optio
 import { fullName, type ProgramView } from "../../wire/mod.ts";
 import type { GroupView } from "../views.ts";
 import { checkProgram } from "./check_program.ts";
-import { withEnvFileIfReadable } from "./env_files.ts";
+import { ProgramHandle } from "./program_handle.ts";
+import { doneEvent } from "./program_view.ts";
+import { loadWebPorts, WebHost, type WebPorts } from "./web_host.ts";
+import { withEnvFile, withEnvFileIfReadable } from "./env_files.ts";
 import { fetchSecrets, holdingSecrets } from "./program_secrets.ts";
 import { WorkerLogs } from "./worker_logs.ts";
 import { MemoryWatch } from "./memory_watch.ts";
@@ -52,6 +56,7 @@ export class Programs implements OperatedPrograms {
     registry: ServiceRegistry,
     call: CallForWorker,
     lock: AcquireLock,
+    loadWeb: () => Promise<WebPorts> = () => loadWebPorts(node, processes),
   ) {
     const { ports: { clock }, events } = node;
     const logs = new WorkerLogs(
@@ -60,8 +65,9 @@ export class Programs implements OperatedPrograms {
     );
     this.#lock = lock;
     const memory = new MemoryWatch(clock, processes);
+    const web = new WebHost(loadWeb);
     const versionsOf = (name: string) => this.#all().filter(({ plan }) => plan.name === name);
-    this.#host = { node, processes, registry, call, logs, memory, versionsOf };
+    this.#host = { node, processes, registry, call, logs, memory, web, versionsOf };
     const programsOf = (service: string) =>
       [...this.#programs.values()].map((program) => program.view())
         .filter(({ state, services }) => state !== "stopped" && services.includes(service));
@@ -112,7 +118,25 @@ export class Programs implements OperatedPrograms {
       throw error;
     }
     await started;
-    return program;
+    return this.#handleOf(program);
+  }
+
+  #handleOf(program: RunningProgram): ProgramHandle {
+    const { name, app } = program.plan;
+    return new ProgramHandle(program, {
+      current: () => this.#programs.get(name),
+      versions: () => this.#host.versionsOf(name),
+      replace: (order) => this.#inTurn(app?.name, () => this.#replace(name, order)),
+    });
+  }
+
+  async #replace(name: string, order: "reload" | "restart"): Promise<void> {
+    const program = this.#programs.get(name);
+    if (program === undefined) throw new ClusterError("RELOAD_FAILED", `"${name}" was removed`);
+    if (!program.isReplacedWhole) return await program.order(order);
+    const plans = [withEnvFile(this.#host.processes, program.plan)];
+    await this.#succession([program], plans, plans).run({ order });
+    this.#host.node.events.emit(doneEvent(name, order));
   }
 
   /**
@@ -180,7 +204,9 @@ export class Programs implements OperatedPrograms {
     }
     const make = (plan: ProgramPlan) => this.#programOf(plan, true);
     const swap = (before: readonly RunningProgram[], after: readonly RunningProgram[]) => {
-      for (const { plan } of before) this.#programs.delete(plan.name);
+      // A program that is replaced on its own keeps its place in the order.
+      const kept = after.length === 1 ? after[0]?.plan.name : undefined;
+      for (const { plan } of before) if (plan.name !== kept) this.#programs.delete(plan.name);
       for (const program of after) this.#programs.set(program.plan.name, program);
     };
     const host = { clock, aside: this.#aside, leaving, make, swap };
@@ -219,7 +245,7 @@ export class Programs implements OperatedPrograms {
   find(name: string): OperatedProgram {
     const names = [...this.#programs.keys()];
     const program = this.#programs.get(fullName(name, names));
-    if (program !== undefined) return program;
+    if (program !== undefined) return this.#handleOf(program);
     const nearest = nearestOf(name, names);
     const hint = nearest !== undefined
       ? `did you mean "${nearest}"?`
@@ -235,7 +261,7 @@ export class Programs implements OperatedPrograms {
     const programs = [...this.#programs.values()];
     const wanted = fullName(name, programs.flatMap(({ plan }) => plan.group ?? []));
     const found = programs.filter(({ plan }) => plan.group === wanted);
-    if (found.length > 0) return found;
+    if (found.length > 0) return found.map((program) => this.#handleOf(program));
     const where = this.#host.node.self.name;
     throw new ClusterError("BAD_REQUEST", `${where} runs no program in the group "${name}"`);
   }
@@ -243,14 +269,19 @@ export class Programs implements OperatedPrograms {
   /** The status of all programs, with their resource use where available. */
   async views(): Promise<ProgramView[]> {
     const programs = [...this.#programs.values()];
-    const leaders = programs.flatMap(({ pids }) => [...pids.values()]);
+    const leaders = this.#all().flatMap(({ pids }) => [...pids.values()]);
     const { promise, resolve } = Promise.withResolvers<UsageOfGroups | ClusterError>();
     if (leaders.length === 0) resolve(new Map());
     else this.#host.processes.usage(leaders, resolve);
     const usage = await promise;
-    return programs.map((program) =>
-      program.view(usage instanceof ClusterError ? undefined : usage)
-    );
+    const known = usage instanceof ClusterError ? undefined : usage;
+    return programs.map((program) => {
+      const view = program.view(known);
+      const others = this.#host.versionsOf(view.program).filter((other) => other !== program)
+        .flatMap((other) => other.view(known).workers)
+        .map((each) => each.state === "ready" ? { ...each, state: "standby" as const } : each);
+      return { ...view, workers: [...view.workers, ...others] };
+    });
   }
 
   /** Reports which programs are in a crash loop. */
@@ -281,6 +312,14 @@ export class Programs implements OperatedPrograms {
     this.#groups.clear();
   }
 
+  /** See `WebProxy.drain`. Requests get their programs' drain timeout, but at most `limitMs`. */
+  drainRequests(limitMs: Millis): Promise<void> | undefined {
+    const timeouts = this.#all().filter(({ route }) => route !== undefined)
+      .map(({ plan }) => plan.supervision.drainTimeoutMs);
+    if (timeouts.length === 0) return undefined;
+    return this.#host.web.proxy?.drain(Math.min(limitMs, Math.max(...timeouts)));
+  }
+
   /** Stops all programs gracefully, in reverse dependency order. */
   async leave(): Promise<void> {
     this.#leaving.abort();
@@ -293,6 +332,9 @@ export class Programs implements OperatedPrograms {
 
   /** Starts the programs again after a cancelled leave. */
   resume(): void {
+    this.#host.web.proxy?.resume();
+    // A leave can fail before it has stopped them.
+    if (!this.#leaving.signal.aborted) return;
     this.#leaving = new AbortController();
     for (const [name, ended] of this.#programs) {
       ended.stepAside();
@@ -313,7 +355,7 @@ export class Programs implements OperatedPrograms {
     const killing = this.#host.node.ports.clock.setTimer(graceMs, () => {
       for (const program of programs) program.kill("KILL");
     });
-    await gone;
+    await Promise.all([gone, this.#host.web.proxy?.stop()]);
     killing.cancel();
     for (const program of programs) program.close();
     this.#host.logs.close();

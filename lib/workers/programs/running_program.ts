@@ -12,7 +12,7 @@ import {
 import type { HostNode } from "../../part/mod.ts";
 import { notTransactional, type ParticipantPool, type ServiceRegistry } from "../../rpc/mod.ts";
 import { workerRange, WORKERS_RULE } from "../configuration/mod.ts";
-import type { ProgramPlan, ServedProgram } from "../program_options.ts";
+import type { ProgramPlan } from "../program_options.ts";
 import type { ProgramView } from "../../wire/mod.ts";
 import {
   type CallNumber,
@@ -34,10 +34,16 @@ import { DaemonCodec, PlainCodec } from "./plain_codec.ts";
 import { secretsOf, SecretsWait } from "./program_secrets.ts";
 import { ProgramCalls } from "./program_calls.ts";
 import { doneEvent, messageOfNews, viewOf } from "./program_view.ts";
-import type { OperatedProgram, ProgramOrder } from "./serving_requests.ts";
+import type { ProgramOrder } from "./serving_requests.ts";
+import type { Route } from "../../web/mod.ts";
+import type { WebHost } from "./web_host.ts";
+import { WebWorkers, withPort } from "./web_workers.ts";
 import type { Codec } from "./codec.ts";
 import { Worker, type WorkerHandler } from "./worker.ts";
 import { type CallForWorker, WorkerCalls } from "./worker_calls.ts";
+
+/** The worker number under which a web program's access log appears. */
+const PROXY_SLOT = 0;
 
 /** What programs need from their node. */
 export interface ProgramHost {
@@ -50,12 +56,13 @@ export interface ProgramHost {
   readonly call: CallForWorker;
   readonly logs: WorkerLogs;
   readonly memory: MemoryWatch;
+  readonly web: WebHost;
   /** All versions of a program that may have processes. */
   versionsOf(name: string): RunningProgram[];
 }
 
 /** One supervised program. It performs the effects of its `Program` state machine. */
-export class RunningProgram implements WorkerHandler, ServedProgram, OperatedProgram {
+export class RunningProgram implements WorkerHandler {
   /** Told when a worker fails, with its last output in `details.log`. */
   onFailure: ((reason: string, details: JsonObject) => void) | undefined;
   #plan: ProgramPlan;
@@ -65,6 +72,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   readonly #program: Program;
   readonly #machine: MachineRunner<ProgramInput, ProgramEffect>;
   readonly #calls: ProgramCalls;
+  readonly #web: WebWorkers | undefined;
   readonly #secretsWait: SecretsWait;
   readonly #workers = new Map<WorkerNumber, Worker>();
   readonly #asked = new Map<ProgramOrder, PromiseWithResolvers<void>>();
@@ -109,6 +117,15 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
           message: `${plan.name} is ${reason}`,
         }),
     );
+    this.#web = plan.http && new WebWorkers(host.web, ports.clock, {
+      name: plan.name,
+      http: plan.http,
+      cwd: plan.cwd,
+      drainTimeoutMs: plan.supervision.drainTimeoutMs,
+      isScaling: () => this.#range[0] < this.#range[1],
+      input: (input) => this.input(input),
+      log: (line) => this.log(PROXY_SLOT, line),
+    }, isAside ? "unused" : "active");
     this.#calls = new ProgramCalls(ports.clock, (input) => this.input(input));
     this.#machine = new MachineRunner<ProgramInput, ProgramEffect>(
       ports.clock,
@@ -122,6 +139,18 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     return this.#plan;
   }
 
+  /** A web program's route, while its port is open. */
+  get route(): Route | undefined {
+    return this.#web?.route;
+  }
+
+  /** Whether a reload or a restart replaces it with a new `RunningProgram`. */
+  get isReplacedWhole(): boolean {
+    const { state } = this.view();
+    return this.#web !== undefined && this.#group === undefined &&
+      (state === "running" || state === "crash-looping");
+  }
+
   /** Adopts a plan that needs no new workers, and applies its worker count. */
   follow(plan: ProgramPlan): void {
     const { workers } = plan.supervision;
@@ -130,14 +159,18 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
     if (isScaled) this.#scale(workers);
   }
 
-  /** Takes the number of workers from the program that it stands in for. */
-  scaleLike(other: RunningProgram): void {
-    this.#scale(other.#range);
+  /**
+   * Starts with as many workers as its predecessor has, within its own range or, if `isSameRange`,
+   * within the predecessor's.
+   */
+  scaleLike(other: RunningProgram, isSameRange: boolean): void {
+    this.#scale(isSameRange ? other.#range : this.#range, other.#program.load.workers);
   }
 
-  #scale(workers: SupervisionOptions["workers"]): void {
+  #scale(workers: SupervisionOptions["workers"], initial = 0): void {
     this.#range = workers;
-    this.input({ type: "scale", workers });
+    this.input({ type: "scale", workers, initial });
+    this.#web?.sample();
   }
 
   /** See `ProgramGroup.pin`. */
@@ -148,12 +181,14 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   /** Offers its services, once its predecessor has stepped aside. */
   takeOver(): void {
     this.#isAside = false;
+    this.#web?.setActive(true);
     this.#offer();
   }
 
   /** Withdraws its services. */
   stepAside(): void {
     this.#isAside = true;
+    this.#web?.setActive(false);
     this.#offer();
   }
 
@@ -184,7 +219,11 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
       this.#plan = withEnvFile(this.#host.processes, this.#plan);
     }
     this.#wasStopped = order === "stop";
+    if (order === "stop") this.onFailure?.("it was stopped", {});
     try {
+      if (this.route !== undefined && order !== "start" && order !== "stop") {
+        await this.route.reloadTls();
+      }
       await this.#carryOut(order);
     } catch (error) {
       if (order === "reload") this.#plan = { ...this.#plan, fileEnv };
@@ -224,26 +263,15 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   #ask(order: ProgramOrder): Promise<void> {
     let asked = this.#asked.get(order);
     if (asked === undefined) this.#asked.set(order, asked = Promise.withResolvers());
-    this.input({ type: order });
-    return asked.promise;
+    const { minHealthyMs } = this.#plan;
+    this.input(order === "reload" ? { type: order, minHealthyMs } : { type: order });
+    const web = this.#web;
+    if (order !== "stop" || web === undefined) return asked.promise;
+    // It may have been started again in the meantime.
+    return asked.promise.then(() => this.#workers.size === 0 ? web.close() : undefined);
   }
 
-  status(): ProgramView {
-    return this.view();
-  }
-
-  reload(): Promise<void> {
-    return this.order("reload");
-  }
-
-  restart(): Promise<void> {
-    return this.order("restart");
-  }
-
-  stop(): Promise<void> {
-    return this.order("stop");
-  }
-
+  /** Sets the number of workers, or a range `"MIN..MAX"`. */
   scale(given: number | string): void {
     const workers = workerRange(given);
     if (workers === undefined) {
@@ -256,8 +284,10 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   leave(): Promise<void> {
     this.#secretsWait.cancel();
     this.input({ type: "leave" });
-    if (this.#workers.size === 0) return Promise.resolve();
-    return new Promise((resolve) => this.#gone.add(resolve));
+    const gone = this.#workers.size === 0
+      ? Promise.resolve()
+      : new Promise<void>((resolve) => this.#gone.add(resolve));
+    return this.#web === undefined ? gone : gone.then(() => this.#web?.close());
   }
 
   /** Signals all workers without draining their calls. */
@@ -277,7 +307,11 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   view(usage?: UsageOfGroups): ProgramView {
     const supervised = this.#program.view(this.#host.node.ports.clock.now());
     const isWaiting = this.#held === undefined && this.#group?.wants(this) === true;
-    const view = viewOf(this.plan, supervised, this.#workers, isWaiting, usage);
+    const { route } = this;
+    const view = {
+      ...viewOf(this.plan, supervised, this.#workers, isWaiting, usage),
+      ...route && { http: { host: route.host, port: route.port } },
+    };
     const { reason } = this.#secretsWait;
     return reason === undefined ? view : { ...view, state: "waiting", reason };
   }
@@ -331,10 +365,16 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   }
 
   ended(worker: WorkerNumber, how: ProgramEnd): void {
+    this.#remove({ type: "ended", worker, how });
+  }
+
+  #remove(input: ProgramInput & { type: "ended" | "not-spawned" }): void {
+    const { worker } = input;
+    this.#web?.ended(worker);
     this.#lastEnded = this.#workers.get(worker)?.slot;
     this.#workers.get(worker)?.identity?.end();
     // Before the worker is deleted, since the resulting events need its slot number.
-    this.input({ type: "ended", worker, how });
+    this.input(input);
     // The machine may still be busy with an earlier input.
     queueMicrotask(() => this.#calls.ended(worker));
     this.#workers.delete(worker);
@@ -370,7 +410,12 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
         return this.#calls.fail(effect, this.plan.name);
       case "ping":
         return this.#codecOf(effect.worker)?.ping();
+      case "check":
+        return void this.#web?.check(effect.worker);
+      case "route":
+        return this.#web?.setRouted(effect.worker, effect.isRouted);
       case "drain":
+        if (this.#web !== undefined) return void this.#web.drain(effect.worker);
         this.#calls.draining(effect.worker);
         return this.#codecOf(effect.worker)?.drain();
       case "end-input":
@@ -410,22 +455,32 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   }
 
   #spawn(number: WorkerNumber, slot: number): void {
-    const { logs, processes } = this.#host;
-    logs.begin(this.plan.name, slot, this.plan.supervision.protocol === "none");
+    this.#host.logs.begin(this.plan.name, slot, this.plan.supervision.protocol === "none");
     const worker = new Worker(number, slot, this, secretsOf(this.plan)?.held?.masker);
     this.#workers.set(number, worker);
+    if (this.#web === undefined) return this.#launch(worker);
+    this.#web.prepare(number).then(
+      (port) => this.#launch(worker, port),
+      (error) => this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) }),
+    );
+  }
+
+  /** Starts a worker's process. `port` is a web worker's own. */
+  #launch(worker: Worker, port?: number): void {
+    const { processes } = this.#host;
+    const number = worker.worker;
+    if (worker.isKilled) return this.ended(number, { code: null, signal: "SIGTERM" });
     try {
       const { name, allow } = this.#plan = withEnvFileOnce(processes, this.#plan);
       worker.identity = allow && new WorkerIdentity(this.#host, name, allow, () => this.#renew());
+      const start = startOf(this.plan, this.#held?.token, worker.identity?.env);
       worker.began(
-        processes.spawn(startOf(this.plan, this.#held?.token, worker.identity?.env), worker),
+        processes.spawn(port === undefined ? start : withPort(start, this.plan.env, port), worker),
         this.#codecFor(worker),
       );
       if (this.plan.supervision.maxMemoryBytes !== undefined) this.#host.memory.add(this);
     } catch (error) {
-      worker.identity?.end();
-      this.#workers.delete(number);
-      this.input({ type: "not-spawned", worker: number, reason: messageOf(error) });
+      this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) });
     }
   }
 
@@ -520,7 +575,7 @@ export class RunningProgram implements WorkerHandler, ServedProgram, OperatedPro
   #downtime(): string {
     const { name, supervision } = this.plan;
     const { state, workers } = this.view();
-    if (supervision.protocol !== "none" || state === "stopped") return "";
+    if (supervision.protocol !== "none" || supervision.isWeb || state === "stopped") return "";
     const what = workers.some(({ state }) => state === "ready") ? `one process of ${name}` : name;
     return `; ${what} is down: the old process was stopped first, and the new one is being retried`;
   }

@@ -47,6 +47,8 @@ export class Worker implements ProcessHandler, Listener {
   /** Characters written since its input was last drained. */
   #unread = 0;
   #isStalled = false;
+  /** Whether it was signalled. If it had no process yet, none must be started. */
+  isKilled = false;
   /** Set once it is ready. */
   about: WorkerAbout | undefined;
   /** The concurrency that it asked for, if any. */
@@ -96,6 +98,7 @@ export class Worker implements ProcessHandler, Listener {
 
   /** Signals its process group. */
   kill(signal: "TERM" | "KILL"): void {
+    this.isKilled = true;
     this.#process?.kill(signal);
   }
 

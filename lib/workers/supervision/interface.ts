@@ -10,6 +10,11 @@ export type WorkerProtocol = "messages" | "plain" | "none";
 export interface SupervisionOptions {
   /** Its protocol. */
   readonly protocol: WorkerProtocol;
+  /**
+   * Whether its workers serve HTTP. Their protocol is `none`, but they are checked, and drained
+   * through the proxy, and may overlap because each has a port of its own.
+   */
+  readonly isWeb?: boolean;
   /** The minimum and maximum number of processes. Default: 1 and 1. */
   readonly workers: readonly [fewest: number, most: number];
   /** Concurrent calls per worker. Default: 1, which is also the maximum for `plain`. */
@@ -49,10 +54,13 @@ export type OperatorInput =
   | { type: "stop" }
   /** Stops all workers gracefully, starts new ones, and resets the crash counts. */
   | { type: "restart" }
-  /** Replaces the workers one by one; each new one is ready before the old one drains. */
-  | { type: "reload" }
-  /** Sets the minimum and maximum number of workers. */
-  | { type: "scale"; workers: readonly [fewest: number, most: number] }
+  /**
+   * Replaces the workers one by one; each new one is ready before the old one drains. The first
+   * must last `minHealthyMs`.
+   */
+  | { type: "reload"; minHealthyMs?: Millis | undefined }
+  /** Sets the minimum and maximum number of workers, and how many of them the next start has. */
+  | { type: "scale"; workers: readonly [fewest: number, most: number]; initial?: number }
   /** Like `stop`, for a leaving node, which withdraws the services itself. */
   | { type: "leave" };
 
@@ -64,6 +72,10 @@ export type WorkerInput =
   | { type: "not-spawned"; worker: WorkerNumber; reason: string }
   /** It accepts calls. `isPinged`: it answers `ping`. */
   | { type: "ready"; worker: WorkerNumber; concurrency?: number; isPinged?: boolean }
+  /** The result of a `check`. */
+  | { type: "checked"; worker: WorkerNumber; failure: string | undefined }
+  /** After `drain`, a web worker has no request in flight. */
+  | { type: "drained"; worker: WorkerNumber }
   /** It answered a call. */
   | { type: "answered"; worker: WorkerNumber; call: CallNumber }
   /** It sent something, so it is alive. */
@@ -100,6 +112,8 @@ export type ProgramInput =
   | { type: "pinned"; worker: WorkerNumber; call: CallNumber; deadline: Millis }
   /** The caller has stopped waiting. */
   | { type: "cancel"; call: CallNumber }
+  /** A sample of a web program's requests in flight, which decides when to scale. */
+  | { type: "traffic"; requests: number }
   | OperatorInput
   | WorkerInput;
 
@@ -147,6 +161,10 @@ export type ProgramEffect =
   }
   /** Checks that a worker is alive. */
   | { type: "ping"; worker: WorkerNumber }
+  /** Runs a web worker's health check. */
+  | { type: "check"; worker: WorkerNumber }
+  /** Adds a web worker to the rotation, or removes it. A worker that ends is removed anyway. */
+  | { type: "route"; worker: WorkerNumber; isRouted: boolean }
   /** Tells a worker that no calls follow. */
   | { type: "drain"; worker: WorkerNumber }
   /** Closes a worker's standard input, so that it exits. */

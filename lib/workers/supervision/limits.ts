@@ -55,6 +55,15 @@ export const SCALE_UP_MS = 1_000;
 /** Milliseconds of low load before a worker is removed: starting it again is expensive. */
 export const SCALE_DOWN_MS = 60_000;
 
+// ---- web programs ----
+
+/** Milliseconds between checks of a starting web worker: a refused connection costs nothing. */
+export const START_CHECK_MS = 100;
+/** Milliseconds between checks of a ready web worker: several fit the default `minHealthyMs`. */
+export const CHECK_INTERVAL_MS = 2_000;
+/** Consecutive failed checks at which a web worker is replaced: one slow response is no fault. */
+export const FAILED_CHECKS = 3;
+
 // ---- ending ----
 
 /**

@@ -44,7 +44,14 @@
  * old one is drained, and the next replacement begins when that has ended. Otherwise the old one
  * stays. A daemon may hold a port, so its old process stops first.
  *
+ * ## Web programs
+ *
+ * A web worker is ready once a health check passes, and is in the proxy's rotation exactly while it
+ * is ready. After three failed checks in a row it counts as crashed, but still finishes its
+ * requests. Requests never pass through this machine: `drained` and `traffic` report on them.
+ *
  * ## The shell's obligations
+ * - `check` is followed by `checked`, and a web worker's `drain` by `drained`.
  * - A call is answered once: by its worker, or by `fail`. The shell reports every reply as
  *   `answered`, even for an abandoned call, since only that frees the worker's capacity.
  * - `spawn` is followed by `spawned` or `not-spawned`, and `spawned` by exactly one `ended`.

@@ -37,8 +37,14 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
   readonly #scaling = new Scaling();
   #phase: "stopped" | "running" | "leaving" = "stopped";
   #fewest: number;
+  /** The workers to start with, if the load is known to need more than the fewest. */
+  #initial = 0;
   /** The slots whose workers a reload has still to replace. */
   #outdated: readonly Slot[] = [];
+  /** How long the reload's next worker must last: only its first has to prove the version. */
+  #minHealthyMs: Millis = 0;
+  /** A web program's requests in flight, as last sampled. */
+  #traffic = 0;
   /** The earliest time of the next memory recycle, so that a failed one is not repeated at once. */
   #recycleAt: Millis = -Infinity;
   /** Whether a crash loop was reported, and some slot is not healthy yet. */
@@ -132,6 +138,9 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         return this.#dispatcher.pin(input.worker, input.call, input.deadline);
       case "cancel":
         return this.#dispatcher.cancel(input.call);
+      case "traffic":
+        this.#traffic = input.requests;
+        return;
       case "start":
       case "stop":
       case "restart":
@@ -160,13 +169,19 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
 
   /** Tracks how long calls have been queued, which decides when to scale up. */
   #noteWaiting(): void {
-    const waiting = this.#dispatcher.queue.size;
+    const waiting = this.#dispatcher.queue.size + this.#excessRequests;
     this.#scaling.noteQueue(this.#context.now, waiting);
     if (waiting > 0) this.#dueAt = Math.min(this.#dueAt, this.#growAt);
     if (waiting === 0 || this.#context.options.maySkipCalls !== true) return;
     for (const worker of this.#pool.workers.values()) {
       this.#dueAt = Math.min(this.#dueAt, this.#skipAt(worker));
     }
+  }
+
+  /** The requests beyond what a web program's workers are meant to handle at once. */
+  get #excessRequests(): number {
+    if (this.#traffic === 0 || this.#phase !== "running") return 0;
+    return Math.max(0, this.#traffic - this.#pool.slots.length * this.#context.concurrency);
   }
 
   #skipAt({ state, abandonedAt }: WorkerProcess): Millis {
@@ -194,36 +209,37 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     const workers = this.#pool.slots.flatMap(({ worker }) =>
       worker?.state === "ready" ? [worker] : []
     );
-    if (isCrowded(workers)) this.#scaling.noteNeeded(this.#context.now);
+    if (isCrowded(workers, this.#traffic)) this.#scaling.noteNeeded(this.#context.now);
   }
 
   // ---- operators ----
 
   #operate(input: OperatorInput): void {
     const { type } = input;
-    if (type === "scale") return this.#scaleTo(input.workers);
+    if (type === "scale") return this.#scaleTo(input.workers, input.initial);
     if (type === "stop" || type === "leave") return this.#stop(type === "leave");
     if (this.#phase === "leaving") return this.#requests.answer(type, "the node is leaving");
-    return type === "reload" ? this.#reload() : this.#start(type);
+    return type === "reload" ? this.#reload(input.minHealthyMs) : this.#start(type);
   }
 
   #start(request: "start" | "restart"): void {
     const isRestart = request === "restart";
     this.#requests.begin(request, isRestart ? ["stop", "reload"] : ["stop"]);
     const { slots } = this.#pool;
-    if (this.#phase === "stopped") this.#resize(this.#fewest);
+    if (this.#phase === "stopped") this.#resize(Math.max(this.#fewest, this.#initial));
     else if (isRestart) this.#pool.renew(slots.length);
     // An explicit start skips the backoff.
     else for (const slot of slots) slot.startAt = -Infinity;
     this.#phase = "running";
   }
 
-  #reload(): void {
+  #reload(minHealthyMs: Millis = 0): void {
     if (this.#phase === "stopped") {
       return this.#requests.answer("reload", "the program is stopped");
     }
     this.#requests.begin("reload", []);
     this.#outdated = this.#pool.slots;
+    this.#minHealthyMs = minHealthyMs;
   }
 
   #stop(isLeaving: boolean): void {
@@ -237,8 +253,9 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     this.#pool.renew(0);
   }
 
-  #scaleTo([fewest, most]: readonly [fewest: number, most: number]): void {
+  #scaleTo([fewest, most]: readonly [fewest: number, most: number], initial = 0): void {
     this.#fewest = fewest;
+    this.#initial = Math.min(initial, most);
     this.#pool.most = most;
     if (this.#phase !== "running") return;
     this.#resize(Math.min(most, Math.max(fewest, this.#pool.slots.length)));
@@ -270,6 +287,11 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
       case "ready":
         worker.silence.isPinged = input.isPinged === true;
         return worker.ready(input.concurrency);
+      case "checked":
+        return this.#checked(worker, input.failure);
+      case "drained":
+        worker.hasRequests = false;
+        return;
       case "stalled":
       case "writable":
         return worker.silence.setStalled(now, input.type === "stalled");
@@ -294,6 +316,15 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
       case "ended":
         return this.#ended(worker, worker.fault ?? describeEnd(input.how));
     }
+  }
+
+  #checked(worker: WorkerProcess, failure: string | undefined): void {
+    const reason = worker.checked(failure);
+    if (reason === undefined) return;
+    const slot = this.#pool.slotOf(worker);
+    // A worker on trial is dealt with when it has ended.
+    if (slot !== undefined && !this.#pool.isOnTrial(worker)) this.#crashed(worker, slot, reason);
+    worker.retire();
   }
 
   #ended(worker: WorkerProcess, reason: string): void {
@@ -379,7 +410,9 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     // Some slots may have been removed meanwhile.
     const [next, ...others] = this.#outdated.filter((slot) => pool.slots.includes(slot));
     this.#outdated = others;
-    if (next !== undefined) pool.replace(next);
+    if (next === undefined) return;
+    pool.replace(next, this.#minHealthyMs);
+    this.#minHealthyMs = 0;
   }
 
   #scale(): void {
@@ -408,7 +441,10 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
       this.#requests.end("start");
       this.#requests.end("restart");
     }
-    if (this.#outdated.length === 0 && !isReplacing) this.#requests.end("reload");
+    if (this.#outdated.length === 0 && !isReplacing && this.#requests.has("reload")) {
+      for (const slot of this.#pool.slots) if (slot.worker !== undefined) slot.forgive();
+      this.#requests.end("reload");
+    }
     if (workers.size === 0) this.#requests.end("stop");
   }
 }

@@ -9,10 +9,10 @@ export interface Load {
 
 /**
  * Whether all workers are needed: their calls exceed half of the capacity that would be left
- * without the smallest.
+ * without the smallest. `requests` are a web program's, over all of its workers.
  */
-export function isCrowded(workers: readonly Load[]): boolean {
-  let busy = 0;
+export function isCrowded(workers: readonly Load[], requests = 0): boolean {
+  let busy = requests;
   let places = 0;
   let fewest = Infinity;
   for (const worker of workers) {

@@ -58,6 +58,11 @@ export class Slot {
     return delayMs;
   }
 
+  /** Forgets the crashes of the previous version. */
+  forgive(): void {
+    this.#crashes = 0;
+  }
+
   /** Replaces the slot's worker, and returns the previous one. */
   fill(worker: WorkerProcess | undefined): WorkerProcess | undefined {
     const before = this.worker;

@@ -8,6 +8,8 @@ import { WorkerProcess } from "./worker_process.ts";
 /** The replacement of a slot's worker by a new one, which must first pass its trial. */
 interface Replacement {
   readonly slot: Slot;
+  /** How long the new worker must stay ready. */
+  readonly trialMs: Millis;
   /** The new worker, once there is room to spawn it. */
   successor?: WorkerProcess;
   /** The old worker, once the new one has taken its slot. */
@@ -86,10 +88,14 @@ export class WorkerPool {
   /** Removes a worker that has ended, and returns whether it was on trial. */
   remove(worker: WorkerProcess): boolean {
     this.workers.delete(worker.id);
-    const { successor, leaver } = this.#replacement ?? {};
-    const wasOnTrial = successor === worker && leaver === undefined;
+    const wasOnTrial = this.isOnTrial(worker);
     if (wasOnTrial) this.#replacement = undefined;
     return wasOnTrial;
+  }
+
+  isOnTrial(worker: WorkerProcess): boolean {
+    const { successor, leaver } = this.#replacement ?? {};
+    return successor === worker && leaver === undefined;
   }
 
   /** Ends a ready worker so that its slot is filled again, without counting a crash. */
@@ -114,10 +120,10 @@ export class WorkerPool {
     }
   }
 
-  replace(slot: Slot): void {
-    this.#replacement = { slot };
+  replace(slot: Slot, minHealthyMs: Millis = 0): void {
+    this.#replacement = { slot, trialMs: Math.max(TRIAL_MS, minHealthyMs) };
     // A daemon may hold a port that the new one needs, and an unready worker is not worth keeping.
-    const isKept = slot.worker?.state === "ready" && this.#context.options.protocol !== "none";
+    const isKept = slot.worker?.state === "ready" && !this.#isDaemon;
     if (!isKept && slot.worker !== undefined) slot.fill(undefined)?.retire();
     this.reviewReplacement();
   }
@@ -126,13 +132,13 @@ export class WorkerPool {
   reviewReplacement(): void {
     const replacement = this.#replacement;
     if (replacement === undefined) return;
-    const { slot } = replacement;
+    const { slot, trialMs } = replacement;
     if (replacement.leaver === undefined) {
       if (replacement.successor === undefined && !this.#hasRoom) return;
       const successor = replacement.successor ??= this.#spawn(slot);
       // The old worker may have ended meanwhile.
       if (slot.worker === undefined) slot.fill(successor);
-      if (this.#context.now < provenAt(successor)) return;
+      if (this.#context.now < provenAt(successor, trialMs)) return;
       if (slot.worker !== successor) {
         replacement.leaver = slot.fill(successor) as WorkerProcess;
         replacement.leaver.retire();
@@ -144,8 +150,10 @@ export class WorkerPool {
 
   /** When a slot is next to be filled, or a trial ends. */
   get dueAt(): Millis {
-    const { successor, leaver } = this.#replacement ?? {};
-    const dueAt = successor === undefined || leaver !== undefined ? Infinity : provenAt(successor);
+    const { successor, leaver, trialMs = 0 } = this.#replacement ?? {};
+    const dueAt = successor === undefined || leaver !== undefined
+      ? Infinity
+      : provenAt(successor, trialMs);
     let vacantAt = Infinity;
     for (const slot of this.slots) {
       if (this.#isVacant(slot)) vacantAt = Math.min(vacantAt, slot.startAt);
@@ -173,10 +181,17 @@ export class WorkerPool {
   /** Whether another process may be started. */
   get #hasRoom(): boolean {
     // A daemon may hold a port, so it never overlaps with its predecessor.
-    if (this.#context.options.protocol === "none") return this.workers.size < this.slots.length;
+    if (this.#isDaemon) return this.workers.size < this.slots.length;
+    // An unhealthy web worker may drain for long, and its successor must not wait for that.
+    if (this.#context.options.isWeb) return this.workers.size <= 2 * this.most;
     const { slot, successor } = this.#replacement ?? {};
     const isBesideAnother = slot?.worker !== successor;
     return this.workers.size < this.most + (isBesideAnother ? 1 : 0);
+  }
+
+  get #isDaemon(): boolean {
+    const { protocol, isWeb } = this.#context.options;
+    return protocol === "none" && isWeb !== true;
   }
 
   #spawn(slot: Slot): WorkerProcess {
@@ -199,8 +214,8 @@ export class WorkerPool {
 }
 
 /** When a new worker passes its trial. */
-function provenAt({ state, since }: WorkerProcess): Millis {
-  return state === "ready" ? since + TRIAL_MS : Infinity;
+function provenAt({ state, since }: WorkerProcess, trialMs: Millis): Millis {
+  return state === "ready" ? since + trialMs : Infinity;
 }
 
 /** The best slot to remove: unready, or else with the fewest calls, or else least recently used. */

@@ -6,7 +6,14 @@ import type {
   SupervisionOptions,
   WorkerNumber,
 } from "./interface.ts";
-import { HEALTHY_MS, INPUT_END_MS, LAST_WORD_MS, SILENT_READY_MS } from "./limits.ts";
+import { HealthChecks } from "./health_checks.ts";
+import {
+  FAILED_CHECKS,
+  HEALTHY_MS,
+  INPUT_END_MS,
+  LAST_WORD_MS,
+  SILENT_READY_MS,
+} from "./limits.ts";
 import { RunningCalls } from "./running_calls.ts";
 import { Silence } from "./silence.ts";
 
@@ -25,6 +32,9 @@ export class WorkerProcess {
   readonly pinned = new Set<CallNumber>();
   readonly silence = new Silence();
   readonly #context: Context;
+  readonly #checks: HealthChecks | undefined;
+  /** Whether the proxy may have requests in flight to it. */
+  hasRequests: boolean;
   pid: number | null = null;
   concurrency: number;
   /** Calls that it answered. */
@@ -53,6 +63,8 @@ export class WorkerProcess {
     this.calls = new RunningCalls(options.hungAfterMs);
     this.concurrency = concurrency;
     this.#since = now;
+    this.hasRequests = options.isWeb === true;
+    this.#checks = options.isWeb ? new HealthChecks(now) : undefined;
     context.emit({ type: "spawn", worker: id, slot: number });
   }
 
@@ -102,6 +114,14 @@ export class WorkerProcess {
     this.#enter("ready");
     this.silence.heard(this.#context.now);
     this.#context.emit({ type: "tell", news: { news: "ready", worker: this.id } });
+  }
+
+  /** Records a health check. Returns the reason if the worker must now be replaced. */
+  checked(failure: string | undefined): string | undefined {
+    this.#checks?.record(this.#context.now, failure, this.#state === "starting");
+    if (failure === undefined) this.ready();
+    if (this.#state !== "ready" || this.#checks?.isUnhealthy !== true) return undefined;
+    return this.fault = `it failed ${FAILED_CHECKS} health checks in a row: ${failure}`;
   }
 
   /** Stops it gracefully, letting its calls finish. */
@@ -155,6 +175,10 @@ export class WorkerProcess {
     else if (this.#doubtedAt === Infinity) this.#doubtedAt = now;
     else if (now >= this.#doubtedAt + LAST_WORD_MS) this.#giveUp();
     if (this.#state === "ready" && now >= this.silence.pingAt) this.#ping();
+    if (this.#checks !== undefined && now >= this.#checkAt) {
+      this.#checks.dueAt = Infinity;
+      this.#context.emit({ type: "check", worker: this.id });
+    }
     for (let step = this.#step; step !== undefined && now >= this.#nextStepAt; step = this.#step) {
       this.#climb(LADDER[LADDER.indexOf(step) + 1] as LadderStep);
     }
@@ -165,15 +189,20 @@ export class WorkerProcess {
     return Math.min(
       this.calls.expiresAt,
       this.#readyAt,
+      this.#checkAt,
       this.#doubtedAt === Infinity ? this.#overdueAt : this.#doubtedAt + LAST_WORD_MS,
       this.#state === "ready" ? this.silence.pingAt : Infinity,
       this.#nextStepAt,
     );
   }
 
+  get #checkAt(): Millis {
+    return this.#step === undefined ? this.#checks?.dueAt ?? Infinity : Infinity;
+  }
+
   /** When a worker whose protocol has no `ready` counts as ready. */
   get #readyAt(): Millis {
-    const isSilent = this.#context.options.protocol !== "messages";
+    const isSilent = this.#context.options.protocol !== "messages" && this.#checks === undefined;
     return this.#state === "starting" && isSilent ? this.#since + SILENT_READY_MS : Infinity;
   }
 
@@ -191,7 +220,7 @@ export class WorkerProcess {
   /** Idle workers need no time to finish. */
   get #nextStepAt(): Millis {
     if (this.#step === undefined) return Infinity;
-    if (this.#step === "drain" && this.calls.size === 0) return this.#stepAt;
+    if (this.#step === "drain" && this.calls.size === 0 && !this.hasRequests) return this.#stepAt;
     return this.#stepAt + patienceMs(this.#step, this.#context.options);
   }
 
@@ -203,6 +232,11 @@ export class WorkerProcess {
   /** Stops a worker that is overdue. */
   #giveUp(): void {
     const { now, options } = this.#context;
+    if (this.#state === "starting" && this.#checks !== undefined) {
+      const failure = this.#checks.failure ?? "its health check got no response";
+      this.condemn(`it was not ready within ${options.startTimeoutMs} ms: ${failure}`);
+      return;
+    }
     if (this.#state === "starting") {
       const missing = `it did not send "ready" within ${options.startTimeoutMs} ms`;
       this.condemn(
@@ -238,6 +272,9 @@ export class WorkerProcess {
 
   #enter(state: WorkerProcess["state"]): void {
     this.#wasHealthy = this.isHealthy;
+    if (this.#checks !== undefined && (state === "ready" || this.#state === "ready")) {
+      this.#context.emit({ type: "route", worker: this.id, isRouted: state === "ready" });
+    }
     this.#state = state;
     this.#since = this.#context.now;
   }

@@ -6,7 +6,7 @@ import {
   type ProgramStart,
   SeededRandom,
 } from "../../../lib/core/mod.ts";
-import type { NodeContext } from "../../../lib/part/mod.ts";
+import type { HostNode } from "../../../lib/part/mod.ts";
 import { ServedCall, ServiceRegistry } from "../../../lib/rpc/mod.ts";
 import {
   HostWorld,
@@ -153,7 +153,7 @@ export class ProgramMachine {
       this.locks.set(name, turn);
       return turn.promise;
     };
-    const context = node as unknown as NodeContext;
+    const context = node as unknown as HostNode;
     const call = () => Promise.resolve(null);
     this.programs = new Programs(context, this.processes, this.registry, call, lock);
   }

@@ -97,7 +97,7 @@ Deno.test("owners switch their own programs, and do not wait for each other", as
   await machine.done(programs.become(shop, { app: "shop" }));
   await machine.done(machine.become({ db: { env: { V: "2" } } }));
   assertEquals(await listed(machine), [
-    ...["blog/mail 7 running", "shop/api 1 running", "shop/mail 1 running", "db local running"],
+    ...["db local running", "blog/mail 7 running", "shop/api 1 running", "shop/mail 1 running"],
   ]);
   assertEquals(await machine.done(machine.call("api", "a")), "1: a");
   assertEquals(programs.find("api").view().program, "shop/api");

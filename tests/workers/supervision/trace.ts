@@ -23,6 +23,8 @@ import { OPTIONS } from "./options.ts";
  * > heard / stalled / writable / unknown / faulty 1
  * > faulty 1 7                    call 7 showed it, and has been answered
  * > exit 1 0, exit 1 SIGKILL      its process ends
+ * > pass / fail / drained 1       a web worker's health check ends, or its last request
+ * > traffic 20                    so many requests are in flight
  * > memory 1 500                  bytes that it has
  * > run 200                       lets so many ms pass
  * > sleep 200                     so many pass in which the node's own process does not run
@@ -102,7 +104,8 @@ function optionsOf(words: readonly string[]): SupervisionOptions {
   return { ...OPTIONS, ...Object.fromEntries(given) };
 }
 
-function valueOf(word: string): number | string | [number, number] {
+function valueOf(word: string): boolean | number | string | [number, number] {
+  if (word === "true") return true;
   const range = /^(\d+)\.\.(\d+)$/.exec(word);
   if (range !== null) return [Number(range[1]), Number(range[2])];
   return Number.isNaN(Number(word)) ? word : Number(word);
@@ -114,9 +117,15 @@ function inputsOf(now: Millis, command: string, words: string[]): ProgramInput[]
     case "start":
     case "stop":
     case "restart":
-    case "reload":
     case "leave":
       return [{ type: command }];
+    case "reload":
+      return [{ type: command, minHealthyMs: worker }];
+    case "pass":
+    case "fail":
+      return [{ type: "checked", worker, failure: command === "fail" ? "it said 503" : undefined }];
+    case "traffic":
+      return [{ type: command, requests: worker }];
     case "scale":
       return [{ type: "scale", workers: valueOf(words[0] ?? "") as [number, number] }];
     case "call": {
@@ -138,6 +147,7 @@ function inputsOf(now: Millis, command: string, words: string[]): ProgramInput[]
     }
     case "answer":
       return [{ type: "answered", worker, call: second }];
+    case "drained":
     case "heard":
     case "stalled":
     case "writable":
@@ -173,6 +183,9 @@ function describeEffect(effect: ProgramEffect): string {
       const start = effect.isUnstarted ? "not started" : "outcome unknown";
       return `call ${effect.call} fails with ${effect.code}, ${start}: ${effect.reason}`;
     }
+    case "route":
+      return effect.isRouted ? `routes to ${effect.worker}` : `stops routing to ${effect.worker}`;
+    case "check":
     case "ping":
     case "drain":
       return `-> ${effect.worker} ${effect.type}`;

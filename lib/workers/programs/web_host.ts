@@ -1,0 +1,65 @@
+import { parseAddress, type Processes } from "../../core/mod.ts";
+import type { HostNode } from "../../part/mod.ts";
+import type { HttpOptions, WebProxy } from "../../web/mod.ts";
+
+/** The IO that web programs need. */
+export interface WebPorts {
+  /** The node's proxy. */
+  readonly proxy: WebProxy;
+  /** Finds a free loopback port. */
+  freePort(): Promise<number>;
+  /** Checks the worker on a port. Resolves with the reason if it fails; never rejects. */
+  check(port: number, options: HttpOptions): Promise<string | undefined>;
+}
+
+/** Loads the proxy and the health checks, which most nodes never need. */
+export async function loadWebPorts(node: HostNode, processes: Processes): Promise<WebPorts> {
+  const { createProxy } = await import("../../web/mod.ts");
+  const { checkWorker, freePort } = await import("./loopback.ts");
+  const { clock } = node.ports;
+  const proxy = createProxy({
+    clock,
+    processes,
+    host: parseAddress(node.local.ownAddress.bound).host,
+    warn: (message) => node.events.emit({ event: "warning", code: "WORKER_LOST", message }),
+  });
+  return { proxy, freePort, check: (port, options) => checkWorker(clock, port, options) };
+}
+
+/** What a node's web programs share: the proxy and the loopback ports. */
+export class WebHost {
+  readonly #load: () => Promise<WebPorts>;
+  /** Ports that workers were given. The system sees one as free until its worker has bound it. */
+  readonly #reserved = new Set<number>();
+  #loading: Promise<WebPorts> | undefined;
+  #proxy: WebProxy | undefined;
+
+  constructor(load: () => Promise<WebPorts>) {
+    this.#load = load;
+  }
+
+  /** The proxy, once a web program has started. */
+  get proxy(): WebProxy | undefined {
+    return this.#proxy;
+  }
+
+  /** Loads the IO on first use. */
+  async ports(): Promise<WebPorts> {
+    const ports = await (this.#loading ??= this.#load());
+    this.#proxy = ports.proxy;
+    return ports;
+  }
+
+  /** Reserves a free loopback port until `release`. */
+  async reserve(): Promise<number> {
+    const { freePort } = await this.ports();
+    let port = await freePort();
+    while (this.#reserved.has(port)) port = await freePort();
+    this.#reserved.add(port);
+    return port;
+  }
+
+  release(port: number): void {
+    this.#reserved.delete(port);
+  }
+}

@@ -1,0 +1,161 @@
+import type { Clock, Millis, ProgramStart, Timer } from "../../core/mod.ts";
+import type { HttpOptions, Route, RouteContext } from "../../web/mod.ts";
+import { TRAFFIC_SAMPLE_MS } from "../limits.ts";
+import type { ProgramInput, WorkerNumber } from "../supervision/mod.ts";
+import type { WebHost } from "./web_host.ts";
+
+/** What `WebWorkers` needs from its program. */
+export interface WebProgram extends RouteContext {
+  readonly name: string;
+  readonly http: HttpOptions;
+  readonly drainTimeoutMs: Millis;
+  /** Whether its number of workers follows the load. */
+  isScaling(): boolean;
+  /** Feeds the supervision state machine. */
+  input(input: ProgramInput): void;
+}
+
+/**
+ * Which requests a version of a program gets: none before its trial, all while it is current, and
+ * as `standby` those that the version on trial cannot answer.
+ */
+export type WebRole = "unused" | "active" | "standby";
+
+/** The ports, checks and route of one version of a web program. It decides nothing itself. */
+export class WebWorkers {
+  readonly #host: WebHost;
+  readonly #clock: Clock;
+  readonly #program: WebProgram;
+  readonly #ports = new Map<WorkerNumber, number>();
+  /** The ports in the rotation. */
+  readonly #routed = new Set<number>();
+  #role: WebRole;
+  #opening: Promise<Route> | undefined;
+  #route: Route | undefined;
+  #sampling: Timer | undefined;
+
+  constructor(host: WebHost, clock: Clock, program: WebProgram, role: WebRole) {
+    this.#host = host;
+    this.#clock = clock;
+    this.#program = program;
+    this.#role = role;
+  }
+
+  /** The route, while the program's public port is open. */
+  get route(): Route | undefined {
+    return this.#route;
+  }
+
+  /** Takes the requests, or leaves them to another version. */
+  setActive(isActive: boolean): void {
+    if (isActive) this.#role = "active";
+    else if (this.#role === "active") this.#role = "standby";
+    this.#publish();
+  }
+
+  /**
+   * Opens the public port if necessary, and reserves a port for a new worker until `ended`.
+   *
+   * @throws {ClusterError} as `WebProxy.open`.
+   */
+  async prepare(worker: WorkerNumber): Promise<number> {
+    await (this.#opening ??= this.#open());
+    const port = await this.#host.reserve();
+    this.#ports.set(worker, port);
+    return port;
+  }
+
+  async check(worker: WorkerNumber): Promise<void> {
+    const { check } = await this.#host.ports();
+    const port = this.#ports.get(worker);
+    const failure = port === undefined
+      ? "its port is not open yet"
+      : await check(port, this.#program.http);
+    this.#program.input({ type: "checked", worker, failure });
+  }
+
+  setRouted(worker: WorkerNumber, isRouted: boolean): void {
+    const port = this.#ports.get(worker);
+    if (port === undefined || this.#routed.has(port) === isRouted) return;
+    if (isRouted) this.#routed.add(port);
+    else this.#routed.delete(port);
+    this.#publish();
+  }
+
+  /** Reports when a worker that has left the rotation has finished its requests. */
+  async drain(worker: WorkerNumber): Promise<void> {
+    const port = this.#ports.get(worker);
+    if (port !== undefined) await this.#route?.drained(port);
+    this.#program.input({ type: "drained", worker });
+  }
+
+  ended(worker: WorkerNumber): void {
+    this.setRouted(worker, false);
+    const port = this.#ports.get(worker);
+    if (port !== undefined) this.#host.release(port);
+    this.#ports.delete(worker);
+  }
+
+  /** Closes the public port, once all workers have ended. The next worker opens it again. */
+  async close(): Promise<void> {
+    const route = this.#route;
+    this.#route = this.#opening = undefined;
+    this.#sampling?.cancel();
+    this.#sampling = undefined;
+    await route?.close(this.#program.drainTimeoutMs);
+  }
+
+  /** Reports the requests in flight for as long as the number of workers depends on them. */
+  sample(): void {
+    const route = this.#route;
+    if (this.#sampling !== undefined || route === undefined || !this.#program.isScaling()) return;
+    this.#sampling = this.#clock.setTimer(TRAFFIC_SAMPLE_MS, () => {
+      this.#sampling = undefined;
+      const isCounted = this.#role === "active" && this.#program.isScaling();
+      const requests = isCounted ? route.statistics().inFlight : 0;
+      this.#program.input({ type: "traffic", requests });
+      this.sample();
+    });
+  }
+
+  async #open(): Promise<Route> {
+    try {
+      const { proxy } = await this.#host.ports();
+      this.#route = await proxy.open(this.#program.name, this.#program.http, this.#program);
+      this.sample();
+      return this.#route;
+    } catch (error) {
+      this.#opening = undefined;
+      throw error;
+    }
+  }
+
+  #publish(): void {
+    const portsIf = (role: WebRole) => this.#role === role ? [...this.#routed] : [];
+    void this.#route?.setUpstreams(portsIf("active"), portsIf("standby"));
+  }
+}
+
+/**
+ * Gives a web worker its port: in `PORT`, and wherever an argument or one of `own`, the program's
+ * configured variables, has `$PORT` or `${PORT}`.
+ */
+export function withPort(
+  start: ProgramStart,
+  own: Readonly<Record<string, string>>,
+  port: number,
+): ProgramStart {
+  const expand = (text: string) => text.replaceAll(/\$PORT\b|\$\{PORT\}/g, String(port));
+  const { command } = start;
+  // A shell expands it by its own rules.
+  const isScript = command[0] === "sh" && command[1] === "-c";
+  const env = { ...start.env };
+  for (const [name, value] of Object.entries(own)) {
+    if (env[name] === value) env[name] = expand(value);
+  }
+  return {
+    ...start,
+    command: isScript ? command : command.map(expand),
+    env: { ...env, PORT: String(port) },
+  };
+}
