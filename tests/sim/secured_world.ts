@@ -1,6 +1,7 @@
 import type { Address, Json, Millis, Ports } from "../../lib/core/mod.ts";
 import { Client } from "../../lib/client/mod.ts";
 import { type BackedUpState, type Node, restoreState, startNode } from "../../lib/node/mod.ts";
+import { Secrets, SECRETS_TABLE } from "../../lib/secrets/mod.ts";
 import {
   parseToken,
   prepareSecurity,
@@ -42,6 +43,7 @@ export interface SecuredMember {
   readonly process: HostProcess;
   readonly node: Node;
   readonly identity: SecuredIdentity;
+  readonly secrets: Secrets;
 }
 
 /** A secured cluster in a simulated world: its nodes are real, its certificates are on paper. */
@@ -126,8 +128,8 @@ export class SecuredWorld {
     const process = this.world.boot(number);
     const others = this.running.map((member) => ({ host: member.process.host, port: PORT }));
     const starting = this.#start(process, others, token);
-    const { node, identity } = await this.world.complete(starting, START_MS, `node ${number}`);
-    const member = { number, process, node, identity };
+    const parts = await this.world.complete(starting, START_MS, `node ${number}`);
+    const member = { number, process, ...parts };
     this.members.set(number, member);
     this.started(member);
     return member;
@@ -183,7 +185,7 @@ export class SecuredWorld {
     process: HostProcess,
     join: readonly Address[],
     token: Token | undefined,
-  ): Promise<{ node: Node; identity: SecuredIdentity }> {
+  ): Promise<Omit<SecuredMember, "number" | "process">> {
     const { number } = process;
     const processes = new ScriptedProcesses(process, {});
     const ports: Ports = {
@@ -199,10 +201,15 @@ export class SecuredWorld {
       ...{ host: hostOf(number), port: PORT, name: `n${number}`, profile: "lan", join } as const,
       ...{ makeMasterOnError: founds, certified: identity },
     };
+    let security!: Security;
+    let secrets!: Secrets;
     const node = await startNode(world, options, undefined, undefined, {
-      more: [(below, context) => new Security(context, identity, below)],
-      tables: [SECURITY_TABLE],
+      more: [
+        (below, context) => security = new Security(context, identity, below),
+        (below, context) => secrets = new Secrets(context, security.voterKeys, below),
+      ],
+      tables: [SECURITY_TABLE, SECRETS_TABLE],
     });
-    return { node, identity };
+    return { node, identity, secrets };
   }
 }
