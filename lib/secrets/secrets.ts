@@ -16,7 +16,7 @@ import {
   type SecretView,
   VALUES_REQUEST,
 } from "./requests.ts";
-import { idOf, SECRETS_TABLE, type SecretsTable, type SecretsWrite } from "./secrets_table.ts";
+import { idOf, SECRETS_TABLE, SecretsTable, type SecretsWrite } from "./secrets_table.ts";
 import { SecretsWriter, versionIn } from "./secrets_writer.ts";
 
 /** The parts that secrets depend on. */
@@ -63,7 +63,7 @@ export class Secrets implements Part, AppSecrets {
   readonly #writer: SecretsWriter;
   readonly #over = new AbortController();
   /** The copy that `onChange` last reported on. */
-  #seen: SecretsTable;
+  #seen: SecretsTable = new SecretsTable();
 
   /** Does nothing before the node is a member. */
   constructor(node: NodeContext, keys: VoterKeys, below: SecretsParts) {
@@ -72,7 +72,6 @@ export class Secrets implements Part, AppSecrets {
     this.#keys = keys;
     this.#below = below;
     this.#table = table;
-    this.#seen = table.copy.clone();
     const inUse = (app: string) => this.users?.inUse(app);
     this.#writer = new SecretsWriter(node.ports.clock, table, keys, inUse, this.#over.signal);
     keys.keepShared(() => table.copy.key === undefined ? [] : [table.copy.key]);

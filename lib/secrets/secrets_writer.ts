@@ -133,7 +133,8 @@ export class SecretsWriter {
           "UNAVAILABLE",
           isReadable
             ? "The compromised CA is still being replaced: try again when muster ca shows one CA"
-            : "The master cannot get the secrets' key: start a member that may vote and has it",
+            : "The master cannot get the secrets' key: start a member that may vote and has it. " +
+              "If the key is lost, delete all secrets and set them again",
         );
       }
       await sleep(this.#clock, KEY_LOOK_MS, this.#signal);

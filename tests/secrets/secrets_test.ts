@@ -161,36 +161,35 @@ Deno.test("the live version outlasts newer ones, and unused versions are deleted
   assertEquals(world.changes.length, 4);
 });
 
-Deno.test("an acknowledged secret survives a crash of the master at any moment", async () => {
-  const outcomes = new Set<string>();
+Deno.test("the first secret is whole or absent, whenever the master crashes", async () => {
   for (const how of ["kill", "silence"] as const) {
-    for (const afterMs of [0, 1, 2, 3, 4, 6, 9, 30]) {
-      const world = await SecretsWorld.of(3, 0, afterMs + 1);
+    for (const moment of ["key made", "key shared", "acknowledged"] as const) {
+      const world = await SecretsWorld.of(3);
       const { cluster, master } = world;
       const other = cluster.running.find((member) => member !== master) as SecuredMember;
-      const setting = world.call({ op: "set", app: "shop", values: { A: "first" } }, other);
-      const isAcknowledged = setting.then(() => true, () => false);
-      await cluster.world.run(afterMs);
-      const isShared = world.keysOf(other).length > 0;
+      let wasSet = false;
+      const setting = world.call({ op: "set", app: "shop", values: { A: "first" } }, other)
+        .then(() => wasSet = true, () => {});
+      const holder = moment === "key made" ? master : other;
+      await world.until(
+        moment,
+        () => moment === "acknowledged" ? wasSet : world.keysOf(holder).length > 0,
+      );
       master.process[how]();
-      const wasSet = await world.complete(isAcknowledged);
+      await world.complete(setting);
+      assertEquals(wasSet, moment === "acknowledged");
       await world.elect();
-      // An acknowledged value is readable without the crashed master.
-      if (wasSet) assertEquals(await world.values(other.number, { A: 1 }), { A: "first" });
       // Until the table is first used, its version gate waits for every voter.
-      await cluster.start(master.number);
-      await cluster.world.run(5_000);
-      const isThere = (await world.list()).length === 1;
-      assert(isThere || !wasSet);
+      if (!wasSet) await cluster.start(master.number);
+      await cluster.world.run(3_000);
       const { versions } = await world.set({ B: "second" });
-      assertEquals(await world.values(other.number, { ...isThere && { A: 1 }, ...versions }), {
-        ...isThere && { A: "first" },
+      assertEquals((await world.list()).length, wasSet ? 2 : 1);
+      assertEquals(await world.values(other.number, { ...wasSet && { A: 1 }, ...versions }), {
+        ...wasSet && { A: "first" },
         B: "second",
       });
-      outcomes.add(wasSet ? "acknowledged" : isShared ? "key shared" : "key not shared");
     }
   }
-  assertEquals([...outcomes].sort(), ["acknowledged", "key not shared", "key shared"]);
 });
 
 Deno.test("voters that were away or are new get the key, and all restart with it", async () => {
@@ -201,10 +200,15 @@ Deno.test("voters that were away or are new get the key, and all restart with it
   cluster.member(3).process.kill();
   await cluster.operate({ op: "ca-rotate" });
   await world.until("the key is replaced", () => !world.keysOf(cluster.member(1)).includes(old!));
-  const late = [await cluster.start(3), await cluster.start(5, await cluster.token("voter"))];
+  const token = await cluster.token("voter");
+  const late = [
+    await cluster.start(3),
+    await cluster.start(5, token),
+    await cluster.start(6, token),
+  ];
   const current = world.master.identity.keys.all.at(-1) as string;
   await world.until(
-    "both have only the new key",
+    "they have only the new key",
     () =>
       late.every(({ identity: { keys } }) =>
         keys.all.includes(current) && !keys.all.includes(old!)
@@ -212,7 +216,7 @@ Deno.test("voters that were away or are new get the key, and all restart with it
   );
   await cluster.world.run(10_000);
 
-  for (const number of [1, 2, 3, 5]) cluster.member(number).process.silence();
+  for (const number of [1, 2, 3, 5, 6]) cluster.member(number).process.silence();
   assertMatch(await refusal(world.values(4, versions)), /^UNAVAILABLE: No member that holds/);
   // One voter is no quorum, but it holds the key.
   await cluster.start(3);

@@ -54,6 +54,11 @@ export class EtcdServer implements AsyncDisposable {
     return server;
   }
 
+  /** The directory with its members' data. */
+  get folder(): string {
+    return this.#folder;
+  }
+
   /** Where clients reach the members. */
   get addresses(): string[] {
     return this.#members.map(({ address }) => address);

@@ -1,0 +1,313 @@
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { type Run, run } from "../cli/harness.ts";
+import { EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
+import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { TmuxTerminal, WHY_NO_TMUX } from "../support/tmux.ts";
+
+const MAIN = new URL("../../main.ts", import.meta.url).pathname;
+/** Every value has this in each of its lines, also on both sides of a cut. */
+const CANARY = /canary/i;
+const [FIRST, WRONG, SECOND] = ["canary-1-canary", "canary-wrong-canary", "canary-2-canary"];
+const ENV_FILE =
+  `\ufeffexport PASSWORD=${FIRST} # the database\r\nTLS_KEY="canary one\r\ncanary two"\r\n`;
+
+/** Real nodes of a secured cluster, with everything that they and the commands have shown. */
+class Site implements AsyncDisposable {
+  readonly cluster = new ProcessCluster();
+  /** By name, each in its latest run. */
+  readonly nodes = new Map<string, ProcessNode>();
+  readonly shown: string[] = [];
+  admin = "";
+  readonly #started: ProcessNode[] = [];
+  readonly #folder: string;
+  readonly #flags: readonly string[];
+
+  constructor(folder: string, ...flags: string[]) {
+    this.#folder = folder;
+    this.#flags = flags;
+  }
+
+  get first(): ProcessNode {
+    return this.nodes.get("ada") as ProcessNode;
+  }
+
+  async found(...flags: string[]): Promise<void> {
+    await this.start("ada", undefined, "--secure", ...flags);
+    const read = () => Deno.readTextFile(`${this.#folder}/ada/admin.token`).catch(() => "");
+    this.admin = (await until(read, /muster-/)).trim();
+  }
+
+  async join(name: string, kind: "--voter" | "--join", ...flags: string[]): Promise<void> {
+    await this.start(name, this.first, "--token", await this.ok(`token create ${kind}`), ...flags);
+  }
+
+  async start(name: string, through: ProcessNode | undefined, ...flags: string[]): Promise<void> {
+    const own = ["--data", `${this.#folder}/${name}`, ...this.#flags, ...flags];
+    const node = await this.cluster.start(name, through, ...own);
+    this.nodes.set(name, node);
+    this.#started.push(node);
+  }
+
+  async run(typed: string, input = ""): Promise<Run> {
+    const environment = { MUSTER_CLUSTERIP: this.first.address, MUSTER_TOKEN: this.admin };
+    const result = await run(typed.split(" "), { environment, input });
+    this.shown.push(result.out, result.err);
+    return result;
+  }
+
+  async ok(typed: string, input?: string): Promise<string> {
+    const { code, out, err } = await this.run(typed, input);
+    assertEquals(code, 0, `${typed}: ${out}\n${err}`);
+    return out;
+  }
+
+  /** Repeats a command until its output matches. */
+  until(typed: string, wanted: RegExp): Promise<string> {
+    return until(() => this.run(typed).then(({ out, err }) => out + err), wanted);
+  }
+
+  /** Waits until the program on a member has that password. */
+  async runsWith(name: string, password: string): Promise<void> {
+    await this.until(`call ${name} vault "tell"`, new RegExp([...password].reverse().join("")));
+  }
+
+  /** Writes the application, and returns its directory. */
+  async application(): Promise<string> {
+    const directory = `${this.#folder}/shop`;
+    await Deno.mkdir(directory);
+    await Deno.copyFile(new URL("../secrets/telltale.ts", import.meta.url), `${directory}/main.ts`);
+    const command = [Deno.execPath(), "run", "--no-config", "--allow-env", "main.ts"];
+    const programs = {
+      vault: { command, secrets: ["PASSWORD", "TLS_KEY"], startTimeoutMs: 60_000 },
+      parrot: { command: ["cat"], protocol: "plain" },
+    };
+    const migrate = ["sh", "-c", 'echo "$PASSWORD"; test -n "$PASSWORD"'];
+    const file = JSON.stringify({ name: "shop", migrate, programs });
+    await Deno.writeTextFile(`${directory}/services.json`, file);
+    return directory;
+  }
+
+  /** Searches the output, the nodes' logs, the process arguments and all files for a value. */
+  async assertNoLeak(...directories: string[]): Promise<void> {
+    const places = new Map(this.shown.map((text, at) => [`output ${at}`, text]));
+    for (const [at, { events }] of this.#started.entries()) {
+      places.set(`node log ${at}`, JSON.stringify(events));
+    }
+    const pids = this.cluster.nodes.map(({ pid }) => pid);
+    const listed = await new Deno.Command("ps", { args: ["-eww", "-o", "pid=,ppid=,args="] })
+      .output();
+    const ours = new TextDecoder().decode(listed.stdout).split("\n")
+      .filter((line) => line.trim().split(/ +/, 2).some((pid) => pids.includes(Number(pid))));
+    assert(ours.length > pids.length, "the programs are listed");
+    places.set("process arguments", ours.join("\n"));
+    for (const path of [this.#folder, ...directories].flatMap(filesUnder)) {
+      places.set(path, new TextDecoder("latin1").decode(Deno.readFileSync(path)));
+    }
+    for (const [place, text] of places) {
+      const at = text.search(CANARY);
+      assert(at < 0, `${place}: ${text.slice(Math.max(0, at - 80), at + 80)}`);
+      assert(!text.includes(btoa(FIRST)), place);
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.cluster[Symbol.asyncDispose]();
+  }
+}
+
+function filesUnder(directory: string): string[] {
+  return [...Deno.readDirSync(directory)].flatMap(({ name, isDirectory, isFile }) =>
+    isDirectory ? filesUnder(`${directory}/${name}`) : isFile ? [`${directory}/${name}`] : []
+  );
+}
+
+async function until(read: () => Promise<string>, wanted: RegExp): Promise<string> {
+  const deadline = performance.now() + 60_000;
+  while (true) {
+    const text = await read();
+    if (wanted.test(text)) return text;
+    assert(performance.now() < deadline, `Expected ${wanted} in: ${text}`);
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
+}
+
+Deno.test("secrets reach the programs that name them, and nothing else", () =>
+  inFolder(async (folder) => {
+    let traces = "";
+    await using collector = Deno.serve(
+      { hostname: "127.0.0.1", port: 0, onListen() {} },
+      async (request) => {
+        traces += await request.text();
+        return Response.json({});
+      },
+    );
+    await using site = new Site(folder, "--trace", `http://127.0.0.1:${collector.addr.port},1`);
+    await site.found("--deploys", "--http", "0");
+    await Promise.all([
+      site.join("grace", "--voter"),
+      site.join("alan", "--voter"),
+      site.join("edsger", "--join", "--deploys"),
+    ]);
+    await site.first.voters(3);
+    const shop = await site.application();
+
+    assertStringIncludes((await site.run(`deploy ${shop}`)).err, "lacks the secrets");
+    assertEquals((await site.run(`secret set shop PASSWORD ${FIRST}`)).code, 2);
+    assertEquals((await site.run(`secret set shop PASSWORD=${FIRST}`)).code, 2);
+    assertMatch((await site.run("secret import shop -", `A=${FIRST}\n${FIRST}`)).err, /line 2/);
+    assertEquals(await site.ok("secret list"), "The cluster has no secrets");
+    await site.ok("secret import shop -", ENV_FILE);
+    await site.ok(`deploy ${shop}`);
+    await site.runsWith("ada", FIRST);
+    assert(!(await site.ok("ps")).includes("edsger"), "an unapproved machine runs nothing");
+    await site.ok(`deploy ${shop} --approve edsger`);
+    await site.runsWith("edsger", FIRST);
+    assertStringIncludes((await site.run('call vault "fail" --json')).err, "denied: ***");
+    const logs = await site.ok("logs shop/vault");
+    for (const line of ["password ***", "key ***", "stray ***", "logged ***", "x*** end"]) {
+      assertStringIncludes(logs, line);
+    }
+
+    const failed = await site.run("secret set shop PASSWORD", `${WRONG}\n`);
+    assertEquals(failed.code, 1);
+    assertMatch(failed.err, /keeps the previous value[^]*cannot log in with \*\*\*/);
+    assertStringIncludes(await site.ok("secret list shop"), "programs get version 1");
+    assertStringIncludes((await site.run("secret delete shop PASSWORD")).err, "is in use");
+
+    // After a power cut, the machine without the key is back first. It needs no operator.
+    const before = new Map(site.nodes);
+    for (const node of before.values()) await site.cluster.kill(node);
+    const restart = (name: string, ...flags: string[]) => {
+      const port = before.get(name)?.address.split(":")[1] as string;
+      return site.start(name, before.get("grace"), "--myport", port, ...flags);
+    };
+    await restart("edsger", "--deploys");
+    const logOf = (name: string) => () =>
+      Promise.resolve(JSON.stringify(site.nodes.get(name)?.events));
+    await until(logOf("edsger"), /vault is waiting for its secrets: No member that holds/);
+    await until(logOf("edsger"), /"shop\/parrot"[^}]*is ready/);
+    await Promise.all([
+      restart("ada", "--deploys", "--http", "0"),
+      restart("grace"),
+      restart("alan"),
+    ]);
+    for (const name of ["ada", "edsger"]) await site.runsWith(name, FIRST);
+
+    const stolen = await site.run("ca --rotate --stolen");
+    assertStringIncludes(stolen.err, "shop: PASSWORD, TLS_KEY");
+    site.admin = stolen.out;
+    await site.until("secret list", /TLS_KEY.*exposed/);
+    assertMatch(await site.ok("secret set shop PASSWORD", SECOND), /now runs with the new value$/);
+    await site.runsWith("edsger", SECOND);
+    assertMatch(await site.ok("secret list"), /PASSWORD .* live\n/);
+
+    await site.ok(`backup ${folder}/backup`);
+    const restored = await run(["restore", `${folder}/backup`, "--data", `${folder}/restored`]);
+    assertMatch(restored.out, /set these again.*\n {2}shop: PASSWORD, TLS_KEY$/);
+    for (const typed of ["ps", "status", "releases shop", "logs shop/vault", "secret list"]) {
+      await site.ok(`${typed} --json`);
+    }
+    const url = /http:\/\/127[\d.:]+/.exec(await until(logOf("ada"), /http:\/\/127/))?.[0];
+    const statuses: number[] = [];
+    for (
+      const [path, body] of [
+        ["programs"],
+        ["status"],
+        ["call/vault", "1"],
+        ["call/muster.secrets", '{"op":"list"}'],
+        ["call/muster.secret-values", '{"app":"shop","versions":{"TLS_KEY":1}}'],
+      ]
+    ) {
+      const headers = { authorization: `Bearer ${site.admin}`, "content-type": "application/json" };
+      const request = body === undefined ? { headers } : { headers, method: "POST", body };
+      const response = await fetch(`${url}/api/v1/${path}`, request);
+      statuses.push(response.status);
+      site.shown.push(await response.text());
+    }
+    assertEquals(statuses.map((status) => status === 200), [true, true, false, true, false]);
+    site.shown.push(await until(() => Promise.resolve(traces), /vault/));
+    await site.assertNoLeak();
+  }));
+
+Deno.test({
+  name: `with the etcd backend, etcd holds neither a value nor the key${WHY_NO_ETCD}`,
+  ignore: WHY_NO_ETCD !== "",
+  fn: () =>
+    inFolder(async (folder) => {
+      await using etcd = await EtcdServer.start();
+      await using site = new Site(folder, "--state", `etcd://${etcd.addresses.join()}/shop`);
+      await site.found("--deploys");
+      await site.ok("secret import shop -", ENV_FILE);
+      await site.ok(`deploy ${await site.application()}`);
+      await site.join("grace", "--voter", "--deploys");
+      await site.runsWith("grace", FIRST);
+      await site.ok("ca --rotate");
+      await site.until("ca --json", /"step":null/);
+      await site.ok("secret set shop PASSWORD", SECOND);
+      // The first member made every key, and is now gone.
+      await site.cluster.kill(site.first);
+      site.nodes.set("ada", site.nodes.get("grace") as ProcessNode);
+      await until(
+        () => site.run("secret set shop PASSWORD", SECOND).then(({ out }) => out),
+        /^unchanged/,
+      );
+      await site.assertNoLeak(etcd.folder);
+
+      const text = (directory: string) =>
+        filesUnder(directory).map((path) => Deno.readTextFileSync(path)).join();
+      const keys = [...text(`${folder}/grace`).matchAll(/"sealKeys":\[(.*?)\]/g)]
+        .flatMap(([, list]) => list?.match(/[0-9a-f]{64}/g) ?? []);
+      const stored = text(etcd.folder);
+      assert(keys.length > 0 && stored.includes("TLS_KEY"), "both were found");
+      assertEquals(keys.filter((key) => stored.includes(key)), []);
+    }),
+});
+
+Deno.test({
+  name: "secrets are NOT_READY while a 0.2.0 voter is in the cluster, which is not disturbed",
+  ignore: !HAS_RELEASES,
+  fn: () =>
+    inFolder(async (folder) => {
+      await using released = new ProcessCluster(await mainOf("a27030e0"));
+      await using site = new Site(folder);
+      await site.found();
+      await site.join("grace", "--voter");
+      const token = await site.ok("token create --voter");
+      const old = await released.start("old", site.first, "--token", token);
+      await old.voters(3);
+      const assertNotReady = async (through: ProcessNode) => {
+        for (const typed of ["set shop A", "list"]) {
+          const { err } = await site.run(
+            `secret ${typed} --json --clusterip ${through.address}`,
+            "a",
+          );
+          assertEquals(JSON.parse(err).code, "NOT_READY", err);
+        }
+      };
+      await assertNotReady(site.first);
+      await assertNotReady(old);
+      await site.ok("transfer old");
+      await site.ok("kv put a 1");
+      await assertNotReady(site.first);
+      await released.leave(old);
+      await site.ok("secret set shop A", "a");
+    }),
+});
+
+Deno.test({
+  name: `the prompt hides what is typed, and an open cluster takes no secret${WHY_NO_TMUX}`,
+  ignore: WHY_NO_TMUX !== "",
+  async fn() {
+    await using cluster = new ProcessCluster();
+    const { address } = await cluster.start("open");
+    const command =
+      `${Deno.execPath()} run -q --allow-net ${MAIN} secret set shop A --clusterip ${address}`;
+    await using terminal = await TmuxTerminal.open(200, 10, `${command}; read done`);
+    await terminal.shows(/Value of A:/);
+    await terminal.type(FIRST, "Enter");
+    const lines = await terminal.shows(/not secured: it cannot store secrets/);
+    assert(!CANARY.test(lines.join()));
+  },
+});
