@@ -29,7 +29,7 @@ export interface SecretsParts {
   readonly rpc: { readonly client: MemberCalls };
 }
 
-/** The part of a secured member that stores secrets and hands them to the members that need them. */
+/** The part of a secured member that stores secrets, and hands them to members that need them. */
 export class Secrets implements Part, AppSecrets {
   /** The part's name. */
   readonly name = "secrets";

@@ -184,8 +184,8 @@ Deno.test("the first secret is whole or absent, whenever the master crashes", as
       await cluster.world.run(3_000);
       const { versions } = await world.set({ B: "second" });
       assertEquals((await world.list()).length, wasSet ? 2 : 1);
-      assertEquals(await world.values(other.number, { ...wasSet && { A: 1 }, ...versions }), {
-        ...wasSet && { A: "first" },
+      assertEquals(await world.values(other.number, { ...wasSet ? { A: 1 } : {}, ...versions }), {
+        ...wasSet ? { A: "first" } : {},
         B: "second",
       });
     }
