@@ -78,6 +78,8 @@ export class ProxyServer implements ExchangeContext {
     this.#http.maxHeadersCount = 0;
     // This starts the enforcement of `headersTimeout`.
     this.#http.emit("listening");
+    // Deno closes a connection after each response of a server that is not listening.
+    Object.defineProperty(this.#http, "listening", { value: true });
   }
 
   /** Whether the node is stopping. */
