@@ -94,4 +94,5 @@ export const SLOW_TESTS: readonly string[] = [
   "workers/supervision/simulation_test.ts",
   "workers/unreadable_replies_test.ts",
   "workers/unruly_programs_test.ts",
+  "workers/web_programs_test.ts",
 ].map((path) => `tests/${path}`);
