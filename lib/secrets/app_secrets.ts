@@ -44,6 +44,8 @@ export interface AppSecrets {
   readonly onChange: Signal<[app: string]>;
   /** The latest versions of those of `names` that are set, from the local copy. */
   latest(app: string, names: readonly string[]): SecretVersions;
+  /** Whether the local copy has these versions. Those of a release in a backup are gone. */
+  has(app: string, versions: SecretVersions): boolean;
   /** On the master: those of `names` that are not set, as of now. */
   missing(app: string, names: readonly string[]): Promise<string[]>;
   /**

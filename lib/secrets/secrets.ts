@@ -95,6 +95,11 @@ export class Secrets implements Part, AppSecrets {
     return Object.fromEntries(rows.map(({ name, version }) => [name, version]));
   }
 
+  /** See {@linkcode AppSecrets.has}. */
+  has(app: string, versions: SecretVersions): boolean {
+    return this.#table.copy.has(app, versions);
+  }
+
   /** See {@linkcode AppSecrets.missing}. */
   async missing(app: string, names: readonly string[]): Promise<string[]> {
     await this.#table.read();
@@ -220,7 +225,8 @@ export class Secrets implements Part, AppSecrets {
   #list(table: SecretsTable, only: string | undefined): SecretView[] {
     return table.latest(only).map(({ app, name, version, setAt, isExposed = false }) => {
       const { live, rolling } = this.users?.inUse(app) ?? {};
-      const liveVersion = versionIn(live, name) ?? null;
+      const pinned = versionIn(live, name) ?? 0;
+      const liveVersion = table.has(app, { [name]: pinned }) ? pinned : null;
       const isRolling = liveVersion !== version && versionIn(rolling, name) === version;
       return { app, name, version, setAt, liveVersion, isRolling, isExposed };
     }).sort((a, b) => `${a.app} ${a.name}` < `${b.app} ${b.name}` ? -1 : 1);

@@ -9,6 +9,7 @@ import {
   type SnapshotSection,
   type TableKind,
 } from "../state/store/mod.ts";
+import type { SecretVersions } from "./app_secrets.ts";
 import { RETIRED_KEYS, SECRETS, SECRETS_BYTES } from "./limits.ts";
 
 /** Identifies one version of a secret. */
@@ -109,6 +110,12 @@ export class SecretsTable implements ReplicatedTable {
   /** The latest version of each secret, of one application or of all. */
   latest(app?: string): SecretRow[] {
     return latestOf([...this.rows.values()].filter((row) => app === undefined || row.app === app));
+  }
+
+  /** Whether all of these versions exist. */
+  has(app: string, versions: SecretVersions): boolean {
+    return Object.entries(versions)
+      .every(([name, version]) => this.rows.has(idOf({ app, name, version })));
   }
 
   /** `{secrets: {APP: [NAME…]}}`, or `{}` if there are none. */

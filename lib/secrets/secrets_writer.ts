@@ -49,9 +49,10 @@ export class SecretsWriter {
   set(app: string, values: SecretValues): Promise<SecretsSet> {
     return this.#inTurn(async () => {
       const table = await this.#readWithKey();
-      const { live, rolling } = this.#inUse(app) ?? {};
+      const { live: pinned = {}, rolling } = this.#inUse(app) ?? {};
       // After a restore, the live release names versions that this table never had.
-      const version = Math.max(table.revision, ...Object.values(live ?? {})) + 1;
+      const version = Math.max(table.revision, ...Object.values(pinned)) + 1;
+      const live = table.has(app, pinned) ? pinned : undefined;
       const latest = new Map(table.latest(app).map((row) => [row.name, row]));
       const changes = Object.entries(values).filter(([name, value]) => {
         const row = latest.get(name);

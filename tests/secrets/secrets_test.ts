@@ -259,3 +259,16 @@ Deno.test("a CA rotation replaces the key, whenever the master crashes", async (
     assertEquals((await world.list()).map(({ isExposed }) => isExposed), [false, isStolen]);
   }
 });
+
+Deno.test("after a restore, a secret is set without rolling the release that was live", async () => {
+  const world = await SecretsWorld.of(1);
+  world.inUse = { live: { A: 7 } };
+  assertEquals(await world.set({ A: "again" }), {
+    versions: { A: 8 },
+    changed: ["A"],
+    rolling: [],
+  });
+  assertEquals((await world.list()).map(({ liveVersion }) => liveVersion), [null]);
+  const { secrets } = world.master;
+  assertEquals([secrets.has("shop", { A: 7 }), secrets.has("shop", { A: 8 })], [false, true]);
+});

@@ -232,6 +232,8 @@ export class Driver {
     const { secrets, node: { ports: { clock, ids } } } = this.#ground;
     const { name, live, failedSecrets } = record;
     if (secrets === undefined || live === null) return record;
+    // After a restore the files are gone too, and a doomed rollout would hold up the next deploy.
+    if (!secrets.has(name, live.secrets)) return record;
     const latest = secrets.latest(name, Object.keys(live.secrets));
     const isNew = ([secret, version]: [string, number]) =>
       version !== live.secrets[secret] && version !== failedSecrets[secret];
