@@ -91,6 +91,7 @@ export type {
   ProgramOptions,
   ProgramView,
   ServedProgram,
+  TrafficView,
   WorkerProtocol,
   WorkerState,
   WorkerView,

@@ -46,6 +46,14 @@ export class LatencyHistogram {
     }
   }
 
+  /** The counts that were added since `before`, an earlier state of this histogram. */
+  since(before?: LatencyHistogram): LatencyHistogram {
+    const known = new Map(before?.toJSON());
+    const left = new LatencyHistogram();
+    left.merge(this.toJSON().map(([bucket, count]) => [bucket, count - (known.get(bucket) ?? 0)]));
+    return left;
+  }
+
   /** The bucket midpoint of the quantile `share`, in (0, 1]; `undefined` if empty. */
   quantile(share: number): Millis | undefined {
     const total = this.#counts.reduce((sum, count) => sum + count, 0);

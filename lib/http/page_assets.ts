@@ -30,6 +30,7 @@ import schedules from "./page/views/schedules.js" with { type: "text" };
 import security from "./page/views/security.js" with { type: "text" };
 import service from "./page/views/service.js" with { type: "text" };
 import services from "./page/views/services.js" with { type: "text" };
+import webTraffic from "./page/views/web_traffic.js" with { type: "text" };
 import topics from "./page/views/topics.js" with { type: "text" };
 import transaction from "./page/views/transaction.js" with { type: "text" };
 import transactions from "./page/views/transactions.js" with { type: "text" };
@@ -72,6 +73,7 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "views/security.js": security,
   "views/service.js": service,
   "views/services.js": services,
+  "views/web_traffic.js": webTraffic,
   "views/topics.js": topics,
   "views/transaction.js": transaction,
   "views/transactions.js": transactions,

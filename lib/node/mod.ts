@@ -56,6 +56,6 @@ export type { BackedUpState, RestoredNode } from "../bootstrap/mod.ts";
 export type { MemberState, ProfileName } from "../membership/swim/mod.ts";
 export type { FoundedSecurity, SecuredPorts } from "../security/mod.ts";
 export type { HttpOptions, ProgramOptions, ServedProgram, WorkerProtocol } from "../workers/mod.ts";
-export type { ProgramView, WorkerState, WorkerView } from "../wire/mod.ts";
+export type { ProgramView, TrafficView, WorkerState, WorkerView } from "../wire/mod.ts";
 export { identityIn } from "../bootstrap/mod.ts";
 export type { ParticipantHooks, TransactionalOptions } from "../rpc/mod.ts";

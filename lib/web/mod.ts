@@ -9,7 +9,8 @@
  * | owns                                          | file               |
  * |-----------------------------------------------|--------------------|
  * | the options, and what the node uses           | `types.ts`         |
- * | routes, totals, restarts and draining         | `proxy_handle.ts`  |
+ * | routes, restarts and draining                 | `proxy_handle.ts`  |
+ * | each program's statistics                     | `traffic_totals.ts` |
  * | one run of the process, and its watchdog      | `proxy_process.ts` |
  * | the command that starts it; its entry point   | `proxy_entry.ts`   |
  * | the messages between the two                  | `messages.ts`      |

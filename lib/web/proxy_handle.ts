@@ -1,29 +1,13 @@
-import { ClusterError, Ending, LatencyHistogram, messageOf, type Timer } from "../core/mod.ts";
+import { ClusterError, Ending, messageOf, type Timer } from "../core/mod.ts";
 import { PROXY_RETRY_MS } from "./limits.ts";
 import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "./messages.ts";
 import { ProxyProcess } from "./proxy_process.ts";
-import type {
-  HttpOptions,
-  HttpStatistics,
-  ProxyContext,
-  Route,
-  RouteContext,
-  WebProxy,
-} from "./types.ts";
-
-const CLASSES = ["1xx", "2xx", "3xx", "4xx", "5xx"] as const;
+import { Totals } from "./traffic_totals.ts";
+import type { HttpOptions, ProxyContext, Route, RouteContext, WebProxy } from "./types.ts";
 
 /** Creates a node's proxy. Its process starts with the first route. */
 export function createProxy(context: ProxyContext): WebProxy {
   return new ProxyHandle(context);
-}
-
-/** A program's running totals. */
-class Totals implements HttpStatistics {
-  requests = 0;
-  inFlight = 0;
-  readonly statuses = { "1xx": 0, "2xx": 0, "3xx": 0, "4xx": 0, "5xx": 0 };
-  readonly latency = new LatencyHistogram();
 }
 
 interface OpenRoute {
@@ -35,6 +19,7 @@ interface OpenRoute {
 }
 
 class ProxyHandle implements WebProxy {
+  restarts = 0;
   readonly #context: ProxyContext;
   /** Oldest first, which is the order in which they are restored. */
   readonly #routes = new Map<number, OpenRoute>();
@@ -72,7 +57,7 @@ class ProxyHandle implements WebProxy {
       active: [],
       standby: [],
     };
-    const totals = this.#totalsOf(program) ?? new Totals();
+    const totals = this.#totalsOf(program) ?? new Totals(this.#context.clock);
     const route: OpenRoute = { state, context, totals, stage: "opening" };
     this.#routes.set(id, route);
     const { error, host, port } = await process.ask({ type: "open", state });
@@ -171,6 +156,7 @@ class ProxyHandle implements WebProxy {
     const routes = [...this.#routes.values()];
     for (const { totals } of routes) totals.inFlight = 0;
     if (!routes.some(({ stage }) => stage === "open")) return;
+    this.restarts++;
     this.#context.warn(`${why}; restarting it`);
     this.#restart = this.#context.clock.setTimer(hadStarted ? 0 : PROXY_RETRY_MS, () => {
       try {
@@ -182,17 +168,7 @@ class ProxyHandle implements WebProxy {
   }
 
   #record({ traffic, log }: Report): void {
-    for (const { program, statuses, inFlight, latency, latencySumMs } of traffic) {
-      const totals = this.#totalsOf(program);
-      if (totals === undefined) continue;
-      for (const [index, name] of CLASSES.entries()) {
-        totals.statuses[name] += statuses[index] ?? 0;
-        totals.requests += statuses[index] ?? 0;
-      }
-      totals.inFlight = inFlight;
-      totals.latency.merge(latency);
-      totals.latency.sumMs += latencySumMs;
-    }
+    for (const each of traffic) this.#totalsOf(each.program)?.add(each);
     for (const [route, line] of log) this.#routes.get(route)?.context.log?.(line);
   }
 

@@ -38,6 +38,16 @@ export interface HttpStatistics {
   readonly inFlight: number;
   /** The time from a request's headers to its response's headers. */
   readonly latency: LatencyHistogram;
+  /** The traffic of the last ten seconds. */
+  recent(): RecentTraffic;
+}
+
+/** A program's requests in the last ten seconds. */
+export interface RecentTraffic {
+  /** Their rate, by status class. */
+  readonly perSecond: Readonly<Record<StatusClass, number>>;
+  /** Their latency. */
+  readonly latency: LatencyHistogram;
 }
 
 /** The first digit of a status code. */
@@ -103,6 +113,8 @@ export interface Route {
 export interface WebProxy {
   /** The id of the proxy process, while it runs. */
   readonly pid: number | undefined;
+  /** How often the process has ended unexpectedly. */
+  readonly restarts: number;
   /**
    * Binds or shares a port. Until the route has workers, requests wait briefly and then get 503.
    *

@@ -39,6 +39,30 @@ export interface WorkerView {
   readonly cpuMs: Millis | null;
 }
 
+/** A web program's requests on one member. */
+export interface TrafficView {
+  /** The member's proxy process, and how often it has ended unexpectedly. */
+  readonly proxy: {
+    readonly state: "running" | "down";
+    readonly pid: number | null;
+    readonly restarts: number;
+  };
+  /** Requests that have finished since the port was opened. */
+  readonly requests: number;
+  /** Those requests by status class, from `1xx` to `5xx`. */
+  readonly statuses: Readonly<Record<string, number>>;
+  /** Requests that are waiting or being served, including open WebSockets. */
+  readonly inFlight: number;
+  /** Requests per second, in the last ten seconds. */
+  readonly requestsPerSecond: number;
+  /** Responses with a 5xx status per second, likewise. */
+  readonly errorsPerSecond: number;
+  /** The median time to the response's headers, likewise; `null` without requests. */
+  readonly p50Ms: Millis | null;
+  /** That time, p99. */
+  readonly p99Ms: Millis | null;
+}
+
 /** One program, as `ps` shows it. */
 export interface ProgramView {
   /** The program's name: `APP/NAME` if it belongs to a deployed application. */
@@ -60,8 +84,8 @@ export interface ProgramView {
   readonly description: string | null;
   /** Its group, if it has one. */
   readonly group: string | null;
-  /** Where its proxy listens, while a web program's port is open. */
-  readonly http?: { readonly host: string; readonly port: number };
+  /** Where its proxy listens, while a web program's port is open. Only `ps` adds `traffic`. */
+  readonly http?: { readonly host: string; readonly port: number; readonly traffic?: TrafficView };
   /** Calls that wait for a worker. */
   readonly waiting: number;
   /** Its workers, by their numbers. */

@@ -34,6 +34,22 @@ groups:
         annotations:
           summary: "Program {{ $labels.program }} is crash-looping on {{ $labels.instance }}"
           description: "`muster logs {{ $labels.program }}` shows its last output"
+      - alert: MusterWebErrors
+        expr: "sum by (job, program) (rate(muster_http_requests_total{status=\"5xx\"}[2m])) > 0.05 * sum by (job, program) (rate(muster_http_requests_total[2m]))"
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Over 5% of the requests to {{ $labels.program }} fail with a 5xx status"
+          description: "See `muster ps` and `muster logs {{ $labels.program }}`"
+      - alert: MusterProxyFailing
+        expr: "increase(muster_http_proxy_restarts_total[5m]) > 3"
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The HTTP proxy of {{ $labels.instance }} keeps exiting"
+          description: "That node's log says why"
       - alert: MusterCertificateEnds
         expr: "muster_certificate_expiry_timestamp_seconds - time() < 604800"
         for: 1h

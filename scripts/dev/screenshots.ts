@@ -19,6 +19,12 @@ const VARIANTS = [["light", "light", 1_280], ["dark", "dark", 1_280], [
 async function populate(ada: Node, grace: Node): Promise<string[]> {
   await grace.serve("thumbnail", { command: ["cat"], protocol: "plain", workers: 2 });
   await grace.serve("invoice", { command: ["python3", "-c", "import os; os.environ['TAX_RATE']"] });
+  const server = 'Deno.serve({ hostname: "127.0.0.1", port: Number(Deno.env.get("PORT")) }, ' +
+    '({ url }) => new Response("", { status: Number(url.slice(-3)) }))';
+  const command = [Deno.execPath(), "eval", server];
+  const shop = await grace.serve("shop", { command, http: { port: 0 }, workers: 2 });
+  const visit = (status: number) =>
+    fetch(`http://127.0.0.1:${shop.status().http?.port}/${status}`).then((page) => page.text());
   grace.handle("checkout", async () => {
     await new Promise((resolve) => setTimeout(resolve, 5 + Math.random() * 20));
     if (Math.random() < 0.03) throw new Error("The card was declined");
@@ -50,12 +56,14 @@ async function populate(ada: Node, grace: Node): Promise<string[]> {
     void Promise.allSettled([
       ...Array.from({ length: calls }, () => ada.call("checkout")),
       ada.call("thumbnail", 1),
+      ...[200, 200, 200, calls > 11 ? 500 : 404].map(visit),
       ada.publish("orders.paid", { items: Math.floor(calls), currency: "EUR" }),
       calls > 9 && mail.put({ to: "ada@example.com", template: "receipt" }),
     ]);
   }, 250);
   return [
     ...["now", "members", "members/grace", "services", "services/checkout", "services/invoice"],
+    "services/shop",
     ...["queues", "queues/mail/dead", `queues/mail/jobs/${job.id}`, "schedules", "transactions"],
     ...[
       `transactions/${transaction.value}`,

@@ -158,6 +158,38 @@ Deno.test({
   },
 });
 
+Deno.test({
+  name: "web alerts fire for a program with many 5xx, and for a proxy that keeps exiting",
+  ignore: !hasPromtool,
+  fn: async () => {
+    const requests = (program: string, status: string, step: number) => ({
+      series: `muster_http_requests_total{job="m",program="${program}",status="${status}"}`,
+      values: `0+${step}x50`,
+    });
+    await check(["test", "rules"], {
+      rule_files: [alertsPath()],
+      evaluation_interval: "10s",
+      tests: [{
+        interval: "10s",
+        input_series: [
+          ...[requests("bad", "2xx", 90), requests("bad", "5xx", 10)],
+          ...[requests("good", "2xx", 99), requests("good", "5xx", 1), requests("idle", "5xx", 0)],
+          { series: 'muster_http_proxy_restarts_total{instance="a"}', values: "0+1x50" },
+          { series: 'muster_http_proxy_restarts_total{instance="b"}', values: "0+0x30 1+0x19" },
+        ],
+        promql_expr_test: [{
+          expr: 'count by (alertname, program, instance) (ALERTS{alertstate="firing"})',
+          eval_time: "450s",
+          exp_samples: [
+            { labels: '{alertname="MusterWebErrors",program="bad"}', value: 1 },
+            { labels: '{alertname="MusterProxyFailing",instance="a"}', value: 1 },
+          ],
+        }],
+      }],
+    });
+  },
+});
+
 function alertsPath(): string {
   return new URL("scripts/deploy/alerts.yml", TOP).pathname;
 }

@@ -32,6 +32,9 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     founder.handle("greet", () => "hello");
     await founder.call("greet");
     await founder.serve("idle", { command: [Deno.execPath(), "--version"] });
+    const server =
+      'Deno.listen({ hostname: "127.0.0.1", port: +Deno.env.get("PORT") }); setInterval(() => {}, 1e6)';
+    await founder.serve("web", { command: [Deno.execPath(), "eval", server], http: { port: 0 } });
     await founder.kv.put("color", "blue");
     await founder.queue("mail").create({ to: "send" });
     await founder.schedule("digest").set({ queue: "mail", cron: "@yearly" });

@@ -1,6 +1,7 @@
 import { CALL_TIMEOUT_MS, type Millis, sleep } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
 import { onScreen } from "../output/on_screen.ts";
+import { trafficLines } from "../output/traffic_table.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
 import { PS_WATCH_MS } from "../limits.ts";
@@ -43,7 +44,9 @@ export const psCommand: Command = {
     "BUSY is a worker's calls in flight and its concurrency limit. WAITING is the program's " +
     "queued calls. A worker in the state waiting has exited and restarts after a backoff. " +
     "MEMORY and CPU include child processes, and need --allow-run=ps on the node. With --json " +
-    "--watch, each refresh is one line.",
+    "--watch, each refresh is one line.\n\n" +
+    "Web programs get a second table. Its counts start when the port opens, and continue across " +
+    "reloads; REQ/S, P50 and P99 cover the last ten seconds.",
   examples: [
     ["muster ps", "the whole cluster"],
     ["muster ps --watch", "refresh every second"],
@@ -129,6 +132,7 @@ export function programsTable({ programs, silent }: ClusterPrograms, paint: Pain
         ? []
         : paint("bad", sanitize(`${program} on ${member.name} is ${reason}`))
     ),
+    ...trafficLines(programs, paint),
     ...silentLines(silent, paint),
   ].join("\n");
 }
@@ -151,9 +155,12 @@ function rowsOf(view: MemberProgram, paint: Paint, hasVersions: boolean): string
     state(isLooping && worker.state === "waiting" ? view.state : worker.state),
     worker.pid === null ? NOTHING : String(Number(worker.pid)),
     formatAge(worker.sinceMs),
-    `${Number(worker.busy)}/${Number(worker.concurrency)}`,
-    at === 0 ? queue : "",
-    String(Number(worker.calls)),
+    // A web program takes no calls; its requests have a table of their own.
+    ...view.http !== undefined ? [NOTHING, NOTHING, NOTHING] : [
+      `${Number(worker.busy)}/${Number(worker.concurrency)}`,
+      at === 0 ? queue : "",
+      String(Number(worker.calls)),
+    ],
     String(Number(worker.restarts)),
     worker.memoryBytes === null ? NOTHING : `${(worker.memoryBytes / MIB).toFixed(1)}M`,
     worker.cpuMs === null ? NOTHING : formatCpu(worker.cpuMs),

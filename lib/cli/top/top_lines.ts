@@ -16,6 +16,7 @@ import {
 import { historyText } from "../output/why_text.ts";
 import { queueLines } from "./queue_lines.ts";
 import { chosenPlace, ORDERS, shownMembers, type TopState } from "./top_model.ts";
+import { webLines } from "./web_lines.ts";
 
 const HEADER = [
   ...["NAME", "STATE", "ROLE", "RTT", "CALLS/S", "FAILED/S", "P99", "BUSY", "LAG", "MEMORY"],
@@ -42,6 +43,7 @@ const KEYS = [
   ["s", "sort by the next column"],
   ["/", "filter by name, tag, service, …"],
   ["u", "list all queues"],
+  ["w", "list all web programs"],
   ["p", "pause or resume"],
   ["Esc", "go back, or clear the filter"],
   ["q, Ctrl-C", "end"],
@@ -87,16 +89,21 @@ function linesAbove({ view }: TopState, rows: number, paint: Paint): string[] {
   return rows >= ROOMY_ROWS ? [...head, ""] : head.slice(0, Math.max(0, rows - FEWEST_ROWS));
 }
 
-/** Renders all members and queues as text to print once. */
+/** Renders all members, web programs and queues as text to print once. */
 export function plainTopLines(view: NumbersView, paint: Paint): string[] {
   const members = shownMembers({ view, filter: "", order: 0 });
-  const queues = queueLines(view, paint);
   return [
     ...headLines(view, paint),
     "",
     ...tableLines(members, paint),
-    ...queues.length === 0 ? [] : ["", ...queues],
+    ...spaced(webLines(view, paint)),
+    ...spaced(queueLines(view, paint)),
   ];
+}
+
+/** Puts a blank line before a table, if there is one. */
+function spaced(lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : ["", ...lines];
 }
 
 /** The cluster's health and totals. */
@@ -137,10 +144,10 @@ function memberLines(state: TopState, room: number, isRoomy: boolean, paint: Pai
   const gap = isRoomy ? 1 : 0;
   const [fewest, most] = EVENTS_SHOWN;
   const spare = room - 1 - members.length - gap;
-  // Queues get the rows that the members and the fewest events leave.
-  const queues = queueLines(state.view, paint, spare - fewest - 1);
-  if (queues.length > 0) queues.unshift("");
-  const free = spare - queues.length;
+  // Web programs, then queues, get the rows that the members and the fewest events leave.
+  const web = spaced(webLines(state.view, paint, spare - fewest - 1));
+  const loads = [...web, ...spaced(queueLines(state.view, paint, spare - web.length - fewest - 1))];
+  const free = spare - loads.length;
   const wanted = isRoomy ? Math.min(most, Math.max(fewest, free)) : Math.max(0, free);
   const events = state.events.slice(-wanted || Infinity).map(({ at, text, tone }) =>
     `${paint("gone", timeOf(at))} ${paint(tone, text)}`
@@ -152,10 +159,10 @@ function memberLines(state: TopState, room: number, isRoomy: boolean, paint: Pai
   const table = tableLines(members.slice(first, first + rows), paint, place - first);
   const nobody = members.length === 0 && state.view !== undefined ? ["  no such member"] : [];
   const space = Array.from(
-    { length: room - table.length - nobody.length - queues.length - below.length },
+    { length: room - table.length - nobody.length - loads.length - below.length },
     () => "",
   );
-  return [...table, ...nobody, ...queues, ...isRoomy ? space : [], ...below];
+  return [...table, ...nobody, ...loads, ...isRoomy ? space : [], ...below];
 }
 
 function tableLines(
@@ -202,6 +209,7 @@ function pageLines({ page, why, view }: TopState, paint: Paint): readonly string
   if (page === "queues") {
     return view?.queues?.length ? queueLines(view, paint) : ["no queues reported"];
   }
+  if (page === "web") return view?.web?.length ? webLines(view, paint) : ["no web programs"];
   if (page === "help") {
     const { columns = Infinity } = paint;
     const keys = formatTable(KEYS, [], { columns, wrap: 1 }).split("\n");

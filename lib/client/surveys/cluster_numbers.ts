@@ -10,6 +10,7 @@ import { askEach, type SurveyAccess } from "./asked_members.ts";
 import { type ClusterHealth, clusterHealth, timeOfView } from "./cluster_health.ts";
 import { ROUND_TRIP_MEMBERS } from "./limits.ts";
 import { type QueueNumbers, queueNumbers } from "./queue_numbers.ts";
+import { type WebNumbers, webNumbers } from "./web_numbers.ts";
 
 /**
  * Statistics of one member, or totals. Rates cover the time since the previous poll, or the last
@@ -86,6 +87,8 @@ export interface NumbersView {
   readonly members: readonly NumberedMember[];
   /** The fullest first; absent if the master reports none. */
   readonly queues?: readonly QueueNumbers[];
+  /** Web programs, the busiest first; absent if there are none. */
+  readonly web?: readonly WebNumbers[];
   /** Subscribers that have lost events, the worst first; absent if there are none. */
   readonly losses?: readonly { member: string; subscriber: string; lost: number }[];
 }
@@ -132,6 +135,10 @@ export class ClusterNumbers {
     const queues = view.master === null
       ? []
       : queueNumbers(readings.get(view.master)?.metrics, before.get(view.master)?.metrics);
+    const web = webNumbers([...readings].map(([id, reading]) => {
+      const last = before.get(id);
+      return [reading.metrics, reading.follows(last) ? last.metrics : undefined];
+    }));
     const losses = answers.flatMap(({ member, answer }) =>
       answer.of("muster_subscriber_lost_events").map(({ labels, value }) => ({
         member: member.name,
@@ -148,6 +155,7 @@ export class ClusterNumbers {
       totals: totalsOf(members, readings, before),
       members,
       ...queues.length > 0 && { queues },
+      ...web.length > 0 && { web },
       ...losses.length > 0 && { losses },
     };
   }
@@ -180,13 +188,13 @@ class Reading {
 
   /** Call latency since `before`, or since startup. */
   callsSince(before: Reading | undefined): LatencyHistogram {
-    return difference(this.calls, this.#follows(before) ? before.calls : undefined);
+    return this.calls.since(this.follows(before) ? before.calls : undefined);
   }
 
   /** The statistics since `before`, or the member's own recent rates without it. */
   since(before: Reading | undefined): Omit<MemberNumbers, "lag"> {
     const { uptimeMs, version } = this.metrics;
-    const last = this.#follows(before) ? before : undefined;
+    const last = this.follows(before) ? before : undefined;
     const elapsedMs = uptimeMs - (last?.metrics.uptimeMs ?? 0);
     const isFailed = ({ outcome }: MetricSample["labels"]) => outcome !== "ok";
     const rate = (name: string, lately: string, isMeant?: typeof isFailed) =>
@@ -194,7 +202,7 @@ class Reading {
         ? this.sum(lately, isMeant)
         : Math.max(0, this.sum(name, isMeant) - last.sum(name, isMeant)) * 1_000 / elapsedMs;
     const calls = this.callsSince(before);
-    const commits = difference(this.commits, last?.commits);
+    const commits = this.commits.since(last?.commits);
     const isMaster = this.first("muster_is_master") === 1;
     const [cpu, cpuBefore] = [this, last].map((each) => each?.first("process_cpu_seconds_total"));
     const lag = this.first("muster_loop_lag_seconds");
@@ -228,7 +236,7 @@ class Reading {
   }
 
   /** Whether `before` is an earlier reading of the same process, judging by uptime. */
-  #follows(before: Reading | undefined): before is Reading {
+  follows(before: Reading | undefined): before is Reading {
     return before !== undefined && before.metrics.uptimeMs < this.metrics.uptimeMs;
   }
 
@@ -245,13 +253,6 @@ class Reading {
     return this.of(name).filter(({ labels }) => isMeant(labels))
       .reduce((sum, { value }) => typeof value === "number" ? sum + value : sum, 0);
   }
-}
-
-function difference(now: LatencyHistogram, before?: LatencyHistogram): LatencyHistogram {
-  const known = new Map(before?.toJSON());
-  const left = new LatencyHistogram();
-  left.merge(now.toJSON().map(([bucket, count]) => [bucket, count - (known.get(bucket) ?? 0)]));
-  return left;
 }
 
 function totalsOf(

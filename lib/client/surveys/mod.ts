@@ -14,6 +14,7 @@
  * | locks and leases              | `cluster_locks.ts`                       |
  * | the programs that members run | `cluster_programs.ts`                    |
  * | member and queue statistics   | `cluster_numbers.ts`, `queue_numbers.ts` |
+ * | the traffic of web programs   | `web_numbers.ts`                         |
  * | limits                        | `limits.ts`                              |
  *
  * @module
@@ -27,3 +28,4 @@ export * from "./cluster_status.ts";
 export * from "./members_document.ts";
 export * from "./service_document.ts";
 export type { QueueNumbers } from "./queue_numbers.ts";
+export type { WebNumbers } from "./web_numbers.ts";

@@ -12,7 +12,7 @@ const PREVIEW_CHARACTERS = 300;
 const TONES = Object.entries({
   good: ["alive", "active", "running", "ready", "done", "committed", "finished", "live"],
   doubtful: ["suspect", "paused", "delayed", "waiting", "starting", "aborting", "prepared"],
-  bad: ["dead", "crash-looping", "failed", "blocked", "in-doubt", "hazard", "disconnected"],
+  bad: ["dead", "crash-looping", "failed", "blocked", "in-doubt", "hazard", "disconnected", "down"],
   accent: ["master", "committing", "action"],
 });
 

@@ -261,6 +261,46 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["program"],
   },
   {
+    name: "muster_http_requests_total",
+    type: "counter",
+    help: "Finished requests of a web program, by status class, such as `5xx`",
+    labels: ["program", "status"],
+  },
+  {
+    name: "muster_http_requests_per_second",
+    type: "gauge",
+    help: "Requests of a web program per second, averaged over ten seconds",
+    labels: ["program", "status"],
+  },
+  {
+    name: "muster_http_request_seconds",
+    type: "histogram",
+    help: "Request latency of a web program, from the request's headers to the response's",
+    labels: ["program"],
+  },
+  {
+    name: "muster_http_requests_in_flight",
+    type: "gauge",
+    help: "Requests that are waiting or being served, including open WebSockets",
+    labels: ["program"],
+  },
+  {
+    name: "muster_http_port",
+    type: "gauge",
+    help: "The port that a web program is served on, while it is open",
+    labels: ["program"],
+  },
+  {
+    name: "muster_http_proxy_up",
+    type: "gauge",
+    help: "Whether the proxy process is running; only on a node that serves a web program",
+  },
+  {
+    name: "muster_http_proxy_restarts_total",
+    type: "counter",
+    help: "Unexpected exits of the proxy process",
+  },
+  {
     name: "muster_links",
     type: "gauge",
     help: "Open connections: `control` and `data` to members, `client` to clients",

@@ -12,6 +12,7 @@
  * | calls that a worker makes           | `worker_calls.ts`                            |
  * | `allow` and `envFile`               | `worker_identity.ts`, `env_files.ts`         |
  * | secrets of deployed programs        | `program_secrets.ts`                         |
+ * | web traffic in `ps` and the metrics | `web_statistics.ts`                          |
  * | worker logs                         | `worker_logs.ts`                             |
  * | the handle that users hold          | `program_handle.ts`                          |
  * | a web program's ports and route     | `web_workers.ts`, `web_host.ts`              |

@@ -21,6 +21,7 @@ import { doneEvent } from "./program_view.ts";
 import { loadWebPorts, WebHost, type WebPorts } from "./web_host.ts";
 import { withEnvFile, withEnvFileIfReadable } from "./env_files.ts";
 import { fetchSecrets, holdingSecrets } from "./program_secrets.ts";
+import { proxyMetrics, trafficMetrics, trafficView } from "./web_statistics.ts";
 import { WorkerLogs } from "./worker_logs.ts";
 import { MemoryWatch } from "./memory_watch.ts";
 import {
@@ -280,16 +281,22 @@ export class Programs implements OperatedPrograms {
       const others = this.#host.versionsOf(view.program).filter((other) => other !== program)
         .flatMap((other) => other.view(known).workers)
         .map((each) => each.state === "ready" ? { ...each, state: "standby" as const } : each);
-      return { ...view, workers: [...view.workers, ...others] };
+      const [{ route }, { proxy }] = [program, this.#host.web];
+      const http = view.http && route && proxy &&
+        { ...view.http, traffic: trafficView(route, proxy) };
+      return { ...view, ...http && { http }, workers: [...view.workers, ...others] };
     });
   }
 
-  /** Reports which programs are in a crash loop. */
+  /** Reports which programs are in a crash loop, and the traffic of web programs. */
   *metrics(): Iterable<Metric> {
     for (const [program, running] of this.#programs) {
       const isLooping = running.view().state === "crash-looping";
       yield ["muster_program_crash_looping", Number(isLooping), { program }];
+      if (running.route !== undefined) yield* trafficMetrics(program, running.route);
     }
+    const { proxy } = this.#host.web;
+    if (proxy && this.#all().some(({ route }) => route)) yield* proxyMetrics(proxy);
   }
 
   groups(): GroupView[] {

@@ -21,6 +21,10 @@ function ofQueue(series: string): string {
   return `max by (job, queue) (max_over_time(${series}[1m]))`;
 }
 
+function webRate(selector: string): string {
+  return `sum by (job, program) (rate(${metric("muster_http_requests_total", selector)}[2m]))`;
+}
+
 /** The rules, for clusters that Prometheus scrapes as one job each. */
 export const ALERT_RULES: readonly AlertRule[] = [
   {
@@ -55,6 +59,22 @@ export const ALERT_RULES: readonly AlertRule[] = [
     severity: "warning",
     summary: "Program {{ $labels.program }} is crash-looping on {{ $labels.instance }}",
     advice: "`muster logs {{ $labels.program }}` shows its last output",
+  },
+  {
+    name: "MusterWebErrors",
+    expr: `${webRate('{status="5xx"}')} > 0.05 * ${webRate("")}`,
+    lasts: "5m",
+    severity: "warning",
+    summary: "Over 5% of the requests to {{ $labels.program }} fail with a 5xx status",
+    advice: "See `muster ps` and `muster logs {{ $labels.program }}`",
+  },
+  {
+    name: "MusterProxyFailing",
+    expr: `increase(${metric("muster_http_proxy_restarts_total")}[5m]) > 3`,
+    lasts: "1m",
+    severity: "warning",
+    summary: "The HTTP proxy of {{ $labels.instance }} keeps exiting",
+    advice: "That node's log says why",
   },
   {
     name: "MusterCertificateEnds",

@@ -111,6 +111,25 @@ export const PANELS: readonly Panel[] = [
     queries: [[quantile(0.99, "muster_call_seconds", ", service"), "{{service}}"]],
   },
   {
+    title: "Web requests by status",
+    of: "muster_http_requests_total",
+    type: "timeseries",
+    width: 12,
+    unit: "reqps",
+    queries: [[
+      `sum by (program, status) (${rate("muster_http_requests_total")}) > 0`,
+      "{{program}} {{status}}",
+    ]],
+  },
+  {
+    title: "Web request latency, p99",
+    of: "muster_http_request_seconds",
+    type: "timeseries",
+    width: 12,
+    unit: "s",
+    queries: [[quantile(0.99, "muster_http_request_seconds", ", program"), "{{program}}"]],
+  },
+  {
     title: "Queue depth",
     of: "muster_queue_jobs",
     type: "timeseries",

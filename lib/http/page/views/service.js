@@ -15,6 +15,7 @@ import {
 import { bytes, cli, duration, latency, number, plural, timestamp } from "../format.js";
 import { h, useState } from "../libraries.js";
 import { may } from "../store.js";
+import { webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { AskedMember, ClusterPrograms, MemberProgram } from "../../../client/surveys/mod.ts" */
@@ -37,6 +38,8 @@ export function Service({ name }) {
   );
   const programs = [...Map.groupBy(running, ({ program }) => program)];
   const isOnlyProgram = running.length > 0 && service.error?.status === 404;
+  // A web program takes no calls.
+  const isOnlyWeb = isOnlyProgram && running.some(({ http }) => http);
   return view(
     {
       title: name,
@@ -45,12 +48,13 @@ export function Service({ name }) {
     },
     service.data?.description && h("p", null, service.data.description),
     !isOnlyProgram && card("Traffic", cli("services", name), loaded(service, trafficTable)),
+    webCard(running),
     programs.map(([program, instances]) => [
       card("Workers", may("operate") && programActions(program, instances), workerTable(instances)),
       h(Logs, { program }),
     ]),
-    h(RecentErrors, { name }),
-    box(
+    !isOnlyWeb && h(RecentErrors, { name }),
+    !isOnlyWeb && box(
       "columns",
       may("call", name) && h(CallForm, { name }),
       h(Routes, { name }),
@@ -80,8 +84,8 @@ function trafficTable(service) {
 
 /** @param {MemberProgram[]} instances */
 function workerTable(instances) {
-  const rows = instances.flatMap(({ program, member, workers }) =>
-    workers.map((worker) => ({ ...worker, program, member }))
+  const rows = instances.flatMap(({ program, member, workers, http }) =>
+    workers.map((worker) => ({ ...worker, program, member, calls: http ? null : worker.calls }))
   );
   return table(rows, [
     ["Worker", ({ program, worker }) => `${program}#${worker}`],

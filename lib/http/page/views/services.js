@@ -2,6 +2,7 @@ import { url, useQuery } from "../api.js";
 import { badge, card, hint, link, loaded, memberLink, search, table, view } from "../components.js";
 import { cli, latency, number } from "../format.js";
 import { h, useState } from "../libraries.js";
+import { webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { ClusterPrograms, ClusterService } from "../../../client/surveys/mod.ts" */
@@ -42,6 +43,7 @@ export function Services() {
           ({ service }) => service,
         )),
     ),
+    webCard(supervised.data?.programs.filter(({ program }) => program.includes(filter)) ?? []),
     card(
       "Programs",
       cli("ps"),
