@@ -14,7 +14,7 @@ export * from "./masker.ts";
  * | synchronous event emitter                   | `signal.ts`                       |
  * | a body encoded once for many receivers      | `encoded_json.ts`                 |
  * | listings that may exceed a frame            | `listing.ts`                      |
- * | hiding passwords and tokens in messages     | `secrets.ts`                      |
+ * | hiding secrets in messages and output       | `secrets.ts`, `masker.ts`         |
  * | seeded randomness                           | `random.ts`                       |
  * | error codes, invariants, unknown outcomes   | `errors.ts`, `doubt.ts`           |
  * | ids and addresses                           | `ids.ts`, `address.ts`            |

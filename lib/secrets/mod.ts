@@ -4,7 +4,7 @@
  *     admin ─ set ─► any voter ─► the master encrypts ─► the table: ciphertext, on every replica
  *     member ─ values ─► a holder of the key ─ `SecretUsers.mayHave`? ─► decrypts ─► a program
  *
- * The key is a seal key (`security/voter_keys.ts`): members that may vote keep it in their data
+ * The key is a seal key (`VoterKeys` in `security`): members that may vote keep it in their data
  * directories, outside the replicated state. A new key and all rows under it are committed in one
  * command, so a crash at any point leaves a table that a majority can decrypt.
  *
@@ -15,6 +15,7 @@
  * | the master's writes, and key rotation      | `secrets_writer.ts` |
  * | the replicated table                       | `secrets_table.ts`  |
  * | requests, replies and their validation     | `requests.ts`       |
+ * | limits                                     | `limits.ts`         |
  *
  * @module
  */
