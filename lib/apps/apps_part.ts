@@ -4,6 +4,7 @@ import {
   isJsonObject,
   type Json,
   type Metric,
+  type Need,
   NO_NEEDS,
   type NodeId,
   otherMaster,
@@ -143,15 +144,19 @@ export class Apps implements Part {
     return driver;
   }
 
-  #relay(body: Json, { principal, rights, from, deadline, signal }: ServedCall): Promise<Json> {
-    const { id, ports: { clock, ids } } = this.#node;
+  #relay(body: Json, { principal, rights, deadline, signal }: ServedCall): Promise<Json> {
+    const { clock, ids } = this.#node.ports;
     const request = parseAppRequest(body);
     // This member's own retries must not start a second rollout either.
     if (request.op === "deploy" || request.op === "rollback" || request.op === "undeploy") {
       request.requestId ??= ids.next();
     }
-    const seesOutput = rights?.allows({ action: "operate" }) ??
-      (!this.#below.membership.isSecured || (principal === undefined && (from ?? id) === id));
+    // A supervised program calls as its node does, without a token, and is no admin.
+    const may = (need: Need) => !this.#below.membership.isSecured || rights?.allows(need) === true;
+    if (needsOfAppRequest(request).some((need) => need.action === "admin" && !may(need))) {
+      throw new ClusterError("FORBIDDEN", "That requires an admin token");
+    }
+    const seesOutput = may({ action: "operate" });
     const waitMs = request.op === "follow" ? request.waitMs ?? 0 : 0;
     const relayed = { request, principal: principal ?? null, seesOutput, waitMs };
     const timeoutMs = Math.max(1, Math.min(deadline - clock.now(), waitMs + 3 * REQUEST_MS));

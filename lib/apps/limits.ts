@@ -33,7 +33,7 @@ export const TRANSIENT_MS: Millis = 15_000;
 export const HOOK_MS: Millis = 600_000;
 /** From SIGTERM to SIGKILL, for a hook that is stopped. */
 export const HOOK_GRACE_MS: Millis = 5_000;
-/** The limit for a step, in addition to its hook's: 1 GiB takes as long at 5 Mbit/s. */
+/** The limit for a step, in addition to its hook's and trial's: 1 GiB takes as long at 5 Mbit/s. */
 export const STEP_MS: Millis = 1_800_000;
 /** How long a rollout waits for a member that may not vote, which must not block deploys. */
 export const UNTRUSTED_STEP_MS: Millis = 120_000;

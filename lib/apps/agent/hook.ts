@@ -18,6 +18,14 @@ const GUARD = "exec 3<&0 </dev/null; " +
   '(trap "" TERM; read -r _ <&3; kill -s KILL -- "-$$") >/dev/null 2>&1 & exec "$@" 3<&-';
 
 /**
+ * Wraps a command so that what it has written survives a power failure. Otherwise a member could
+ * come back with a release that is marked as installed, but is not.
+ */
+export function durably(command: readonly string[]): string[] {
+  return ["sh", "-c", '"$@" && { sync -f . 2>/dev/null || true; }', "sh", ...command];
+}
+
+/**
  * Runs `install` or `migrate` to its end. An abort or the time limit stops it.
  *
  * @throws {ClusterError} unless it exits with 0; `details.log` has its last lines, secrets masked.

@@ -12,7 +12,7 @@ import {
 import { HOOK_MS, KEPT_INSTALLS, SYNC_RETRY_MS, TRANSIENT_MS } from "../limits.ts";
 import type { ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
-import { runHook } from "./hook.ts";
+import { durably, runHook } from "./hook.ts";
 
 /** What a member keeps on disk about an application. */
 export interface LocalState {
@@ -85,7 +85,13 @@ export class LocalApp {
       return await materialize();
     });
     if (application.install !== undefined) {
-      await this.#hook(application.install, deployment, this.#placed(release), directory, signal);
+      await this.#hook(
+        durably(application.install),
+        deployment,
+        this.#placed(release),
+        directory,
+        signal,
+      );
     }
     state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
     await this.#ground.save();

@@ -37,7 +37,7 @@ export type MemberProgress =
 
 /** Who asked for something. */
 export interface Author {
-  /** The token as `client:TOKEN-ID`; `null` in an open cluster, or for a member's own process. */
+  /** The token as `client:TOKEN-ID`; `null` in an open cluster, or for a changed secret. */
   readonly principal: string | null;
   /** The name that the client gave itself, such as `ada@laptop`. Nothing verifies it. */
   readonly user: string | null;

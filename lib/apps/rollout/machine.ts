@@ -120,7 +120,10 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     const message = "The cluster was restored or recovered during the rollout";
     return fail(rollout, `${message}; whether migrate has run is unknown`);
   }
-  const hookMs = releaseOf(record, rollout.to)?.application.hookTimeoutMs ?? HOOK_MS;
+  const { hookTimeoutMs = HOOK_MS, programs = {} } = releaseOf(record, rollout.to)?.application ??
+    {};
+  const trialMs = Object.values(programs)
+    .reduce((sum, { minHealthyMs }) => sum + Number(minHealthyMs ?? 0), 0);
   let failed: { name: string; message: string; output?: readonly string[] | undefined } | undefined;
   const members = rollout.members.map((member): RolloutMember => {
     const { id, name, state, isTrusted } = member;
@@ -141,7 +144,7 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
         (status.boot ?? migration?.boot) !== migration?.boot;
       if (isLost) return failure(UNKNOWN_MIGRATION);
     } else if (status?.isPresent !== true) return { ...member, state: "away" };
-    const limitMs = isTrusted ? STEP_MS + hookMs : UNTRUSTED_STEP_MS;
+    const limitMs = trialMs + (isTrusted ? STEP_MS + hookTimeoutMs : UNTRUSTED_STEP_MS);
     if (!isAwaited(rollout, member) || observed.waitedMs < limitMs) return member;
     return failure(`it did not finish within ${Math.round(limitMs / 60_000)} minutes`);
   });

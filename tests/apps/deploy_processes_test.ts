@@ -1,0 +1,194 @@
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { startProgram } from "../cli/harness.ts";
+import { DatabaseServer, needing } from "../support/database_server.ts";
+import { ETCD_VERSION, EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
+import { eventually } from "../support/eventually.ts";
+import { freePort } from "../support/free_ports.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { isAlive } from "../support/is_alive.ts";
+import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
+import { HAS_RELEASES, mainOf } from "../support/release.ts";
+
+/** A filter that answers every call with its version and what `install` has written. */
+const ANSWER = 'while read -r _; do echo "\\"$(cat version built | tr -d \'\\n\')\\""; done';
+
+/** Real nodes with data directories in `folder`, and an application to deploy on them. */
+class Hosts implements AsyncDisposable {
+  readonly cluster = new ProcessCluster();
+  readonly nodes = new Map<string, ProcessNode>();
+  readonly #folder: string;
+  readonly #flags: readonly string[];
+  readonly #ports = new Map<string, number>();
+
+  constructor(folder: string, ...flags: string[]) {
+    this.#folder = folder;
+    this.#flags = flags;
+  }
+
+  async start(name: string, cluster = this.cluster, own = ["--deploys"]): Promise<ProcessNode> {
+    const through = this.#ports.size === 0 ? undefined : { address: this.#addresses };
+    if (!this.#ports.has(name)) this.#ports.set(name, freePort());
+    const place = ["--myport", `${this.#ports.get(name)}`, "--data", `${this.#folder}/${name}`];
+    const node = await cluster.start(name, through, ...place, ...own, ...this.#flags);
+    this.nodes.set(name, node);
+    return node;
+  }
+
+  kill(name: string): Promise<void> {
+    return this.cluster.kill(this.nodes.get(name) as ProcessNode);
+  }
+
+  muster(...args: string[]): ReturnType<typeof startProgram>["done"] {
+    return startProgram([...args, "--clusterip", this.#addresses]).done;
+  }
+
+  async deploy(version: string, more: object = {}): ReturnType<Hosts["muster"]> {
+    const directory = `${this.#folder}/shop`;
+    const programs = { answer: { command: ["sh", "-c", ANSWER], protocol: "plain" } };
+    const hooks = {
+      install: "echo + > built",
+      migrate: `echo $MUSTER_RELEASE >> ${this.#folder}/migrations`,
+    };
+    await Deno.mkdir(directory, { recursive: true });
+    await Deno.writeTextFile(`${directory}/version`, version);
+    const file = JSON.stringify({ name: "shop", ...hooks, programs, ...more });
+    await Deno.writeTextFile(`${directory}/services.json`, file);
+    return await this.muster("deploy", directory);
+  }
+
+  /** Waits until each of those members answers from that version. */
+  async serve(version: string, ...names: string[]): Promise<void> {
+    const end = performance.now() + 60_000;
+    for (const name of names) {
+      while (true) {
+        const { out, err } = await this.muster("call", name, "answer", "1");
+        if (out.includes(`${version}+`)) break;
+        assert(performance.now() < end, `${name}: ${out}${err}`);
+      }
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.cluster[Symbol.asyncDispose]();
+  }
+
+  get #addresses(): string {
+    return [...this.#ports.values()].map((port) => `127.0.0.1:${port}`).join();
+  }
+}
+
+function assertDone({ code, out, err }: { code: number; out: string; err: string }): string {
+  assertEquals(code, 0, `${out}\n${err}`);
+  return out;
+}
+
+function textOf(path: string): string {
+  try {
+    return Deno.readTextFileSync(path);
+  } catch {
+    return "";
+  }
+}
+
+Deno.test("real hosts catch up, return after a reboot, and leave no hook behind", () =>
+  inFolder(async (folder) => {
+    await using hosts = new Hosts(folder);
+    const ada = await hosts.start("ada");
+    await Promise.all([hosts.start("bob"), hosts.start("cy")]);
+    await ada.voters(3);
+    assertDone(await hosts.deploy("v1"));
+    await hosts.serve("v1", "ada", "bob", "cy");
+
+    await hosts.kill("cy");
+    assertStringIncludes(assertDone(await hosts.deploy("v2")), "cy was away");
+    const failed = await hosts.deploy("bad", { install: "echo out; echo err >&2; exit 7" });
+    assertEquals(failed.code, 1);
+    for (const text of ["status 7", "out", "err"]) assertStringIncludes(failed.err, text);
+    assertDone(await hosts.deploy("v3"));
+
+    // The hook's child ignores SIGTERM, and its node gets no chance to stop it.
+    const migrate = `trap "" TERM; sleep 600 & echo $! > ${folder}/pid; wait`;
+    const stuck = hosts.deploy("v4", { migrate });
+    await eventually("migrate runs", () => textOf(`${folder}/pid`).endsWith("\n"));
+    await Promise.all([hosts.kill("ada"), hosts.kill("bob")]);
+    await eventually("the hook ends", () => !isAlive(Number(textOf(`${folder}/pid`))));
+
+    await Promise.all(["ada", "bob", "cy"].map((name) => hosts.start(name)));
+    const { code, out, err } = await stuck;
+    assertEquals(code, 1);
+    assertStringIncludes(err, "the outcome is unknown");
+    assertStringIncludes(out, "release 4 is live");
+    await hosts.serve("v3", "ada", "bob", "cy");
+    assertEquals(textOf(`${folder}/migrations`), "1\n2\n4\n");
+  }));
+
+const withEtcd = needing(
+  ["postgres"],
+  `deploys work with etcd and PostgreSQL queues${WHY_NO_ETCD}`,
+);
+Deno.test(
+  { ...withEtcd, ignore: withEtcd.ignore || ETCD_VERSION === undefined },
+  () =>
+    inFolder(async (folder) => {
+      await using etcd = await EtcdServer.start();
+      await using database = await DatabaseServer.start("postgres");
+      const state = ["--state", `etcd://${etcd.addresses[0]}`];
+      await using hosts = new Hosts(folder, ...state, "--queues", database.url);
+      await hosts.start("ada");
+      await hosts.start("bob");
+      const declared = {
+        queues: { work: { to: "answer", attempts: 4 } },
+        schedules: { nightly: { cron: "0 3 * * *", queue: "work" } },
+      };
+      assertDone(await hosts.deploy("v1", declared));
+      assertStringIncludes(assertDone(await hosts.muster("schedule", "list")), "nightly");
+      const shown = assertDone(await hosts.muster("queue", "show", "work", "--json"));
+      assertEquals(JSON.parse(shown).options.attempts, 4);
+
+      // The master stops while the other member installs, which then finishes the rollout.
+      const install = `until [ -e ${folder}/go ]; do sleep 0.05; done`;
+      const second = hosts.deploy("v2", {
+        install: `echo + | tee built ${folder}/began; ${install}`,
+      });
+      await eventually("install runs", () => textOf(`${folder}/began`) !== "");
+      assertEquals((await hosts.cluster.leave(hosts.nodes.get("ada") as ProcessNode)).code, 0);
+      await Deno.writeTextFile(`${folder}/go`, "");
+      assertStringIncludes(assertDone(await second), "ada was away");
+      assert(!assertDone(await hosts.muster("schedule", "list")).includes("nightly"));
+      await hosts.start("ada");
+      await hosts.serve("v2", "ada", "bob");
+      assertDone(await hosts.muster("rollback", "shop"));
+      await hosts.serve("v1", "ada", "bob");
+      assertEquals(textOf(`${folder}/migrations`), "1\n2\n");
+    }),
+);
+
+Deno.test(
+  { name: "a voter of 0.2.0 holds deploys back", ignore: !HAS_RELEASES },
+  () =>
+    inFolder(async (folder) => {
+      await using old = new ProcessCluster(await mainOf("a27030e0"));
+      await using hosts = new Hosts(folder);
+      const ada = await hosts.start("ada");
+      await Promise.all([hosts.start("bob"), hosts.start("old", old, [])]);
+      await ada.voters(3);
+      for (const master of ["ada", "old"]) {
+        assertDone(await hosts.muster("transfer", master));
+        const commands = [["releases"], ["rollback", "shop"], ["undeploy", "shop"]];
+        const runs = [hosts.deploy("v1"), ...commands.map((args) => hosts.muster(...args))];
+        for (const { code, err } of await Promise.all(runs)) {
+          assert(
+            code !== 0 && /old has not confirmed|old, does not support|without deploys/.test(err),
+            err,
+          );
+        }
+        assertDone(await hosts.muster("kv", "put", master, "1"));
+      }
+
+      // Nothing new was stored, so a member can still go back to that version.
+      await hosts.kill("bob");
+      await hosts.start("bob", old, []);
+      assertDone(await hosts.muster("transfer", "bob"));
+      assertStringIncludes(assertDone(await hosts.muster("kv", "get", "old")), "1");
+    }),
+);

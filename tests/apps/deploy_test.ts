@@ -1,0 +1,245 @@
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import type { Run } from "../cli/harness.ts";
+import { DESK } from "../cli/simulated_machines.ts";
+import { DAEMON, DeployWorld } from "./deploy_world.ts";
+
+const ACCEPTS = ["--deploys"];
+const THREE = [ACCEPTS, ACCEPTS, ACCEPTS];
+
+function assertRun({ code, out, err }: Run, expected: number, ...texts: string[]): void {
+  assertEquals(code, expected, `${out}\n${err}`);
+  for (const text of texts) assertStringIncludes(`${out}\n${err}`, text);
+}
+
+Deno.test("a deploy installs everywhere, migrates once, and is undone by rollback and undeploy", async () => {
+  using world = await DeployWorld.of([ACCEPTS, ACCEPTS, []]);
+  const declared = (attempts: number, schedule: string) => ({
+    queues: { [`for-${schedule}`]: {}, mail: attempts > 0 ? { attempts } : {} },
+    schedules: { [schedule]: { everyMs: 1_000, overlap: "allow", queue: `for-${schedule}` } },
+  });
+  const json = async (...args: string[]) => JSON.parse(await world.succeed(...args, "--json"));
+  const schedules = async () => (await world.succeed("schedule", "list")).match(/^(one|two)/gm);
+
+  assertRun(await world.deploy({ version: "v1" }, declared(0, "one"), "--dry-run"), 0, "+ app");
+  assertEquals(world.record, undefined);
+  const { token, id } = await json("token", "create", "--role", "admin");
+  assertRun(await world.run("deploy", "/shop", "--message", "First", "--token", token), 0);
+  assertEquals([world.running, world.ran("install", "v1")], ["1:v1 2:v1", [1, 2]]);
+  assertEquals(world.ran("migrate", "v1").length, 1);
+  const [release] = (await world.view()).releases;
+  assertEquals([release?.message, release?.by], ["First", {
+    user: "ada",
+    principal: `client:${id}`,
+  }]);
+
+  // The schedule outlives the deployer's token.
+  await world.succeed("token", "revoke", id);
+  const before = (await json("schedule", "show", "one")).runs;
+  await world.machines.pass(3_000);
+  const shown = await json("schedule", "show", "one");
+  assert(shown.runs >= before + 2, JSON.stringify(shown));
+
+  assertRun(await world.deploy({ version: "v2" }, declared(7, "two")), 0, "for-one is no longer");
+  assertEquals([world.running, await schedules()], ["1:v2 2:v2", ["two"]]);
+  assertEquals((await json("queue", "show", "mail")).options.attempts, 7);
+  await world.succeed("queue", "show", "for-one");
+
+  assertRun(await world.run("rollback", "shop"), 0, "release 1 is live");
+  assertEquals([world.running, await schedules()], ["1:v1 2:v1", ["one"]]);
+  assert((await json("queue", "show", "mail")).options.attempts !== 7);
+  assertEquals([world.ran("install", "v1").length, world.ran("migrate", "v1").length], [2, 1]);
+  assertRun(
+    await world.run("rollback", "shop"),
+    1,
+    "no release before the live one: choose from 2",
+  );
+
+  for (let n = 3; n <= 7; n++) assertRun(await world.deploy({ version: `v${n}` }), 0);
+  assertEquals((await world.view()).releases.map(({ number }) => number), [7, 6, 5, 4, 3]);
+  const directories = () =>
+    [...world.machines.fileSystem(1).inodes.keys()].filter((path) => path.endsWith("/plan")).length;
+  await world.until(() => directories() === 5, () => `${directories()} directories`);
+
+  assertRun(await world.run("undeploy", "shop"), 0, "undeployed");
+  await world.until(() => directories() === 0, () => `${directories()} directories`);
+  assertEquals(world.running, "");
+  assertRun(await world.run("releases", "shop"), 1, 'No application "shop"');
+  assertRun(await world.deploy({ version: "v8" }), 0, "release 8 is live");
+  assert(world.started.every(({ machine }) => machine !== 3), "it lacks --deploys");
+});
+
+Deno.test("whatever fails, the previous release serves on and the output is shown", async () => {
+  using world = await DeployWorld.of(THREE);
+  assertRun(await world.deploy({ version: "bad", fails: { app: [2] } }), 1, "no release is live");
+  assertEquals(world.running, "");
+  assertRun(await world.deploy({ version: "v1" }), 0);
+  await world.succeed("queue", "create", "mail");
+  await world.succeed("schedule", "set", "manual", "--every", "1h", "--queue", "mail");
+  const daily = { cron: "0 3 * * *", queue: "mail" };
+  const schedules = { manual: daily, added: daily };
+  const cases = [
+    [{ fails: { install: [2] } }, {}, "install failed on node2: it exited with status 3", "broke"],
+    [{ fails: { migrate: [1, 2, 3] } }, {}, "migrate failed on node", "migrate of v2 broke"],
+    [{ hangs: "install" }, { hookTimeoutMs: 2_000 }, "it did not end within 2 s"],
+    [{ fails: { app: [3] } }, { schedules }, "failed on node3", "app of v2 broke"],
+    [{}, { programs: { app: { ...DAEMON, secrets: ["KEY"] } } }, "lacks the secret KEY"],
+    [{}, { programs: { app: { ...DAEMON, on: { role: "gpu" } } } }, "--deploys --tag role=gpu"],
+    [{}, { schedules: { lost: { ...daily, queue: "nil" } } }, "needs the queue nil"],
+  ] as const;
+  for (const [behaviour, file, ...texts] of cases) {
+    const run = await world.deploy({ version: "v2", ...behaviour }, file as never);
+    assertRun(run, 1, ...texts, "release 2 is live");
+    assertEquals(world.running, "1:v1 2:v1 3:v1");
+    assert(!world.started.some(({ name, isRunning }) => name !== "app" && isRunning), texts[0]);
+  }
+  assertEquals((await world.succeed("schedule", "list")).match(/^(manual|added)/gm), ["manual"]);
+  assertEquals((await world.view()).releases.map(({ state }) => state), ["failed", "live"]);
+  assertRun(await world.run("rollback", "shop", "6"), 1, "has never been live");
+
+  // Viewers get the reason, but not the output; operators may not deploy.
+  const tokenFor = async (role: string) =>
+    JSON.parse(await world.succeed("token", "create", "--role", role, "--json")).token;
+  const seen = await world.succeed("releases", "shop", "--token", await tokenFor("read-only"));
+  assert(seen.includes("failed on node3") && !seen.includes("broke"), seen);
+  const operator = ["--token", await tokenFor("operator")];
+  assertStringIncludes(await world.succeed("releases", "shop", ...operator), "broke");
+  for (const args of [["deploy", "/shop"], ["rollback", "shop"], ["undeploy", "shop"]]) {
+    assertStringIncludes((await world.run(...args, ...operator)).err, "administer the cluster");
+  }
+
+  world.machines.fileSystem(3).freeBytes = 0;
+  assertRun(await world.deploy({ version: "v3" }), 1, "node3", "release 2 is live");
+  assertEquals(world.ran("install", "v3"), []);
+});
+
+Deno.test("of two deploys at once, one is refused and told of the other", async () => {
+  using world = await DeployWorld.of(THREE);
+  for (const headStartMs of [0, 200]) {
+    world.write({ version: `ada${headStartMs}` });
+    world.write({ version: `grace${headStartMs}` }, {}, "/other");
+    const ada = world.start(["deploy", "/shop"]);
+    await world.machines.pass(headStartMs);
+    const grace = world.start(["deploy", "/other"], DESK + 1);
+    const runs = await world.machines.until(Promise.all([ada.done, grace.done]));
+    assertEquals(runs.map(({ code }) => code).sort(), [0, 1]);
+    const [winner, loser] = runs[0].code === 0 ? ["ada", runs[1]] : ["grace", runs[0]];
+    assertMatch(loser.err, new RegExp(`the deploy of release \\d, started by ${winner}`));
+    assertEquals(world.running.replaceAll(winner + headStartMs, ""), "1: 2: 3:");
+  }
+});
+
+Deno.test("a member starts what it has without a quorum, and catches up without going down", async () => {
+  using world = await DeployWorld.of(THREE);
+  assertRun(await world.deploy({ version: "v1" }), 0);
+  world.process(3).silence();
+  assertRun(await world.deploy({ version: "v2" }), 0, "node3 was away");
+  assertRun(await world.deploy({ version: "v3", fails: { install: [3] } }), 0, "node3 was away");
+
+  for (const machine of [1, 2]) world.process(machine).kill();
+  await world.boot(3);
+  await world.runs("3:v1");
+  for (const machine of [1, 2]) await world.boot(machine);
+  await world.until(() => world.ran("install", "v3").length > 4, () => "it does not retry");
+  assertEquals(world.running, "1:v3 2:v3 3:v1");
+  const { state, release, problem } = (await world.view()).members[2] ?? {};
+  assertEquals([state, release, problem], ["behind", 1, "it exited with status 3"]);
+
+  // A rollback installs a release that a member has missed.
+  assertRun(await world.run("rollback", "shop"), 0);
+  assertEquals([world.running, world.ran("install", "v2")], ["1:v2 2:v2 3:v2", [1, 2, 3]]);
+  assertEquals(world.ran("migrate", "v2").length, 1);
+
+  world.broken.add(4);
+  await world.add(4, "--voter", ACCEPTS);
+  await world.until(() => world.ran("app", "v2").includes(4), () => "it does not start");
+  world.broken.clear();
+  await world.runs("1:v2 2:v2 3:v2 4:v2");
+
+  world.process(4).kill();
+  assertRun(await world.run("undeploy", "shop"), 0);
+  await world.boot(4);
+  await world.machines.pass(2_000);
+  assertEquals(world.running, "");
+});
+
+Deno.test("a --join machine gets nothing until it is approved, and cannot fail a deploy", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  await world.add(2, "--join", [...ACCEPTS, "--tag", "role=worker"]);
+  const programs = { app: { ...DAEMON, on: { role: "worker" } } };
+  assertRun(await world.deploy({ version: "v0" }, { programs }), 1, "needs --approve node2");
+  assertRun(await world.deploy({ version: "v1" }), 0, "--approve node2");
+  await world.machines.pass(5_000);
+  assertEquals(world.running, "1:v1");
+  assert(![...world.machines.fileSystem(2).inodes.keys()].some((path) => path.includes("shop")));
+
+  assertRun(await world.deploy({ version: "v2" }, {}, "--approve", "node2"), 0);
+  assertEquals([world.running, world.ran("migrate", "v2")], ["1:v2 2:v2", [1]]);
+  for (const fails of [{ install: [2] }, { app: [2] }]) {
+    assertRun(await world.deploy({ version: "v3", fails }), 0, "node2 was left behind");
+    await world.runs("1:v3 2:v2");
+  }
+  assertRun(await world.deploy({ version: "v4" }, { programs }), 0);
+  assertEquals(world.running, "2:v4");
+});
+
+Deno.test("a changed secret rolls the programs that use it, and a bad one reaches none", async () => {
+  using world = await DeployWorld.of([ACCEPTS, [...ACCEPTS, "--tag", "role=db"], []]);
+  const set = (value: string) =>
+    world.machines.until(world.start(["secret", "set", "shop", "KEY"], DESK, value).done);
+  const values = () =>
+    world.started.filter(({ isRunning }) => isRunning)
+      .map(({ machine, secrets }) => `${machine}:${secrets["KEY"]}`).sort().join(" ");
+  assertRun(await set("first"), 0);
+  const programs = { app: DAEMON, db: { ...DAEMON, on: { role: "db" }, secrets: ["KEY"] } };
+  assertRun(await world.deploy({ version: "v1" }, { programs }), 0);
+  const hooks = world.started.filter(({ name }) => name !== "app")
+    .map(({ name, machine, secrets }) => `${name} ${machine}:${secrets["KEY"]}`).sort();
+  assertEquals(hooks, ["install 1:undefined", "install 2:first", "migrate 1:first"]);
+
+  const starts = world.started.length;
+  assertRun(await set("second"), 0);
+  assertEquals([values(), world.started.length], ["1:undefined 2:second 2:undefined", starts + 1]);
+  assertRun(await set("wrong"), 1, "failed on node2");
+  world.process(2).kill();
+  await world.boot(2);
+  await world.machines.pass(5_000);
+  assertEquals(values(), "1:undefined 2:second 2:undefined");
+  assertEquals(world.record?.rollouts[0]?.number, 3, "the failed value is not tried again");
+});
+
+Deno.test("a backup holds the releases, and after a restore they must be deployed again", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  assertRun(await world.deploy({ version: "v1" }), 0);
+  world.write({ version: "v2", hangs: "install" });
+  world.start(["deploy", "/shop"], DESK + 1);
+  await world.until(() => world.ran("install", "v2").length > 0, () => "no install");
+  await world.succeed("backup", "/backup");
+  world.process(1).kill();
+  world.nodes.clear();
+  assertRun(await world.machines.run(["restore", "/backup", "--data", "/data2"]), 0);
+  await world.found(2, ACCEPTS);
+  await world.machines.pass(2_000);
+  const text = await world.succeed("releases", "shop");
+  assertStringIncludes(text, "after a restore, deploy again");
+  assertStringIncludes(text, "restored or recovered during the rollout");
+  assertRun(await world.deploy({ version: "v1" }), 0, "release 3 is live");
+  assertEquals([world.running, (await world.view()).notes], ["2:v1", []]);
+});
+
+Deno.test("a program on a voter cannot deploy through its node", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  assertRun(await world.deploy({ version: "v1" }), 0);
+  const programs = { caller: { command: ["caller"] } };
+  assertRun(await world.deploy({ version: "v2" }, { programs }), 0);
+  await world.until(() => world.answers.length > 0, () => "no answer");
+  assertStringIncludes(world.answers.join(), "That requires an admin token");
+});
+
+Deno.test("--deploys needs a data directory, and a secured cluster beyond loopback", async () => {
+  using world = new DeployWorld();
+  const open = ["--deploys", "--makeMasterOnError", "--insecure", "--host", "10.0.0.1"];
+  const start = (...flags: string[]) => world.machines.until(world.machines.start(1, flags).done);
+  assertRun(await start(...open, "--clusterip", "10.0.0.1"), 2, "--deploys needs --data");
+  const { code, err } = await start(...open, "--clusterip", "10.0.0.1", "--data", "/open");
+  assert(code !== 0 && err.includes("Refusing --deploys on 10.0.0.1:8001"), err);
+});
