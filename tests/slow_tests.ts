@@ -15,6 +15,8 @@ export const SLOW_TESTS: readonly string[] = [
   "scripts/",
   "sim/",
   "admin/leaving_calls_test.ts",
+  "apps/deploy_processes_test.ts",
+  "apps/rollout_faults_test.ts",
   "bootstrap/regain_test.ts",
   "bootstrap/returning_founder_test.ts",
   "cli/arguments/unread_variables_test.ts",

@@ -17,7 +17,7 @@ import type { AgreedTable } from "../state/mod.ts";
 import type { Accepting } from "./agent/mod.ts";
 import { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
 import { type AppDependencies, appPrincipal } from "./ground.ts";
-import { REQUEST_MS } from "./limits.ts";
+import { DEPLOY_CALL_MS } from "./limits.ts";
 import type { Driver, MasterGround } from "./master/mod.ts";
 import { APPS_SERVICE, needsOfAppRequest, parseAppRequest } from "./protocol/mod.ts";
 import { isAdmitted } from "./records.ts";
@@ -159,7 +159,7 @@ export class Apps implements Part {
     const seesOutput = may({ action: "operate" });
     const waitMs = request.op === "follow" ? request.waitMs ?? 0 : 0;
     const relayed = { request, principal: principal ?? null, seesOutput, waitMs };
-    const timeoutMs = Math.max(1, Math.min(deadline - clock.now(), waitMs + 3 * REQUEST_MS));
+    const timeoutMs = Math.max(1, Math.min(deadline - clock.now(), waitMs + 3 * DEPLOY_CALL_MS));
     const { leaderCalls } = this.#below.state;
     return leaderCalls.call(MASTER_SERVICE, relayed as unknown as Json, timeoutMs, signal, true);
   }

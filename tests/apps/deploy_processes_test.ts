@@ -187,7 +187,10 @@ Deno.test(
 
       // Nothing new was stored, so a member can still go back to that version.
       await hosts.kill("bob");
+      const killedAt = performance.now();
+      await (hosts.nodes.get("old") as ProcessNode).saw("bob", "dead");
       await hosts.start("bob", old, []);
+      await (hosts.nodes.get("old") as ProcessNode).saw("bob", "alive", killedAt);
       assertDone(await hosts.muster("transfer", "bob"));
       assertStringIncludes(assertDone(await hosts.muster("kv", "get", "old")), "1");
     }),

@@ -39,7 +39,7 @@ export interface Started {
 /** A daemon of the application. */
 export const DAEMON = { command: ["app"], protocol: "none", minHealthyMs: WORK_MS };
 
-/** A secured cluster of real nodes and commands on simulated machines, with the application `shop`. */
+/** A secured cluster of real nodes and commands on simulated machines, which deploy `shop`. */
 export class DeployWorld implements Disposable {
   readonly machines: SimulatedMachines;
   /** By machine, each in its latest life. */

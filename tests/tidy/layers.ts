@@ -169,7 +169,7 @@ export function layerOf(path: string): string | undefined {
 export function isPure(path: string): boolean {
   return PURE_LAYERS.has(layerOf(path) ?? "") || PURE_FILES.has(path) ||
     /^lib\/transactions\/(?:protocol|coordinator)\//.test(path) ||
-    /^lib\/queues\/table\//.test(path);
+    /^lib\/(?:queues\/table|apps\/rollout)\//.test(path);
 }
 
 /** The folder of a file. */

@@ -16,7 +16,7 @@ import { LeaderCalls } from "../../state/mod.ts";
 import { isOfVoter } from "../../transport/mod.ts";
 import { type MemberFiles, openReleaseFiles } from "../files/mod.ts";
 import type { AppDependencies } from "../ground.ts";
-import { REQUEST_MS } from "../limits.ts";
+import { DEPLOY_CALL_MS } from "../limits.ts";
 import { ACCESS_SERVICE, DEPLOYS_TAG, SYNC_SERVICE } from "../sync.ts";
 import { Agent } from "./agent.ts";
 
@@ -58,7 +58,7 @@ export async function acceptDeploys(
     node,
     members: rpc.client,
     mayRead: async (member, app) =>
-      await master.call(ACCESS_SERVICE, { member, app }, REQUEST_MS, undefined, true) === true,
+      await master.call(ACCESS_SERVICE, { member, app }, DEPLOY_CALL_MS, undefined, true) === true,
     nameOf: (member) => consensus.nameOf(member),
   });
   const agent = new Agent(

@@ -7,7 +7,7 @@ import {
   type NodeId,
   sleep,
 } from "../../core/mod.ts";
-import { REQUEST_MS, SYNC_RETRY_MS, SYNC_WAIT_MS, TICK_MS } from "../limits.ts";
+import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
 import type { Assignment } from "../rollout/mod.ts";
 import type { SyncReply, SyncRequest } from "../sync.ts";
 import { type AgentGround, LocalApp, type LocalState } from "./local_app.ts";
@@ -108,8 +108,8 @@ export class Agent {
       const reports = this.#reports();
       this.#reported = JSON.stringify(reports);
       try {
-        const request = { boot, sequence, tags, stamp, waitMs: SYNC_WAIT_MS, reports };
-        const reply = await this.#sync(request, REQUEST_MS, signal) as unknown as SyncReply;
+        const request = { boot, sequence, tags, stamp, waitMs: REPORT_WAIT_MS, reports };
+        const reply = await this.#sync(request, DEPLOY_CALL_MS, signal) as unknown as SyncReply;
         if (this.#over.signal.aborted) return;
         failures = 0;
         this.#sources = reply.sources;
@@ -118,7 +118,7 @@ export class Agent {
       } catch {
         // Without a master, everything keeps running as it is.
         if (signal.aborted) continue;
-        await sleep(clock, failures++ < 4 ? SYNC_RETRY_MS : TICK_MS, signal);
+        await sleep(clock, failures++ < 4 ? DEPLOY_RETRY_MS : DEPLOY_TICK_MS, signal);
       }
     }
   }

@@ -9,7 +9,7 @@ import {
   type ReleaseFiles,
   type ReleaseStore,
 } from "../files/mod.ts";
-import { HOOK_MS, KEPT_INSTALLS, SYNC_RETRY_MS, TRANSIENT_MS } from "../limits.ts";
+import { DEPLOY_RETRY_MS, HOOK_MS, KEPT_INSTALLS, TRANSIENT_MS } from "../limits.ts";
 import type { ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
 import { durably, runHook } from "./hook.ts";
@@ -172,8 +172,8 @@ export class LocalApp {
     }
     // A key holder's copy of the table may lag behind what the master has told this member.
     return await retry(clock, () => secrets.values(this.name, versions, signal), {
-      pauseMs: SYNC_RETRY_MS,
-      giveUpAt: clock.now() + 4 * SYNC_RETRY_MS,
+      pauseMs: DEPLOY_RETRY_MS,
+      giveUpAt: clock.now() + 4 * DEPLOY_RETRY_MS,
       signals: [signal],
       mayPass: (error) => !isRetryable(error),
     });
@@ -183,8 +183,8 @@ export class LocalApp {
     const { clock } = this.#ground.node.ports;
     let giveUpAt: number | undefined;
     return retry(clock, attempt, {
-      pauseMs: SYNC_RETRY_MS,
-      longestPauseMs: 8 * SYNC_RETRY_MS,
+      pauseMs: DEPLOY_RETRY_MS,
+      longestPauseMs: 8 * DEPLOY_RETRY_MS,
       signals: [signal],
       // Counted from the first failure, which may come late in a long transfer.
       mayPass: (error) =>

@@ -10,13 +10,13 @@ import type { NodeContext } from "../../part/mod.ts";
 import type { StoredRelease } from "../files/mod.ts";
 import { nextEvent } from "../ground.ts";
 import {
-  CATCH_UP_MS,
+  CATCH_UP_RETRY_MS,
+  DEPLOY_TICK_MS,
   FAILURE_CHARACTERS,
   KEPT_OUTCOMES,
-  LINE_CHARACTERS,
-  LONGEST_CATCH_UP_MS,
+  LONGEST_CATCH_UP_RETRY_MS,
+  OUTPUT_LINE_CHARACTERS,
   OUTPUT_LINES,
-  TICK_MS,
 } from "../limits.ts";
 import {
   type AppReport,
@@ -111,8 +111,8 @@ export class Reconciler {
       const work = this.#node.phase === "member" ? this.#next() : undefined;
       if (work === undefined) {
         const waitMs = this.#node.phase === "member" && this.isCurrent
-          ? LONGEST_CATCH_UP_MS
-          : TICK_MS;
+          ? LONGEST_CATCH_UP_RETRY_MS
+          : DEPLOY_TICK_MS;
         await nextEvent(clock, this.#onAssigned, waitMs, over);
         continue;
       }
@@ -203,7 +203,7 @@ export class Reconciler {
     } catch (error) {
       if (signal.aborted || this.#node.phase !== "member") return;
       this.#warn("Cannot run the live release", error);
-      const pauseMs = backoffMs(CATCH_UP_MS, LONGEST_CATCH_UP_MS, this.#failures++);
+      const pauseMs = backoffMs(CATCH_UP_RETRY_MS, LONGEST_CATCH_UP_RETRY_MS, this.#failures++);
       this.#retryAt = this.#node.ports.clock.now() + pauseMs;
     }
   }
@@ -211,7 +211,7 @@ export class Reconciler {
   #warn(what: string, error: unknown): void {
     const [last] = logOf(error).slice(-1);
     const reason = messageOf(error);
-    this.#problem = reason.slice(0, LINE_CHARACTERS);
+    this.#problem = reason.slice(0, OUTPUT_LINE_CHARACTERS);
     const message = `${this.local.name}: ${what}: ${reason}${last ? `; last line: ${last}` : ""}`;
     this.#node.events.emit({ event: "warning", code: "RELOAD_FAILED", message });
   }
@@ -225,5 +225,5 @@ function goalOf({ task, run }: Assignment): string {
 function logOf(error: unknown): string[] {
   const log = error instanceof ClusterError ? error.details?.["log"] : undefined;
   return (Array.isArray(log) ? log : []).slice(-OUTPUT_LINES)
-    .map((line) => String(line).slice(0, LINE_CHARACTERS));
+    .map((line) => String(line).slice(0, OUTPUT_LINE_CHARACTERS));
 }

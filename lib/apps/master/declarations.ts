@@ -6,7 +6,7 @@ import {
   type QueueRequest,
 } from "../../queues/protocol/mod.ts";
 import type { Application } from "../files/mod.ts";
-import { REQUEST_MS, SYNC_RETRY_MS, TRANSIENT_MS } from "../limits.ts";
+import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, TRANSIENT_MS } from "../limits.ts";
 
 /** A change of an application's queues and schedules. */
 export interface Declaration {
@@ -36,11 +36,11 @@ export async function declare(
   const execute = async (what: string, request: QueueRequest, expected?: string) => {
     const attempt = () => {
       signal.throwIfAborted();
-      return queues.execute(request, { timeoutMs: REQUEST_MS, signal, principal });
+      return queues.execute(request, { timeoutMs: DEPLOY_CALL_MS, signal, principal });
     };
     try {
       await retry(clock, attempt, {
-        pauseMs: SYNC_RETRY_MS,
+        pauseMs: DEPLOY_RETRY_MS,
         giveUpAt: clock.now() + TRANSIENT_MS,
         mayPass: (error) => error instanceof ClusterError && error.retryable,
       });
@@ -80,7 +80,7 @@ export async function checkDeclarations(
   live: Application | undefined,
 ): Promise<string[]> {
   const exists = (request: QueueRequest, absent: string) =>
-    queues.execute(request, { timeoutMs: REQUEST_MS }).then(() => true, (error) => {
+    queues.execute(request, { timeoutMs: DEPLOY_CALL_MS }).then(() => true, (error) => {
       if (error instanceof ClusterError && error.code === absent) return false;
       throw error;
     });

@@ -13,7 +13,7 @@ import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
 import type { AgreedTable } from "../../state/mod.ts";
 import type { AppCommand, AppTable } from "../app_table.ts";
 import { type AppDependencies, appPrincipal, nextEvent } from "../ground.ts";
-import { SYNC_RETRY_MS, TICK_MS } from "../limits.ts";
+import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS } from "../limits.ts";
 import { type AppRecord, isAdmitted, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import {
   advance,
@@ -43,7 +43,7 @@ interface Wait {
   declared?: Observed["declared"];
 }
 
-/** Drives all rollouts, and answers the members' reports, for as long as this node is the master. */
+/** Drives all rollouts, and answers the members' reports, while this node is the master. */
 export class Driver {
   readonly roster: Roster;
   readonly #ground: MasterGround;
@@ -147,7 +147,7 @@ export class Driver {
           throw new ClusterError("UNAVAILABLE", reason, { retryable: false });
         }
       }
-      await this.until((apps) => apps.get(app) !== record, TICK_MS, signal);
+      await this.until((apps) => apps.get(app) !== record, DEPLOY_TICK_MS, signal);
     }
   }
 
@@ -177,9 +177,9 @@ export class Driver {
           const message = `A rollout cannot proceed: ${messageOf(error)}`;
           events.emit({ event: "warning", code: "HANDLER_FAILED", message });
         }
-        await sleep(clock, SYNC_RETRY_MS, this.#over);
+        await sleep(clock, DEPLOY_RETRY_MS, this.#over);
       }
-      if (!this.#hasInput) await nextEvent(clock, this.#onInput, TICK_MS, this.#over);
+      if (!this.#hasInput) await nextEvent(clock, this.#onInput, DEPLOY_TICK_MS, this.#over);
     }
   }
 

@@ -10,7 +10,7 @@ import { suggestion } from "../../core/shapes/mod.ts";
 import type { SecretVersions } from "../../secrets/mod.ts";
 import { APP_TABLE } from "../app_table.ts";
 import { type Application, checkSchedules, readApplication } from "../files/mod.ts";
-import { APPS, TABLE_BYTES } from "../limits.ts";
+import { APP_TABLE_BYTES, APPS } from "../limits.ts";
 import type { AppReply, AppRequest, RolloutView } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import { checkDeclarations } from "./declarations.ts";
@@ -274,8 +274,8 @@ function checkSpace(apps: Records, application: Application): void {
   if (others.filter(isDeployed).length >= APPS) {
     throw new ClusterError("NO_SPACE", `A cluster has at most ${APPS} applications: undeploy one`);
   }
-  if (utf8Bytes(JSON.stringify([...apps.values(), application])) <= TABLE_BYTES) return;
-  const reason = `The application files of all kept releases would exceed ${TABLE_BYTES} bytes`;
+  if (utf8Bytes(JSON.stringify([...apps.values(), application])) <= APP_TABLE_BYTES) return;
+  const reason = `The application files of all kept releases would exceed ${APP_TABLE_BYTES} bytes`;
   throw new ClusterError("NO_SPACE", `${reason}: undeploy an application`);
 }
 

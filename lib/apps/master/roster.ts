@@ -15,11 +15,11 @@ import {
   APPS,
   FAILURE_CHARACTERS,
   KEPT_INSTALLS,
-  LINE_CHARACTERS,
+  MEMBER_SILENT_MS,
+  OUTPUT_LINE_CHARACTERS,
   OUTPUT_LINES,
-  SILENT_MS,
-  SYNC_WAIT_MS,
-  TAGS_CHARACTERS,
+  REPORT_WAIT_MS,
+  REPORTED_TAGS_CHARACTERS,
 } from "../limits.ts";
 import type { AppReport } from "../rollout/mod.ts";
 import { DEPLOYS_TAG, SYNC_SERVICE, type SyncRequest } from "../sync.ts";
@@ -54,7 +54,7 @@ const tags = expect(
   "tags",
   (value) =>
     isJsonObject(value) && Object.values(value).every((each) => typeof each === "string") &&
-    JSON.stringify(value).length <= TAGS_CHARACTERS,
+    JSON.stringify(value).length <= REPORTED_TAGS_CHARACTERS,
 );
 
 const syncRequest = object({
@@ -62,7 +62,7 @@ const syncRequest = object({
   sequence: integer(0),
   tags,
   stamp: nullable(string),
-  waitMs: integer(0, SYNC_WAIT_MS),
+  waitMs: integer(0, REPORT_WAIT_MS),
   reports: array(
     object({
       app: text(64),
@@ -72,9 +72,9 @@ const syncRequest = object({
     }, {
       outcome: object({ key: text(128) }, {
         error: text(FAILURE_CHARACTERS),
-        output: array(text(LINE_CHARACTERS), OUTPUT_LINES),
+        output: array(text(OUTPUT_LINE_CHARACTERS), OUTPUT_LINES),
       }),
-      problem: text(LINE_CHARACTERS),
+      problem: text(OUTPUT_LINE_CHARACTERS),
     }),
     // A member that was away may still have applications that others have replaced.
     2 * APPS,
@@ -140,7 +140,7 @@ export class Roster {
     const { at, request } = this.#heard.get(id) ?? {};
     if (at === undefined || removed) return undefined;
     const silentMs = now - at;
-    if (!isTagged && silentMs >= SILENT_MS) return undefined;
+    if (!isTagged && silentMs >= MEMBER_SILENT_MS) return undefined;
     const isUp = isLive(state) || (state === "dead" && request !== undefined && at > since);
     return {
       id,
@@ -148,7 +148,7 @@ export class Roster {
       address,
       tags: request?.tags ?? tags,
       isTrusted: this.isTrusted(id),
-      isPresent: isUp && silentMs < SILENT_MS,
+      isPresent: isUp && silentMs < MEMBER_SILENT_MS,
       hasLeft: state === "left",
       silentMs,
       boot: request?.boot,

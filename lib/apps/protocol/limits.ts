@@ -4,5 +4,5 @@
 export const APP_MEMBERS = 256;
 /** Characters of a deploy's message: a commit subject fits. */
 export const MESSAGE_CHARACTERS = 256;
-/** The longest wait of one `follow`, in milliseconds. A client that vanished is forgotten by then. */
+/** Milliseconds that one `follow` may wait. A client that has vanished is forgotten by then. */
 export const FOLLOW_WAIT_MS = 30_000;

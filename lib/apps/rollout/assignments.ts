@@ -22,7 +22,7 @@ export interface Deployment {
   readonly secrets: SecretVersions;
 }
 
-/** What a member does once, and reports on. Each step includes those before it, except `migrate`. */
+/** What a member does once, and reports on. A step includes all earlier ones but `migrate`. */
 export interface Task {
   /** Names the rollout and the step. */
   readonly key: string;

@@ -3,9 +3,9 @@ import {
   FAILURE_CHARACTERS,
   HOOK_MS,
   KEPT_RELEASES,
-  LINE_CHARACTERS,
-  SILENT_MS,
-  STEP_MS,
+  MEMBER_SILENT_MS,
+  OUTPUT_LINE_CHARACTERS,
+  ROLLOUT_STEP_MS,
   UNTRUSTED_STEP_MS,
 } from "../limits.ts";
 import type { MemberProgress, RolloutMember, RolloutStep } from "../protocol/mod.ts";
@@ -131,7 +131,7 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     if (finished === undefined) return member;
     const failure = (why: string, output?: readonly string[]): RolloutMember => {
       if (isTrusted) failed ??= { name, message: `${FAILURES[step]} on ${name}: ${why}`, output };
-      return { ...member, state: "failed", problem: why.slice(0, LINE_CHARACTERS) };
+      return { ...member, state: "failed", problem: why.slice(0, OUTPUT_LINE_CHARACTERS) };
     };
     const status = observed.member(id);
     if (status?.outcome?.key === taskKey(rollout, state)) {
@@ -140,11 +140,11 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     }
     if (state === "migrating") {
       // Gossip alone does not count here: it is often wrong, and the hook may be about to finish.
-      const isLost = status === undefined || status.silentMs >= SILENT_MS ||
+      const isLost = status === undefined || status.silentMs >= MEMBER_SILENT_MS ||
         (status.boot ?? migration?.boot) !== migration?.boot;
       if (isLost) return failure(UNKNOWN_MIGRATION);
     } else if (status?.isPresent !== true) return { ...member, state: "away" };
-    const limitMs = trialMs + (isTrusted ? STEP_MS + hookTimeoutMs : UNTRUSTED_STEP_MS);
+    const limitMs = trialMs + (isTrusted ? ROLLOUT_STEP_MS + hookTimeoutMs : UNTRUSTED_STEP_MS);
     if (!isAwaited(rollout, member) || observed.waitedMs < limitMs) return member;
     return failure(`it did not finish within ${Math.round(limitMs / 60_000)} minutes`);
   });
