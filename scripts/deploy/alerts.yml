@@ -50,6 +50,14 @@ groups:
         annotations:
           summary: "The HTTP proxy of {{ $labels.instance }} keeps exiting"
           description: "That node's log says why"
+      - alert: MusterReleaseBehind
+        expr: "muster_app_behind == 1"
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} does not run the live release of {{ $labels.app }}"
+          description: "`muster releases {{ $labels.app }}` shows why it cannot catch up"
       - alert: MusterCertificateEnds
         expr: "muster_certificate_expiry_timestamp_seconds - time() < 604800"
         for: 1h

@@ -301,6 +301,18 @@ export const METRICS: readonly MetricKind[] = [
     help: "Unexpected exits of the proxy process",
   },
   {
+    name: "muster_app_release",
+    type: "gauge",
+    help: "The release of an application that this node runs; 0 if none",
+    labels: ["app"],
+  },
+  {
+    name: "muster_app_behind",
+    type: "gauge",
+    help: "Whether this node has yet to switch to the release that it should run",
+    labels: ["app"],
+  },
+  {
     name: "muster_links",
     type: "gauge",
     help: "Open connections: `control` and `data` to members, `client` to clients",

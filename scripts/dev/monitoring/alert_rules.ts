@@ -77,6 +77,14 @@ export const ALERT_RULES: readonly AlertRule[] = [
     advice: "That node's log says why",
   },
   {
+    name: "MusterReleaseBehind",
+    expr: `${metric("muster_app_behind")} == 1`,
+    lasts: "15m",
+    severity: "warning",
+    summary: "{{ $labels.instance }} does not run the live release of {{ $labels.app }}",
+    advice: "`muster releases {{ $labels.app }}` shows why it cannot catch up",
+  },
+  {
     name: "MusterCertificateEnds",
     expr: `${metric("muster_certificate_expiry_timestamp_seconds")} - time() < ${WEEK_SECONDS}`,
     lasts: "1h",
