@@ -111,4 +111,6 @@ for (const route of routes) {
   }
 }
 await browser.close();
+// A web server does not exit when its input closes.
+await grace.call("muster.serving", { op: "stop", program: "shop" }, { node: grace.id });
 Deno.exit();
