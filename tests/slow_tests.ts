@@ -97,4 +97,5 @@ export const SLOW_TESTS: readonly string[] = [
   "workers/unreadable_replies_test.ts",
   "workers/unruly_programs_test.ts",
   "workers/web_programs_test.ts",
+  "workers/web_statistics_test.ts",
 ].map((path) => `tests/${path}`);
