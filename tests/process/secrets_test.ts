@@ -1,7 +1,9 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { join } from "../../lib/mod.ts";
 import { type Run, run } from "../cli/harness.ts";
 import { EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
 import { inFolder } from "../support/in_folder.ts";
+import { failureOf } from "../support/local_cluster.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { TmuxTerminal, WHY_NO_TMUX } from "../support/tmux.ts";
@@ -164,6 +166,15 @@ Deno.test("secrets reach the programs that name them, and nothing else", () =>
     assert(!(await site.ok("ps")).includes("edsger"), "an unapproved machine runs nothing");
     await site.ok(`deploy ${shop} --approve edsger`);
     await site.runsWith("edsger", FIRST);
+    {
+      const token = await site.ok("token create --join");
+      await using unapproved = await join({ port: 0, clusterip: [site.first.address], token });
+      for (const name of ["ada", "grace", "alan"]) {
+        const body = { app: "shop", versions: { PASSWORD: 1 } };
+        const asking = unapproved.call("muster.secret-values", body, { node: name });
+        assertEquals((await failureOf(asking)).code, "FORBIDDEN");
+      }
+    }
     assertStringIncludes((await site.run('call vault "fail" --json')).err, "denied: ***");
     const logs = await site.ok("logs shop/vault");
     for (const line of ["password ***", "key ***", "stray ***", "logged ***", "x*** end"]) {
@@ -303,11 +314,19 @@ Deno.test({
     await using cluster = new ProcessCluster();
     const { address } = await cluster.start("open");
     const command =
-      `${Deno.execPath()} run -q --allow-net ${MAIN} secret set shop A --clusterip ${address}`;
-    await using terminal = await TmuxTerminal.open(200, 10, `${command}; read done`);
+      `${Deno.execPath()} run -q --allow-net ${MAIN} secret set --clusterip ${address} shop`;
+    await using terminal = await TmuxTerminal.open(
+      200,
+      10,
+      `${command} A; ${command} B; read done`,
+    );
     await terminal.shows(/Value of A:/);
     await terminal.type(FIRST, "Enter");
     const lines = await terminal.shows(/not secured: it cannot store secrets/);
     assert(!CANARY.test(lines.join()));
+    // The rest of a pasted key must not reach the shell.
+    await terminal.shows(/Value of B:/);
+    await terminal.type(`${FIRST}\r${SECOND}\r`);
+    assert(!CANARY.test((await terminal.shows(/takes one line/)).join()));
   },
 });
