@@ -71,6 +71,7 @@ export class Exchange implements InFlight {
   /** The start of the period in which the body must advance, and its bytes since. */
   #bodySince = 0;
   #bodyBytes = 0;
+  #hasContinued = false;
   /** Since when the client has not read, while the response is waiting for it. */
   #blockedSince: number | undefined;
   /** 0 until the response has begun. */
@@ -261,7 +262,11 @@ export class Exchange implements InFlight {
   #sendBody(outgoing: ClientRequest): void {
     const request = this.#request;
     if (request.headers.expect !== undefined && request.httpVersion === "1.1") {
-      outgoing.once("continue", () => this.#status === 0 && this.#response.writeContinue());
+      outgoing.once("continue", () => {
+        if (this.#status !== 0) return;
+        this.#hasContinued = true;
+        this.#response.writeContinue();
+      });
       outgoing.flushHeaders();
     }
     // Once the attempt is over, the rest of the body is discarded.
@@ -325,7 +330,11 @@ export class Exchange implements InFlight {
   }
 
   #writeHead(status: number, message: string | undefined, headers: string[]): void {
-    if (this.#context.isStopping || !this.#port.isListening) this.#response.shouldKeepAlive = false;
+    // Without a 100, nobody knows whether the client's next bytes are the body or a new request.
+    const isAmbiguous = this.#request.headers.expect !== undefined && !this.#hasContinued;
+    if (isAmbiguous || this.#context.isStopping || !this.#port.isListening) {
+      this.#response.shouldKeepAlive = false;
+    }
     this.#response.writeHead(status, message, headers);
     this.#status = status;
     this.#latencyMs = performance.now() - this.#startedAt;

@@ -1,0 +1,436 @@
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { Buffer } from "node:buffer";
+import { once } from "node:events";
+import type { ServerResponse } from "node:http";
+import { gzipSync } from "node:zlib";
+import { LOG_LINES_PER_REPORT, PROXY_LIMITS, type ProxyLimits } from "../../lib/web/limits.ts";
+import type { HttpOptions } from "../../lib/web/mod.ts";
+import { ProxyServer } from "../../lib/web/proxy/mod.ts";
+import { eventually } from "../support/eventually.ts";
+import { freePort } from "../support/free_ports.ts";
+import { ask, head, RawClient, startWorker } from "./http_peers.ts";
+
+/** The proxy in this process, with a fast sweep. */
+class Proxy implements AsyncDisposable {
+  readonly server: ProxyServer;
+  readonly #sweep = setInterval(() => this.server.sweep(), 10);
+  #routes = 0;
+
+  constructor(limits: Partial<ProxyLimits> = {}) {
+    this.server = new ProxyServer({ ...PROXY_LIMITS, ...limits }, () => {});
+  }
+
+  /** Opens the next route, counted from 0, and returns its port. */
+  async open(active: number[], given: Partial<HttpOptions> = {}, program = "web"): Promise<number> {
+    const options = { port: 0, ...given };
+    const place = { host: options.bind ?? "127.0.0.1", port: options.port };
+    const state = { route: this.#routes++, program, options, ...place, active, standby: [] };
+    const reply = await this.server.execute({
+      type: "open",
+      state: { ...state, certificate: undefined },
+    });
+    if (reply.error !== undefined) throw new Error(reply.error.message);
+    return reply.port as number;
+  }
+
+  async route(active: number[], standby: number[] = []): Promise<void> {
+    await this.server.execute({ type: "upstreams", route: 0, active, standby });
+  }
+
+  inFlight(count: number): Promise<number> {
+    const holds = () => this.server.takeReport().traffic[0]?.inFlight === count;
+    return eventually(`${count} requests are in flight`, holds);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (let route = 0; route < this.#routes; route++) {
+      await this.server.execute({ type: "close", route, timeoutMs: 0 });
+    }
+    clearInterval(this.#sweep);
+  }
+}
+
+/** `node:http` keeps a timer for as long as the process lives. */
+function test(name: string, fn: () => Promise<void>): void {
+  Deno.test({ name, fn, sanitizeOps: false, sanitizeResources: false });
+}
+
+test("paths, bodies and repeated headers pass unchanged; hop-by-hop headers do not", async () => {
+  const gzip = gzipSync("hello").toString("latin1");
+  const file = `Content-Disposition: attachment; filename="\xc3\xa9.txt"`;
+  let body = "";
+  await using worker = await startWorker((request, { socket }) => {
+    request.on("data", (chunk) => body += chunk.toString("latin1")).on("end", () => {
+      const lines = ["HTTP/1.1 201 Made", `Content-Length: ${gzip.length}`, file, "Set-Cookie: a=1"]
+        .concat("set-cookie: b=2", "Content-Encoding: gzip", "Connection: X-Hop", "X-Hop: 1");
+      socket?.write(Buffer.from(`${lines.join("\r\n")}\r\n\r\n${gzip}`, "latin1"));
+    });
+  });
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port]);
+  const path = "//a/../%2e%2E/b;c?q=%20&q=|";
+  const kept = ["X-A: 1", "x-a: \xc3\xa9", "traceparent: 00-ab-cd-01", "Content-Encoding: gzip"];
+  const dropped = ["Connection: X-Hop, Content-Length, Host", "X-Hop: 1", "TE: trailers"]
+    .concat("X-Forwarded-For: 10.1.1.1", "X_Forwarded_Proto: https", "Forwarded: for=10.1.1.1");
+  const length = `Content-Length: ${gzip.length}`;
+  using client = new RawClient(port, head(`GET ${path}`, ...kept, ...dropped, length) + gzip);
+  assertEquals(
+    (await client.until(gzip)).split("\r\n").filter((line) => !line.startsWith("Date")),
+    ["HTTP/1.1 201 Made", file, "Set-Cookie: a=1", "set-cookie: b=2", "Content-Encoding: gzip"]
+      .concat(length, "Connection: keep-alive", "", gzip),
+  );
+  assertEquals([worker.seen[0]?.url, body], [path, gzip]);
+  assertEquals(
+    worker.seen[0]?.rawHeaders,
+    ["Host: app.test", ...kept, "X-Forwarded-For: 127.0.0.1", "X-Forwarded-Proto: http"]
+      .concat("X-Forwarded-Host: app.test", `X-Forwarded-Port: ${port}`, length)
+      .concat("Connection: keep-alive").flatMap((line) => line.split(": ")),
+  );
+});
+
+test("forwarding headers are kept only from a trusted proxy", async () => {
+  await using worker = await startWorker(({ headers }, response) =>
+    response.end(`${headers["x-forwarded-for"]} ${headers["x-forwarded-proto"]}`)
+  );
+  await using proxy = new Proxy();
+  const sent = ["GET /", "X-Forwarded-For: 10.1.1.1", "X-Forwarded-Proto: https"] as const;
+  const trusting = await proxy.open([worker.port], { trustedProxies: ["::1", "127.0.0.0/8"] });
+  assertEquals(await ask(trusting, ...sent), "200 10.1.1.1, 127.0.0.1 https");
+  const other = await proxy.open([worker.port], { trustedProxies: ["10.0.0.0/8"] }, "other");
+  assertEquals(await ask(other, ...sent), "200 127.0.0.1 http");
+});
+
+test("a malformed or ambiguous request reaches no worker, and harms no other", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port]);
+  using good = new RawClient(port);
+  const chunked = "Transfer-Encoding: chunked";
+  const bad = [
+    head("POST /", "Content-Length: 5", chunked) + "0\r\n\r\n",
+    head("POST /", chunked, "Content-Length: 5") + "0\r\n\r\n",
+    head("POST /", "Content-Length: 1", "Content-Length: 2") + "ab",
+    head("POST /", "Content-Length: +1") + "a",
+    head("POST /", "Content-Length: 1, 1") + "a",
+    head("POST /", "Content-Length : 1") + "a",
+    head("POST /", "Content-Length: 99999999999999999999999"),
+    head("POST /", "Transfer-Encoding: gzip, chunked") + "0\r\n\r\n",
+    head("POST /", "Transfer-Encoding: xchunked") + "0\r\n\r\n",
+    head("POST /", "Transfer-Encoding:") + "0\r\n\r\n",
+    head("POST /", chunked, chunked) + "0\r\n\r\n",
+    `POST / HTTP/1.0\r\n${chunked}\r\n\r\n0\r\n\r\n`,
+    head("GET /", "Host: a", "host: b"),
+    head("GET /", "Host: a/b@c"),
+    "GET / HTTP/1.1\r\n\r\n",
+    head(`GET http://127.0.0.1:${worker.port}/`),
+    head(`CONNECT 127.0.0.1:${worker.port}`),
+    head("OPTIONS *"),
+    head("GET /a b"),
+    head("GET /", "X: a\r\n folded"),
+    head("GET /", "X: a\nY: b"),
+    head("GET /", "X: a\0b"),
+    head("GET /", `X: ${"a".repeat(40_000)}`),
+    head(`GET /${"a".repeat(40_000)}`),
+    head("GET /", "Expect: more"),
+    "GET / HTTP/2.0\r\nHost: a\r\n\r\n",
+    "GET /\r\n\r\n",
+    "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
+    "\x16\x03\x01\x02\x00\x01",
+  ];
+  await Promise.all(bad.map(async (text) => {
+    using client = new RawClient(port, text);
+    await eventually(text.slice(0, 80), () => client.isClosed || client.received !== "");
+    assertMatch(client.received, /^(?:HTTP\/1\.1 4\d\d |$)/, text.slice(0, 80));
+  }));
+  assertEquals(worker.seen.length, 0);
+
+  // Nothing that follows a refused request, or hides in a body, is taken for a request.
+  await new RawClient(port, head("GET /", "Host: a", "Host: b") + head("POST /next")).closed();
+  await new RawClient(port, `${head("POST /", chunked)}zz\r\n${head("POST /next")}`).closed();
+  const hidden = head("POST /next");
+  const many = Array.from({ length: 3_000 }, () => "a:");
+  good.write(head("GET /", ...many, `Content-Length: ${hidden.length}`) + hidden);
+  await good.until("ok");
+  assertEquals(worker.seen.filter(({ url }) => url === "/next"), []);
+  assertEquals(worker.seen.at(-1)?.headers["content-length"], String(hidden.length));
+});
+
+test("pipelined requests are served in order, up to a limit", async () => {
+  await using worker = await startWorker((request, response) => response.end(request.url));
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port]);
+  const three = head("GET /1") + head("POST /2") + head("GET /3", "Connection: close");
+  assertMatch(await new RawClient(port, three).closed(), /\n\/1HTTP.*\n\/2HTTP.*\n\/3$/s);
+  await new RawClient(port, head("GET /").repeat(1_000)).closed();
+  assert(worker.seen.length < 100);
+  await proxy.inFlight(0);
+});
+
+test("slow clients and silent workers time out", async () => {
+  await using worker = await startWorker((request, response) => {
+    if (request.url === "/large") response.end(Buffer.alloc(64 << 20));
+    else if (request.url === "/") response.end("ok");
+    else request.resume();
+  });
+  await using proxy = new Proxy({ headersMs: 500, bodyMs: 100, sendMs: 100 });
+  const port = await proxy.open([worker.port], { responseTimeoutMs: 500 });
+  const silent = new RawClient(port);
+  const body = new RawClient(port, head("POST /slow", "Content-Length: 100000"));
+  const headers = new RawClient(port, `${head("GET /")}GET / HTTP/1.1\r\nX: `);
+  const drip = setInterval(() => [body, headers].map((each) => each.write("a")), 20);
+  using reader = new RawClient(port, head("GET /large"));
+  reader.socket.pause();
+  try {
+    assertEquals(await ask(port, "GET /silent"), "504 The worker did not respond in time");
+    assertMatch(await body.closed(), /^(?:HTTP\/1.1 408|$)/);
+    await Promise.all([silent.closed(), headers.closed(), proxy.inFlight(0)]);
+  } finally {
+    clearInterval(drip);
+  }
+});
+
+test("idle connections give way at the connection limit; busy ones do not", async () => {
+  const held: ServerResponse[] = [];
+  await using worker = await startWorker((_, response) => held.push(response));
+  await using proxy = new Proxy({ connections: 2, headersMs: 60_000 });
+  const port = await proxy.open([worker.port]);
+  const idle = new RawClient(port, "GET / HT");
+  await once(idle.socket, "connect");
+  const busy = [ask(port), ask(port)];
+  await idle.closed();
+  await eventually("both are served", () => held.length === 2);
+  assertEquals(await ask(port), "");
+  for (const response of held) response.end("ok");
+  assertEquals(await Promise.all(busy), ["200 ok", "200 ok"]);
+});
+
+test("a request goes to the least busy worker, and a removed worker drains", async () => {
+  const held: ServerResponse[] = [];
+  await using slow = await startWorker((_, response) => held.push(response));
+  await using fast = await startWorker("fast");
+  await using proxy = new Proxy();
+  const port = await proxy.open([slow.port]);
+  const first = ask(port);
+  await eventually("it is held", () => held.length === 1);
+  await proxy.route([slow.port, fast.port]);
+  for (let count = 0; count < 3; count++) assertEquals(await ask(port), "200 fast");
+  await proxy.route([fast.port]);
+  let isDrained = false;
+  const drained = proxy.server.execute({ type: "drained", route: 0, upstream: slow.port })
+    .then(() => isDrained = true);
+  assertEquals([await ask(port), isDrained], ["200 fast", false]);
+  held[0]?.end("slow");
+  assertEquals([await first, await drained], ["200 slow", true]);
+});
+
+test("a GET is retried on a standby worker; a POST only if it was not sent", async () => {
+  await using dying = await startWorker((request, { socket }) => {
+    socket?.end(request.url === "/head" ? "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n" : "");
+  });
+  await using old = await startWorker("old");
+  await using proxy = new Proxy();
+  const port = await proxy.open([]);
+  await proxy.route([dying.port], [old.port]);
+  assertEquals([await ask(port), await ask(port, "GET /head")], ["200 old", "200 old"]);
+  assertEquals(await ask(port, "POST /"), "502 The worker failed");
+  assertEquals([dying.seen.length, old.seen.length], [3, 2]);
+  await proxy.route([freePort()], [old.port]);
+  using client = new RawClient(port, `${head("POST /", "Content-Length: 2")}hi`);
+  await client.until("old");
+  await proxy.route([dying.port]);
+  assertEquals([await ask(port), dying.seen.length], ["502 The worker failed", 4]);
+});
+
+test("a POST never uses a connection that the worker may be closing as idle", async () => {
+  // This worker loses the race every time: it drops a connection that was idle for a second.
+  const usedAt = new WeakMap<object, number>();
+  await using worker = await startWorker(({ socket }, response) => {
+    if (performance.now() - (usedAt.get(socket) ?? Infinity) > 1_000) return void socket.destroy();
+    usedAt.set(socket, performance.now());
+    response.end("ok");
+  });
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port]);
+  assertEquals(await ask(port, "POST /"), "200 ok");
+  const idleSince = performance.now();
+  await eventually("the connection is stale", () => performance.now() - idleSince > 1_000);
+  assertEquals(await ask(port, "POST /"), "200 ok");
+});
+
+test("a response that the worker cuts short is cut short for the client", async () => {
+  await using worker = await startWorker((_, response) => response.write("part"));
+  await using proxy = new Proxy();
+  using client = new RawClient(await proxy.open([worker.port]), head("GET /"));
+  await client.until("part");
+  worker.seen[0]?.socket.destroy();
+  assertMatch(await client.closed(), /\r\n4\r\npart\r\n$/);
+  assertEquals(worker.seen.length, 1);
+});
+
+test("an invalid response gets a 502", async () => {
+  const responses = [
+    "nonsense\r\n\r\n",
+    "HTTP/1.1 099 Low\r\nContent-Length: 0\r\n\r\n",
+    "HTTP/1.1 101 Unasked\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n",
+    "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+    "HTTP/1.1 200 O\x01K\r\nContent-Length: 0\r\n\r\n",
+  ];
+  await using worker = await startWorker(({ url = "", socket }) =>
+    socket.write(responses[Number(url.slice(1))] as string)
+  );
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port]);
+  for (const index of responses.keys()) assertMatch(await ask(port, `GET /${index}`), /^502 /);
+});
+
+test("without a worker, a bounded number of requests wait for one", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy({ waiting: 1, waitMs: 60_000 });
+  const port = await proxy.open([]);
+  const waiting = ask(port, "POST /");
+  await proxy.inFlight(1);
+  assertEquals(await ask(port), "503 No worker is ready");
+  assertEquals(await ask(port, "GET /.muster/up"), "503 No worker is ready");
+  await proxy.route([worker.port]);
+  assertEquals([await waiting, await ask(port, "GET /.muster/up")], ["200 ok", "200 Ready"]);
+  await using impatient = new Proxy({ waitMs: 20 });
+  assertEquals(await ask(await impatient.open([freePort()])), "503 No worker is ready");
+});
+
+test("the worker decides on 100 Continue", async () => {
+  await using worker = await startWorker("stored");
+  worker.server.on("checkContinue", (request, response) => {
+    if (request.url === "/no") return void response.writeHead(413).end();
+    response.writeContinue();
+    worker.server.emit("request", request, response);
+  });
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port]);
+  const headers = ["Expect: 100-continue", "Content-Length: 2"];
+  assertMatch(await new RawClient(port, head("PUT /no", ...headers)).closed(), /^HTTP\/1.1 413/);
+  using client = new RawClient(port, head("PUT /yes", ...headers));
+  await client.until("100 Continue");
+  client.write("hi");
+  await client.until("stored");
+});
+
+test("server-sent events arrive one by one, and the worker sees the client leave", async () => {
+  const streams: ServerResponse[] = [];
+  await using worker = await startWorker((_, response) => {
+    response.writeHead(200, { "Content-Type": "text/event-stream" }).flushHeaders();
+    streams.push(response);
+  });
+  await using proxy = new Proxy();
+  const client = new RawClient(await proxy.open([worker.port]), head("GET /"));
+  await client.until("text/event-stream");
+  for (const event of ["data: 1\n\n", "data: 2\n\n"]) {
+    streams[0]?.write(event);
+    await client.until(event);
+  }
+  client.socket.destroy();
+  await eventually("the stream closes", () => worker.seen[0]?.socket.destroyed === true);
+});
+
+test("a WebSocket works, and a refused upgrade opens no tunnel", async () => {
+  const paths: string[] = [];
+  await using worker = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (request) => {
+    paths.push(new URL(request.url).pathname);
+    if (!request.url.endsWith("/ws")) return new Response(request.body ?? "no", { status: 403 });
+    const { socket, response } = Deno.upgradeWebSocket(request);
+    socket.onmessage = ({ data }) => socket.send(`echo ${data}`);
+    return response;
+  });
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.addr.port]);
+  const socket = new WebSocket(`ws://127.0.0.1:${port}/ws`);
+  socket.onopen = () => socket.send("hi");
+  assertEquals((await once(socket, "message"))[0].data, "echo hi");
+  await proxy.inFlight(1);
+  socket.close();
+  await proxy.inFlight(0);
+
+  const upgrade = head("GET /no", "Connection: Upgrade", "Upgrade: websocket");
+  assertMatch(await new RawClient(port, upgrade + head("GET /next")).closed(), /^HTTP\/1.1 403/);
+  const h2c = head("POST /h2c", "Connection: Upgrade", "Upgrade: h2c", "Content-Length: 4");
+  using client = new RawClient(port, `${h2c}body`);
+  await client.until("body");
+  assertEquals(paths, ["/ws", "/no", "/h2c"]);
+});
+
+test("programs share a port by host name", async () => {
+  await using exact = await startWorker("exact");
+  await using wild = await startWorker("wild");
+  await using rest = await startWorker("rest");
+  await using proxy = new Proxy();
+  const port = await proxy.open([exact.port], { hosts: ["A.shop.test"] }, "exact");
+  await proxy.open([wild.port], { port, hosts: ["*.shop.test"] }, "wild");
+  const answers = () =>
+    Promise.all(
+      ["a.SHOP.test.:80", "b.shop.test", "shop.test"].map((host) =>
+        ask(port, "GET /", `Host: ${host}`)
+      ),
+    );
+  assertEquals(await answers(), ["200 exact", "200 wild", "404 No program serves this host"]);
+  await proxy.open([rest.port], { port }, "rest");
+  assertEquals(await answers(), ["200 exact", "200 wild", "200 rest"]);
+  const refusal = (options: Partial<HttpOptions>) =>
+    proxy.open([], { port, ...options }, "late").then(String, String);
+  assertStringIncludes(await refusal({}), `:${port} for late: the port is in use by rest`);
+  assertStringIncludes(await refusal({ hosts: ["a.shop.test"] }), "exact already serves");
+});
+
+test("a new route of a program takes over its port and its connections", async () => {
+  await using old = await startWorker("old");
+  await using next = await startWorker("next");
+  await using proxy = new Proxy();
+  const port = await proxy.open([old.port]);
+  assertEquals(await proxy.open([]), port);
+  using client = new RawClient(port, head("GET /"));
+  await client.until("old");
+  await proxy.server.execute({ type: "upstreams", route: 1, active: [next.port], standby: [] });
+  assertEquals(await ask(port), "200 next");
+  await proxy.server.execute({ type: "close", route: 0, timeoutMs: 60_000 });
+  client.write(head("POST /"));
+  await client.until("next");
+  assertEquals(proxy.server.takeReport().traffic[0]?.statuses, [0, 3, 0, 0, 0]);
+});
+
+test("a stopping node fails its health check, and tells clients to close", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy({ closingIdleMs: 60_000 });
+  const port = await proxy.open([worker.port], { port: freePort() });
+  const enter = (phase: "serving" | "stopping" | "closed") =>
+    proxy.server.execute({ type: "phase", phase, timeoutMs: 60_000 });
+  using client = new RawClient(port, head("GET /"));
+  await client.until("ok");
+  assertEquals(await enter("stopping"), { delayMs: 0 });
+  assertEquals(await ask(port, "GET /.muster/up"), "503 The node is stopping");
+  assertEquals([await ask(port), await enter("stopping")], ["200 ok", { delayMs: 7_000 }]);
+  const closed = enter("closed");
+  await proxy.route([worker.port]);
+  assertEquals(await ask(port), "");
+  client.write(head("POST /"));
+  assertMatch(await client.closed(), /Connection: close\r\n\r\nok$/);
+  await closed;
+  await enter("serving");
+  assertEquals(await ask(port, "GET /.muster/up"), "200 Ready");
+});
+
+test("the access log is escaped and bounded", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port], { accessLog: true });
+  await ask(port, `GET /"${"a".repeat(9_000)}`, "traceparent: a\tstatus=1 \x9b");
+  assertMatch(
+    proxy.server.takeReport().log[0]?.[1] ?? "",
+    /^client=127.0.0.1 host=app.test method=GET path=\/%22a{508} status=200 bytes=2 ms=\S+ upstream=\d+ traceparent=a%09status=1%20%9B$/,
+  );
+  const ten = head("GET /").repeat(9) + head("GET /", "Connection: close");
+  const clients = Array.from(
+    { length: LOG_LINES_PER_REPORT / 10 + 1 },
+    () => new RawClient(port, ten),
+  );
+  await Promise.all(clients.map((client) => client.closed()));
+  const { log } = proxy.server.takeReport();
+  assertEquals([log.length, log.at(-1)?.[1]], [LOG_LINES_PER_REPORT + 1, "dropped=10"]);
+});
