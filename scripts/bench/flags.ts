@@ -14,6 +14,7 @@ export const SECTIONS = [
     "engines",
     "queues",
     "transactions",
+    "proxy",
     "deploy",
   ] as const,
 ] as const;
@@ -60,6 +61,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   engines  writes, watches and idle load with the etcd backend, against etcd alone
   queues   jobs enqueued and run on one and three durable members, against BullMQ if Redis is installed
   transactions  commits across PostgreSQL and MariaDB, against the same SQL without a log; failover
+  proxy    HTTP requests to a web program, against Caddy and nginx if they are installed (needs wrk)
   deploy   10,000 files to three members, then one changed, against rsync if it is installed
 
   --only SECTION  run only these sections; comma-separated or repeated (default: all)

@@ -11,6 +11,7 @@ import { measureEngines } from "./engines.ts";
 import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts";
 import { measureIdle, measureStarts } from "./idle.ts";
 import { measurePrograms } from "./programs/mod.ts";
+import { measureProxy, proxyTable } from "./proxy.ts";
 import { measureQueues, queueTable } from "./queues.ts";
 import {
   callTable,
@@ -72,6 +73,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
     const { measureTransactions, transactionTable } = await import("./transactions.ts");
     report("transactions", await measureTransactions(flags), transactionTable);
   }
+  if (sections.has("proxy")) report("proxy", await measureProxy(flags), proxyTable);
   if (sections.has("deploy")) report("deploy", await measureDeploy(rounds), deployTable);
 }
 
