@@ -99,7 +99,7 @@ export function deployTable(result: DeployResult): string {
 async function writeApplication(directory: string): Promise<void> {
   for (let at = 0; at < 100; at++) Deno.mkdirSync(`${directory}/${at}`, { recursive: true });
   for (let at = 0; at < FILES; at++) await writeFile(directory, at);
-  const programs = { idle: { command: ["cat"], protocol: "plain", minHealthyMs: 0 } };
+  const programs = { idle: { command: ["cat"], protocol: "none", minHealthyMs: 0 } };
   Deno.writeTextFileSync(`${directory}/services.json`, JSON.stringify({ name: "bench", programs }));
 }
 
@@ -144,7 +144,8 @@ async function underWrites(
   const write = async () => {
     while (!isOver) {
       const startedAt = performance.now();
-      await client.kv.put("bench", 0);
+      // A write that times out counts with the time that it took.
+      await client.kv.put("bench", 0).catch(() => {});
       slowestWriteMs = Math.max(slowestWriteMs, performance.now() - startedAt);
       const grown = (await sizes()).map((bytes, at) => bytes - (before[at] as number));
       grownBytes = Math.max(grownBytes, ...grown);

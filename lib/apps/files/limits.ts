@@ -29,7 +29,7 @@ export const WANTED_OBJECTS = 768;
 /** Bytes of files in one chunk: as base64, with separators, they fit a stream's chunk. */
 export const CHUNK_FILE_BYTES = 43_008;
 /** Files that are read or written at once, so that the disk can sync them together. */
-export const PARALLEL_FILES = 16;
+export const PARALLEL_FILES = 8;
 /** Bytes up to which a file is held in memory, so that the next need not wait for its disk. */
 export const SMALL_FILE_BYTES = 262_144;
 /** Bytes that a file system takes for a file besides its contents, as an estimate. */
@@ -51,4 +51,4 @@ export const SPARE_FROM_BYTES = 2_097_152;
 /** Milliseconds until the spare copy is begun, so that the release's programs start first. */
 export const SPARE_AFTER_MS = 1_000;
 /** Milliseconds of synchronous work after which a long task lets the event loop run. */
-export const TURN_MS = 20;
+export const TURN_MS = 5;

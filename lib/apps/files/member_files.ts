@@ -50,7 +50,13 @@ export async function openReleaseFiles(dependencies: FilesDependencies): Promise
     throw new ClusterError("NOT_SUPPORTED", `${self.name} cannot store releases without --data`);
   }
   const files = await new Promise<FileSystem>((loaded) => loadFileSystem(loaded));
-  return new MemberFiles(dependencies, files, files.resolve(directory, "write"));
+  const data = files.resolve(directory, "write");
+  if (files.room(data) === undefined) {
+    const message = "Cannot measure free disk space, so a release could fill the disk and stop " +
+      "this node: start with --allow-sys=statfs";
+    dependencies.node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
+  }
+  return new MemberFiles(dependencies, files, data);
 }
 
 /** A member's release store, and the service through which files arrive and leave. */
@@ -127,7 +133,9 @@ export class MemberFiles implements ReleaseStore {
       }
     }
     const reason = faults.slice(0, 3).join("; ") || "no other member has them";
-    throw new ClusterError("UNREACHABLE", `${node.self.name} cannot get the files: ${reason}`);
+    const { corruption } = (this.#apps.get(app) as AppDirectory).store;
+    const message = `${node.self.name} cannot get the files: ${reason}`;
+    throw new ClusterError("UNREACHABLE", corruption ? `${message}. ${corruption}` : message);
   }
 
   /** See {@linkcode ReleaseStore.materialize}. */

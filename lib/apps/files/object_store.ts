@@ -16,6 +16,8 @@ import { type Transfer, verified, type Wanted } from "./transfer.ts";
 /** An object that should be stored is missing or was corrupt. Fetching it again helps. */
 export class LostObject extends ClusterError {}
 
+const CORRUPT = "was corrupted and has been deleted; the next deploy replaces it";
+
 /** An object to receive, with what to call it in an error. */
 interface Missing {
   readonly wanted: Wanted;
@@ -76,6 +78,8 @@ export async function* whileRoom(
  * only once all its objects have theirs. Objects are verified again whenever they are read.
  */
 export class ObjectStore {
+  /** Describes the last corrupt object, until a manifest has been completed since. */
+  corruption: string | undefined;
   readonly #disk: Disk;
   readonly #objects: string;
   readonly #complete: string;
@@ -106,14 +110,15 @@ export class ObjectStore {
     if (size === undefined) throw lost("is missing");
     try {
       // The limit may come from another member, and must not condemn a sound object.
-      yield* verified(files.read(path, size), [wanted[0], size], () => lost("was corrupted"));
+      yield* verified(files.read(path, size), [wanted[0], size], () => lost(CORRUPT));
     } catch (error) {
       if (!(error instanceof LostObject) && (error as { code?: unknown }).code !== "EIO") {
         throw error;
       }
       await this.distrust();
       await files.remove(path);
-      throw lost("was corrupted");
+      this.corruption = lost(CORRUPT).message;
+      throw lost(CORRUPT);
     }
   }
 
@@ -161,11 +166,12 @@ export class ObjectStore {
     await this.#receive(part(release.id, INDEX_BYTES), open);
     const pages = await this.pagesOf(release.id);
     await this.#receive([...new Set(pages)].flatMap((page) => part(page, PAGE_BYTES)), open);
-    await this.#receive(await this.#missingOf(release, pages), open, progress);
+    await this.#receive(await this.#missingOf(release, pages), open, release, progress);
     await files.syncDirectory(this.#objects);
     await replaceFile(this.#disk, `${this.#complete}/${release.id}`, []);
     if (losses !== this.#losses) await this.complete(release, open, progress);
     await files.syncDirectory(this.#complete);
+    this.corruption = undefined;
   }
 
   async #missingOf(release: ReleaseFiles, pages: readonly string[]): Promise<Missing[]> {
@@ -193,12 +199,14 @@ export class ObjectStore {
   async #receive(
     missing: readonly Missing[],
     open: () => Transfer,
+    copy: Omit<ReleaseFiles, "id"> = { bytes: 0, count: 0 },
     progress?: (bytes: number, totalBytes: number) => void,
   ): Promise<void> {
     if (missing.length === 0) return;
     const transfer = open();
     const total = missing.reduce((sum, { wanted, isExact }) => sum + (isExact ? wanted[1] : 0), 0);
-    this.#disk.checkRoom(total + missing.length * FILE_OVERHEAD_BYTES);
+    // The files are of no use unless the release directory fits too.
+    this.#disk.checkRoom(total + copy.bytes + (missing.length + copy.count) * FILE_OVERHEAD_BYTES);
     let done = 0;
     async function* counted({ wanted, name, isExact }: Missing) {
       const end = done + wanted[1];
@@ -210,7 +218,7 @@ export class ObjectStore {
       if (isExact && done !== end) throw wrongSize(name);
     }
     const written = { bytes: 0 };
-    await using tasks = new FileTasks();
+    await using tasks = new FileTasks(this.#disk.clock);
     for (let at = 0; at < missing.length; at += WANTED_OBJECTS) {
       const batch = missing.slice(at, at + WANTED_OBJECTS);
       await transfer.ask(batch.map(({ wanted }) => wanted), total - done);
@@ -256,7 +264,7 @@ export class ObjectStore {
       }
       await pace();
     }
-    await using tasks = new FileTasks();
+    await using tasks = new FileTasks(this.#disk.clock);
     for (const hash of unused) await tasks.add(() => files.remove(`${this.#objects}/${hash}`));
     await tasks.finish();
   }

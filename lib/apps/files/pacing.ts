@@ -1,7 +1,10 @@
 import type { Clock, Millis } from "../../core/mod.ts";
 import { PARALLEL_FILES, TURN_MS } from "./limits.ts";
 
-/** Returns a function to await in a long loop. Now and then it waits for a timer. */
+/**
+ * Returns a function to await in a long loop. Now and then it waits for a timer: while file
+ * operations keep completing, the runtime polls its sockets only rarely.
+ */
 export function pacer(clock: Clock): () => Promise<void> | undefined {
   let pausedAt: Millis = clock.now();
   return () => {
@@ -18,11 +21,18 @@ export function pacer(clock: Clock): () => Promise<void> | undefined {
 /** Runs a few file operations at once, and makes their producer wait. */
 export class FileTasks implements AsyncDisposable {
   readonly #running = new Set<Promise<void>>();
+  readonly #pace: () => Promise<void> | undefined;
   #failure: { readonly error: unknown } | undefined;
   #onFree: (() => void) | undefined;
 
+  /** The clock paces the producer. */
+  constructor(clock: Clock) {
+    this.#pace = pacer(clock);
+  }
+
   /** Starts a task once there is room. It throws if an earlier one has failed. */
   async add(task: () => Promise<void>): Promise<void> {
+    await this.#pace();
     if (this.#running.size >= PARALLEL_FILES) {
       await new Promise<void>((resolve) => this.#onFree = resolve);
     }

@@ -62,8 +62,9 @@ export async function ignoreRules(
   const { default: ignore } = await import("npm:ignore@7.0.16");
   const rules = ignore({ ignoreCase: false, allowRelativePaths: true })
     .add([".git", ".env*", ...hasInstall ? ["node_modules"] : []])
-    .add(text.replace(/^\ufeff/, "").split(/\r\n?|\n/));
-  return (path, isDirectory) => rules.ignores(isDirectory ? `${path}/` : path);
+    .add(text.replace(/^\ufeff/, "").normalize().split(/\r\n?|\n/));
+  // macOS may store an accent as a character of its own.
+  return (path, isDirectory) => rules.ignores(path.normalize() + (isDirectory ? "/" : ""));
 }
 
 /**
@@ -92,7 +93,7 @@ export async function pack(options: PackOptions): Promise<Packed> {
     if (isSettled(info, startedAt)) stamps.push([path, [stampOf(info), hash]]);
     progress?.(doneBytes += info.size, bytes);
   };
-  await using tasks = new FileTasks();
+  await using tasks = new FileTasks(clock);
   for (const [at, [path, info]] of found.entries()) {
     const known = Object.hasOwn(cache, path) ? cache[path] : undefined;
     if (info.kind === "link") entries[at] = [path, "link", files.readLink(`${directory}/${path}`)];

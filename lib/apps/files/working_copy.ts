@@ -57,7 +57,7 @@ export class WorkingCopy {
     const kept = await this.#removeOthers(new Set(pages), added);
     const written = { bytes: 0 };
     this.#pages = new Map();
-    await using tasks = new FileTasks();
+    await using tasks = new FileTasks(clock);
     for (const page of pages) {
       if (isPaused()) return;
       if (!before.has(page)) {

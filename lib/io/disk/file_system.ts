@@ -2,8 +2,15 @@ import { readdir } from "node:fs/promises";
 import { ClusterError, diskMessageOf, type FileInfo, type FileSystem } from "../../core/mod.ts";
 import { checkFilePermission, diskRoom } from "./file_access.ts";
 
-/** Bytes of one read: hashing them holds up the event loop for about a millisecond. */
-const READ_BYTES = 1_048_576;
+/** Bytes of one read: hashing them holds up the event loop for well under a millisecond. */
+const READ_BYTES = 262_144;
+/**
+ * Bytes up to which a read or write is synchronous, as opening and renaming are. These use the page
+ * cache, and take less time than the handover to a thread. Syncs always go to a thread.
+ */
+const INLINE_BYTES = 65_536;
+/** Bytes written between two syncs: a large file's all at once would hold up the node's log. */
+const SYNC_BYTES = 4_194_304;
 const IS_WINDOWS = Deno.build.os === "windows";
 
 /** This machine's files. */
@@ -22,10 +29,10 @@ export const SYSTEM_FILES: FileSystem = {
   info,
   list: (directory) => readdir(directory).catch((error) => orAbsent(error, [])),
   async *read(path, limit) {
-    using file = await Deno.open(path);
+    using file = Deno.openSync(path);
     for (let left = limit + 1; left > 0;) {
       const buffer = new Uint8Array(Math.min(left, READ_BYTES));
-      const bytes = await file.read(buffer);
+      const bytes = left <= INLINE_BYTES ? file.readSync(buffer) : await file.read(buffer);
       if (bytes === null) return;
       left -= bytes;
       yield buffer.subarray(0, bytes);
@@ -35,9 +42,16 @@ export const SYSTEM_FILES: FileSystem = {
   },
   readLink: (path) => Deno.readLinkSync(path),
   async create(path, mode, contents) {
-    using file = await Deno.open(path, { write: true, createNew: true, mode });
+    using file = Deno.openSync(path, { write: true, createNew: true, mode });
+    let unsynced = 0;
     for await (const piece of contents) {
-      for (let at = 0; at < piece.length;) at += await file.write(piece.subarray(at));
+      for (let left = piece; left.length > 0;) {
+        const bytes = left.length <= INLINE_BYTES ? file.writeSync(left) : await file.write(left);
+        left = left.subarray(bytes);
+      }
+      if ((unsynced += piece.length) < SYNC_BYTES) continue;
+      unsynced = 0;
+      await file.syncData();
     }
     await undoUmask(path, mode);
     await file.sync();
@@ -54,7 +68,7 @@ export const SYSTEM_FILES: FileSystem = {
     await Deno.symlink(target, path);
   },
   setMode,
-  rename: (from, to) => Deno.rename(from, to),
+  rename: (from, to) => Promise.try(() => Deno.renameSync(from, to)),
   async remove(path) {
     try {
       await Deno.remove(path, { recursive: true });

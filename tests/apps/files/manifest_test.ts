@@ -122,6 +122,7 @@ Deno.test(".musterignore has the syntax of .gitignore, and can override the defa
   const others = ["a.log", "a/b.log", "docs/a/b.md", ".env", "a/.env.local", ".git"];
   assertEquals(left([...kept, ...others], false), kept);
   assertEquals(left(["build", "a/build", ".git", "a/node_modules"], true), ["a/build"]);
+  assertEquals((await ignoreRules("\u00e9", false))("e\u0301", false), true);
   assertEquals((await ignoreRules("", false))("node_modules", true), false);
 });
 

@@ -284,9 +284,12 @@ Deno.test("a fetch passes over silent and corrupt sources, and repairs a corrupt
 
   Deno.writeTextFileSync(lab.objectPath("cy", "right"), "wrong");
   const lost = await assertRejects(() => cy.materialize(release(1, packed)), ClusterError);
-  assertEquals([lost.message, lost.retryable], ["The copy of a on cy was corrupted", true]);
+  assertEquals([lost.message.startsWith("The copy of a on cy was corrupted"), lost.retryable], [
+    true,
+    true,
+  ]);
   assertEquals(namesIn(`${lab.top}/cy/apps/shop/releases`), []);
-  await assertRejects(() => cy.fetch("shop", packed.files, from("ada")), Error, "cannot get");
+  await assertRejects(() => cy.fetch("shop", packed.files, from("ada")), Error, "cy was corrupted");
   await cy.fetch("shop", packed.files, from("bob"));
   assertEquals(Deno.readTextFileSync(`${await cy.materialize(release(1, packed))}/a`), "right");
 });
