@@ -142,7 +142,7 @@ Deno.test("a member starts what it has without a quorum, and catches up without 
   await world.until(() => world.ran("install", "v3").length > 4, () => "it does not retry");
   assertEquals(world.running, "1:v3 2:v3 3:v1");
   const { state, release, problem } = (await world.view()).members[2] ?? {};
-  assertEquals([state, release, problem], ["behind", 1, "it exited with status 3"]);
+  assertEquals([state, release, problem], ["behind", 1, "install failed: it exited with status 3"]);
 
   // A rollback installs a release that a member has missed.
   assertRun(await world.run("rollback", "shop"), 0);

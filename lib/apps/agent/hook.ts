@@ -28,11 +28,12 @@ export function durably(command: readonly string[]): string[] {
 /**
  * Runs `install` or `migrate` to its end. An abort or the time limit stops it.
  *
- * @throws {ClusterError} unless it exits with 0; `details.log` has its last lines, secrets masked.
+ * @throws {ClusterError} unless it exits with 0; `details` has the `hook` and its masked `log`.
  */
 export async function runHook(
   clock: Clock,
   processes: Processes,
+  name: string,
   start: ProgramStart,
   limitMs: Millis,
   signal: AbortSignal,
@@ -62,5 +63,5 @@ export async function runHook(
   if (code === 0 && stopped === undefined) return;
   const reason = stopped ??
     (code === null ? `it was killed by ${killedBy}` : `it exited with status ${code}`);
-  throw new ClusterError("HANDLER_FAILED", reason, { details: { log } });
+  throw new ClusterError("HANDLER_FAILED", reason, { details: { hook: name, log } });
 }

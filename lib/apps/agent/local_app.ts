@@ -67,7 +67,7 @@ export class LocalApp {
 
   /** Installs a release unless that has been done, and returns its directory. */
   async install(deployment: Deployment, signal: AbortSignal, source?: NodeId): Promise<string> {
-    const { release, release: { number, files, application } } = deployment;
+    const { release, release: { number, files } } = deployment;
     const { state } = this;
     // Numbers repeat after a restore.
     const isInstalled = state.installed.some((each) =>
@@ -84,15 +84,7 @@ export class LocalApp {
       await this.copy(release, signal, source);
       return await materialize();
     });
-    if (application.install !== undefined) {
-      await this.#hook(
-        durably(application.install),
-        deployment,
-        this.#placed(release),
-        directory,
-        signal,
-      );
-    }
+    await this.#hook("install", deployment, this.#placed(release), directory, signal);
     state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
     await this.#ground.save();
     return directory;
@@ -101,9 +93,8 @@ export class LocalApp {
   /** Runs `migrate` with the secrets of all programs, wherever those are placed. */
   async migrate(deployment: Deployment, signal: AbortSignal): Promise<void> {
     const { application } = deployment.release;
-    if (application.migrate === undefined) return;
     const directory = await this.install(deployment, signal);
-    await this.#hook(application.migrate, deployment, programsOf(application), directory, signal);
+    await this.#hook("migrate", deployment, programsOf(application), directory, signal);
   }
 
   /**
@@ -151,17 +142,27 @@ export class LocalApp {
   }
 
   async #hook(
-    command: readonly string[],
+    name: "install" | "migrate",
     { release, secrets: pinned }: Deployment,
     programs: readonly AppProgram[],
     cwd: string,
     signal: AbortSignal,
   ): Promise<void> {
     const { node: { ports: { clock } }, processes } = this.#ground;
+    const given = release.application[name];
+    if (given === undefined) return;
+    const command = name === "install" ? durably(given) : given;
     const versions = versionsOf(programs, pinned);
     const secrets = await this.#retry(signal, () => this.#values(versions, signal));
     const start = { command, cwd, env: this.#variables(release), secrets };
-    await runHook(clock, processes, start, release.application.hookTimeoutMs ?? HOOK_MS, signal);
+    await runHook(
+      clock,
+      processes,
+      name,
+      start,
+      release.application.hookTimeoutMs ?? HOOK_MS,
+      signal,
+    );
   }
 
   async #values(versions: SecretVersions, signal: AbortSignal): Promise<SecretValues> {

@@ -47,6 +47,7 @@ export class Reconciler {
   #working: Pick<Work, "goal"> & { abort: AbortController; kept: StoredRelease[] } | undefined;
   /** Each task runs once in a process, which is what keeps `migrate` from being repeated. */
   readonly #outcomes = new Map<string, Outcome>();
+  /** Why the last attempt to start or catch up failed. */
   #problem: string | undefined;
   #failures = 0;
   #retryAt: Millis = 0;
@@ -75,6 +76,7 @@ export class Reconciler {
     const goal = goalOf(assignment);
     if (this.#assignment === undefined || goal !== goalOf(this.#assignment)) {
       this.#failures = this.#retryAt = 0;
+      if (this.local.isStarted) this.#problem = undefined;
     }
     this.#assignment = assignment;
     if ((this.#working?.goal ?? goal) !== goal) this.#working?.abort.abort();
@@ -162,8 +164,9 @@ export class Reconciler {
       // That a member stops is no fault of the release: the rollout goes on without it.
       const isInterrupted = signal.aborted || this.#node.phase !== "member";
       if (isInterrupted && step !== "migrate") return;
-      outcome = { key, error: messageOf(error).slice(0, FAILURE_CHARACTERS), output: logOf(error) };
-      this.#warn(`The step "${step}" failed`, error);
+      const reason = reasonOf(error, step).slice(0, FAILURE_CHARACTERS);
+      outcome = { key, error: reason, output: logOf(error) };
+      this.#warn("its part in the rollout failed", error);
     }
     setNewest(this.#outcomes, key, outcome, KEPT_OUTCOMES);
   }
@@ -200,9 +203,11 @@ export class Reconciler {
   async #attempt(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
     try {
       await work();
+      this.#problem = undefined;
     } catch (error) {
       if (signal.aborted || this.#node.phase !== "member") return;
-      this.#warn("Cannot run the live release", error);
+      this.#warn("cannot run the live release", error);
+      this.#problem = reasonOf(error).slice(0, OUTPUT_LINE_CHARACTERS);
       const pauseMs = backoffMs(CATCH_UP_RETRY_MS, LONGEST_CATCH_UP_RETRY_MS, this.#failures++);
       this.#retryAt = this.#node.ports.clock.now() + pauseMs;
     }
@@ -210,8 +215,7 @@ export class Reconciler {
 
   #warn(what: string, error: unknown): void {
     const [last] = logOf(error).slice(-1);
-    const reason = messageOf(error);
-    this.#problem = reason.slice(0, OUTPUT_LINE_CHARACTERS);
+    const reason = reasonOf(error);
     const message = `${this.local.name}: ${what}: ${reason}${last ? `; last line: ${last}` : ""}`;
     this.#node.events.emit({ event: "warning", code: "RELOAD_FAILED", message });
   }
@@ -220,6 +224,12 @@ export class Reconciler {
 /** What a member is working towards. */
 function goalOf({ task, run }: Assignment): string {
   return identityOf(task === undefined ? run : task.to);
+}
+
+/** An error's message. It names a hook that failed, unless that is the `step` itself. */
+function reasonOf(error: unknown, step?: string): string {
+  const hook = (error instanceof ClusterError ? error.details?.["hook"] : undefined) ?? step;
+  return hook === step ? messageOf(error) : `${hook} failed: ${messageOf(error)}`;
 }
 
 function logOf(error: unknown): string[] {
