@@ -8,13 +8,14 @@ const COMMAND = [Deno.execPath(), "run", "--quiet", "--no-check", WORKER];
 const FAILING = ["sh", "-c", "echo first >&2; echo last >&2; exit 3"];
 
 /** A node that runs the programs of a file, and what may be done with both. */
-async function serving(programs: object) {
+async function serving(programs: object, name = "ada", through?: string) {
   const file = await Deno.makeTempFile({ suffix: ".json" });
   const write = (programs: object, groups = {}) =>
     Deno.writeTextFile(file, JSON.stringify({ programs, groups }));
   await write(programs);
-  const flags = ["--myport", "0", "--makeMasterOnError", "--clusterip", deadAddress()];
-  const node = startProgram([...flags, "--profile", "local", "--services", file, "--name", "ada"]);
+  const flags = ["--myport", "0", "--clusterip", through ?? deadAddress()];
+  if (through === undefined) flags.push("--makeMasterOnError");
+  const node = startProgram([...flags, "--profile", "local", "--services", file, "--name", name]);
   const address = (await node.line(/^ready /)).split(" ")[2] as string;
   const at = ["--clusterip", address];
   return {
@@ -84,6 +85,7 @@ Deno.test("a program that serves nothing ends before another takes its place", a
   // Whoever finds the other's folder there has begun too soon.
   const daemon = (name: string) => ({
     protocol: "none",
+    minHealthyMs: 0,
     command: [
       "sh",
       "-c",
@@ -152,6 +154,30 @@ Deno.test("the log tells what operators had done, and a failed reload what the w
   assertEquals((await run(["stop", "odd", ...ada.at])).code, 0);
   await ada.node.line(/odd was stopped/);
   await Deno.remove(folder, { recursive: true });
+});
+
+Deno.test("--all applies each member's file in turn, and stops at the first that fails", async () => {
+  const daemon = (script: string) => ({
+    tick: { protocol: "none", minHealthyMs: 0, command: `${script}; exec cat` },
+  });
+  await using ada = await serving(daemon("echo one"));
+  await using bob = await serving(daemon("echo one"), "bob", ada.address);
+  await using eve = await serving(daemon("echo one"), "eve", ada.address);
+  for (const { node } of [ada, bob, eve]) await node.line(/tick#1 is ready/);
+  for (const each of [ada, eve]) await each.write(daemon("echo two"));
+  await bob.write(daemon("echo no database; exit 3"));
+  const { code, out } = await eve.reload("--all");
+  assertEquals([code, out.split("\n")], [1, [
+    "ada: tick is replaced",
+    'bob is not reloaded: The previous version is back, because the new "tick" failed: ' +
+    "it exited with code 3",
+    "  no database",
+    "Stopped there. Not touched: eve",
+  ]]);
+  assertEquals((await ada.reload("--node", "eve")).out, "eve: tick is replaced");
+  await bob.write(daemon("echo one"));
+  const again = await ada.reload("--all");
+  assertEquals([again.code, again.out.match(/already matches/g)?.length], [0, 3]);
 });
 
 Deno.test("--config needs a node that was started with a services file", async () => {

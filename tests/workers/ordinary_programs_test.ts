@@ -42,7 +42,12 @@ Deno.test("ordinary programs under supervision", { ignore }, (t) =>
     await t.step("a reload lets a daemon drain for longer than a worker may", async () => {
       script("consumer", "trap 'sleep 6; echo drained; exit' TERM; echo on; sleep 60 & wait");
       const command = ["sh", "consumer"];
-      const consumer = await node.serve("consumer", { command, protocol: "none", cwd });
+      const consumer = await node.serve("consumer", {
+        command,
+        protocol: "none",
+        cwd,
+        minHealthyMs: 0,
+      });
       await logged("on");
       Deno.removeSync(`${cwd}/consumer`);
       script("consumer", "exec cat");

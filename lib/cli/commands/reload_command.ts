@@ -144,7 +144,10 @@ async function reloadConfigs(args: ParsedArguments, context: CommandContext): Pr
         const error = memberFailure(thrown);
         if (node === undefined && error.details?.["noFile"] === true) return true;
         fail(member, error);
-        return false;
+        if (error.code !== "FORBIDDEN") return false;
+        // Nothing was tried there, so the others may go on.
+        print("  If it runs version 0.2.0, use muster reload --config on its machine");
+        return true;
       }
     });
   }, { wholeMs: timeoutOf(args), eachMs: CALL_TIMEOUT_MAX_MS });

@@ -116,3 +116,23 @@ Deno.test("health --wait waits for the programs of a node that has come back, if
   const barred = answering({ ...played, "muster.serving": refusal("FORBIDDEN", "not you") });
   assertEquals((await runWith(["health", "--wait"], barred)).code, 0);
 });
+
+Deno.test("health --wait fails between the crashes of a program, and plain health does not", async () => {
+  const table = [
+    ["running", { restarts: 1, sinceMs: 1_500 }, "has just crashed"],
+    ["crash-looping", { restarts: 7, sinceMs: 15_000 }, "is crash-looping"],
+    ["running", { restarts: 1, sinceMs: 15_000 }, "answers"],
+    ["running", { restarts: 0, sinceMs: 1 }, "answers"],
+  ] as const;
+  for (const [state, worker, expected] of table) {
+    const workers = [{ state: "ready", ...worker }];
+    const answer = answering({
+      status: MEMBER,
+      "muster.kv": { body: null },
+      "muster.serving": { body: { programs: [{ program: "web", services: [], state, workers }] } },
+    });
+    const { code, out } = await runWith(["health", "--wait", "--timeout", "1s"], answer);
+    assertEquals([code, out.includes(expected)], [expected === "answers" ? 0 : 1, true], out);
+    assertEquals((await runWith(["health"], answer)).code, 0);
+  }
+});

@@ -21,6 +21,7 @@ import type { NodeEvent } from "../../../lib/wire/mod.ts";
 import { readProgram } from "../../../lib/workers/configuration/mod.ts";
 import type { ProgramOptions, ProgramPlan } from "../../../lib/workers/program_options.ts";
 import { Programs } from "../../../lib/workers/programs/mod.ts";
+import { FakeWeb } from "./fake_web.ts";
 
 /** How long a scripted program is at a call. */
 const WORK_MS: Millis = 20;
@@ -109,6 +110,7 @@ export class ProgramMachine {
   readonly programs: Programs;
   /** What was told of programs, as `greet is ready`, and each start and end of a process. */
   readonly told: string[] = [];
+  readonly web = new FakeWeb(this.told);
   /** The locks that groups wait for, by their names. */
   readonly locks = new Map<string, PromiseWithResolvers<Lock>>();
   /** Whether the group that asked last waits for its lock no more. */
@@ -155,7 +157,14 @@ export class ProgramMachine {
     };
     const context = node as unknown as HostNode;
     const call = () => Promise.resolve(null);
-    this.programs = new Programs(context, this.processes, this.registry, call, lock);
+    this.programs = new Programs(
+      context,
+      this.processes,
+      this.registry,
+      call,
+      lock,
+      () => Promise.resolve(this.web),
+    );
   }
 
   /** Lets a while pass, and all that was promised go on. */
