@@ -170,7 +170,7 @@ async function stillMissing(
   args: ParsedArguments,
   wallTime: Millis,
 ): Promise<string[]> {
-  const { client: { target: node }, ask, timeoutMs } = access;
+  const { client: { target: node }, ask } = access;
   const missing: string[] = [];
   const wanted = integerOf(args, "may-fail") ?? 0;
   if (wanted > 0) {
@@ -179,9 +179,13 @@ async function stillMissing(
     if (mayFail < wanted) missing.push(sentence);
   }
   if (!args.isOn("wait")) return missing;
-  // The token may lack the right to ask, and an older node may not support the request.
-  const programs = await programsOf(access, node, timeoutMs).catch(() => []);
-  for (const { program, state, workers } of programs) {
+  // The last attempt has almost no time left, and must still find the reason.
+  const programs = await programsOf(access, node, CALL_TIMEOUT_MS).catch((error: ClusterError) => {
+    // The token may lack the right to ask, and an older node may not support the request.
+    if (error.code === "TIMEOUT" || error.code === "UNREACHABLE") missing.push(error.message);
+    return [];
+  });
+  for (const { program, state, workers, reason } of programs) {
     const isMeantToServe = state !== "stopped" && state !== "waiting" && workers.length > 0;
     const doesServe = workers.some(({ state }) => state === "ready" || state === "draining");
     // A program that dies soon after every start is ready most of the time.
@@ -190,6 +194,7 @@ async function stillMissing(
       (state === "ready" ? sinceMs < HEALTH_STABLE_MS : state === "starting" || state === "waiting")
     );
     if (isMeantToServe && !doesServe) missing.push(`its program ${program} is not ready`);
+    else if (reason !== undefined) missing.push(`its program ${program} is ${reason}`);
     else if (state === "crash-looping") missing.push(`its program ${program} is crash-looping`);
     else if (hasJustCrashed) missing.push(`its program ${program} has just crashed`);
   }

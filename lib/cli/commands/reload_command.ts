@@ -146,7 +146,9 @@ async function reloadConfigs(args: ParsedArguments, context: CommandContext): Pr
         fail(member, error);
         if (error.code !== "FORBIDDEN") return false;
         // Nothing was tried there, so the others may go on.
-        print("  If it runs version 0.2.0, use muster reload --config on its machine");
+        print(
+          "  You need the right to operate. On version 0.2.0, run muster reload --config there",
+        );
         return true;
       }
     });

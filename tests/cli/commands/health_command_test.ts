@@ -4,6 +4,7 @@ import { idOf } from "../../support/street.ts";
 import { answering, type Moment, refusal, runWith } from "../played_member.ts";
 
 const MEMBER = { phase: "member", master: idOf(0), term: 3 };
+const NO_PROGRAMS = { "muster.serving": { body: { programs: [] } } };
 
 Deno.test("the quorum timeout depends on the profile, within the time left", async () => {
   const table: [profile: string, flags: string[], withinMs: number][] = [
@@ -16,7 +17,7 @@ Deno.test("the quorum timeout depends on the profile, within the time left", asy
     const status = { ...MEMBER, profile };
     const { code, asked } = await runWith(
       ["health", ...flags],
-      answering({ status, "muster.kv": { body: null } }),
+      answering({ status, "muster.kv": { body: null }, ...NO_PROGRAMS }),
     );
     const [, question] = asked;
     assertEquals([code, question?.["timeoutMs"], question?.["body"]], [
@@ -77,7 +78,12 @@ Deno.test("health --may-fail waits until a restarted node votes again", async ()
   });
   const looks: number[] = [];
   const members = (_: Message, { now }: Moment) => voting(looks.push(now) < 3 ? 1 : 3);
-  const answer = answering({ status: MEMBER, "muster.kv": { body: null }, members });
+  const answer = answering({
+    status: MEMBER,
+    "muster.kv": { body: null },
+    members,
+    ...NO_PROGRAMS,
+  });
   const waited = await runWith(["health", "--wait", "--may-fail", "1"], answer);
   assertEquals([waited.code, looks.length], [0, 3]);
   const alone = answering({ status: MEMBER, "muster.kv": { body: null }, members: voting(1) });

@@ -72,6 +72,16 @@ Deno.test("serve's flags configure the program", async () => {
       ["--plain", "--daemon"],
       "--plain and --daemon cannot be combined",
     ],
+    [["--web", "http"], '--web is "http": expected a port, like 3000 or 0.0.0.0:80'],
+    [["--health", "/up"], "--health needs --web PORT"],
+    [
+      ["--web", "[::1]:80", "--health", "up"],
+      '--health is "up": expected a URL-encoded path, like "/up"',
+    ],
+    [
+      ["--web", "80", "--web-cert", "a.pem"],
+      "--web-key is missing: expected the path of a PEM file",
+    ],
     [["--concurrency", "0"], 'Invalid --concurrency "0": expected an integer from 1'],
     [
       ["--config", "/services.json"],
