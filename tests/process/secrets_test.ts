@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { readFileSync } from "node:fs";
 import { join } from "../../lib/mod.ts";
 import { type Run, run } from "../cli/harness.ts";
 import { EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
@@ -105,7 +106,7 @@ class Site implements AsyncDisposable {
     assert(ours.length > pids.length, "the programs are listed");
     places.set("process arguments", ours.join("\n"));
     for (const path of [this.#folder, ...directories].flatMap(filesUnder)) {
-      places.set(path, new TextDecoder("latin1").decode(Deno.readFileSync(path)));
+      places.set(path, textOf(path));
     }
     for (const [place, text] of places) {
       const at = text.search(CANARY);
@@ -123,6 +124,17 @@ function filesUnder(directory: string): string[] {
   return [...Deno.readDirSync(directory)].flatMap(({ name, isDirectory, isFile }) =>
     isDirectory ? filesUnder(`${directory}/${name}`) : isFile ? [`${directory}/${name}`] : []
   );
+}
+
+/** A file's bytes as characters, without the zeros with which etcd preallocates its log. */
+function textOf(path: string): string {
+  const bytes = readFileSync(path);
+  const zeros = new Uint8Array(65_536);
+  let end = bytes.length;
+  while (end >= zeros.length && bytes.subarray(end - zeros.length, end).equals(zeros)) {
+    end -= zeros.length;
+  }
+  return bytes.toString("latin1", 0, end);
 }
 
 async function until(read: () => Promise<string>, wanted: RegExp): Promise<string> {
@@ -266,8 +278,7 @@ Deno.test({
       );
       await site.assertNoLeak(etcd.folder);
 
-      const text = (directory: string) =>
-        filesUnder(directory).map((path) => Deno.readTextFileSync(path)).join();
+      const text = (directory: string) => filesUnder(directory).map(textOf).join();
       const keys = [...text(`${folder}/grace`).matchAll(/"sealKeys":\[(.*?)\]/g)]
         .flatMap(([, list]) => list?.match(/[0-9a-f]{64}/g) ?? []);
       const stored = text(etcd.folder);
