@@ -43,7 +43,7 @@ import {
   connectTo,
   portsWithToken,
 } from "./client/mod.ts";
-import { type Handlers, runWorker } from "./client/serving/mod.ts";
+import { type Handlers, runWorker, type WorkerOptions } from "./client/serving/mod.ts";
 import {
   completeOptions,
   type FirstTokens,
@@ -54,7 +54,6 @@ import {
   RunningNode,
   startNode,
   startSecuredNode,
-  type TransactionalOptions,
 } from "./node/mod.ts";
 import type { EventListener } from "./wire/mod.ts";
 import type { CommandBody, KeyValue, RequestId } from "./state/access/mod.ts";
@@ -83,7 +82,14 @@ export type {
   StreamOptions,
 } from "./node/mod.ts";
 export type { ClusterClient, ConnectOptions } from "./client/mod.ts";
-export type { Handler, Handlers, Offer, OfferOptions } from "./client/serving/mod.ts";
+export type {
+  Handler,
+  Handlers,
+  Offer,
+  OfferOptions,
+  ServingWorker,
+  WorkerOptions,
+} from "./client/serving/mod.ts";
 
 // Supervised worker programs.
 export type {
@@ -512,7 +518,7 @@ async function connectWith(options: string | ConnectOptions): Promise<ClusterCli
  * @returns resolves when the node stops the worker; the process exits within 500 ms of that.
  * @throws {TypeError} when a handler is not a function, or `serve` was called before.
  */
-export async function serve(handlers: Handlers, options?: TransactionalOptions): Promise<void> {
+export async function serve(handlers: Handlers, options?: WorkerOptions): Promise<void> {
   const { WorkerStreams } = await import("./io/nodejs/mod.ts");
   await runWorker(new SystemClock(), new WorkerStreams(), handlers, options);
 }

@@ -1,4 +1,10 @@
-import { type Clock, type JsonObject, type Millis, supersededOf } from "../core/mod.ts";
+import {
+  type Clock,
+  type JsonObject,
+  type Millis,
+  SERVICES_TAG,
+  supersededOf,
+} from "../core/mod.ts";
 import { type Leadership, shownTags } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { Member } from "../membership/swim/mod.ts";
@@ -110,13 +116,14 @@ export function viewMember(
   role: MemberRole,
   toWallTime: (at: number) => number,
 ): MemberView {
+  const { [SERVICES_TAG]: _version, ...tags } = member.tags;
   const view: MemberView = {
     id: member.id,
     name: member.name,
     address: member.address,
     state: member.state,
     role,
-    tags: withoutPolicies(shownTags(member.tags)),
+    tags: withoutPolicies(shownTags(tags)),
     services: [...member.services],
     since: new Date(toWallTime(member.since)).toISOString(),
   };

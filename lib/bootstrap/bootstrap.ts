@@ -33,6 +33,7 @@ import { Seekers } from "./seekers.ts";
 import { checkJoining, falseIfAbandoned, joinCluster, noCluster, parseJoined } from "./join.ts";
 import type { JoinPlan } from "./join_round.ts";
 import { checkKeptEngine, IdentityKeeper, identityOf, type KeptIdentity } from "./kept_identity.ts";
+import { servicesInRecord } from "../membership/mod.ts";
 import type { SelfDescription } from "../membership/swim/mod.ts";
 import type { ClusterIdentity, NodeContext } from "../part/mod.ts";
 import { refusedReturn, rejoinCluster } from "./rejoin.ts";
@@ -204,8 +205,8 @@ export class Bootstrap {
     const { local: { self }, registry } = this.#below;
     const incarnation = (this.#kept?.incarnation ?? 0) + 1;
     const given = withFolderTag(this.#plan.tags, this.#context.store.isDurable);
-    const tags = withCapabilities(given, registry.names);
-    return { ...self, tags, services: registry.names, incarnation };
+    const services = servicesInRecord(given, registry.names);
+    return { ...self, tags: withCapabilities(given, services), services, incarnation };
   }
 
   #identity(): KeptIdentity | undefined {

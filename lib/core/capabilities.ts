@@ -15,6 +15,7 @@ export const CAPABILITIES = [
   "meta",
   "program-leases",
   "deploys",
+  "advertise",
 ] as const;
 
 /** The name of a protocol extension. */
@@ -22,6 +23,9 @@ export type Capability = typeof CAPABILITIES[number];
 
 /** Lists a member's capabilities. Older members pass tags on, but drop unknown record fields. */
 export const CAPABILITIES_TAG: string = `${RESERVED_TAG_PREFIX}can`;
+
+/** The version of a member's service list, if that does not fit in its record. */
+export const SERVICES_TAG: string = `${RESERVED_TAG_PREFIX}services`;
 
 /** The known capabilities in a `capabilities` field; none if it is absent or malformed. */
 export function parseCapabilities(field: unknown): readonly Capability[] {

@@ -68,8 +68,10 @@ export const JOIN_MS = 10_000;
 export const OCCUPANT_REDIAL_MS = 30_000;
 /** Events buffered for a slow listener; beyond that the oldest are dropped and counted. */
 export const EVENTS_WAITING = 1_024;
-/** Services that one node offers: their names travel in its record. */
-export const SERVICES_PER_NODE = 64;
+/** Services that one node offers: a member with the longest names still fits in a frame. */
+export const SERVICES_PER_NODE = 1_024;
+/** Service names that travel in a member's record. Other members fetch the rest. */
+export const SERVICES_IN_RECORD = 64;
 
 // ---- membership ----
 

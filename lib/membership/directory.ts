@@ -19,9 +19,11 @@ export class Directory {
   readonly #offering = new Map<string, NodeId[]>();
   /** Cached results of `find`. */
   readonly #named = new Map<string, Member>();
+  readonly #complete: (member: Member) => Member;
 
-  /** Creates a directory over a member list. */
-  constructor(membership: Members) {
+  /** `complete` adds the services that a member's record leaves out. */
+  constructor(membership: Members, complete = (member: Member): Member => member) {
+    this.#complete = complete;
     this.#membership = membership;
   }
 
@@ -40,6 +42,7 @@ export class Directory {
     if (offering === undefined) {
       const all = this.#membership.machine.members()
         .filter((member) => member.state === "alive")
+        .map(this.#complete)
         .filter((member) => isSystemService(service) || member.services.includes(service));
       const dialable = all.filter(isDialable);
       offering = (dialable.length > 0 ? dialable : all).map((member) => member.id);
@@ -58,7 +61,7 @@ export class Directory {
   find(text: string): Member {
     let member = this.#named.get(text);
     if (member === undefined) {
-      member = findMember(this.#membership.machine.members(), text);
+      member = this.#complete(findMember(this.#membership.machine.members(), text));
       this.#named.set(text, member);
     }
     return member;

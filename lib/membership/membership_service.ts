@@ -13,16 +13,18 @@ import {
   type Millis,
   type NodeId,
   SEE_NEEDS,
+  SERVICES_TAG,
   Signal,
   utf8Bytes,
   withCapabilities,
 } from "../core/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
-import type { SystemServices } from "../rpc/mod.ts";
+import type { MemberCalls, SystemServices } from "../rpc/mod.ts";
 import { type Messages, oneHandler, type PeerPool } from "../transport/mod.ts";
 import { Directory } from "./directory.ts";
 import { namesakeText } from "./namesakes.ts";
 import { outOfReachText } from "./reach_notes.ts";
+import { ServiceLists, SERVICES_SERVICE } from "./service_lists.ts";
 import {
   hasLeftInOrder,
   isLive,
@@ -76,6 +78,7 @@ export class MembershipService {
       needs: () => SEE_NEEDS,
       serve: (body) => this.#roundTripTo(body),
     },
+    [SERVICES_SERVICE]: { from: "member", serve: () => [...this.#lists.own] },
   };
   /** Emitted when a member joins, leaves, dies or changes. */
   readonly onChange: Signal<[event: MemberEvent]> = new Signal();
@@ -84,7 +87,7 @@ export class MembershipService {
   /** Emitted when a graceful leave is complete, and the node may stop. */
   readonly onLeft: Signal = new Signal();
   /** Finds members by name, address, id or service. */
-  readonly directory: Directory = new Directory(this);
+  readonly directory: Directory = new Directory(this, (member) => this.#lists.complete(member));
   /**
    * In a secured cluster, confirms a removal, since gossip is not trusted for that. Set before the
    * node joins.
@@ -97,6 +100,9 @@ export class MembershipService {
   wasLetIn: ((node: NodeId) => boolean) | undefined;
   /** Whether a member is a voter, and so counts as down even after a graceful stop. */
   isVoter: (node: NodeId) => boolean = () => false;
+  /** Fetches long service lists. Set before the node joins. */
+  calls: MemberCalls | undefined;
+  readonly #lists: ServiceLists;
   readonly #context: NodeContext;
   readonly #profile: ProfileName;
   readonly #peers: PeerPool;
@@ -114,6 +120,13 @@ export class MembershipService {
     this.#context = context;
     this.#profile = profile;
     this.#peers = peers;
+    this.#lists = new ServiceLists(context.id, context.ports.clock, {
+      record: (id) => this.record(id),
+      fetch: async (id) =>
+        await this.calls?.call(id, { service: SERVICES_SERVICE, body: null }) ?? null,
+      announce: () => this.step({ type: "describe" }),
+      changed: (id) => this.#listChanged(id),
+    });
     peers.addressBook = {
       addressOf: (node) => this.record(node)?.address,
       hasLeftInOrder: (node) => hasLeftInOrder(this.members(), node),
@@ -136,6 +149,15 @@ export class MembershipService {
   /** Starts probing the other members. */
   joined(): void {
     this.step({ type: "tick" });
+    const inRecord = this.record(this.#context.id)?.services.length ?? 0;
+    if (inRecord < this.#lists.own.length) this.step({ type: "describe" });
+    for (const { id } of this.members()) this.#lists.review(id);
+  }
+
+  /** Tells the other members which services this node offers. */
+  offer(services: readonly string[]): void {
+    this.#lists.offer(services);
+    this.directory.changed();
   }
 
   /** Whether members authenticate with certificates. */
@@ -163,12 +185,13 @@ export class MembershipService {
 
   /** All known members, this node included; none while it joins. */
   members(): Member[] {
-    return this.#entered?.machine.members() ?? [];
+    return this.#entered?.machine.members().map((member) => this.#lists.complete(member)) ?? [];
   }
 
   /** The member with that id, if known. */
   member(id: NodeId): Member | undefined {
-    return this.#entered?.machine.member(id);
+    const member = this.#entered?.machine.member(id);
+    return member && this.#lists.complete(member);
   }
 
   /** A member's raw record, if known. Cheaper than `member`, for per-message checks. */
@@ -179,12 +202,11 @@ export class MembershipService {
   /** Passes an input to the state machine. */
   step(input: MembershipInput): void {
     if (input.type === "describe") {
-      const own = this.record(this.#context.id);
-      const { tags = own?.tags ?? {}, services = own?.services ?? [] } = input;
+      const given = input.tags ?? this.record(this.#context.id)?.tags ?? {};
+      const { tags, services } = this.#lists.describe(given);
       const fitted = withCapabilities(tags, services);
-      if (Object.keys(fitted).length !== Object.keys(tags).length) {
-        input = { ...input, tags: fitted };
-      }
+      const isResized = Object.keys(fitted).length !== Object.keys(tags).length;
+      input = { ...input, tags: isResized ? fitted : tags, services };
     }
     this.#entered?.runner.input(input);
     if (input.type === "describe" || input.type === "readdress") this.directory.changed();
@@ -285,6 +307,7 @@ export class MembershipService {
   /** Stops the state machine. */
   stop(): void {
     this.#isStopped = true;
+    this.#lists.stop();
     this.#entered?.runner.stop();
   }
 
@@ -341,10 +364,18 @@ export class MembershipService {
     });
   }
 
+  #listChanged(id: NodeId): void {
+    const member = this.member(id);
+    if (member?.tags[SERVICES_TAG] === undefined) return;
+    this.directory.changed();
+    this.onChange.emit({ type: "updated", member, cause: "listed its services", by: [id] });
+  }
+
   #notify(event: MemberEvent): void {
     const { member, type, cause } = event;
+    this.#lists.review(member.id);
     this.directory.changed();
-    this.onChange.emit(event);
+    this.onChange.emit({ ...event, member: this.#lists.complete(member) });
     this.#checkName(member);
     const peers = this.#peers;
     if (type === "dead") peers.disconnect(member.id, `${member.name} is dead: ${cause}`);

@@ -25,6 +25,7 @@
  */
 export { type JoinAnswerSection, MembershipService } from "./membership_service.ts";
 export { Directory } from "./directory.ts";
+export { servicesInRecord } from "./service_lists.ts";
 export { namesakeNotes } from "./namesakes.ts";
 export {
   outOfReachText,

@@ -203,7 +203,7 @@ function composeParts(
   const peers = new PeerPool(ports, local, connections, warnings);
   const acceptor = new Acceptor(ports.clock, local, connections, peers);
   const listening = new Listening(local, acceptor, outOfFiles);
-  const rpc = new Rpc(node, tags, peers);
+  const rpc = new Rpc(node, peers);
   const membership = new MembershipService(node, profile, peers);
   const names = new VoterNames(kept?.voters);
   const ground = { node, profile, names, membership, peers, rpc: rpc.client, tables };
@@ -253,7 +253,8 @@ function composeParts(
   );
   peers.onOtherCluster.subscribe((...met) => others.answered(...met));
   peers.onRefused.subscribe((error) => node.fail(error));
-  registry.onChange((offered) => membership.step({ type: "describe", services: offered }));
+  membership.calls = rpc.client;
+  registry.onChange((offered) => membership.offer(offered));
   events.listen(({ event }) => ["member", "voters"].includes(event) && bootstrap.keeper.changed());
   return {
     router,

@@ -25,7 +25,7 @@ export const MEMBER_CHARACTERS = 300;
 /** Distinct error codes counted per service: a handler may invent any number. */
 export const ERROR_CODES_COUNTED = 32;
 /** Services whose counters are kept, withdrawn ones included: a restarted program reuses them. */
-export const SERVICES_COUNTED = 256;
+export const SERVICES_COUNTED = 2_048;
 /** Characters of replies that wait for congested connections, per node: 256 of the largest. */
 export const WAITING_REPLY_CHARACTERS = 268_435_456;
 /** Recent errors that a member keeps for each service: enough to show a pattern. */

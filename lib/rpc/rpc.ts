@@ -48,10 +48,10 @@ export class Rpc {
   readonly #inProcess: InProcessCalls;
   readonly #draining = new DrainingCalls();
 
-  /** `tags` are the node's tags, which share one size limit with its service names. */
-  constructor(node: CallingNode, tags: Readonly<Record<string, string>>, peers: PeerPool) {
+  /** Starts without services. */
+  constructor(node: CallingNode, peers: PeerPool) {
     const { id, ports: { clock } } = node;
-    this.registry = new ServiceRegistry(node, tags, clock);
+    this.registry = new ServiceRegistry(node, clock);
     this.calls = new ConnectionCalls(clock, this.#draining);
     this.server = new RpcServer(clock, this.registry, this.#draining);
     this.#inProcess = new InProcessCalls(clock, id, this.registry, this.#draining);

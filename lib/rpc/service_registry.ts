@@ -2,10 +2,8 @@ import {
   checkCallback,
   type Clock,
   ClusterError,
-  isMetadataInBounds,
   isNonEmptyString,
   type Json,
-  METADATA_BYTES,
   type Need,
   NO_NEEDS,
   type ProgramToken,
@@ -90,6 +88,14 @@ export function isSystemService(service: string): boolean {
   return service === "echo" || service === "info" || isClusterService(service);
 }
 
+/** Throws a `TypeError` unless a value can be the name of a service. */
+export function checkServiceName(service: unknown): asserts service is string {
+  if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS) || /[\p{Cc}\s]/u.test(service)) {
+    const rule = `1 to ${SERVICE_NAME_CHARACTERS} characters without spaces`;
+    throw new TypeError(`Invalid service name "${service}": expected ${rule}`);
+  }
+}
+
 /** A node's application services and system services. */
 export class ServiceRegistry {
   /** Routes the calls of clients and handlers. Without it, clients' calls are served locally. */
@@ -117,7 +123,6 @@ export class ServiceRegistry {
   /** Counts the streams that pass through this node. */
   readonly streams: StreamCounts = new StreamCounts();
   readonly #node: OfferingNode;
-  readonly #tags: Readonly<Record<string, string>>;
   readonly #clock: Clock;
   readonly #offered = new Map<string, OfferedService>();
   /** Counters of current and withdrawn services, most recently offered last. */
@@ -130,10 +135,9 @@ export class ServiceRegistry {
   /** Which services accept calls: `system` while the node drains, then `none`. */
   #open: "all" | "system" | "none" = "all";
 
-  /** `tags` are the node's tags, which share one size limit with its service names. */
-  constructor(node: OfferingNode, tags: Readonly<Record<string, string>>, clock: Clock) {
+  /** Starts without services. */
+  constructor(node: OfferingNode, clock: Clock) {
     this.#node = node;
-    this.#tags = tags;
     this.#clock = clock;
   }
 
@@ -229,22 +233,13 @@ export class ServiceRegistry {
     handler: QueueingHandler,
     options: HandleOptions & QueueingOptions = {},
   ): () => void {
-    if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS) || /[\p{Cc}\s]/u.test(service)) {
-      const rule = `1 to ${SERVICE_NAME_CHARACTERS} characters without spaces`;
-      throw new TypeError(`Invalid service name "${service}": expected ${rule}`);
-    }
+    checkServiceName(service);
     checkCallback("handler", handler);
     if (isSystemService(service) || this.#offered.has(service)) {
       throw new TypeError(`This node already has a service "${service}"`);
     }
     if (this.#offered.size >= SERVICES_PER_NODE) {
       throw new TypeError(`A node offers at most ${SERVICES_PER_NODE} services`);
-    }
-    if (!isMetadataInBounds(this.#tags, [...this.#offered.keys(), service])) {
-      throw new RangeError(
-        `No room for a service "${service}": the tags and services of a node are at most ` +
-          `${METADATA_BYTES} bytes`,
-      );
     }
     const bulkhead = bulkheadOf(this.#clock, service, handler as ServiceHandler, options);
     const interceptor = this.intercept?.(service, options);
@@ -434,6 +429,7 @@ export class ServiceRegistry {
   }
 
   #changed(): void {
-    for (const listener of this.#listeners) listener(this.names);
+    const { names } = this;
+    for (const listener of this.#listeners) listener(names);
   }
 }

@@ -9,7 +9,7 @@ import { MISSED_MS } from "./limits.ts";
 export class LatelyOffered {
   readonly #clock: Pick<Clock, "now">;
   /** What each member offers. */
-  readonly #offered = new Map<NodeId, readonly string[]>();
+  readonly #offered = new Map<NodeId, ReadonlySet<string>>();
   /** When each service was last withdrawn, oldest first. */
   readonly #withdrawnAt = new Map<string, Millis>();
   /** One per awaited service, shared by its calls; aborted when the service is offered again. */
@@ -20,16 +20,16 @@ export class LatelyOffered {
   }
 
   /** Records a member's current services: none if it cannot be called. */
-  changed(node: NodeId, services: readonly string[]): void {
-    const before = this.#offered.get(node) ?? [];
-    if (services.length > 0) this.#offered.set(node, services);
+  changed(node: NodeId, names: readonly string[]): void {
+    const [before, services] = [this.#offered.get(node) ?? new Set<string>(), new Set(names)];
+    if (services.size > 0) this.#offered.set(node, services);
     else this.#offered.delete(node);
     for (const service of services) {
-      if (!before.includes(service)) this.#returned(service);
+      if (!before.has(service)) this.#returned(service);
     }
     const now = this.#clock.now();
     for (const service of before) {
-      if (services.includes(service)) continue;
+      if (services.has(service)) continue;
       this.#withdrawnAt.delete(service);
       this.#withdrawnAt.set(service, now);
     }

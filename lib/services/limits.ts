@@ -2,7 +2,7 @@
 
 /** Client calls proxied to one member: the rest of the connection's limit is for this node. */
 export const CALLS_PASSED_ON = 49_152;
-/** Called services whose routing state a node keeps: 64 members, each with the most services. */
+/** Called services whose routing state a node keeps: four times the most of one member. */
 export const CALLED_SERVICES = 4_096;
 /**
  * Milliseconds for which calls to a withdrawn service fail as retryable: enough for a slow program

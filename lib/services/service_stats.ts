@@ -19,8 +19,8 @@ import type { ServiceCalls } from "./service_calls.ts";
 export const STATS_SERVICE = "muster.stats";
 
 /**
- * Services that get their own metric label: as many as a node can offer. Others are summed, because
- * a collector keeps every label value indefinitely.
+ * Services that get their own metric label. Others are summed, because a collector keeps every
+ * label value indefinitely.
  */
 const SERVICES_NAMED = 64;
 /**

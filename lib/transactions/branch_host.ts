@@ -1,4 +1,11 @@
-import { ClusterError, type Json, type NodeId, type Timer } from "../core/mod.ts";
+import {
+  ClusterError,
+  type Json,
+  type NodeId,
+  SERVICES_IN_RECORD,
+  type Timer,
+} from "../core/mod.ts";
+import { BATCH_JOBS } from "../queues/protocol/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import {
   type CallFate,
@@ -150,7 +157,9 @@ export class BranchHost implements TransactionHost {
     const { id: node, ports: { clock, ids } } = this.#node;
     const [service = ""] = services;
     const nonce = tailOf(ids.next(), 12);
-    const participant = pool && { node, services, nonce, isLocal: pool.isLocal };
+    // The log would grow by every name. Calls of the others stick to it if they reach this node.
+    const listed = services.slice(0, SERVICES_IN_RECORD);
+    const participant = pool && { node, services: listed, nonce, isLocal: pool.isLocal };
     const found = await this.#askMaster<Enlisted | null>({
       op: "enlist",
       ...token,
@@ -274,7 +283,10 @@ export class BranchHost implements TransactionHost {
     await this.#exclusively(gid, async () => {
       try {
         await control(this.#node.ports.clock, parked.channel, { op, branch: gid });
-        await this.#askMaster({ op: "confirm", gid, services: parked.services });
+        for (let at = 0; at < parked.services.length; at += BATCH_JOBS) {
+          const services = parked.services.slice(at, at + BATCH_JOBS);
+          await this.#askMaster({ op: "confirm", gid, services });
+        }
       } catch (error) {
         // A lost participant lists the branch again when it restarts.
         if (ClusterError.from(error).code !== "WORKER_LOST") return;

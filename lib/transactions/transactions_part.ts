@@ -161,10 +161,10 @@ export class Transactions implements Part, TransactionAccess {
 
   joined(): void {
     if (this.#keepers.size === 0) return;
-    const { membership, rpc } = this.#below;
+    const { membership } = this.#below;
     const names = [...this.#keepers.keys()].join(",");
     const tags = { ...membership.member(this.#node.id)?.tags, [RESOURCES_TAG]: names };
-    if (!isMetadataInBounds(tags, rpc.registry.names)) {
+    if (!isMetadataInBounds(tags, [])) {
       const message = "The resource names do not fit beside this node's tags: shorten either";
       return this.#node.fail(new ClusterError("TOO_LARGE", message));
     }

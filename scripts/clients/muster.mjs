@@ -38,13 +38,18 @@ class ClusterError extends Error {
  * gets the body of a call, and the call: its `message`, a `signal` that is aborted when nobody
  * waits any more, and `call`, which calls other services as a `Client` does, while this call may
  * take. It returns the body of the reply, or a promise of it. What it prints goes to the log.
+ * `onStart` runs before the first call, and gets `{ advertise(name, handler), withdraw(name) }`.
  */
-async function serve(handlers) {
+async function serve(handlers, /** @type {any} */ { onStart } = {}) {
   if (process.stdin.isTTY) console.error(BY_HAND);
   const write = process.stdout.write.bind(process.stdout);
   process.stdout.write = process.stderr.write.bind(process.stderr);
   process.stdout.on("error", () => {}); // the node is gone: the input ends as well
-  const node = Object.assign(new Peer(), { write: (text) => write(`${text}\n`), handlers });
+  const node = Object.assign(new Peer(), {
+    write: (text) => write(`${text}\n`),
+    handlers,
+    onStart,
+  });
   let rest = "";
   for await (const text of process.stdin.setEncoding("utf8")) {
     const lines = (rest + text).split("\n");
@@ -214,17 +219,39 @@ class Peer {
   }
 
   receive(message) {
-    const { type, id, services } = message;
+    const { type, id } = message;
     this.waitingSince = Infinity;
-    if (type === "hello") {
-      const known = services.filter((name) => Object.hasOwn(this.handlers, name));
-      const ours = known.length > 0 ? known : Object.keys(this.handlers); // refused with a reason
-      this.send({ type: "ready", services: ours, ping: true });
-    } else if (type === "call") this.serve(message);
+    if (type === "hello") this.start(message);
+    else if (type === "call") this.serve(message);
     else if (type === "cancel") this.served.get(id)?.abort();
     else if (type === "ping") this.send({ type: "pong" });
     else if (type === "bye") this.part();
     else this.asked.get(id)?.(message);
+  }
+
+  async start({ services, capabilities = [] }) {
+    const initial = Object.keys(this.handlers);
+    const has = (name) => Object.hasOwn(this.handlers, name);
+    const ask = async (type, name) => {
+      if (capabilities.includes("advertise")) return await this.ask({ type, services: [name] });
+      throw new ClusterError("NOT_SUPPORTED", "The node does not support advertise: upgrade it");
+    };
+    const advertise = async (name, handler) => {
+      const isNew = !has(name);
+      this.handlers[name] = handler; // a call may arrive before the node's answer
+      await ask("advertise", name).catch((error) => {
+        if (isNew) delete this.handlers[name];
+        throw error;
+      });
+    };
+    const withdraw = (name) => ask("withdraw", name).then(() => void delete this.handlers[name]);
+    if (this.onStart !== undefined) {
+      this.handlers = Object.assign(Object.create(null), this.handlers);
+      await this.onStart({ advertise, withdraw });
+    }
+    const known = services.filter(has);
+    const ours = known.length > 0 ? known : initial.filter(has); // refused with a reason
+    this.send({ type: "ready", services: ours, ping: true });
   }
 
   async serve(message) {

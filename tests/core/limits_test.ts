@@ -149,7 +149,7 @@ const ORDERS: readonly [why: string, ...values: number[]][] = [
   ["a node's guests are of those that all know", L.GUESTS, L.GUESTS_PER_LINK, L.GUESTS_KNOWN],
   ["a page of members leaves half a frame for guests", 2 * L.MEMBERS_PAGE_BYTES, L.FRAME_BYTES],
   ["no link takes all watches", L.WATCHES_PER_LINK, L.WATCHERS - 1],
-  ["a node's services fit a record", L.SERVICES_PER_NODE, L.SERVICES_MAX],
+  ["a node's services fit a record", L.SERVICES_IN_RECORD, L.SERVICES_MAX],
   ["a tag's key fits the metadata", L.TAG_KEY_CHARACTERS, L.METADATA_BYTES],
   ["nodes that found a cluster fit its configuration", L.EXPECTED_NODES, L.CONFIG_NODES],
   ["a share holds 4 records up to 4,096 members", 4_096, 4 * L.SYNC_SHARES],

@@ -8,7 +8,7 @@ import { CallQueue } from "../../lib/rpc/bulkhead.ts";
 /** A service that runs one call at once, each until the test ends it, and lets two wait. */
 class Narrow {
   readonly clock = new ManualClock();
-  readonly registry = new ServiceRegistry({ self: { name: "here" } }, {}, this.clock);
+  readonly registry = new ServiceRegistry({ self: { name: "here" } }, this.clock);
   /** Ends each call that was started, by its body. */
   readonly started = new Map<Json, (reply: Json) => void>();
   readonly ended: Array<[body: Json, how: Json, isUnstarted: boolean]> = [];

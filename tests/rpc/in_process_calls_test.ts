@@ -20,7 +20,6 @@ class Alone {
   readonly clock = new ManualClock();
   readonly rpc = new Rpc(
     { id: "self", self: { name: "here" }, ports: { clock: this.clock } },
-    {},
     {} as PeerPool,
   );
 

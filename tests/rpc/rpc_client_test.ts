@@ -25,7 +25,7 @@ class Caller {
       },
     } as unknown as PeerPool;
     const node = { id: "self", self: { name: "here" }, ports: { clock: this.clock } };
-    this.rpc = new Rpc(node, {}, peers);
+    this.rpc = new Rpc(node, peers);
   }
 
   open(): void {

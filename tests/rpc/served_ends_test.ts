@@ -33,7 +33,7 @@ class Serving {
   constructor(peer: Partial<Connection["peer"]> = {}) {
     this.clock.time = NOW;
     const node = { id: "self", self: { name: "here" }, ports: { clock: this.clock } };
-    this.rpc = new Rpc(node, {}, {} as PeerPool);
+    this.rpc = new Rpc(node, {} as PeerPool);
     for (const service of ["s", "other"]) {
       this.rpc.registry.handle(service, (_, { signal }) => {
         signal.addEventListener("abort", () => this.abandoned.push(signal.reason.code));
@@ -153,7 +153,6 @@ Deno.test("a node that is told to stay offers what it withdrew, and waits for no
 Deno.test("a closed connection is not retained until its callers' deadlines", async () => {
   const { registry, server } = new Rpc(
     { id: "self", self: { name: "here" }, ports: { clock: new ManualClock() } },
-    {},
     {} as PeerPool,
   );
   registry.handle("s", () => Promise.resolve("done"));

@@ -26,7 +26,7 @@ export interface Server {
 export function serverFor(role: "member" | "client" = "member"): Server {
   const clock = new ManualClock();
   const link = new FakeLink();
-  const registry = new ServiceRegistry({ self: { name: "here" } }, {}, new ManualClock());
+  const registry = new ServiceRegistry({ self: { name: "here" } }, new ManualClock());
   const underWay = new DrainingCalls();
   const server = new RpcServer(clock, registry, underWay);
   let serve: ServiceHandler = never;

@@ -2,8 +2,6 @@ import { assertEquals, assertThrows } from "@std/assert";
 import {
   ClusterError,
   type Json,
-  METADATA_BYTES,
-  metadataBytes,
   type Need,
   SERVICE_NAME_CHARACTERS,
   SERVICES_PER_NODE,
@@ -28,7 +26,7 @@ const SERVICES: SystemServices = {
 
 /** A registry in which one part has declared `SERVICES`. */
 function registry(): ServiceRegistry {
-  const made = new ServiceRegistry({ self: { name: "here" } }, {}, new ManualClock());
+  const made = new ServiceRegistry({ self: { name: "here" } }, new ManualClock());
   made.register({ name: "one", services: SERVICES });
   return made;
 }
@@ -97,17 +95,6 @@ Deno.test("a listener is notified of each change to the offered services, and of
   withdraw();
   assertEquals(offered, [["greet"], [], ["greet"]]);
   assertEquals([made.names, made.has("greet"), made.has("other")], [["greet"], true, false]);
-});
-
-Deno.test("a node's tags and service names share one size limit", () => {
-  const room = METADATA_BYTES - metadataBytes({ t: "" }, ["s"]);
-  for (const [bytes, isTaken] of [[room, true], [room + 1, false]] as const) {
-    // Two bytes each, but for an odd one.
-    const text = "é".repeat(bytes >> 1) + "x".repeat(bytes & 1);
-    const made = new ServiceRegistry({ self: { name: "here" } }, { t: text }, new ManualClock());
-    if (isTaken) made.handle("s", () => 1);
-    else assertThrows(() => made.handle("s", () => 1), RangeError, "No room");
-  }
 });
 
 Deno.test("a service that is offered again keeps its counters, unless they were evicted", () => {

@@ -48,7 +48,7 @@ export class CallingNode {
     };
     const directory = { offering, find: (id: NodeId) => ({ id }) };
     const membership = { directory, onChange: this.onChange } as unknown as MembershipService;
-    this.rpc = new Rpc(node, {}, peers);
+    this.rpc = new Rpc(node, peers);
     this.members = new MemberChooser(node, membership, peers, this.rpc.registry);
     this.services = new ServiceCalls(node, membership, peers, this.rpc);
     this.rpc.registry.chooser = this.services;

@@ -4,7 +4,7 @@ import {
   readMembersView as readMembers,
   readMemberView as readMember,
 } from "../../wire/mod.ts";
-import { RESERVED_TAG_PREFIX } from "../../core/mod.ts";
+import { RESERVED_TAG_PREFIX, SERVICES_IN_RECORD } from "../../core/mod.ts";
 import {
   formatAge,
   formatRoundTrip,
@@ -94,6 +94,7 @@ function memberRow(member: MemberView, now: number, paint: Paint): string[] {
 }
 
 function servicesText(services: readonly string[]): string {
+  if (services.length > SERVICES_IN_RECORD) return `${services.length} services`;
   return services.length === 0 ? NOTHING : sanitize(services.join(","));
 }
 

@@ -144,9 +144,11 @@ export class HandlerHost {
       if (service !== BRANCH_SERVICE && !Object.hasOwn(this.#handlers, service)) {
         throw new ClusterError("UNKNOWN_SERVICE", `This program has no handler for "${service}"`);
       }
+      // It may be withdrawn before it runs.
+      const handler = this.#handlers[service];
       const reply = await (message["stream"] === true
-        ? this.#runStream(id, body, context)
-        : this.#run(body, context)) ?? null;
+        ? this.#runStream(id, body, context, handler)
+        : this.#run(body, context, handler)) ?? null;
       hasReturned = !(reply instanceof Forward);
       checkBody("The reply of", service, reply instanceof Forward ? reply.body : reply);
       if (!(reply instanceof Forward)) {
@@ -170,28 +172,35 @@ export class HandlerHost {
     }
   }
 
-  #run(body: Json, context: ServedCall): unknown {
+  #run(body: Json, context: ServedCall, handler: Handler | undefined): unknown {
     const { service, branch } = context;
     const { participant } = this.#channel;
-    if (branch === undefined && service !== BRANCH_SERVICE) return this.#handle(body, context);
+    if (branch === undefined && service !== BRANCH_SERVICE) {
+      return this.#handle(body, context, handler);
+    }
     if (participant === undefined) throw notTransactional(service);
     return branch === undefined
       ? participant.control(body)
-      : participant.run(context, () => this.#handle(body, context));
+      : participant.run(context, () => this.#handle(body, context, handler));
   }
 
-  #handle(body: Json, context: ServedCall): unknown {
-    const handler = (): Json => this.#handlers[context.service]?.(body, context) as Json;
-    return runHandler(handler, body, context);
+  #handle(body: Json, context: ServedCall, handler: Handler | undefined): unknown {
+    const run = (): Json => handler?.call(this.#handlers, body, context) as Json;
+    return runHandler(run, body, context);
   }
 
-  async #runStream(id: number, body: Json, context: ServedCall): Promise<unknown> {
+  async #runStream(
+    id: number,
+    body: Json,
+    context: ServedCall,
+    handler: Handler | undefined,
+  ): Promise<unknown> {
     const pipe = context.pipe = new Pipe();
     const lane = this.#channel.lane();
     pipe.onFailure = (error) => context.abandon(error);
     pipe.attachCaller(id, lane);
     try {
-      const result = await this.#run(body, context);
+      const result = await this.#run(body, context, handler);
       await lane.flushed?.();
       // A handler that stopped on its signal must not look as if it had finished.
       if (pipe.closedBy !== undefined) throw pipe.closedBy;

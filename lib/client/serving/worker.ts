@@ -1,6 +1,7 @@
 import {
   CAPABILITIES,
   type Capability,
+  checkCallback,
   type Clock,
   ClusterError,
   type Json,
@@ -17,7 +18,7 @@ import {
   type TransactionalOptions,
   unsendable,
 } from "../../rpc/mod.ts";
-import { HandlerHost, type Handlers, servicesOf } from "./handler_host.ts";
+import { type Handler, HandlerHost, type Handlers, servicesOf } from "./handler_host.ts";
 import { HANDLER_MESSAGES, type Pipe } from "../../streams/mod.ts";
 import { Participant } from "../../transactions/client/mod.ts";
 
@@ -29,14 +30,36 @@ export interface WorkerChannel {
   read(receive: (message: Message) => void): Promise<void>;
 }
 
+/** Changes the services of the process that runs `serve`. */
+export interface ServingWorker {
+  /**
+   * Makes this worker offer a service, or replaces its handler.
+   *
+   * @throws {ClusterError} `BAD_REQUEST` if the name is invalid or another program on the node has
+   * it; `NOT_SUPPORTED` on a node before 0.3.0.
+   */
+  advertise(service: string, handler: Handler): Promise<void>;
+  /** Stops new calls of a service to this worker. */
+  withdraw(service: string): Promise<void>;
+}
+
+/** The options of `serve`. */
+export interface WorkerOptions extends TransactionalOptions {
+  /** Runs before the first call, and may keep `worker`. If it throws, so does `serve`. */
+  onStart?: (worker: ServingWorker) => unknown;
+}
+
 /** Speaks the worker protocol until the node ends the input. */
 export async function runWorker(
   clock: Clock,
   channel: WorkerChannel,
-  handlers: Handlers,
-  { transactional }: TransactionalOptions = {},
+  given: Handlers,
+  { transactional, onStart }: WorkerOptions = {},
 ): Promise<void> {
-  const names = servicesOf(handlers);
+  const names = servicesOf(given);
+  const handlers: Record<string, Handler> = onStart === undefined
+    ? given
+    : Object.assign(Object.create(null), given);
   const calls = new CallsThroughNode(channel);
   const participant = transactional ? new Participant(clock, transactional) : undefined;
   const prepared = participant && await participant.recover();
@@ -47,7 +70,20 @@ export async function runWorker(
     lane: () => channel,
     refusalOf: (capability) => calls.refusalOf(capability),
   });
-  await channel.read((message) => {
+  const start = async (wanted: string[]): Promise<void> => {
+    if (onStart !== undefined) await onStart(servingWorker(handlers, calls));
+    const has = (name: string) => Object.hasOwn(handlers, name);
+    channel.send({
+      type: "ready",
+      // If no name matches, the node refuses ours and tells the operator why.
+      services: (wanted.some(has) ? wanted : names).filter(has),
+      ping: true,
+      capabilities: CAPABILITIES.filter((name) => name !== "transactions" || participant),
+      prepared,
+    });
+  };
+  const failure = Promise.withResolvers<never>();
+  const reading = channel.read((message) => {
     if (host.receive(message)) return;
     const { type } = message;
     if (type === "reply" || type === "error" || HANDLER_MESSAGES.includes(type)) {
@@ -55,19 +91,31 @@ export async function runWorker(
     } else if (type === "ping") channel.send({ type: "pong" });
     else if (type === "hello") {
       calls.capabilities = parseCapabilities(message["capabilities"]);
-      const wanted = (message["services"] as string[]).filter((name) => names.includes(name));
-      // If no name matches, the node refuses ours and tells the operator why.
-      channel.send({
-        type: "ready",
-        services: wanted.length > 0 ? wanted : names,
-        ping: true,
-        capabilities: CAPABILITIES.filter((name) => name !== "transactions" || participant),
-        prepared,
-      });
+      start(message["services"] as string[]).catch(failure.reject);
     }
   });
+  await Promise.race([reading, failure.promise]);
   calls.end();
   host.end();
+}
+
+function servingWorker(handlers: Record<string, Handler>, calls: CallsThroughNode): ServingWorker {
+  return {
+    async advertise(service, handler) {
+      checkCallback("handler", handler);
+      const isNew = !Object.hasOwn(handlers, service);
+      // A call may arrive before the node's answer.
+      handlers[service] = handler;
+      await calls.ask("advertise", service).catch((error) => {
+        if (isNew) delete handlers[service];
+        throw error;
+      });
+    },
+    async withdraw(service) {
+      await calls.ask("withdraw", service);
+      delete handlers[service];
+    },
+  };
 }
 
 /** A worker's own calls. They need no timers, because the node answers each by its deadline. */
@@ -117,6 +165,16 @@ class CallsThroughNode {
       this.#pending.delete(id);
       this.#pipes.delete(id);
     }
+  }
+
+  /** Changes the services that the node sends to this worker. */
+  async ask(type: "advertise" | "withdraw", service: string): Promise<void> {
+    const refusal = this.refusalOf("advertise");
+    if (refusal !== undefined) throw refusal;
+    const [id, answer] = [++this.#lastId, Promise.withResolvers<Json>()];
+    this.#channel.send({ type, id, services: [service] });
+    this.#pending.set(id, answer);
+    await answer.promise.finally(() => this.#pending.delete(id));
   }
 
   receive(message: Message): void {

@@ -57,6 +57,8 @@ export interface ReadyWorker {
 /** Receives a worker's parsed output. */
 export interface Listener {
   ready(how: ReadyWorker): void;
+  /** It advertises services, or withdraws them. Throws if it may not. */
+  advertises?(services: readonly string[], isAdded: boolean): void;
   answered(call: CallNumber, body: Json): void;
   failed(call: CallNumber, error: ClusterError): void;
   /** It rejected a call without a reply line, so its output may now be out of step. */

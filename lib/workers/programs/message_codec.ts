@@ -11,6 +11,7 @@ import {
   messageOf,
   parseCapabilities,
   SERVICE_NAME_CHARACTERS,
+  SERVICES_PER_NODE,
   type Timer,
 } from "../../core/mod.ts";
 import type { CallNumber } from "../supervision/mod.ts";
@@ -19,8 +20,8 @@ import { envelopeOf } from "./envelope.ts";
 import { type Codec, type Listener, valueFaultIn, type WorkerCall } from "./codec.ts";
 import type { WorkerCalls } from "./worker_calls.ts";
 import { CALLER_MESSAGES, HANDLER_MESSAGES, type Pipe } from "../../streams/mod.ts";
-import { Forward, metaOf } from "../../rpc/mod.ts";
-import { isNestedDeeper } from "../../wire/mod.ts";
+import { checkServiceName, Forward, metaOf } from "../../rpc/mod.ts";
+import { errorMessage, isNestedDeeper } from "../../wire/mod.ts";
 
 /** The version of the protocol between a node and its workers. */
 const PROTOCOL = 1;
@@ -60,7 +61,6 @@ export class MessageCodec implements Codec {
   readonly #clock: Clock;
   /** Unanswered calls, with a timer if the reply seems to have been garbled. */
   readonly #open = new Map<CallNumber, Timer | undefined>();
-  #isReady = false;
 
   /** `write` sends a line to the worker. `own` handles the calls that the worker makes. */
   constructor(
@@ -138,11 +138,15 @@ export class MessageCodec implements Codec {
         else this.#log(message);
         break;
       case "call": {
-        this.#own.call(message, this.#isReady, fault);
+        this.#own.call(message, fault);
         const nested = this.#own.pipeOf(id);
         if (nested !== undefined) this.#pipes.get(message["parent"])?.adopt(nested);
         break;
       }
+      case "advertise":
+      case "withdraw":
+        this.#advertise(message, type === "advertise");
+        break;
       case "cancel":
         this.#own.cancel(message);
         break;
@@ -150,6 +154,27 @@ export class MessageCodec implements Codec {
         this.#pipeOf(type, id)?.receive(fault === undefined ? message : { refused: fault }, false);
     }
     this.#listener.heard();
+  }
+
+  #advertise({ id, services }: JsonObject, isAdded: boolean): void {
+    if (!isInteger(id)) return;
+    try {
+      if (!Array.isArray(services) || services.length > SERVICES_PER_NODE) {
+        throw new TypeError(`"services" must be an array of at most ${SERVICES_PER_NODE} names`);
+      }
+      const names = services.flatMap((name) => {
+        checkServiceName(name);
+        const variants = [...this.#plainNames].filter(([, plain]) => plain === name);
+        return variants.length > 0 ? variants.map(([variant]) => variant) : [name];
+      });
+      this.#listener.advertises?.(names, isAdded);
+      this.#write(JSON.stringify({ type: "reply", id, body: null }));
+    } catch (error) {
+      const refusal = error instanceof ClusterError
+        ? error
+        : new ClusterError("BAD_REQUEST", messageOf(error));
+      this.#write(JSON.stringify(errorMessage(refusal, { id })));
+    }
   }
 
   #pipeOf(type: unknown, id: unknown): Pipe | undefined {
@@ -259,7 +284,6 @@ export class MessageCodec implements Codec {
       }: expected 1 to ${most}`;
       return this.#listener.faulty(reason);
     }
-    this.#isReady = true;
     this.capabilities = parseCapabilities(message["capabilities"]);
     this.#listener.ready({
       isPinged: ping === true,

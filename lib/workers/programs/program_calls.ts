@@ -11,6 +11,7 @@ import {
 } from "../../core/mod.ts";
 import {
   type CallFate,
+  isSystemService,
   needsMeta,
   type ParticipantChannel,
   type ParticipantSlot,
@@ -73,7 +74,8 @@ export class ProgramCalls {
       const unsent = { body: "", fate: { isUnstarted: true }, resolve() {}, worker: undefined };
       this.#unanswered.set(call, { ...unsent, context, reject, onSlot });
       context.onAbandoned = (reason) => this.#abandoned(call, reason);
-      this.#input({ type: "call", call, deadline: context.deadline });
+      const { deadline, service } = context;
+      this.#input({ type: "call", call, deadline, ...!isSystemService(service) && { service } });
     });
   }
 
@@ -96,7 +98,7 @@ export class ProgramCalls {
       context.onAbandoned = (reason) => this.#abandoned(call, reason);
       this.#input(
         worker === undefined
-          ? { type: "call", call, deadline }
+          ? { type: "call", call, deadline, service: context.service }
           : { type: "pinned", worker, call, deadline },
       );
     });
@@ -130,6 +132,15 @@ export class ProgramCalls {
     this.#unanswered.get(call)?.reject(error);
     this.#unanswered.delete(call);
     this.#lookForWaiting();
+  }
+
+  /** Fails the queued calls of services that no worker serves any more, so they go elsewhere. */
+  refuseUnserved(served: ReadonlySet<string>): void {
+    for (const [call, { worker, context: { service } }] of [...this.#unanswered]) {
+      if (worker !== undefined || served.has(service) || isSystemService(service)) continue;
+      this.refuse(call, new ClusterError("UNAVAILABLE", `No worker here serves "${service}" now`));
+      this.#input({ type: "cancel", call });
+    }
   }
 
   /** Assigns a call to a worker. Returns `undefined` if the call was abandoned. */

@@ -6,11 +6,17 @@ import {
   messageOf,
   type Processes,
   type ProgramEnd,
+  SERVICES_PER_NODE,
   unsupported,
   type UsageOfGroups,
 } from "../../core/mod.ts";
 import type { HostNode } from "../../part/mod.ts";
-import { notTransactional, type ParticipantPool, type ServiceRegistry } from "../../rpc/mod.ts";
+import {
+  isSystemService,
+  notTransactional,
+  type ParticipantPool,
+  type ServiceRegistry,
+} from "../../rpc/mod.ts";
 import { workerRange, WORKERS_RULE } from "../configuration/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import type { ProgramView } from "../../wire/mod.ts";
@@ -40,6 +46,7 @@ import type { WebHost } from "./web_host.ts";
 import { WebWorkers, withPort } from "./web_workers.ts";
 import type { Codec } from "./codec.ts";
 import { Worker, type WorkerHandler } from "./worker.ts";
+import { WorkerServices } from "./worker_services.ts";
 import { type CallForWorker, WorkerCalls } from "./worker_calls.ts";
 
 /** The worker number under which a web program's access log appears. */
@@ -50,7 +57,10 @@ export interface ProgramHost {
   readonly node: HostNode;
   readonly processes: Processes;
   readonly registry:
-    & Pick<ServiceRegistry, "handle" | "has" | "invalidate" | "transactions">
+    & Pick<
+      ServiceRegistry,
+      "handle" | "has" | "isExpected" | "names" | "invalidate" | "transactions"
+    >
     & IdentityHost["registry"];
   /** Calls a service for a worker. */
   readonly call: CallForWorker;
@@ -84,8 +94,7 @@ export class RunningProgram implements WorkerHandler {
   #isOffered = false;
   /** Whether it offers nothing, because it is on trial or has been replaced. */
   #isAside: boolean;
-  /** The services that its workers announced. */
-  #served: readonly string[];
+  readonly #services: WorkerServices;
   #hasWarned = false;
   #wasStopped = false;
   #retired: Promise<void> | undefined;
@@ -101,7 +110,7 @@ export class RunningProgram implements WorkerHandler {
     this.#group = group;
     this.#isAside = isAside;
     this.#host = host;
-    this.#served = plan.services;
+    this.#services = new WorkerServices(plan.services);
     const { ports } = host.node;
     const isTaken = (number: number) =>
       host.versionsOf(plan.name).some((other) =>
@@ -328,15 +337,58 @@ export class RunningProgram implements WorkerHandler {
     this.#machine.input(input);
   }
 
-  serves(services: readonly string[] | undefined): void {
-    this.#served = services ?? this.plan.services;
+  serves(services: readonly string[] | undefined, worker: WorkerNumber): void {
+    this.#services.ready(worker, services ?? this.plan.services);
+    this.#servicesChanged();
+  }
+
+  advertises(worker: WorkerNumber, services: readonly string[], isAdded: boolean): void {
+    if (isAdded) this.#checkAdvertised(worker, services);
+    this.#services.change(worker, services, isAdded);
+    this.#servicesChanged();
+  }
+
+  #checkAdvertised(worker: WorkerNumber, services: readonly string[]): void {
+    const { registry } = this.#host;
+    const versions = [this, ...this.#host.versionsOf(this.plan.name)];
+    const isOurs = (service: string) =>
+      versions.some((each) =>
+        each.#withdrawals.has(service) || each.plan.services.includes(service)
+      );
+    for (const service of services) {
+      if (!this.plan.services.includes(service)) {
+        this.#workers.get(worker)?.identity?.checkOffer(service);
+      }
+      const isTaken = isSystemService(service) || registry.has(service) ||
+        registry.isExpected(service);
+      if (isTaken && !isOurs(service)) {
+        throw new TypeError(`This node already has a service "${service}"`);
+      }
+    }
+    const all = new Set([...registry.names, ...this.#services.of(worker), ...services]);
+    if (all.size > SERVICES_PER_NODE) {
+      throw new TypeError(`A node offers at most ${SERVICES_PER_NODE} services`);
+    }
+  }
+
+  #servicesChanged(): void {
     this.#offer();
+    this.#calls.refuseUnserved(this.#services.offered);
+    // Restrictions first, so that no step in between sends a worker a call that it lacks.
+    const all = [...this.#services.restrictions()].sort(([, a], [, b]) => Number(!a) - Number(!b));
+    for (const [worker, services] of all) this.input({ type: "serves", worker, services });
+  }
+
+  #withdrawWorker(worker: WorkerNumber): void {
+    const { offered } = this.#services;
+    this.#services.remove(worker);
+    if (this.#services.offered.size !== offered.size) this.#servicesChanged();
   }
 
   holds(worker: WorkerNumber, prepared: unknown): void {
     this.#host.registry.transactions?.recover(
       this.#calls.channelTo(worker),
-      this.#served,
+      [...this.#services.of(worker)],
       prepared,
     );
   }
@@ -378,6 +430,7 @@ export class RunningProgram implements WorkerHandler {
     // The machine may still be busy with an earlier input.
     queueMicrotask(() => this.#calls.ended(worker));
     this.#workers.delete(worker);
+    this.#withdrawWorker(worker);
     if (this.#workers.size > 0) return;
     for (const told of this.#gone) told();
     this.#gone.clear();
@@ -417,6 +470,7 @@ export class RunningProgram implements WorkerHandler {
       case "drain":
         if (this.#web !== undefined) return void this.#web.drain(effect.worker);
         this.#calls.draining(effect.worker);
+        this.#withdrawWorker(effect.worker);
         return this.#codecOf(effect.worker)?.drain();
       case "end-input":
         return this.#workers.get(effect.worker)?.endInput();
@@ -519,7 +573,8 @@ export class RunningProgram implements WorkerHandler {
 
   /** Updates the registry to match the services that its workers serve. */
   #offer(): void {
-    const wanted = new Set(this.#isOffered && !this.#isAside ? this.#served : []);
+    const served = this.#services;
+    const wanted = this.#isOffered && !this.#isAside ? served.offered : new Set<string>();
     for (const [service, withdraw] of this.#withdrawals) {
       if (wanted.has(service)) continue;
       this.#withdrawals.delete(service);
@@ -528,7 +583,9 @@ export class RunningProgram implements WorkerHandler {
     const isFree = () => this.#program.isFree;
     const load = () => this.#program.load;
     const participants: ParticipantPool = {
-      services: this.#served,
+      get services() {
+        return served.common;
+      },
       isLocal: true,
       reserve: (context, until) => this.#calls.reserve(context, until),
     };

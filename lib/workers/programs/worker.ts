@@ -16,7 +16,9 @@ export interface WorkerHandler {
   /** Feeds the supervision state machine. */
   input(input: ProgramInput): void;
   /** The worker announced its services; `undefined` means all of the program's. */
-  serves(services: readonly string[] | undefined): void;
+  serves(services: readonly string[] | undefined, worker: WorkerNumber): void;
+  /** See `Listener.advertises`. */
+  advertises?(worker: WorkerNumber, services: readonly string[], isAdded: boolean): void;
   /** It holds those transaction branches prepared. */
   holds?(worker: WorkerNumber, prepared: unknown): void;
   /** It answered a call, which may have been abandoned. */
@@ -138,7 +140,7 @@ export class Worker implements ProcessHandler, Listener {
   ready({ services, concurrency, isPinged, about, prepared }: ReadyWorker): void {
     this.about = about;
     this.concurrency = concurrency;
-    this.#handler.serves(services);
+    this.#handler.serves(services, this.worker);
     this.#handler.holds?.(this.worker, prepared);
     this.#handler.input({
       type: "ready",
@@ -146,6 +148,10 @@ export class Worker implements ProcessHandler, Listener {
       isPinged,
       ...(concurrency === undefined ? {} : { concurrency }),
     });
+  }
+
+  advertises(services: readonly string[], isAdded: boolean): void {
+    this.#handler.advertises?.(this.worker, services, isAdded);
   }
 
   answered(call: CallNumber, body: Json): void {

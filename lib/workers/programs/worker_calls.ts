@@ -96,7 +96,7 @@ export class WorkerCalls {
   }
 
   /** Makes the call that a message asks for, and answers it with its `id`; a `fault` refuses it. */
-  call(message: JsonObject, isReady: boolean, fault?: string): void {
+  call(message: JsonObject, fault?: string): void {
     const { id, service, body, node, parent, key, idempotent, traceparent } = message;
     const { trace, tracestate } = message;
     const isStream = message["stream"] === true;
@@ -106,7 +106,7 @@ export class WorkerCalls {
     const served = parent === undefined ? NO_PARENT : this.#parentOf(parent as number);
     const objection = fault !== undefined
       ? new ClusterError("BAD_REQUEST", fault)
-      : this.#objectionTo(message, id, served, isReady);
+      : this.#objectionTo(message, id, served);
     if (objection !== undefined) {
       return this.#answer({ ...errorMessage(objection, { id }), started: false });
     }
@@ -178,11 +178,9 @@ export class WorkerCalls {
     message: JsonObject,
     id: number,
     served: ParentCall | undefined,
-    isReady: boolean,
   ): ClusterError | undefined {
     const { service, parent, timeoutMs = CALL_TIMEOUT_MS } = message;
     const bad = (reason: string) => new ClusterError("BAD_REQUEST", reason);
-    if (!isReady) return bad('A worker must send "ready" before it calls');
     if (this.#under.has(id)) return bad(`Call ${id} is already in flight`);
     if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS)) {
       return bad('A call needs the name of a "service"');

@@ -59,6 +59,12 @@ export class WorkerIdentity {
       new Forward(service, body, this.#token.rights.principal, meta) as unknown as Json;
   }
 
+  /** Throws `FORBIDDEN` unless it may offer a service that its program is not configured with. */
+  checkOffer(name: string): void {
+    const fault = this.#faultOf([{ action: "offer", name }]);
+    if (fault !== undefined) throw fault;
+  }
+
   /** Revokes the token, because the process has ended. */
   end(): void {
     this.#token?.revoke();

@@ -5,12 +5,18 @@ import type { WorkerProcess } from "./worker_process.ts";
 
 /**
  * Picks the free worker with the fewest calls, and among equals the most recently used. That keeps
- * one worker warm, and lets the others idle until they are scaled down.
+ * one worker warm, and lets the others idle until they are scaled down. With a `service`, only
+ * workers that serve it count.
  */
-export function chooseWorker(workers: Iterable<WorkerProcess>): WorkerProcess | undefined {
+export function chooseWorker(
+  workers: Iterable<WorkerProcess>,
+  service?: string,
+): WorkerProcess | undefined {
   let chosen: WorkerProcess | undefined;
   for (const worker of workers) {
-    if (!worker.isFree) continue;
+    if (!worker.isFree || (service !== undefined && worker.services?.has(service) === false)) {
+      continue;
+    }
     if (chosen === undefined || isBefore(worker, chosen)) chosen = worker;
   }
   return chosen;
@@ -38,13 +44,18 @@ export class Dispatcher {
     return this.queue.size === 0 && chooseWorker(this.#workers.values()) !== undefined;
   }
 
-  call(call: CallNumber, deadline: Millis): void {
+  call(call: CallNumber, deadline: Millis, service?: string): void {
     if (deadline <= this.#context.now) return this.#expired(call);
-    const worker = this.queue.size === 0 ? chooseWorker(this.#workers.values()) : undefined;
-    if (worker !== undefined) return this.#give(worker, call, deadline);
+    const worker = chooseWorker(this.#workers.values(), service);
+    // A worker that lacks some services may be free although calls of those wait.
+    if (worker !== undefined && (this.queue.size === 0 || worker.services !== undefined)) {
+      return this.#give(worker, call, deadline);
+    }
     // Expired calls must not take up room in the queue.
     this.expire();
-    if (this.queue.size < this.#context.options.queue) return this.queue.add(call, deadline);
+    if (this.queue.size < this.#context.options.queue) {
+      return this.queue.add(call, deadline, service);
+    }
     this.refuse(call, "OVERLOADED", `${this.queue.size} calls are already waiting for a worker`);
   }
 
@@ -75,9 +86,21 @@ export class Dispatcher {
     while (this.queue.size > 0) {
       const worker = chooseWorker(this.#workers.values());
       if (worker === undefined) return;
+      if (worker.services !== undefined) return this.#serveByService();
       const { call, deadline } = this.queue.take() as WaitingCall;
       if (deadline <= this.#context.now) this.#expired(call);
       else this.#give(worker, call, deadline);
+    }
+  }
+
+  /** Passes over the calls that no free worker serves. */
+  #serveByService(): void {
+    this.expire();
+    for (const { call, deadline, service } of this.queue.values()) {
+      const worker = chooseWorker(this.#workers.values(), service);
+      if (worker === undefined) continue;
+      this.queue.remove(call);
+      this.#give(worker, call, deadline);
     }
   }
 
@@ -109,17 +132,17 @@ export class Dispatcher {
 interface WaitingCall {
   readonly call: CallNumber;
   readonly deadline: Millis;
+  readonly service?: string;
 }
 
 /** The calls that wait for a worker, the oldest first. */
 export class CallQueue {
-  /** Deadlines, in arrival order. */
-  readonly #waiting = new Map<CallNumber, Millis>();
+  readonly #waiting = new Map<CallNumber, WaitingCall>();
   /**
    * A live iterator, positioned before the oldest call. A new iterator would have to skip all the
    * deleted entries each time.
    */
-  #order = this.#waiting.keys();
+  #order = this.#waiting.values();
   #earliest: Millis = Infinity;
 
   get size(): number {
@@ -131,8 +154,15 @@ export class CallQueue {
     return this.#earliest;
   }
 
-  add(call: CallNumber, deadline: Millis): void {
-    this.#waiting.set(call, deadline);
+  values(): Iterable<WaitingCall> {
+    return this.#waiting.values();
+  }
+
+  add(call: CallNumber, deadline: Millis, service?: string): void {
+    this.#waiting.set(
+      call,
+      service === undefined ? { call, deadline } : { call, deadline, service },
+    );
     this.#earliest = Math.min(this.#earliest, deadline);
   }
 
@@ -141,13 +171,11 @@ export class CallQueue {
     const next = this.#order.next();
     if (next.done) {
       // An exhausted iterator does not see later additions, so start a new one.
-      this.#order = this.#waiting.keys();
+      this.#order = this.#waiting.values();
       return undefined;
     }
-    const call = next.value;
-    const deadline = this.#waiting.get(call) as Millis;
-    this.#waiting.delete(call);
-    return { call, deadline };
+    this.#waiting.delete(next.value.call);
+    return next.value;
   }
 
   remove(call: CallNumber): boolean {
@@ -158,7 +186,7 @@ export class CallQueue {
   expire(now: Millis): CallNumber[] {
     const expired: CallNumber[] = [];
     this.#earliest = Infinity;
-    for (const [call, deadline] of this.#waiting) {
+    for (const { call, deadline } of this.#waiting.values()) {
       if (deadline <= now) expired.push(call);
       else this.#earliest = Math.min(this.#earliest, deadline);
     }

@@ -76,6 +76,8 @@ export type WorkerInput =
   | { type: "checked"; worker: WorkerNumber; failure: string | undefined }
   /** After `drain`, a web worker has no request in flight. */
   | { type: "drained"; worker: WorkerNumber }
+  /** It serves only these of the program's services; `undefined`: all, as at its start. */
+  | { type: "serves"; worker: WorkerNumber; services: ReadonlySet<string> | undefined }
   /** It answered a call. */
   | { type: "answered"; worker: WorkerNumber; call: CallNumber }
   /** It sent something, so it is alive. */
@@ -105,7 +107,7 @@ export type ProgramInput =
   /** `nextDeadline()` was reached. Harmless at any other time. */
   | { type: "tick" }
   /** A call has arrived. */
-  | { type: "call"; call: CallNumber; deadline: Millis }
+  | { type: "call"; call: CallNumber; deadline: Millis; service?: string }
   /** A dispatched call keeps its slot for a transaction, until it is `answered`. */
   | { type: "hold"; worker: WorkerNumber; call: CallNumber; until: Millis }
   /** A call of that transaction: it runs in the held slot, also while the worker drains. */

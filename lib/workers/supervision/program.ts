@@ -130,7 +130,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
       case "tick":
         return;
       case "call":
-        return this.#call(input.call, input.deadline);
+        return this.#call(input.call, input.deadline, input.service);
       case "hold":
         return this.#pool.workers.get(input.worker)?.calls.add(input.call, input.until);
       case "pinned":
@@ -157,13 +157,13 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
 
   // ---- calls ----
 
-  #call(call: CallNumber, deadline: Millis): void {
+  #call(call: CallNumber, deadline: Millis, service?: string): void {
     const dispatcher = this.#dispatcher;
     if (this.#phase !== "running") {
       return dispatcher.refuse(call, "SHUTTING_DOWN", "The program is stopped");
     }
     if (!this.#offering.isOffered) return dispatcher.refuse(call, "UNAVAILABLE", UNREADY);
-    dispatcher.call(call, deadline);
+    dispatcher.call(call, deadline, service);
     this.#dueAt = Math.min(this.#dueAt, deadline);
   }
 
@@ -281,6 +281,9 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         return;
       case "heard":
         return worker.silence.heard(now);
+      case "serves":
+        worker.services = input.services;
+        return;
       case "spawned":
         worker.pid = input.pid;
         return;

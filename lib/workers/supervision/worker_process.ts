@@ -37,6 +37,8 @@ export class WorkerProcess {
   hasRequests: boolean;
   pid: number | null = null;
   concurrency: number;
+  /** The services that it serves, unless that is all of its program's. */
+  services: ReadonlySet<string> | undefined;
   /** Calls that it answered. */
   answered = 0;
   /** The sequence number of its latest call; the highest marks the most recently used worker. */

@@ -103,7 +103,8 @@ func (p *peer) serve(m message) {
 	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m)}
 	ctx := context.WithValue(context.Background(), callKey{}, call)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
-	p.update(func() { p.serving[m.ID], p.served[m.ID] = cancel, stream })
+	var handler Handler // It may be withdrawn before the goroutine runs.
+	p.update(func() { p.serving[m.ID], p.served[m.ID], handler = cancel, stream, p.handlers[m.Service] })
 	go func() {
 		defer p.update(func() {
 			delete(p.serving, m.ID)
@@ -119,7 +120,7 @@ func (p *peer) serve(m message) {
 				p.fail(m.ID, handlerError(err))
 			}
 		}()
-		if failure := p.reply(ctx, m, call.branch); failure != nil {
+		if failure := p.reply(ctx, m, call.branch, handler); failure != nil {
 			p.fail(m.ID, failure)
 		}
 		returned = true
@@ -127,8 +128,8 @@ func (p *peer) serve(m message) {
 }
 
 // reply runs the handler and sends its reply.
-func (p *peer) reply(ctx context.Context, m message, b *branch) *Error {
-	body, err := p.participant.serve(ctx, b, m, p.handlers[m.Service])
+func (p *peer) reply(ctx context.Context, m message, b *branch, handler Handler) *Error {
+	body, err := p.participant.serve(ctx, b, m, handler)
 	reply := Fields{"type": "reply", "id": m.ID, "body": body}
 	if to, ok := body.(forward); ok && err == nil {
 		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")

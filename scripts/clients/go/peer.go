@@ -23,7 +23,7 @@ var transactionalCapabilities = append([]string{"transactions"}, capabilities...
 type peer struct {
 	// write sends a whole message, or returns an error if the node cannot have received it.
 	write       func(ctx context.Context, data []byte) error
-	handlers    map[string]Handler
+	onStart     func(*Worker) error
 	greeting    greeting
 	participant *participant  // nil unless the handlers take part in transactions
 	retired     chan struct{} // closed once new requests must go elsewhere
@@ -31,6 +31,7 @@ type peer struct {
 	closed      chan struct{} // closed once no answer can arrive
 
 	mutex          sync.Mutex // guards the fields below, and closing the channels above
+	handlers       map[string]Handler
 	lastID         uint64
 	pending        map[uint64]chan message
 	serving        map[uint64]context.CancelFunc

@@ -66,7 +66,7 @@ class Program {
 /** A member to which programs offer the service "work". */
 function member() {
   const clock = new ManualClock();
-  const registry = new ServiceRegistry({ self: { name: "here" } }, {}, clock);
+  const registry = new ServiceRegistry({ self: { name: "here" } }, clock);
   const calls = new ConnectionCalls(clock);
   const offers = new ClientOffers(clock, registry, calls);
   const ended: unknown[] = [];

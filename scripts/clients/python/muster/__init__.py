@@ -31,7 +31,7 @@ from ._queue import EnqueuedJob, Queue, Schedule
 from ._stream import AsyncStream, Stream
 from ._transaction import AsyncTransaction, Committed, Transaction
 from ._watch import Change, Watch
-from ._worker import Services, serve
+from ._worker import Services, Worker, serve
 
 __version__ = "0.3.0"
 __all__ = [
@@ -74,5 +74,6 @@ __all__ = [
     "Transaction",
     "TransactionResult",
     "Watch",
+    "Worker",
     "serve",
 ]

@@ -56,6 +56,7 @@ class Call:
         self.branch: str | None = message.get("branch")  # Its part in a transaction.
         self.client: str | None = message.get("inbox")  # Publish here to notify the caller.
         self._node = node
+        self._handler = node.handlers.get(message["service"])  # It may be withdrawn meanwhile.
         self._branch: Branch | None = node.participant.enter(message) if node.participant else None
         self._end = self._new_end() if self.is_stream else None
 
@@ -152,7 +153,7 @@ class Peer:
         self.participant: Participant | None = None
         self.serving: dict[int, Call] = {}
         self.on_members: Callable[[Message], None] | None = None  # For an answer without an id.
-        self._handlers: Handlers = {}
+        self.handlers: dict[str, Callable[[Any, Call], Any]] = {}
         self._pending: dict[int, queue.SimpleQueue[Any] | StreamEnd] = {}
         self._ids = iter(range(1, 2**53))
         self._reading, self._writing = threading.Lock(), threading.Lock()
@@ -164,7 +165,7 @@ class Peer:
         return time.monotonic() - self._silent_since > STALL_S
 
     def start(self, handlers: Handlers, concurrency: int) -> None:
-        self._handlers = handlers
+        self.handlers = dict(handlers)
         # The thread that reads a call serves it, so one more is needed to keep reading.
         for _ in range(concurrency + 1):
             spawn(self._run)
@@ -328,12 +329,12 @@ class Peer:
     def _handle(self, call: Call) -> Any:
         service, body, branch = call.message["service"], call.message.get("body"), call._branch
         if branch is None or self.participant is None:
-            return self._handlers[service](body, call)
+            return (call._handler or self.handlers[service])(body, call)
         op = call.message["body"]["op"] if service == BRANCH_SERVICE else None
         try:
             if op is not None:
                 return self.participant.control(branch, op)
-            return self._handlers[service](body, call)
+            return (call._handler or self.handlers[service])(body, call)
         finally:
             # A cancelled async handler may still be using its connection.
             branch.must_close |= call.cancelled.is_set()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import inspect
 import os
 import sys
@@ -9,6 +10,7 @@ import time
 from typing import Any, Callable, Dict, TypeVar, overload
 
 from ._channel import StdioChannel
+from ._deadline import Deadline
 from ._generators import run_async_generator, run_generator
 from ._participant import Participant, ParticipantHooks
 from ._peer import CAPABILITIES, Call, Handlers, Peer
@@ -52,22 +54,58 @@ class Services(Dict[str, Callable[[Any, Call], Any]]):
 def blocking_handlers(handlers: Handlers, runner: CoroutineRunner) -> Handlers:
     """Returns handlers that wait for the result of those that are async or yield."""
 
-    def handle(body: Any, call: Call) -> Any:
-        result = handlers[call.message["service"]](body, call)
+    def handle(handler: Callable[[Any, Call], Any], body: Any, call: Call) -> Any:
+        result = handler(body, call)
         if inspect.isgenerator(result):
             return run_generator(result, call)
         if inspect.isasyncgen(result):
             result = run_async_generator(result, call)
         return runner.run(result, call.cancelled) if inspect.iscoroutine(result) else result
 
-    return dict.fromkeys(handlers, handle)
+    return {name: functools.partial(handle, handler) for name, handler in handlers.items()}
 
 
-def serve(handlers: Handlers, *, transactional: bool | ParticipantHooks = False) -> None:
+class Worker:
+    """Changes the services of the process that runs `serve`. Any thread may keep and use it."""
+
+    def __init__(self, node: Peer, runner: CoroutineRunner) -> None:
+        self._node, self._runner = node, runner
+
+    def advertise(self, name: str, handler: Callable[..., Any]) -> None:
+        """Offers `f(body)` or `f(body, call)` as a service, or replaces its handler."""
+        added = Services()
+        added.service(name)(handler)
+        is_new = name not in self._node.handlers
+        # A call may arrive before the node's answer.
+        self._node.handlers.update(blocking_handlers(added, self._runner))
+        try:
+            self._ask("advertise", name)
+        except Exception:
+            if is_new:
+                self._node.handlers.pop(name, None)
+            raise
+
+    def withdraw(self, name: str) -> None:
+        """Stops new calls of a service to this worker."""
+        self._ask("withdraw", name)
+        self._node.handlers.pop(name, None)
+
+    def _ask(self, request: str, name: str) -> None:
+        self._node.require("advertise")
+        self._node.ask({"type": request, "services": [name]}, Deadline(None))
+
+
+def serve(
+    handlers: Handlers,
+    *,
+    transactional: bool | ParticipantHooks = False,
+    on_start: Callable[[Worker], object] | None = None,
+) -> None:
     """Serves calls from `muster serve` until the node closes standard input.
 
     Up to `--concurrency` handlers run at once. What they print goes to the node's log.
-    `transactional` lets them take part in distributed transactions.
+    `transactional` lets them take part in distributed transactions. `on_start` runs before the
+    first call, and gets the means to advertise and withdraw services.
     """
     if os.isatty(0):
         print(BY_HAND, file=sys.stderr)
@@ -76,15 +114,18 @@ def serve(handlers: Handlers, *, transactional: bool | ParticipantHooks = False)
         hello = node.greeting = node.read()
     except OSError:
         return
-    # If no name matches, the node rejects ours and reports both lists.
-    services = [name for name in hello["services"] if name in handlers] or list(handlers)
-    ready = {"type": "ready", "services": services, "ping": True, "capabilities": CAPABILITIES}
+    ready = {"type": "ready", "ping": True, "capabilities": CAPABILITIES}
     if transactional:
         node.participant = Participant(transactional)
         ready["capabilities"] = [*CAPABILITIES, "transactions"]
         ready["prepared"] = node.participant.recover()
-    node.send(ready)
-    node.start(blocking_handlers(handlers, CoroutineRunner()), hello["concurrency"])
+    runner = CoroutineRunner()
+    node.start(blocking_handlers(handlers, runner), hello["concurrency"])
+    if on_start:
+        on_start(Worker(node, runner))
+    # If no name matches, the node rejects ours and reports both lists.
+    wanted = [name for name in hello["services"] if name in node.handlers]
+    node.send({**ready, "services": wanted or [name for name in handlers if name in node.handlers]})
     node.retired.wait()
     exit_at = time.monotonic() + EXIT_GRACE_S
     node.ended.wait(EXIT_GRACE_S)

@@ -1,0 +1,180 @@
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import type { Json, JsonObject, Node } from "../../lib/mod.ts";
+import { handleAll } from "../streams/stream_cases.ts";
+import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { outputOf } from "../support/npm_package.ts";
+import { until } from "../transactions/support.ts";
+import { C_CASES, codeOf, hold, type Run } from "./c_client_cases.ts";
+import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
+import { ClientProgram } from "./client_program.ts";
+import { testWith } from "./conformance.ts";
+import { CLIENTS, LIBRARY } from "./language.ts";
+import { LIBRARY_CASES } from "./library_cases.ts";
+import { lossyProxy } from "./lossy_proxy.ts";
+import { tokenFor } from "./secured_node.ts";
+
+/** The shared cases that need U+0000, or offers, watches, keys or locks, which C does not have. */
+const LACKS = /whatever text|offers|shared state|numbered|the members|watches/;
+const LIBRARY_HAS = /^calls return|^a silent member|^a token reaches|^MUSTER_TIMEOUT/;
+const SANITIZERS = Deno.env.get("MUSTER_TEST_SANITIZERS") ?? "address,undefined";
+
+testWith(["cc", "cJSON"], "a C client conforms under sanitizers", async (folder, test) => {
+  const compile = `cc -g -no-pie -fsanitize=${SANITIZERS} -fno-sanitize-recover=all -I"$0" ` +
+    '"$0"/*.c "$1" -o driver -pthread -lcjson';
+  await outputOf(["sh", "-c", compile, `${CLIENTS}c`, `${LIBRARY}driver.c`], folder);
+  const log = `log_path=${folder}/report`;
+  const env = { ASAN_OPTIONS: log, UBSAN_OPTIONS: log, TSAN_OPTIONS: log };
+  const language = { name: "C", interpreter: "cc", worker: [], client: [`${folder}/driver`], env };
+  const start = (addresses: string[], more = {}) =>
+    new ClientProgram({ ...language, env: { ...env, ...more } }, addresses);
+  const runAll = async (where: string, run: Run, node: Node) => {
+    for (const [name, check] of Object.entries(C_CASES)) {
+      await test.step(`${where}: ${name}`, () => check(run, node));
+    }
+  };
+  {
+    await using cluster = new LocalCluster();
+    const node = await cluster.found({ volatileTransactions: true });
+    const secured = await cluster.found({
+      volatileTransactions: true,
+      secure: true,
+      profile: "local",
+      onTokens() {},
+    });
+    [node, secured].forEach(handleAll);
+    await using client = start([node.address]);
+    for (const [name, check] of Object.entries(CLIENT_CASES)) {
+      if (!LACKS.test(name)) await test.step(name, () => check(client, node));
+    }
+    for (const [name, check] of Object.entries(FAILOVER_CASES)) {
+      if (!LACKS.test(name)) await test.step(name, () => check(language));
+    }
+    for (const [name, check] of Object.entries(LIBRARY_CASES)) {
+      if (LIBRARY_HAS.test(name)) await test.step(name, () => check({ node, client, start }));
+    }
+    await runAll("plain", client.do.bind(client), node);
+    const token = await tokenFor(secured, "admin");
+    await using admin = start([secured.address], { MUSTER_TOKEN: token });
+    await runAll("secured", admin.do.bind(admin), secured);
+
+    const command = [`${folder}/driver`, "--worker"];
+    await node.serve("do", { command, env: { ...env, ADVERTISE: "early" }, concurrency: 4 });
+    const inWorker: Run = (what, given = [], options = {}) =>
+      node.call("do", { do: what, arguments: given, options }, { timeoutMs: 30_000 });
+    await runAll("in a worker", inWorker, node);
+
+    await test.step("a participant cannot enqueue outside its transaction by accident", async () => {
+      const tx = await client.do("begin");
+      const body = { do: "enqueue", arguments: ["any", 1], options: { nested: true } };
+      assertEquals(await codeOf(client.call("do", body, { tx })), "NOT_SUPPORTED");
+      await client.do("abort", [tx]);
+    });
+
+    await test.step("a worker advertises and withdraws, also before it is ready", async () => {
+      const pid = await inWorker("pid");
+      await inWorker("advertise", ["late"]);
+      assertEquals([await node.call("early"), await node.call("late")], [pid, pid]);
+      await inWorker("withdraw", ["late"]);
+      assertEquals(node.members[0]?.services.includes("late"), false);
+      assertEquals(await codeOf(inWorker("withdraw", ["late"])), "UNKNOWN_SERVICE");
+      assertEquals(await codeOf(inWorker("advertise", ["mirror"])), "BAD_REQUEST");
+      assertEquals(await codeOf(client.do("advertise", ["late"])), "BAD_REQUEST");
+    });
+
+    await test.step("a worker that stops itself answers first, and is replaced", async () => {
+      const pid = await inWorker("pid");
+      assertEquals(await inWorker("stop"), null);
+      await until(async () => await inWorker("pid").catch(() => pid) !== pid);
+    });
+
+    await test.step("closing waits for a detached call", async () => {
+      using held = hold(node);
+      const leaving = start([node.address]);
+      await leaving.do("detach", [await leaving.do("start", ["held", null])]);
+      const closed = leaving[Symbol.asyncDispose]();
+      await held.called.promise;
+      await client.do("pipeline", [200, 1]);
+      held.answer.resolve("answered");
+      assertEquals(await Promise.race([held.told.promise, closed.then(() => "closed")]), "closed");
+    });
+
+    await test.step("lost answers repeat no effect, and a subscription moves", async () => {
+      await using proxy = await lossyProxy(node.address);
+      await using lossy = start([proxy.address]);
+      const subscription = await lossy.do("subscribe", ["moved"]);
+      await lossy.do("queue", [{ op: "create", queue: "lossy" }]);
+      void proxy.dropNext('"duplicate"');
+      await lossy.do("enqueue", ["lossy", 1]);
+      const tx = await lossy.do("begin");
+      void proxy.dropNext('"attempt"');
+      await lossy.do("done", [tx, await lossy.do("dequeue", ["lossy", -1])]);
+      void proxy.dropNext('"committed"');
+      await lossy.do("commit", [tx]);
+      assertEquals(await lossy.do("dequeue", ["lossy", 0]), null);
+      assertEquals(await lossy.do("next", [subscription, -1]), { lost: -1 });
+      await node.publish("moved", 1);
+      assertEquals(await lossy.do("next", [subscription, -1]), { topic: "moved", body: 1 });
+    });
+
+    await test.step("a commit that nobody confirms is unknown", async () => {
+      const token = await tokenFor(secured, "admin");
+      await using revoked = start([secured.address], { MUSTER_TOKEN: token });
+      const tx = await revoked.do("begin");
+      await secured.call("muster.security", { op: "token-revoke", id: token.split("-")[3] });
+      await until(async () => await revoked.call("echo").catch(() => "refused") === "refused");
+      const { code, details } = await failureOf(revoked.do("commit", [tx]));
+      assertEquals([code, details?.["outcome"]], ["TX_UNKNOWN", "unknown"]);
+    });
+
+    await test.step("a token alone is enough, also after a CA rotation", async () => {
+      const use = async (more: Record<string, string>) => {
+        await using program = start([], { MUSTER_CLUSTERIP: secured.address, ...more });
+        return await program.call("echo", "in").catch((error) => error.code as Json);
+      };
+      await Deno.writeTextFile(`${folder}/token`, `${token}\r\n`);
+      const logins = { contexts: { prod: { addresses: [secured.address], token } } };
+      await Deno.writeTextFile(`${folder}/muster.contexts.json`, JSON.stringify(logins));
+      assertEquals(await use({ MUSTER_TOKEN: `@${folder}/token` }), "in");
+      const login = { MUSTER_CLUSTERIP: "", MUSTER_CONTEXT: "prod", XDG_CONFIG_HOME: folder };
+      assertEquals(await use(login), "in");
+      assertEquals(await use({}), "SECURED");
+      assertEquals(
+        await use({ MUSTER_CLUSTERIP: node.address, MUSTER_TOKEN: token }),
+        "NOT_SECURED",
+      );
+      const wrongPin = token.replace(/[0-9a-f]{64}/, "0".repeat(64));
+      assertEquals(await use({ MUSTER_TOKEN: wrongPin }), "WRONG_AUTHORITY");
+      const wrongSecret = token.replace(/[0-9a-f]{40}$/, "5".repeat(40));
+      assertEquals(await use({ MUSTER_TOKEN: wrongSecret }), "TOKEN_INVALID");
+      await secured.call("muster.security", { op: "ca-rotate", overMs: 0, isStolen: false });
+      await until(async () => {
+        const status = await secured.call("muster.security", { op: "ca-status" }) as JsonObject;
+        return (status["authorities"] as Json[]).length === 1;
+      });
+      for (const MUSTER_TOKEN of [token, await tokenFor(secured)]) {
+        assertEquals(await use({ MUSTER_TOKEN }), "in");
+      }
+    });
+
+    await test.step("bad settings are explained, without their secrets", async () => {
+      for (
+        const [more, expected] of [
+          [{ MUSTER_TIMEOUT: "5" }, "MUSTER_TIMEOUT"],
+          [{ MUSTER_TOKEN: token.slice(0, -1) }, "Invalid token"],
+          [{ MUSTER_TOKEN: token.replace(/-a(?=.{51}$)/, "-j") }, "for joining"],
+          [{ MUSTER_TOKEN: `@${folder}/missing` }, "Cannot read"],
+          [{ MUSTER_CLUSTERIP: token }, "not a URL or token"],
+          [{ MUSTER_CLUSTERIP: `${node.address}0000` }, "Invalid address"],
+          [{ MUSTER_CONTEXT: "other", XDG_CONFIG_HOME: folder }, "no login"],
+        ] as const
+      ) {
+        await using program = start([], { MUSTER_CLUSTERIP: node.address, ...more });
+        const { message } = await failureOf(program.call("echo"));
+        assertStringIncludes(message, expected);
+        assertEquals(message.includes(token.slice(-40, -1)), false);
+      }
+    });
+  }
+  const reports = [...Deno.readDirSync(folder)].filter(({ name }) => name.startsWith("report"));
+  assertEquals(reports.map(({ name }) => Deno.readTextFileSync(`${folder}/${name}`)), []);
+});

@@ -1,0 +1,22 @@
+/** A worker whose services all do what the body says, and reply with its process id. */
+import { type Handler, serve, type ServingWorker } from "../../lib/mod.ts";
+
+type Order = { advertise?: string; withdraw?: string; through?: string; exit?: true } | null;
+
+let self: ServingWorker;
+
+const change: Handler = async (order: Order, context) => {
+  if (order?.exit) Deno.exit(3);
+  if (order?.through !== undefined) await context.call(order.through, null);
+  if (order?.withdraw !== undefined) await self.withdraw(order.withdraw);
+  if (order?.advertise !== undefined) await self.advertise(order.advertise, change);
+  return Deno.pid;
+};
+
+await serve({ change }, {
+  async onStart(worker) {
+    self = worker;
+    const names = Array.from({ length: Number(Deno.args[0] ?? 0) }, (_, at) => `service-${at}`);
+    await Promise.all(names.map((name) => worker.advertise(name, change)));
+  },
+});
