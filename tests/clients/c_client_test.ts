@@ -18,6 +18,13 @@ const LACKS = /whatever text|offers|shared state|numbered|the members|watches/;
 const LIBRARY_HAS = /^calls return|^a silent member|^a token reaches|^MUSTER_TIMEOUT/;
 const SANITIZERS = Deno.env.get("MUSTER_TEST_SANITIZERS") ?? "address,undefined";
 
+testWith(["cc", "cJSON"], "the C library's parsers hold their properties", async (folder) => {
+  const compile = 'cc -g -no-pie -fsanitize=address,undefined -fno-sanitize-recover=all -I"$0" ' +
+    '"$0"/buffer.c "$0"/codec.c "$0"/config.c "$0"/error.c "$0"/link.c "$1" -o parsers -lcjson';
+  await outputOf(["sh", "-c", compile, `${CLIENTS}c`, `${LIBRARY}parsers.c`], folder);
+  assertStringIncludes(await outputOf(["./parsers"], folder), "held");
+});
+
 testWith(["cc", "cJSON"], "a C client conforms under sanitizers", async (folder, test) => {
   const compile = `cc -g -no-pie -fsanitize=${SANITIZERS} -fno-sanitize-recover=all -I"$0" ` +
     '"$0"/*.c "$1" -o driver -pthread -lcjson';

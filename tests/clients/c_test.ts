@@ -9,7 +9,8 @@ import { type Ability, CLIENTS, LIBRARY } from "./language.ts";
 import { NEEDS, WORKER_CASES } from "./worker_cases.ts";
 import { WorkerHost } from "./worker_host.ts";
 
-const LACKS: (Ability | undefined)[] = ["NUL", "half pairs"];
+/** This worker uses `muster_serve`; `c_client_test.ts` has one that advertises. */
+const LACKS: (Ability | undefined)[] = ["NUL", "half pairs", "advertising"];
 const SEEDED = { seed: 1, numRuns: 200 };
 
 testWith(["cc", "cJSON"], "a C worker conforms under ASan and UBSan", async (folder, test) => {

@@ -2,6 +2,8 @@
 export type Ability =
   /** To serve several calls at once, and to hear that one is given up. */
   | "concurrency"
+  /** To change its services while it runs. */
+  | "advertising"
   /** To print beside what they answer. */
   | "printing"
   /** To pass on half of a surrogate pair, which is no text. */

@@ -7,6 +7,7 @@ import { DRAIN_MS, type WorkerHost } from "./worker_host.ts";
 
 /** Cases that take more than to read, answer and call. */
 export const NEEDS: Readonly<Record<string, Ability>> = {
+  "it advertises and withdraws services": "advertising",
   "U+0000 passes": "NUL",
   "half of a surrogate pair passes": "half pairs",
   "a whole number that would arrive as another fails that call": "long numbers",
@@ -20,6 +21,14 @@ export const NEEDS: Readonly<Record<string, Ability>> = {
 
 /** What every worker has to do, whatever it is written in. */
 export const WORKER_CASES: Readonly<Record<string, (host: WorkerHost) => Promise<void>>> = {
+  "it advertises and withdraws services": async (host) => {
+    await host.call("advertise", "added");
+    assertEquals(await host.call("added", [1]), [1]);
+    assertEquals((await failureOf(host.call("advertise", "echo"))).code, "BAD_REQUEST");
+    await host.call("withdraw", "added");
+    assertEquals(host.node.members[0]?.services.includes("added"), false);
+  },
+
   "who starts it in a terminal is told how it is run": async (host) => {
     assertStringIncludes(await host.startedByHand(), "muster serve NAME -- CMD");
   },

@@ -254,7 +254,7 @@ Deno.test("changes of this node's own record show in the directory at once", () 
   const { service, hear } = joined();
   hear(recordOf(1, { services: ["greet"] }));
   assertEquals(service.directory.offering("greet"), [idOf(1)]);
-  service.step({ type: "describe", services: ["greet"] });
+  service.offer(["greet"]);
   assertEquals(service.directory.offering("greet").toSorted(), [idOf(1), idOf(2)]);
   assertEquals(service.directory.find("n2").id, idOf(2));
   service.step({ type: "readdress", name: "n2", address: "10.0.0.9:2", cause: "it moved" });

@@ -7,7 +7,7 @@ import { installedPackage, outputOf } from "../support/npm_package.ts";
 import { INPUT_CASES, outcomeOf, OUTPUT_CASES, streamServices } from "./stream_cases.ts";
 import { checkEventClient, checkEventWorker } from "../pubsub/language_cases.ts";
 
-async function check(test: Deno.TestContext, command: string[], env = {}, hasInput = true) {
+async function check(test: Deno.TestContext, command: string[], env = {}, hasClient = true) {
   await using cluster = new LocalCluster();
   const node = await cluster.found();
   const program = await node.serve("streams", {
@@ -18,11 +18,11 @@ async function check(test: Deno.TestContext, command: string[], env = {}, hasInp
     drainTimeoutMs: 10,
     env,
   });
-  for (const [name, run] of Object.entries({ ...OUTPUT_CASES, ...hasInput && INPUT_CASES })) {
+  for (const [name, run] of Object.entries({ ...OUTPUT_CASES, ...INPUT_CASES })) {
     await test.step(name, () => run(node));
   }
   await test.step("it gets and publishes events", () => checkEventWorker(node));
-  if (hasInput) {
+  if (hasClient) {
     await test.step("its client subscribes across a failover", () =>
       checkEventClient(cluster, node));
     await test.step("its client holds a conversation", async () => {

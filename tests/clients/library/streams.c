@@ -1,4 +1,4 @@
-/* The services of stream_cases.ts that need no input. */
+/* The services of stream_cases.ts. */
 #include <muster.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -47,6 +47,27 @@ static cJSON *handover(muster_call *call, const cJSON *body, void *data) {
     return muster_forward(call, service, cJSON_GetObjectItem(body, "body"));
 }
 
+static cJSON *mirror(muster_call *call, const cJSON *body, void *data) {
+    (void)body, (void)data;
+    cJSON *chunk;
+    while (muster_read(call, MUSTER_FOREVER, &chunk) == MUSTER_OK) muster_yield(call, chunk);
+    return muster_end(call, NULL);
+}
+
+static cJSON *nested(muster_call *call, const cJSON *body, void *data) {
+    (void)data;
+    const char *service = cJSON_GetStringValue(cJSON_GetObjectItem(body, "service"));
+    muster_options options = {.parent = call};
+    muster_error *error;
+    muster_pending *stream = muster_open_stream(muster_client_of(call), service,
+                                                cJSON_GetObjectItem(body, "body"), &options, &error);
+    if (!stream) return muster_fail_with(call, error);
+    cJSON *chunk;
+    while (muster_receive(stream, MUSTER_FOREVER, &chunk) == MUSTER_OK) muster_yield(call, chunk);
+    cJSON *result = muster_finish(stream, &error);
+    return result ? muster_end(call, result) : muster_fail_with(call, error);
+}
+
 static cJSON *announce(muster_call *call, const cJSON *body, void *data) {
     (void)data;
     muster_error *error = muster_publish(call, "out", body, true);
@@ -57,6 +78,7 @@ int main(void) {
     const muster_service services[] = {
         {"count", count, NULL},   {"endless", endless, NULL},   {"progress", progress, NULL},
         {"broken", broken, NULL}, {"handover", handover, NULL}, {"announce", announce, NULL},
+        {"mirror", mirror, NULL}, {"nested", nested, NULL},
     };
     return muster_serve(services, sizeof services / sizeof *services);
 }

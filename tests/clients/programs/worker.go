@@ -80,6 +80,20 @@ func ask(ctx context.Context, body json.RawMessage) (any, error) {
 	return map[string]any{"body": answer}, err
 }
 
+func start(worker *muster.Worker) error {
+	same := func(_ context.Context, body json.RawMessage) (any, error) { return body, nil }
+	advertise := muster.Typed(func(ctx context.Context, name string) (any, error) {
+		return nil, worker.Advertise(ctx, name, same)
+	})
+	withdraw := muster.Typed(func(ctx context.Context, name string) (any, error) {
+		return nil, worker.Withdraw(ctx, name)
+	})
+	if err := worker.Advertise(context.Background(), "advertise", advertise); err != nil {
+		return err
+	}
+	return worker.Advertise(context.Background(), "withdraw", withdraw)
+}
+
 func main() {
 	err := muster.Serve(map[string]muster.Handler{
 		"same": func(_ context.Context, body json.RawMessage) (any, error) { return body, nil },
@@ -118,7 +132,7 @@ func main() {
 			return nil, nil
 		},
 		"pid": func(context.Context, json.RawMessage) (any, error) { return os.Getpid(), nil },
-	})
+	}, muster.OnStart(start))
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

@@ -48,4 +48,9 @@ serve({
   "ask": ask,
   "crash": () => process.exit(3),
   "pid": () => process.pid,
+}, {
+  async onStart(worker) {
+    await worker.advertise("advertise", (name) => worker.advertise(name, (body) => body));
+    await worker.advertise("withdraw", (name) => worker.withdraw(name));
+  },
 });

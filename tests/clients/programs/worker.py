@@ -43,6 +43,11 @@ def ask(body, call):
         return {"code": error.code}
 
 
+def start(worker):
+    worker.advertise("advertise", lambda name: worker.advertise(name, lambda body: body))
+    worker.advertise("withdraw", lambda name: worker.withdraw(name))
+
+
 muster.serve({
     "same": lambda body, call: body,
     "fail": fail,
@@ -58,4 +63,4 @@ muster.serve({
     "ask": ask,
     "crash": lambda body, call: os._exit(3),
     "pid": lambda body, call: os.getpid(),
-})
+}, on_start=start)

@@ -237,6 +237,6 @@ Deno.test("every number is taken up to its bounds, and not beyond", () => {
   assertEquals(programs(PROGRAMS).length, PROGRAMS);
   assertThrows(() => programs(PROGRAMS + 1), TypeError, `at most ${PROGRAMS}`);
   const services = Array.from({ length: SERVICES_PER_NODE + 1 }, (_, at) => `s${at}`);
-  assertEquals(readProgram("p", { ...greet, services: services.slice(1) }).services.length, 64);
+  assertEquals(readProgram("p", { ...greet, services: services.slice(1) }).services.length, 1_024);
   assertThrows(() => readProgram("p", { ...greet, services }), TypeError, "1 to 1024 services");
 });

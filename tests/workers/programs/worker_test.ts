@@ -84,9 +84,9 @@ Deno.test("a worker's events carry its id, and its log lines its slot number", (
   worker.ready({ isPinged: false, about, services: ["a"], concurrency: 3 });
   assertEquals([worker.about, ...take()], [
     about,
-    ["serves", undefined],
+    ["serves", undefined, 7],
     { type: "ready", worker: 7, isPinged: true },
-    ["serves", ["a"]],
+    ["serves", ["a"], 7],
     { type: "ready", worker: 7, isPinged: false, concurrency: 3 },
   ]);
   worker.tooLong(9);
