@@ -558,7 +558,8 @@ func (p *peer) serve(m message) {
 	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m)}
 	ctx := context.WithValue(context.Background(), callKey{}, call)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
-	p.update(func() { p.serving[m.ID], p.served[m.ID] = cancel, stream })
+	var handler Handler // It may be withdrawn before the goroutine runs.
+	p.update(func() { p.serving[m.ID], p.served[m.ID], handler = cancel, stream, p.handlers[m.Service] })
 	go func() {
 		defer p.update(func() {
 			delete(p.serving, m.ID)
@@ -574,7 +575,7 @@ func (p *peer) serve(m message) {
 				p.fail(m.ID, handlerError(err))
 			}
 		}()
-		if failure := p.reply(ctx, m, call.branch); failure != nil {
+		if failure := p.reply(ctx, m, call.branch, handler); failure != nil {
 			p.fail(m.ID, failure)
 		}
 		returned = true
@@ -582,8 +583,8 @@ func (p *peer) serve(m message) {
 }
 
 // reply runs the handler and sends its reply.
-func (p *peer) reply(ctx context.Context, m message, b *branch) *Error {
-	body, err := p.participant.serve(ctx, b, m, p.handlers[m.Service])
+func (p *peer) reply(ctx context.Context, m message, b *branch, handler Handler) *Error {
+	body, err := p.participant.serve(ctx, b, m, handler)
 	reply := Fields{"type": "reply", "id": m.ID, "body": body}
 	if to, ok := body.(forward); ok && err == nil {
 		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")
@@ -639,7 +640,7 @@ var transactionalCapabilities = append([]string{"transactions"}, capabilities...
 type peer struct {
 	// write sends a whole message, or returns an error if the node cannot have received it.
 	write       func(ctx context.Context, data []byte) error
-	handlers    map[string]Handler
+	onStart     func(*Worker) error
 	greeting    greeting
 	participant *participant  // nil unless the handlers take part in transactions
 	retired     chan struct{} // closed once new requests must go elsewhere
@@ -647,6 +648,7 @@ type peer struct {
 	closed      chan struct{} // closed once no answer can arrive
 
 	mutex          sync.Mutex // guards the fields below, and closing the channels above
+	handlers       map[string]Handler
 	lastID         uint64
 	pending        map[uint64]chan message
 	serving        map[uint64]context.CancelFunc
@@ -1067,7 +1069,11 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	// Handlers and their child processes must not touch the protocol stream.
 	os.Stdin, _ = os.Open(os.DevNull)
 	os.Stdout = os.Stderr
-	node := newPeer(handlers, func(_ context.Context, line []byte) error {
+	own := map[string]Handler{} // A Worker changes it.
+	for name, handler := range handlers {
+		own[name] = handler
+	}
+	node := newPeer(own, func(_ context.Context, line []byte) error {
 		_, err := output.Write(line) // A File serializes whole writes.
 		return err
 	})
@@ -1087,6 +1093,22 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 		case <-time.After(exitGrace):
 		}
 	}()
+	ended := make(chan error, 2)
+	onHello := func(wanted []string) {
+		if node.onStart != nil {
+			if err := node.onStart(&Worker{node}); err != nil {
+				ended <- err
+				return
+			}
+		}
+		node.update(func() { ready["services"] = offered(own, handlers, wanted) })
+		node.notify(ready)
+	}
+	go func() { ended <- readLines(input, node, onHello) }()
+	return <-ended
+}
+
+func readLines(input *bufio.Reader, node *peer, onHello func(services []string)) error {
 	for {
 		line, err := input.ReadBytes('\n')
 		if err != nil {
@@ -1096,26 +1118,75 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 		if err != nil {
 			return fmt.Errorf("muster: %q is not a message: %w", line, err)
 		}
-		if m.Type == "hello" {
-			_ = json.Unmarshal(m.raw, &node.greeting)
-			node.notify(ready.with(Fields{"services": offered(handlers, m.Services)}))
-		} else {
+		if m.Type != "hello" {
 			node.receive(m)
+			continue
+		}
+		_ = json.Unmarshal(m.raw, &node.greeting)
+		if node.onStart == nil {
+			onHello(m.Services)
+		} else {
+			go onHello(m.Services) // It waits for answers that this loop reads.
 		}
 	}
 }
 
-func offered(handlers map[string]Handler, wanted []string) []string {
-	var names []string
+func offered(handlers, initial map[string]Handler, wanted []string) []string {
+	names := []string{}
 	for _, name := range wanted {
 		if handlers[name] != nil {
 			names = append(names, name)
 		}
 	}
-	if names == nil {
-		return serviceNames(handlers) // The node rejects them and reports why.
+	if len(names) > 0 {
+		return names
+	}
+	for name := range initial { // The node rejects them and reports why.
+		if handlers[name] != nil {
+			names = append(names, name)
+		}
 	}
 	return names
+}
+
+// A Worker changes the services of the process that runs Serve. Goroutines may keep and share it.
+type Worker struct{ node *peer }
+
+// OnStart makes Serve call start before the first call. An error ends Serve.
+func OnStart(start func(*Worker) error) ServeOption {
+	return func(p *peer) { p.onStart = start }
+}
+
+// Advertise makes this worker offer a service, or replaces its handler.
+func (w *Worker) Advertise(ctx context.Context, service string, handler Handler) error {
+	if handler == nil {
+		return &Error{Code: "BAD_REQUEST", Message: "The handler is nil"}
+	}
+	var previous Handler
+	// A call may arrive before the node's answer.
+	w.node.update(func() { previous, w.node.handlers[service] = w.node.handlers[service], handler })
+	err := w.ask(ctx, "advertise", service)
+	if err != nil && previous == nil && !InDoubt(err) {
+		w.node.update(func() { delete(w.node.handlers, service) })
+	}
+	return err
+}
+
+// Withdraw stops new calls of a service to this worker.
+func (w *Worker) Withdraw(ctx context.Context, service string) error {
+	err := w.ask(ctx, "withdraw", service)
+	if err == nil {
+		w.node.update(func() { delete(w.node.handlers, service) })
+	}
+	return err
+}
+
+func (w *Worker) ask(ctx context.Context, request, service string) error {
+	err := w.node.require("advertise")
+	if err == nil {
+		_, err = w.node.ask(ctx, Fields{"type": request, "services": []string{service}})
+	}
+	return err
 }
 
 // A callTracker lets a transaction commit only if all calls that started have succeeded.

@@ -45,6 +45,7 @@ from typing import NamedTuple, Sequence
 from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Coroutine
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, TypeVar
 import builtins
+import functools
 import hashlib
 import inspect
 import ipaddress
@@ -1166,6 +1167,7 @@ class Call:
         self.branch: str | None = message.get("branch")  # Its part in a transaction.
         self.client: str | None = message.get("inbox")  # Publish here to notify the caller.
         self._node = node
+        self._handler = node.handlers.get(message["service"])  # It may be withdrawn meanwhile.
         self._branch: Branch | None = node.participant.enter(message) if node.participant else None
         self._end = self._new_end() if self.is_stream else None
 
@@ -1262,7 +1264,7 @@ class Peer:
         self.participant: Participant | None = None
         self.serving: dict[int, Call] = {}
         self.on_members: Callable[[Message], None] | None = None  # For an answer without an id.
-        self._handlers: Handlers = {}
+        self.handlers: dict[str, Callable[[Any, Call], Any]] = {}
         self._pending: dict[int, queue.SimpleQueue[Any] | StreamEnd] = {}
         self._ids = iter(range(1, 2**53))
         self._reading, self._writing = threading.Lock(), threading.Lock()
@@ -1274,7 +1276,7 @@ class Peer:
         return time.monotonic() - self._silent_since > STALL_S
 
     def start(self, handlers: Handlers, concurrency: int) -> None:
-        self._handlers = handlers
+        self.handlers = dict(handlers)
         # The thread that reads a call serves it, so one more is needed to keep reading.
         for _ in range(concurrency + 1):
             spawn(self._run)
@@ -1438,12 +1440,12 @@ class Peer:
     def _handle(self, call: Call) -> Any:
         service, body, branch = call.message["service"], call.message.get("body"), call._branch
         if branch is None or self.participant is None:
-            return self._handlers[service](body, call)
+            return (call._handler or self.handlers[service])(body, call)
         op = call.message["body"]["op"] if service == BRANCH_SERVICE else None
         try:
             if op is not None:
                 return self.participant.control(branch, op)
-            return self._handlers[service](body, call)
+            return (call._handler or self.handlers[service])(body, call)
         finally:
             # A cancelled async handler may still be using its connection.
             branch.must_close |= call.cancelled.is_set()
@@ -3434,22 +3436,58 @@ class Services(Dict[str, Callable[[Any, Call], Any]]):
 def blocking_handlers(handlers: Handlers, runner: CoroutineRunner) -> Handlers:
     """Returns handlers that wait for the result of those that are async or yield."""
 
-    def handle(body: Any, call: Call) -> Any:
-        result = handlers[call.message["service"]](body, call)
+    def handle(handler: Callable[[Any, Call], Any], body: Any, call: Call) -> Any:
+        result = handler(body, call)
         if inspect.isgenerator(result):
             return run_generator(result, call)
         if inspect.isasyncgen(result):
             result = run_async_generator(result, call)
         return runner.run(result, call.cancelled) if inspect.iscoroutine(result) else result
 
-    return dict.fromkeys(handlers, handle)
+    return {name: functools.partial(handle, handler) for name, handler in handlers.items()}
 
 
-def serve(handlers: Handlers, *, transactional: bool | ParticipantHooks = False) -> None:
+class Worker:
+    """Changes the services of the process that runs `serve`. Any thread may keep and use it."""
+
+    def __init__(self, node: Peer, runner: CoroutineRunner) -> None:
+        self._node, self._runner = node, runner
+
+    def advertise(self, name: str, handler: Callable[..., Any]) -> None:
+        """Offers `f(body)` or `f(body, call)` as a service, or replaces its handler."""
+        added = Services()
+        added.service(name)(handler)
+        is_new = name not in self._node.handlers
+        # A call may arrive before the node's answer.
+        self._node.handlers.update(blocking_handlers(added, self._runner))
+        try:
+            self._ask("advertise", name)
+        except Exception:
+            if is_new:
+                self._node.handlers.pop(name, None)
+            raise
+
+    def withdraw(self, name: str) -> None:
+        """Stops new calls of a service to this worker."""
+        self._ask("withdraw", name)
+        self._node.handlers.pop(name, None)
+
+    def _ask(self, request: str, name: str) -> None:
+        self._node.require("advertise")
+        self._node.ask({"type": request, "services": [name]}, Deadline(None))
+
+
+def serve(
+    handlers: Handlers,
+    *,
+    transactional: bool | ParticipantHooks = False,
+    on_start: Callable[[Worker], object] | None = None,
+) -> None:
     """Serves calls from `muster serve` until the node closes standard input.
 
     Up to `--concurrency` handlers run at once. What they print goes to the node's log.
-    `transactional` lets them take part in distributed transactions.
+    `transactional` lets them take part in distributed transactions. `on_start` runs before the
+    first call, and gets the means to advertise and withdraw services.
     """
     if os.isatty(0):
         print(BY_HAND, file=sys.stderr)
@@ -3458,15 +3496,18 @@ def serve(handlers: Handlers, *, transactional: bool | ParticipantHooks = False)
         hello = node.greeting = node.read()
     except OSError:
         return
-    # If no name matches, the node rejects ours and reports both lists.
-    services = [name for name in hello["services"] if name in handlers] or list(handlers)
-    ready = {"type": "ready", "services": services, "ping": True, "capabilities": CAPABILITIES}
+    ready = {"type": "ready", "ping": True, "capabilities": CAPABILITIES}
     if transactional:
         node.participant = Participant(transactional)
         ready["capabilities"] = [*CAPABILITIES, "transactions"]
         ready["prepared"] = node.participant.recover()
-    node.send(ready)
-    node.start(blocking_handlers(handlers, CoroutineRunner()), hello["concurrency"])
+    runner = CoroutineRunner()
+    node.start(blocking_handlers(handlers, runner), hello["concurrency"])
+    if on_start:
+        on_start(Worker(node, runner))
+    # If no name matches, the node rejects ours and reports both lists.
+    wanted = [name for name in hello["services"] if name in node.handlers]
+    node.send({**ready, "services": wanted or [name for name in handlers if name in node.handlers]})
     node.retired.wait()
     exit_at = time.monotonic() + EXIT_GRACE_S
     node.ended.wait(EXIT_GRACE_S)
@@ -4002,5 +4043,6 @@ __all__ = [
     "Transaction",
     "TransactionResult",
     "Watch",
+    "Worker",
     "serve",
 ]

@@ -18,7 +18,9 @@ static bool is_ipv6(const char *text, size_t length) {
     char host[INET6_ADDRSTRLEN] = "";
     struct in6_addr parsed;
     const char *zone = memchr(text, '%', length);
-    if (zone && zone + 1 < text + length) length = (size_t)(zone - text);
+    if (zone && zone + 1 < text + length && zone + 1 + strspn(zone + 1, WORD ".-") >= text + length) {
+        length = (size_t)(zone - text);
+    }
     if (length >= sizeof host) return false;
     memcpy(host, text, length);
     return inet_pton(AF_INET6, host, &parsed) == 1;

@@ -143,7 +143,7 @@ export class ProgramMachine {
       told(new ClusterError("NOT_PERMITTED", "There is no ps"));
     };
     Object.assign(this.processes, { usage: measure });
-    this.registry = new ServiceRegistry({ self: { name: "here" } }, {}, ports.clock);
+    this.registry = new ServiceRegistry({ self: { name: "here" } }, ports.clock);
     const emit = (event: NodeEvent) => {
       if (event.event === "program") this.told.push(`${event.program} ${event.message}`);
       if (event.event === "warning") this.told.push(event.message);
