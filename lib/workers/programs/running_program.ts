@@ -526,7 +526,8 @@ export class RunningProgram implements WorkerHandler {
     if (worker.isKilled) return this.ended(number, { code: null, signal: "SIGTERM" });
     try {
       const { name, allow } = this.#plan = withEnvFileOnce(processes, this.#plan);
-      worker.identity = allow && new WorkerIdentity(this.#host, name, allow, () => this.#renew());
+      worker.identity = allow &&
+        new WorkerIdentity(this.#host, name, allow, () => this.#renew(number));
       const start = startOf(this.plan, this.#held?.token, worker.identity?.env);
       worker.began(
         processes.spawn(port === undefined ? start : withPort(start, this.plan.env, port), worker),
@@ -538,9 +539,12 @@ export class RunningProgram implements WorkerHandler {
     }
   }
 
-  /** Replaces workers whose tokens no longer trust this node's certificate. */
-  #renew(): void {
-    if (this.#asked.has("reload")) return;
+  /** Reloads, because a worker's token no longer trusts this node's certificate. */
+  #renew(worker: WorkerNumber): void {
+    if (!this.#workers.has(worker)) return;
+    // A reload in progress may have started that worker, and then does not replace it.
+    const pending = this.#asked.get("reload")?.promise;
+    if (pending !== undefined) return void pending.then(() => this.#renew(worker), () => {});
     const warn = (text: string) =>
       this.#host.node.events.emit({
         event: "warning",
