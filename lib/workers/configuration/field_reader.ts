@@ -16,6 +16,7 @@ export function within(place: string): PlaceOf {
  * rule; an unknown field gets a suggestion.
  */
 export class FieldReader {
+  /** Names a field in error messages. */
   readonly placeOf: PlaceOf;
   readonly #fields: JsonObject;
 
@@ -35,6 +36,7 @@ export class FieldReader {
     );
   }
 
+  /** A field as it was given. */
   value(field: string): unknown {
     return this.#fields[field];
   }

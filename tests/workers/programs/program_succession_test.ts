@@ -119,3 +119,19 @@ Deno.test("without a trial, all programs start, and those that fail are retried"
     ...["shop/a 2 crash-looping", "shop/b 2 crash-looping", "shop/c 2 running"],
   ]);
 });
+
+Deno.test("a group stays on its member during a trial, and runs the old program again after it", async () => {
+  const machine = new ProgramMachine();
+  await machine.run("cron", { group: "g" });
+  const { signal } = new AbortController();
+  const release = () => Promise.resolve(machine.told.push("released") > 0);
+  const lock = { token: 7, lost: new Promise(() => {}), signal, isHeld: true, release };
+  machine.locks.get("group/g")?.resolve(lock as never);
+  await machine.pass(100);
+  machine.take();
+  const error = await machine.done(machine.become({ cron: { group: "g", command: ["weak"] } }));
+  assertStringIncludes(String(error), "The previous version is back");
+  const changes = machine.take().filter((line) => /^[+-]|^released/.test(line));
+  assertEquals(changes, ["-cron", "+weak", "-weak", "+cron"]);
+  assertEquals(await machine.done(machine.call("cron", "a")), "1: a");
+});
