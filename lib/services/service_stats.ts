@@ -1,6 +1,7 @@
 import {
   type Clock,
   ClusterError,
+  FRAME_BYTES,
   isJsonObject,
   type Json,
   LatencyHistogram,
@@ -9,6 +10,7 @@ import {
   type Millis,
   OPERATE_NEEDS,
   SEE_NEEDS,
+  utf8Bytes,
 } from "../core/mod.ts";
 import type { Part, SystemServices } from "../part/mod.ts";
 import type { ServiceRegistry } from "../rpc/mod.ts";
@@ -29,6 +31,19 @@ const SERVICES_NAMED = 64;
 const NAME_KEPT_MS: Millis = 3_600_000;
 /** The label for all other services. */
 const OTHERS = "other";
+
+/** Bytes of the served services on a page, which leaves half a frame for the called ones. */
+const SERVED_BYTES = FRAME_BYTES / 2 - 4_096;
+
+/** Drops the latency histograms of the least used services, if the list is too large otherwise. */
+function fitted(served: MemberStats["served"]): MemberStats["served"] {
+  let excess = utf8Bytes(JSON.stringify(served)) - SERVED_BYTES;
+  return served.toSorted((a, b) => a.replies - b.replies).map((each) => {
+    if (excess <= 0) return each;
+    excess -= JSON.stringify(each.latency).length - "[]".length;
+    return { ...each, latency: [] };
+  });
+}
 
 /** Reports this node's statistics for the services that it offers and calls. */
 export class ServiceStats implements Part {
@@ -83,7 +98,7 @@ export class ServiceStats implements Part {
     const { served, called } = this.stats();
     const after = isJsonObject(body) ? body["after"] : undefined;
     const page = listing("called", [...called], ({ service }) => service, after);
-    return { served, ...page } as unknown as Json;
+    return { served: after === undefined ? served : fitted(served), ...page } as unknown as Json;
   }
 
   #errors(body: Json): Json {

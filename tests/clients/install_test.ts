@@ -66,13 +66,13 @@ testWith(NEEDS, "the installed libraries run their manual pages", async (cwd, te
     };
 
     await test.step(`the clients print what the pages say, ${kind}`, async () => {
-      for (const file of ["app.py", "async_app.py", "jobs.py", "jobs.go", "app.go"]) {
+      for (const file of ["app.py", "async_app.py", "jobs.py", "jobs.go", "app.go", "client.c"]) {
         const shown = Deno.readTextFileSync(`${cwd}/${file}`).match(/(?<= => ).*/g);
         // Defining a queue needs the right to operate.
         const rights = kind === "secured" && file.startsWith("jobs") &&
           { MUSTER_TOKEN: await tokenFor(node, "admin") };
         const printed = await sh(
-          file.endsWith(".go") ? `./${file.slice(0, -3)}` : `python3 ${file}`,
+          file.endsWith(".py") ? `python3 ${file}` : `./${file.split(".")[0]}`,
           { ...env, ...rights },
         );
         assertEquals(printed.split("\n"), shown);

@@ -14,6 +14,7 @@ const change: Handler = async (order: Order, context) => {
 };
 
 await serve({ change }, {
+  transactional: true,
   async onStart(worker) {
     self = worker;
     const names = Array.from({ length: Number(Deno.args[0] ?? 0) }, (_, at) => `service-${at}`);

@@ -129,7 +129,8 @@ static void each_pending(muster_client *client, void (*visit)(muster_pending *, 
 
 static void expire(muster_pending *pending, const void *now) {
     if (pending->deadline <= *(const int64_t *)now) {
-        muster_give_up(pending, muster_retryable(muster_error_new("TIMEOUT", "The call timed out")));
+        muster_give_up(pending,
+                       muster_retryable(muster_error_new("TIMEOUT", "The call timed out")));
     } else {
         pending->client->next_expiry = muster_min(pending->client->next_expiry, pending->deadline);
     }
@@ -185,7 +186,8 @@ static void take_message(void *context, muster_link *link, cJSON *message, bool 
         }
     } else if (strcmp(type, "ping") == 0) {
         static const char pong[] = "{\"type\":\"pong\"}";
-        if (muster_length(&link->unsent) < UNSENT_BYTES) muster_link_queue(link, pong, strlen(pong));
+        if (muster_length(&link->unsent) < UNSENT_BYTES)
+            muster_link_queue(link, pong, strlen(pong));
     } else if (strcmp(type, "bye") == 0 && !client->worker) {
         link->is_retired = true;
     } else {

@@ -201,7 +201,8 @@ muster_error *muster_encode(muster_buffer *out, const cJSON *value, int depth) {
     case cJSON_Object: return encode_children(out, value, depth);
     case cJSON_Raw: {
         const char *text = value->valuestring;
-        if (!text || text[strspn(text, "-0123456789")]) return unsendable("raw JSON: parse it first");
+        if (!text || text[strspn(text, "-0123456789")])
+            return unsendable("raw JSON: parse it first");
         return muster_error_new("BAD_REQUEST", "%s would arrive as a double: send a string", text);
     }
     default: return unsendable("an invalid cJSON value");

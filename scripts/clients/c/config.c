@@ -18,7 +18,8 @@ static bool is_ipv6(const char *text, size_t length) {
     char host[INET6_ADDRSTRLEN] = "";
     struct in6_addr parsed;
     const char *zone = memchr(text, '%', length);
-    if (zone && zone + 1 < text + length && zone + 1 + strspn(zone + 1, WORD ".-") >= text + length) {
+    if (zone && zone + 1 < text + length &&
+        zone + 1 + strspn(zone + 1, WORD ".-") >= text + length) {
         length = (size_t)(zone - text);
     }
     if (length >= sizeof host) return false;
@@ -36,7 +37,8 @@ bool muster_parse_address(const char *text, muster_address *address) {
     } else if (is_ipv6(text, length)) {
         /* "::1:8001" is valid IPv6, but whoever writes it means a port. */
         size_t digits = colon ? strspn(colon + 1, DIGITS) : 0;
-        if (digits >= 4 && !colon[1 + digits] && is_ipv6(text, (size_t)(colon - text))) return false;
+        if (digits >= 4 && !colon[1 + digits] && is_ipv6(text, (size_t)(colon - text)))
+            return false;
     } else {
         length = strspn(text, WORD) > 0 ? strspn(text, WORD ".-") : 0;
         rest = text + length;
@@ -109,7 +111,8 @@ static muster_error *parse_token(const char *text, muster_settings *settings) {
         text[SECRET_AT - 1] != '-' || strspn(text + SECRET_AT, HEX) != 40) {
         return invalid("Invalid token: pass the output of muster token create, or @FILE");
     }
-    if (strchr("vj", text[ID_AT])) return invalid("That token is for joining nodes: use a client token");
+    if (strchr("vj", text[ID_AT]))
+        return invalid("That token is for joining nodes: use a client token");
     memcpy(settings->pin, text + PIN_AT, PIN_BYTES);
     memcpy(settings->secret, text + ID_AT, SECRET_BYTES);
     return NULL;
@@ -147,10 +150,12 @@ static muster_error *use_login(const char *name, muster_settings *settings) {
     muster_buffer path = {0}, text = {0};
     const char *directory = variable("XDG_CONFIG_HOME"), *home = variable("HOME");
     muster_append_text(&path, directory ? directory : home ? home : "");
-    muster_append_text(&path, directory ? "/muster.contexts.json" : "/.config/muster.contexts.json");
+    muster_append_text(&path,
+                       directory ? "/muster.contexts.json" : "/.config/muster.contexts.json");
     read_file(muster_terminated(&path), &text);
     cJSON *saved = cJSON_Parse(muster_terminated(&text));
-    const cJSON *login = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItem(saved, "contexts"), name);
+    const cJSON *login =
+        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItem(saved, "contexts"), name);
     const char *token = muster_string_at(login, "token");
     muster_error *error = NULL;
     if (!login) {
@@ -185,6 +190,7 @@ muster_error *muster_resolve(const muster_config *config, muster_settings *setti
     if (!error && token) error = read_token(token, settings);
     if (!error && !token && login && !is_anonymous) error = use_login(login, settings);
     if (!error && settings->address_count == 0) error = add_addresses("127.0.0.1", settings);
-    if (!error && config->authority && !*settings->secret) error = invalid("An authority needs a token");
+    if (!error && config->authority && !*settings->secret)
+        error = invalid("An authority needs a token");
     return error;
 }

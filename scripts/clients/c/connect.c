@@ -1,4 +1,5 @@
-/* A standalone client: choosing and dialing members, and the thread that covers for idle programs. */
+/* A standalone client: choosing and dialing members, and the thread that covers for idle programs.
+ */
 #include "internal.h"
 
 #include <errno.h>
@@ -35,7 +36,8 @@ struct muster_connector {
 static const candidate *find(const candidate *all, size_t count, const muster_address *address) {
     for (size_t i = 0; i < count; i++) {
         const muster_address *other = &all[i].address;
-        if (!strcmp(other->host, address->host) && !strcmp(other->port, address->port)) return &all[i];
+        if (!strcmp(other->host, address->host) && !strcmp(other->port, address->port))
+            return &all[i];
     }
     return NULL;
 }
@@ -46,7 +48,8 @@ static void discover(muster_connector *self, const cJSON *page) {
     candidate found[DISCOVERED];
     for (int wants_voters = 1; wants_voters >= 0 && members; wants_voters--) {
         for (const cJSON *each = members->child; each && count < DISCOVERED; each = each->next) {
-            bool is_voter = muster_field_is(each, "role", "master") || muster_field_is(each, "role", "voter");
+            bool is_voter =
+                muster_field_is(each, "role", "master") || muster_field_is(each, "role", "voter");
             muster_address *address = &found[count].address;
             if (is_voter != wants_voters || !muster_field_is(each, "state", "alive") ||
                 !muster_parse_address(muster_string_at(each, "address"), address) ||
@@ -94,7 +97,8 @@ static muster_error *open_socket(const muster_address *to, int64_t deadline, mus
         failure = connect(fd, each->ai_addr, each->ai_addrlen) == 0 ? 0 : errno;
         if (failure == EINPROGRESS) {
             /* An address that drops packets leaves time for the host's next one. */
-            int64_t until = each->ai_next ? muster_deadline(muster_ms_until(deadline) / 2) : deadline;
+            int64_t until =
+                each->ai_next ? muster_deadline(muster_ms_until(deadline) / 2) : deadline;
             failure = ETIMEDOUT;
             if (wait_for(fd, POLLOUT, until)) {
                 getsockopt(fd, SOL_SOCKET, SO_ERROR, &failure, &(socklen_t){sizeof failure});
@@ -129,7 +133,8 @@ static muster_error *exchange(muster_link *link, int64_t deadline) {
     if (link->greeting) return NULL;
     if (!link->is_closed) return muster_now() > deadline ? unreachable("no answer") : NULL;
     muster_error *failure = link->tls ? link->tls->failure : NULL;
-    if (!failure) return unreachable(link->is_garbled ? "it is not a Muster node" : "connection closed");
+    if (!failure)
+        return unreachable(link->is_garbled ? "it is not a Muster node" : "connection closed");
     link->tls->failure = NULL;
     return failure;
 }
@@ -194,7 +199,8 @@ static void adopt(muster_client *client, muster_link *link) {
 
 static void describe(muster_buffer *out, const muster_address *address, const muster_error *error) {
     char text[sizeof *address + 512];
-    snprintf(text, sizeof text, strchr(address->host, ':') ? "%s[%s]:%s (%.400s)" : "%s%s:%s (%.400s)",
+    snprintf(text, sizeof text,
+             strchr(address->host, ':') ? "%s[%s]:%s (%.400s)" : "%s%s:%s (%.400s)",
              out->end > 0 ? ", " : "", address->host, address->port, error->message);
     muster_append_text(out, text);
 }
@@ -251,8 +257,10 @@ static void *run_background(void *argument) {
     pthread_mutex_lock(&client->mutex);
     while (!client->is_closing) {
         int64_t now = muster_now();
-        muster_wait_until(&client->tick, &client->mutex, now + (now < client->hurried_until ? 1 : IDLE_MS));
-        for (size_t i = 0; i < client->link_count; i++) muster_transmit(client, client->links[i], false);
+        muster_wait_until(&client->tick, &client->mutex,
+                          now + (now < client->hurried_until ? 1 : IDLE_MS));
+        for (size_t i = 0; i < client->link_count; i++)
+            muster_transmit(client, client->links[i], false);
         muster_refresh(client);
     }
     pthread_mutex_unlock(&client->mutex);
@@ -271,7 +279,8 @@ static muster_error *start_client(muster_client *client) {
     muster_connector *self = client->connector;
     self->count = self->settings.address_count;
     self->candidates = muster_allocated(calloc(self->count + DISCOVERED, sizeof(candidate)));
-    for (size_t i = 0; i < self->count; i++) self->candidates[i].address = self->settings.addresses[i];
+    for (size_t i = 0; i < self->count; i++)
+        self->candidates[i].address = self->settings.addresses[i];
     client->timeout_ms = self->settings.timeout_ms;
     client->dial = dial;
     client->receive = receive;

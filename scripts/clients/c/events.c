@@ -64,7 +64,8 @@ static void add_events(muster_subscription *self, const cJSON *runs, bool is_los
         for (cJSON *body; !is_lossy && (body = cJSON_DetachItemFromArray(bodies, 0));) {
             cJSON *event = muster_object_with("topic", muster_string_at(run, "topic"));
             muster_put(event, "body", body);
-            muster_put_string(event, "traceparent", cJSON_GetStringValue(cJSON_GetObjectItem(run, "traceparent")));
+            muster_put_string(event, "traceparent",
+                              cJSON_GetStringValue(cJSON_GetObjectItem(run, "traceparent")));
             cJSON_AddItemToArray(self->events, event);
         }
     }
@@ -82,16 +83,20 @@ static muster_error *advance(muster_subscription *self, int64_t deadline) {
     if (!self->stream && muster_now() >= self->reopen_at) {
         muster_options options = {.idle_ms = MUSTER_FOREVER};
         self->is_confirmed = false;
-        self->stream = muster_open_stream(client, "muster.subscribe", self->request, &options, &error);
+        self->stream =
+            muster_open_stream(client, "muster.subscribe", self->request, &options, &error);
         self->reopen_at = muster_deadline(RESUBSCRIBE_MS);
         if (error) return error;
     }
     muster_pending *stream = self->stream;
     bool is_lossy = false;
     pthread_mutex_lock(&client->mutex);
-    muster_await(client, can_advance, self, stream ? deadline : muster_min(deadline, self->reopen_at));
+    muster_await(client, can_advance, self,
+                 stream ? deadline : muster_min(deadline, self->reopen_at));
     bool is_ending = self->is_ending, is_over = stream && !stream->link && !stream->window.first;
-    cJSON *chunk = stream ? muster_window_take(&stream->window, client, stream->link, "credit", stream->id, &is_lossy) : NULL;
+    cJSON *chunk = stream ? muster_window_take(&stream->window, client, stream->link, "credit",
+                                               stream->id, &is_lossy)
+                          : NULL;
     pthread_mutex_unlock(&client->mutex);
     if (chunk && self->is_confirmed) {
         add_events(self, chunk, is_lossy);
@@ -104,7 +109,8 @@ static muster_error *advance(muster_subscription *self, int64_t deadline) {
     if (!is_over) return NULL;
     self->stream = NULL;
     cJSON_Delete(muster_finish(stream, &error));
-    return error ? error : muster_retryable(muster_error_new("UNREACHABLE", "The subscription was ended"));
+    return error ? error
+                 : muster_retryable(muster_error_new("UNREACHABLE", "The subscription was ended"));
 }
 
 cJSON *muster_next_event(muster_subscription *self, int wait_ms, muster_error **out) {
@@ -145,7 +151,8 @@ void muster_unsubscribe(muster_subscription *self) {
     pthread_mutex_lock(&self->client->mutex);
     self->is_ending = true;
     /* A service's call may be what unsubscribes, so only a listener is waited for. */
-    bool is_deferred = self->listener && (self->service || pthread_equal(self->thread, pthread_self()));
+    bool is_deferred =
+        self->listener && (self->service || pthread_equal(self->thread, pthread_self()));
     self->is_abandoned = is_deferred;
     muster_notify(self->client);
     muster_interrupt_poll(self->client);
@@ -160,7 +167,8 @@ static void reap(muster_client *client) {
         muster_subscription *found = NULL;
         for (muster_attachment *each = client->attachments; each && !found; each = each->next) {
             muster_subscription *self = (muster_subscription *)each;
-            if (each->end == end_subscription && self->is_abandoned && self->has_finished) found = self;
+            if (each->end == end_subscription && self->is_abandoned && self->has_finished)
+                found = self;
         }
         if (found) found->is_abandoned = false;
         pthread_mutex_unlock(&client->mutex);
@@ -171,7 +179,8 @@ static void reap(muster_client *client) {
 
 muster_subscription *muster_subscribe(muster_client *client, const char *pattern, const char *group,
                                       muster_error **out) {
-    if (!client || !pattern) return muster_report(out, muster_missing(client ? "pattern" : "client"));
+    if (!client || !pattern)
+        return muster_report(out, muster_missing(client ? "pattern" : "client"));
     reap(client);
     muster_subscription *self = muster_allocated(malloc(sizeof *self));
     *self = (muster_subscription){.client = client, .events = muster_array_of(NULL)};
@@ -204,7 +213,8 @@ static void *run_listener(void *argument) {
         is_ending = self->is_ending || (client->worker && client->current->is_closed);
         pthread_mutex_unlock(&client->mutex);
         if (event && !is_ending) self->listener(event, self->data);
-        if (error && !is_ending) fprintf(stderr, "muster: a subscription ended: %s\n", error->message);
+        if (error && !is_ending)
+            fprintf(stderr, "muster: a subscription ended: %s\n", error->message);
         cJSON_Delete(event);
     }
     muster_error_free(error);
@@ -219,17 +229,19 @@ static void *run_listener(void *argument) {
 static void call_service(const cJSON *event, void *data) {
     const muster_subscription *self = data;
     const cJSON *body = cJSON_GetObjectItem(event, "body");
-    muster_options options = {.traceparent = cJSON_GetStringValue(cJSON_GetObjectItem(event, "traceparent"))};
+    muster_options options = {.traceparent =
+                                  cJSON_GetStringValue(cJSON_GetObjectItem(event, "traceparent"))};
     muster_error *error = NULL;
     if (body) cJSON_Delete(muster_request(self->client, self->service, body, &options, &error));
     if (error || !body) {
-        fprintf(stderr, "muster: %s missed events: %s\n", self->service, error ? error->message : "they were lost");
+        fprintf(stderr, "muster: %s missed events: %s\n", self->service,
+                error ? error->message : "they were lost");
     }
     muster_error_free(error);
 }
 
-static muster_subscription *start_listener(muster_subscription *self, muster_listener listener, void *data,
-                                           muster_error **out) {
+static muster_subscription *start_listener(muster_subscription *self, muster_listener listener,
+                                           void *data, muster_error **out) {
     pthread_mutex_lock(&self->client->mutex);
     self->listener = listener;
     self->data = data;

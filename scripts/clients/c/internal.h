@@ -348,7 +348,7 @@ typedef struct muster_settings {
 
 muster_error *muster_resolve(const muster_config *config, muster_settings *settings);
 bool muster_parse_address(const char *text, muster_address *address);
-/* Returns the milliseconds of a duration such as "1m30s", at most an hour, or 0 if it is invalid. */
+/* The milliseconds of a duration such as "1m30s", at most an hour, or 0 if it is invalid. */
 int muster_parse_duration(const char *text);
 
 /* tls.c */

@@ -38,7 +38,8 @@ static void seal_frame(muster_link *link) {
     if (link->batched > 1) muster_append_text(&link->batch, "]");
     size_t skipped = link->batched == 1, length = muster_length(&link->batch) - skipped;
     char *frame = link->batch.data + link->batch.start + skipped;
-    for (int i = 0; i < HEADER_BYTES; i++) frame[i] = (char)((length - HEADER_BYTES) >> (24 - 8 * i));
+    for (int i = 0; i < HEADER_BYTES; i++)
+        frame[i] = (char)((length - HEADER_BYTES) >> (24 - 8 * i));
     if (!link->tls) {
         muster_append(&link->unsent, frame, length);
     } else if (!link->tls->encrypt(link->tls, frame, length, &link->unsent)) {
@@ -103,7 +104,8 @@ void muster_link_read(muster_link *link) {
     /* The session copies its input before it overwrites that room with plaintext. */
     if (!link->tls) {
         link->received.end += (size_t)count;
-    } else if (!link->tls->decrypt(link->tls, room, (size_t)count, &link->received, &link->unsent)) {
+    } else if (!link->tls->decrypt(link->tls, room, (size_t)count, &link->received,
+                                   &link->unsent)) {
         link->is_closed = true;
     }
 }

@@ -291,8 +291,8 @@ typedef enum muster_settlement {
 /* Sends any request of the queue protocol, such as {"op": "create", "queue": "mail"}. */
 cJSON *muster_queue_request(muster_client *client, const cJSON *request, muster_error **error);
 
-/* Enqueues a job and returns {"id", "duplicate"}, or NULL. `job_options` is NULL or has "id", "key",
- * "priority", "ttlMs", "delayMs" or "at". With options->tx, the job is stored by the commit, and
+/* Enqueues a job and returns {"id", "duplicate"}, or NULL. `job_options` is NULL or has "id",
+ * "key", "priority", "ttlMs", "delayMs" or "at". With options->tx, the commit stores the job, and
  * the result is {}. Only the program that began a transaction can enqueue in it: with a `parent`
  * that is in one, the error is NOT_SUPPORTED unless `outside` is set. */
 cJSON *muster_enqueue(muster_client *client, const char *queue, const cJSON *body,
@@ -348,7 +348,8 @@ muster_subscription *muster_subscribe_service(muster_client *client, const char 
                                               const char *group, const char *service,
                                               muster_error **error);
 
-/* Ends and frees a subscription. It waits for a running listener, unless that is the caller. */
+/* Ends and frees a subscription. It waits for a running listener, unless that is the caller, but
+ * not for a call of a subscribed service. */
 void muster_unsubscribe(muster_subscription *subscription);
 
 /* Workers that change their services */

@@ -94,7 +94,8 @@ muster_flow muster_receive(muster_pending *stream, int wait_ms, cJSON **chunk) {
     pthread_mutex_lock(&client->mutex);
     bool is_ready = muster_await(client, muster_can_receive, stream, muster_deadline(wait_ms));
     bool is_lossy;
-    *chunk = muster_window_take(&stream->window, client, stream->link, "credit", stream->id, &is_lossy);
+    *chunk =
+        muster_window_take(&stream->window, client, stream->link, "credit", stream->id, &is_lossy);
     if (is_lossy) {
         cJSON_Delete(*chunk);
         *chunk = NULL;

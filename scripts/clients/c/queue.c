@@ -54,11 +54,14 @@ static cJSON *new_request(const char *op, const char *queue) {
 static cJSON *ask(muster_client *client, cJSON *request, muster_retry retry, muster_error **error) {
     static const char *const counted[] = {"put", "retry", "move", "purge", "schedule-run"};
     for (size_t i = 0; i < sizeof counted / sizeof *counted; i++) {
-        if (!muster_field_is(request, "op", counted[i]) || cJSON_HasObjectItem(request, "requestId")) continue;
+        if (!muster_field_is(request, "op", counted[i]) ||
+            cJSON_HasObjectItem(request, "requestId"))
+            continue;
         unsigned long long random[2];
         if (getrandom(random, sizeof random, 0) != sizeof random) {
             cJSON_Delete(request);
-            return muster_report(error, muster_error_new("NOT_PERMITTED", "getrandom: %s", strerror(errno)));
+            return muster_report(
+                error, muster_error_new("NOT_PERMITTED", "getrandom: %s", strerror(errno)));
         }
         char id[40];
         snprintf(id, sizeof id, "%016llx%016llx", random[0], random[1]);
@@ -72,7 +75,8 @@ static cJSON *ask(muster_client *client, cJSON *request, muster_retry retry, mus
 
 cJSON *muster_queue_request(muster_client *client, const cJSON *request, muster_error **error) {
     if (!cJSON_IsObject(request)) {
-        return muster_report(error, muster_error_new("BAD_REQUEST", "The request is not an object"));
+        return muster_report(error,
+                             muster_error_new("BAD_REQUEST", "The request is not an object"));
     }
     int wait_ms = (int)muster_min(muster_count_at(request, "waitMs"), MAX_WAIT_MS);
     muster_retry retry = {.wait_until = wait_ms > 0 ? muster_now() + wait_ms : 0};
@@ -87,7 +91,8 @@ static muster_error *check_enqueue(const char *queue, const cJSON *job_options,
     }
     if (options->parent && !options->tx && !options->outside &&
         *muster_string_at(options->parent->message, "tx")) {
-        return muster_error_new("NOT_SUPPORTED", "Only the program that began a transaction can enqueue in it");
+        return muster_error_new("NOT_SUPPORTED",
+                                "Only the program that began a transaction can enqueue in it");
     }
     return NULL;
 }
@@ -111,9 +116,11 @@ cJSON *muster_enqueue(muster_client *client, const char *queue, const cJSON *bod
     muster_put(request, "jobs", muster_array_of(job));
     /* Retries must end well within the minute for which the cluster remembers the request's id. */
     muster_retry retry = {.traceparent = options->traceparent};
-    retry.timeout_ms = options->timeout_ms < 0 ? 3 * STATE_MS : (int)muster_min(options->timeout_ms, 3 * STATE_MS);
+    retry.timeout_ms =
+        options->timeout_ms < 0 ? 3 * STATE_MS : (int)muster_min(options->timeout_ms, 3 * STATE_MS);
     if (!retry.traceparent && options->parent) {
-        retry.traceparent = cJSON_GetStringValue(cJSON_GetObjectItem(options->parent->message, "traceparent"));
+        retry.traceparent =
+            cJSON_GetStringValue(cJSON_GetObjectItem(options->parent->message, "traceparent"));
     }
     cJSON *reply = ask(client, request, retry, out);
     if (!reply) return NULL;
@@ -128,7 +135,9 @@ static cJSON *consumer_request(const consumer *self, const char *op) {
     return request;
 }
 
-static int64_t heartbeat_ms(const consumer *self) { return muster_min(HEARTBEAT_MS, self->lease_ms / 4 + 1); }
+static int64_t heartbeat_ms(const consumer *self) {
+    return muster_min(HEARTBEAT_MS, self->lease_ms / 4 + 1);
+}
 
 /* Locked, and unlocks meanwhile. A lease that has run out is not revived. */
 static void send_heartbeat(consumer *self) {
@@ -138,7 +147,8 @@ static void send_heartbeat(consumer *self) {
     cJSON *reply = NULL;
     pthread_mutex_unlock(&self->client->mutex);
     if (left_ms > 0) {
-        reply = ask(self->client, consumer_request(self, "heartbeat"), (muster_retry){.timeout_ms = left_ms}, &error);
+        reply = ask(self->client, consumer_request(self, "heartbeat"),
+                    (muster_retry){.timeout_ms = left_ms}, &error);
     }
     pthread_mutex_lock(&self->client->mutex);
     self->beat_at = sent_at + heartbeat_ms(self);
@@ -149,7 +159,8 @@ static void send_heartbeat(consumer *self) {
     }
     const cJSON *cancelled = cJSON_GetObjectItem(reply, "cancelled");
     for (muster_job *job = self->jobs; job; job = job->next) {
-        if (muster_has_string(cancelled, muster_string_at(job->message, "token"))) job->is_cancelled = true;
+        if (muster_has_string(cancelled, muster_string_at(job->message, "token")))
+            job->is_cancelled = true;
     }
     cJSON_Delete(reply);
     muster_error_free(error);
@@ -161,7 +172,8 @@ static void close_consumer(muster_consumers *all, consumer *self) {
     while (*place != self) place = &(*place)->next;
     *place = self->next;
     pthread_mutex_unlock(&all->client->mutex);
-    cJSON_Delete(ask(all->client, consumer_request(self, "close"), (muster_retry){.timeout_ms = HEARTBEAT_MS}, NULL));
+    cJSON_Delete(ask(all->client, consumer_request(self, "close"),
+                     (muster_retry){.timeout_ms = HEARTBEAT_MS}, NULL));
     for (muster_job *job; (job = self->jobs); free(job)) {
         self->jobs = job->next;
         cJSON_Delete(job->message);
@@ -185,7 +197,8 @@ static void *run_heartbeats(void *argument) {
             muster_wait_until(&all->changed, &all->client->mutex, due ? due->beat_at : NEVER);
             continue;
         }
-        bool is_spent = due->is_retired || due->held_until <= now || now - due->used_at > IDLE_CONSUMER_MS;
+        bool is_spent =
+            due->is_retired || due->held_until <= now || now - due->used_at > IDLE_CONSUMER_MS;
         if (all->is_ending || (is_spent && !due->is_taking && !due->jobs)) {
             close_consumer(all, due);
         } else {
@@ -244,7 +257,8 @@ static consumer *borrow_consumer(muster_client *client, const char *queue, muste
     cJSON *opened = ask(client, new_request("open", queue), (muster_retry){0}, error);
     if (!opened) return NULL;
     self = muster_allocated(malloc(sizeof *self));
-    *self = (consumer){.client = client, .is_taking = true, .lease_ms = muster_count_at(opened, "leaseMs")};
+    *self = (consumer){
+        .client = client, .is_taking = true, .lease_ms = muster_count_at(opened, "leaseMs")};
     self->queue = muster_allocated(strdup(queue));
     self->id = muster_allocated(strdup(muster_string_at(opened, "consumer")));
     self->held_until = now + self->lease_ms - LEASE_MARGIN_MS;
@@ -258,7 +272,8 @@ static consumer *borrow_consumer(muster_client *client, const char *queue, muste
     return self;
 }
 
-/* Locked. Closing the consumer, once its other jobs are over, releases what it holds unknowingly. */
+/* Locked. Closing the consumer, once its other jobs are over, releases what it holds unknowingly.
+ */
 static void retire(consumer *self) {
     self->is_retired = true;
     self->beat_at = 0;
@@ -271,7 +286,8 @@ static muster_job *take(consumer *self, int64_t deadline, bool *is_lossy, muster
     cJSON *request = consumer_request(self, "take");
     muster_put(request, "cursor", cJSON_CreateNumber((double)self->cursor));
     muster_put(request, "max", cJSON_CreateNumber(1));
-    muster_retry retry = {.is_lossy = is_lossy, .wait_until = muster_min(deadline, muster_now() + MAX_WAIT_MS)};
+    muster_retry retry = {.is_lossy = is_lossy,
+                          .wait_until = muster_min(deadline, muster_now() + MAX_WAIT_MS)};
     cJSON *reply = ask(client, request, retry, error);
     cJSON *message = cJSON_DetachItemFromArray(cJSON_GetObjectItem(reply, "jobs"), 0);
     int64_t now = muster_now(), run_ms = muster_count_at(reply, "runTimeoutMs");
@@ -296,8 +312,10 @@ static muster_job *take(consumer *self, int64_t deadline, bool *is_lossy, muster
     return job;
 }
 
-muster_job *muster_dequeue(muster_client *client, const char *queue, int wait_ms, muster_error **out) {
-    if (!client || !queue) return muster_report(out, muster_missing(client ? "queue name" : "client"));
+muster_job *muster_dequeue(muster_client *client, const char *queue, int wait_ms,
+                           muster_error **out) {
+    if (!client || !queue)
+        return muster_report(out, muster_missing(client ? "queue name" : "client"));
     int64_t deadline = muster_deadline(wait_ms);
     muster_error *error = NULL;
     muster_job *job = NULL;
@@ -328,7 +346,8 @@ const cJSON *muster_job_message(const muster_job *job) { return job->message; }
 
 bool muster_job_cancelled(const muster_job *job) {
     pthread_mutex_lock(&job->holder->client->mutex);
-    bool is_over = job->is_cancelled || muster_now() >= muster_min(job->deadline, job->holder->held_until);
+    bool is_over =
+        job->is_cancelled || muster_now() >= muster_min(job->deadline, job->holder->held_until);
     pthread_mutex_unlock(&job->holder->client->mutex);
     return is_over;
 }
@@ -352,7 +371,8 @@ muster_error *muster_settle(muster_job *job, muster_settlement how, const cJSON 
     static const char *const actions[] = {"done", "fail", "dead", "release"};
     if (!job) return muster_missing("job");
     const char *token = muster_string_at(job->message, "token");
-    cJSON *settlement = muster_object_with("action", (unsigned)how <= MUSTER_JOB_RELEASE ? actions[how] : "");
+    cJSON *settlement =
+        muster_object_with("action", (unsigned)how <= MUSTER_JOB_RELEASE ? actions[how] : "");
     muster_put_string(settlement, "token", token);
     if (how == MUSTER_JOB_DONE) {
         muster_put(settlement, "result", muster_copy(value));
@@ -363,9 +383,11 @@ muster_error *muster_settle(muster_job *job, muster_settlement how, const cJSON 
     muster_put(request, "settle", muster_array_of(settlement));
     muster_error *error;
     cJSON *reply = ask(job->holder->client, request, (muster_retry){0}, &error);
-    const cJSON *refusal = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItem(reply, "refused"), token);
+    const cJSON *refusal =
+        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItem(reply, "refused"), token);
     /* "settled" means that an attempt whose reply was lost took effect. */
-    if (refusal && !cJSON_IsTrue(cJSON_GetObjectItem(cJSON_GetObjectItem(refusal, "details"), "settled"))) {
+    if (refusal &&
+        !cJSON_IsTrue(cJSON_GetObjectItem(cJSON_GetObjectItem(refusal, "details"), "settled"))) {
         error = muster_error_from(refusal);
     }
     cJSON_Delete(reply);

@@ -17,7 +17,8 @@ static int64_t timeout_of(const muster_client *client, const muster_options *opt
                           bool is_stream) {
     int64_t timeout = options->timeout_ms > 0 ? options->timeout_ms : 0;
     /* The node shortens it to what the parent has left. */
-    int64_t inherited = options->parent ? muster_count_at(options->parent->message, "timeoutMs") : 0;
+    int64_t inherited =
+        options->parent ? muster_count_at(options->parent->message, "timeoutMs") : 0;
     if (inherited > 0) timeout = timeout > 0 ? muster_min(timeout, inherited) : inherited;
     if (is_stream) return timeout;
     if (timeout == 0) timeout = options->timeout_ms < 0 ? MAX_CALL_MS : client->timeout_ms;
@@ -28,7 +29,8 @@ static int64_t timeout_of(const muster_client *client, const muster_options *opt
 static muster_error *encode_call(muster_buffer *out, const muster_pending *pending,
                                  const char *service, const cJSON *body,
                                  const muster_options *options) {
-    const cJSON *inherited = options->parent && !options->traceparent ? options->parent->message : NULL;
+    const cJSON *inherited =
+        options->parent && !options->traceparent ? options->parent->message : NULL;
     const char *const strings[][2] = {
         {"service", service},
         {"node", options->node},
@@ -53,7 +55,8 @@ static muster_error *encode_call(muster_buffer *out, const muster_pending *pendi
     if (pending->is_stream) muster_append_text(out, ",\"stream\":true");
     if (pending->is_stream && options->idle_ms != 0) {
         muster_begin_field(out, "idleMs");
-        muster_append_integer(out, options->idle_ms < 0 ? 0 : muster_min(options->idle_ms, MAX_CALL_MS));
+        muster_append_integer(out,
+                              options->idle_ms < 0 ? 0 : muster_min(options->idle_ms, MAX_CALL_MS));
     }
     if (options->meta) {
         muster_begin_field(out, "meta");
@@ -72,7 +75,8 @@ static muster_error *acquire_link(muster_client *client, int64_t deadline) {
     muster_refresh(client); /* A link that has just ended must not get the call. */
     for (;;) {
         if (client->call_count >= MAX_CALLS) {
-            return muster_retryable(muster_error_new("OVERLOADED", "%d calls are in flight", MAX_CALLS));
+            return muster_retryable(
+                muster_error_new("OVERLOADED", "%d calls are in flight", MAX_CALLS));
         }
         bool is_in_time = true;
         if (client->current && !client->current->is_retired) {
@@ -188,7 +192,8 @@ static bool is_done(const void *pending) { return !((const muster_pending *)pend
 
 /* Locked. The program has no further use for the call. */
 static void claim(muster_pending *pending, const muster_error *error) {
-    if (is_done(pending) && pending->client->unclaimed_count > 0) pending->client->unclaimed_count--;
+    if (is_done(pending) && pending->client->unclaimed_count > 0)
+        pending->client->unclaimed_count--;
     if (pending->tx) muster_tx_leave(pending->tx, error);
     pending->tx = NULL;
 }
@@ -257,7 +262,8 @@ static void abandon(muster_pending *pending, bool cancels) {
     if (!pending) return;
     muster_client *client = pending->client;
     pthread_mutex_lock(&client->mutex);
-    muster_error *unread = pending->tx ? muster_error_new("CANCELLED", "Its reply was not read") : NULL;
+    muster_error *unread =
+        pending->tx ? muster_error_new("CANCELLED", "Its reply was not read") : NULL;
     if (cancels && !is_done(pending)) {
         muster_give_up(pending, muster_error_new("CANCELLED", "The call was cancelled"));
     }

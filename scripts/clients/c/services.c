@@ -20,7 +20,8 @@ static size_t index_of(const muster_worker *worker, const char *name) {
 
 muster_service *muster_find_service(const muster_worker *worker, const char *name) {
     size_t index = index_of(worker, name);
-    bool is_there = index < worker->service_count && strcmp(worker->services[index].name, name) == 0;
+    bool is_there =
+        index < worker->service_count && strcmp(worker->services[index].name, name) == 0;
     return is_there ? &worker->services[index] : NULL;
 }
 
@@ -47,7 +48,8 @@ static void remove_service(muster_worker *worker, const char *name) {
 
 void muster_add_services(muster_worker *worker) {
     /* Backwards, so that the first of two with one name wins. */
-    for (size_t i = worker->server.count; i-- > 0;) set_service(worker, &worker->server.services[i]);
+    for (size_t i = worker->server.count; i-- > 0;)
+        set_service(worker, &worker->server.services[i]);
 }
 
 void muster_free_services(muster_worker *worker) {
@@ -61,7 +63,8 @@ static bool is_in_hello(const muster_worker *worker, const char *name) {
     size_t length = strlen(name);
     for (const cJSON *each = names ? names->child : NULL; each; each = each->next) {
         const char *named = cJSON_IsString(each) ? each->valuestring : "";
-        if (strncmp(named, name, length) == 0 && (!named[length] || named[length] == '@')) return true;
+        if (strncmp(named, name, length) == 0 && (!named[length] || named[length] == '@'))
+            return true;
     }
     return !names;
 }

@@ -93,7 +93,8 @@ muster_error *muster_tls_check(const char *authority) {
     int count = add_authority(store, authority);
     ssl.X509_STORE_free(store);
     if (count > 0) return NULL;
-    return muster_error_new("BAD_REQUEST", "Invalid authority: pass the output of muster ca --export");
+    return muster_error_new("BAD_REQUEST",
+                            "Invalid authority: pass the output of muster ca --export");
 }
 
 static bool has_pin(X509 *certificate, const char *pin) {
@@ -103,7 +104,8 @@ static bool has_pin(X509 *certificate, const char *pin) {
     ssl.CRYPTO_free(key, __FILE__, __LINE__);
     if (!is_hashed) return false;
     char hex[PIN_BYTES + 1];
-    for (size_t i = 0; i < sizeof digest; i++) snprintf(hex + 2 * i, 3, "%02x", (unsigned)digest[i]);
+    for (size_t i = 0; i < sizeof digest; i++)
+        snprintf(hex + 2 * i, 3, "%02x", (unsigned)digest[i]);
     return strcmp(hex, pin) == 0;
 }
 
@@ -141,9 +143,11 @@ static int verify(X509_STORE_CTX *presented, void *argument) {
     X509_STORE_CTX *check = muster_allocated(ssl.X509_STORE_CTX_new());
     muster_error *error = NULL;
     if (ssl.X509_STORE_CTX_init(check, store, leaf, chain) != 1 ||
-        ssl.X509_STORE_CTX_set_default(check, "ssl_server") != 1 || ssl.X509_verify_cert(check) != 1) {
-        error = muster_error_new("WRONG_AUTHORITY", "its certificate is not of the token's CA: %s",
-                                 ssl.X509_verify_cert_error_string(ssl.X509_STORE_CTX_get_error(check)));
+        ssl.X509_STORE_CTX_set_default(check, "ssl_server") != 1 ||
+        ssl.X509_verify_cert(check) != 1) {
+        error = muster_error_new(
+            "WRONG_AUTHORITY", "its certificate is not of the token's CA: %s",
+            ssl.X509_verify_cert_error_string(ssl.X509_STORE_CTX_get_error(check)));
     } else if (self->settings->secret[0] == 'a' && !is_voter(leaf)) {
         error = muster_error_new("FORBIDDEN", "an admin token is sent to voters only");
     }
@@ -156,7 +160,8 @@ static int verify(X509_STORE_CTX *presented, void *argument) {
 
 static void take_output(session *self, muster_buffer *wire) {
     int count;
-    while ((count = ssl.BIO_read(self->outgoing, muster_reserve(wire, RECORD_BYTES), RECORD_BYTES)) > 0) {
+    while ((count = ssl.BIO_read(self->outgoing, muster_reserve(wire, RECORD_BYTES),
+                                 RECORD_BYTES)) > 0) {
         wire->end += (size_t)count;
     }
 }

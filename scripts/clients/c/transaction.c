@@ -32,7 +32,8 @@ const char *muster_tx_id(const muster_tx *tx) { return muster_string_at(tx->begu
 muster_client *muster_tx_client(const muster_tx *tx) { return tx->client; }
 
 static cJSON *ask(muster_client *client, cJSON *body, int timeout_ms, muster_error **error) {
-    return muster_ask(client, (muster_retry){.service = "muster.tx", .timeout_ms = timeout_ms}, body, error);
+    return muster_ask(client, (muster_retry){.service = "muster.tx", .timeout_ms = timeout_ms},
+                      body, error);
 }
 
 muster_tx *muster_begin(muster_client *client, int timeout_ms, const char *idempotency_id,
@@ -40,7 +41,8 @@ muster_tx *muster_begin(muster_client *client, int timeout_ms, const char *idemp
     if (!client) return muster_report(error, muster_missing("client"));
     cJSON *request = muster_object_with("op", "begin");
     if (timeout_ms != 0) {
-        muster_put(request, "timeoutMs", cJSON_CreateNumber(timeout_ms < 0 ? MAX_CALL_MS : timeout_ms));
+        muster_put(request, "timeoutMs",
+                   cJSON_CreateNumber(timeout_ms < 0 ? MAX_CALL_MS : timeout_ms));
     }
     muster_put_string(request, "idempotencyId", idempotency_id);
     pthread_mutex_lock(&client->mutex);
@@ -51,7 +53,8 @@ muster_tx *muster_begin(muster_client *client, int timeout_ms, const char *idemp
     if (!begun) return NULL;
     if (!*muster_string_at(begun, "tx")) {
         const char *id = muster_string_at(begun, "id");
-        muster_error *earlier = muster_error_new("ALREADY_COMMITTED", "Transaction %s has committed", id);
+        muster_error *earlier =
+            muster_error_new("ALREADY_COMMITTED", "Transaction %s has committed", id);
         muster_report(error, muster_detailed(earlier, "transaction", id));
         cJSON_Delete(begun);
         return NULL;
@@ -154,7 +157,8 @@ static void end(muster_tx *tx, const muster_error *outcome, bool is_committed) {
     }
     pthread_mutex_lock(&client->mutex);
     /* An unknown outcome must stay in the cluster, for `muster tx show`. */
-    if (!muster_in_doubt(outcome) && cJSON_GetArraySize(client->ended_transactions) < ACKNOWLEDGED) {
+    if (!muster_in_doubt(outcome) &&
+        cJSON_GetArraySize(client->ended_transactions) < ACKNOWLEDGED) {
         if (!client->ended_transactions) client->ended_transactions = muster_array_of(NULL);
         cJSON_AddItemToArray(client->ended_transactions,
                              muster_allocated(cJSON_CreateString(muster_tx_id(tx))));
@@ -181,7 +185,8 @@ muster_error *muster_abort(muster_tx *tx, const char *reason) {
 
 static muster_error *aborted(const muster_tx *tx, const char *code, const char *message) {
     const char *id = muster_tx_id(tx);
-    muster_error *error = muster_error_new("TX_ABORTED", "Transaction %s was aborted: %s", id, message);
+    muster_error *error =
+        muster_error_new("TX_ABORTED", "Transaction %s was aborted: %s", id, message);
     return muster_detailed(muster_detailed(error, "transaction", id), "reason", code);
 }
 
@@ -201,7 +206,8 @@ static muster_error *decide(muster_tx *tx) {
         error = aborted(tx, muster_string_at(reason, "code"), muster_string_at(reason, "message"));
     } else if (!muster_field_is(reply, "outcome", "committed")) {
         error = muster_error_new(
-            "TX_UNKNOWN", "Transaction %s may or may not have committed: see muster tx show %s", id, id);
+            "TX_UNKNOWN", "Transaction %s may or may not have committed: see muster tx show %s", id,
+            id);
         muster_doubtful(muster_detailed(error, "transaction", id));
     }
     cJSON_Delete(reply);

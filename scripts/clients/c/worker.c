@@ -43,7 +43,8 @@ static void add_call(muster_worker *worker, cJSON *message, bool is_lossy) {
     *call = (muster_call){.worker = worker, .message = message, .is_lossy = is_lossy};
     call->id = muster_count_at(message, "id");
     call->window.send_limit = WINDOW_BYTES;
-    const muster_service *service = muster_find_service(worker, muster_string_at(message, "service"));
+    const muster_service *service =
+        muster_find_service(worker, muster_string_at(message, "service"));
     if (service) {
         call->handler = service->handler;
         call->data = service->data;
@@ -181,9 +182,9 @@ static void run_pool(muster_worker *worker) {
     int64_t concurrency = muster_count_at(client->current->greeting, "concurrency");
     size_t wanted = concurrency > 1 ? (size_t)concurrency : 1, started = 0;
     pthread_t *threads = muster_allocated(calloc(wanted, sizeof *threads));
-    while (started < wanted && pthread_create(&threads[started], NULL,
-                                              started + 1 < wanted ? run_calls : run_first,
-                                              worker) == 0) {
+    while (started < wanted &&
+           pthread_create(&threads[started], NULL, started + 1 < wanted ? run_calls : run_first,
+                          worker) == 0) {
         started++;
     }
     worker->is_starting = started == wanted;

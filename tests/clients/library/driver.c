@@ -153,8 +153,10 @@ static void *answer(void *line) {
         if (error->details) cJSON_AddItemReferenceToObject(failure, "details", error->details);
     }
     char *text = cJSON_PrintUnformatted(reply);
+    pthread_mutex_lock(&mutex); /* It also orders this thread before those that get its handle. */
     printf("%s\n", text);
     fflush(stdout);
+    pthread_mutex_unlock(&mutex);
     cJSON_free(text);
     cJSON_Delete(reply);
     cJSON_Delete(request);

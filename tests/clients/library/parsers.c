@@ -22,7 +22,8 @@ static char *join(char text[64], const char *const *pieces, size_t count) {
 }
 
 static cJSON *any_value(int depth) {
-    static const char *const pieces[] = {"\"", "\\", "]", "},", "[{", "\n", "\1", "é", "🎻", "\\u0000"};
+    static const char *const pieces[] = {"\"", "\\", "]", "},", "[{",
+                                         "\n", "\1", "é", "🎻",  "\\u0000"};
     char text[64];
     unsigned kind = below(depth < 4 ? 6 : 4);
     if (kind == 0) return cJSON_CreateBool((int)below(2));
@@ -58,7 +59,8 @@ static void check_framing(bool is_lines, bool is_damaged) {
         free(text.data);
     }
     muster_buffer *wire = &from->unsent;
-    for (unsigned i = is_damaged ? 3 : 0; i > 0; i--) wire->data[below(wire->end)] = "\0\"\\[],{\xff"[below(8)];
+    for (unsigned i = is_damaged ? 3 : 0; i > 0; i--)
+        wire->data[below(wire->end)] = "\0\"\\[],{\xff"[below(8)];
     while (muster_length(wire) > 0 && !to->is_closed) {
         size_t length = below(muster_length(wire)) / (below(20) + 1) + 1;
         muster_append(&to->received, wire->data + wire->start, length);
@@ -74,12 +76,14 @@ static void check_framing(bool is_lines, bool is_damaged) {
 
 /* What is accepted has a valid port, and parses the same once it is written out. */
 static bool check_address(void) {
-    static const char *const pieces[] = {"[", "]", ":", "::1", "a", "0", "8001", "65536", ".", "%", " "};
+    static const char *const pieces[] = {"[",    "]",     ":", "::1", "a", "0",
+                                         "8001", "65536", ".", "%",   " "};
     char text[64], again[300];
     muster_address first, second;
     if (!muster_parse_address(join(text, pieces, COUNT(pieces)), &first)) return false;
     assert(atoi(first.port) >= 1 && atoi(first.port) <= 65535 && *first.host);
-    snprintf(again, sizeof again, strchr(first.host, ':') ? "[%s]:%s" : "%s:%s", first.host, first.port);
+    snprintf(again, sizeof again, strchr(first.host, ':') ? "[%s]:%s" : "%s:%s", first.host,
+             first.port);
     bool is_parsed = muster_parse_address(again, &second);
     assert(is_parsed && !strcmp(first.host, second.host) && !strcmp(first.port, second.port));
     return true;
@@ -99,12 +103,14 @@ static void check_duration(void) {
 /* A token is accepted whole, and never with one character changed to an invalid one or cut off. */
 static void check_token(void) {
     char token[200];
-    int length = snprintf(token, sizeof token, "muster-1-%064x-c%010x-%040x", below(1u << 30), below(99), below(99));
+    int length = snprintf(token, sizeof token, "muster-1-%064x-c%010x-%040x", below(1u << 30),
+                          below(99), below(99));
     bool is_damaged = below(2);
     if (is_damaged) token[below((size_t)length - 1) + 1] = "\0G_"[below(3)];
     muster_settings settings;
     muster_error *error = muster_resolve(&(muster_config){"host", token, NULL, 1}, &settings);
-    assert(is_damaged ? error != NULL : !error && !strcmp(settings.secret, token + length - SECRET_BYTES));
+    assert(is_damaged ? error != NULL
+                      : !error && !strcmp(settings.secret, token + length - SECRET_BYTES));
     muster_error_free(error);
     free(settings.addresses);
 }
