@@ -24,6 +24,8 @@
  *
  * @module
  */
-export { APP_TABLE } from "./app_table.ts";
+export { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
 export { Apps } from "./apps_part.ts";
 export type { AppDependencies } from "./ground.ts";
+export type * from "./records.ts";
+export type * from "./sync.ts";

@@ -226,13 +226,21 @@ Deno.test("a backup holds the releases, and after a restore they must be deploye
   assertEquals([world.running, (await world.view()).notes], ["2:v1", []]);
 });
 
-Deno.test("a program on a voter cannot deploy through its node", async () => {
+Deno.test("a program cannot deploy, and an unapproved member is refused files", async () => {
   using world = await DeployWorld.of([ACCEPTS]);
-  assertRun(await world.deploy({ version: "v1" }), 0);
-  const programs = { caller: { command: ["caller"] } };
-  assertRun(await world.deploy({ version: "v2" }, { programs }), 0);
-  await world.until(() => world.answers.length > 0, () => "no answer");
+  const calling = (call: object) => ({
+    programs: { caller: { command: ["caller", JSON.stringify(call)] } },
+  });
+  const undeploy = { service: "muster.apps", body: { op: "undeploy", app: "shop" } };
+  assertRun(await world.deploy({ version: "v1" }, calling(undeploy)), 0);
+  await world.until(() => world.answers.length === 1, () => "no answer");
   assertStringIncludes(world.answers.join(), "That requires an admin token");
+
+  const read = { service: "muster.files", node: "node1", body: { op: "read", app: "shop" } };
+  world.machines.files.set("/local.json", JSON.stringify(calling({ ...read, stream: true })));
+  await world.add(2, "--join", [...ACCEPTS, "--services", "/local.json"]);
+  await world.until(() => world.answers.length === 2, () => "no answer");
+  assertStringIncludes(world.answers.join(), "may not have the files of shop");
 });
 
 Deno.test("--deploys needs a data directory, and a secured cluster beyond loopback", async () => {

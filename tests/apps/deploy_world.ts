@@ -46,7 +46,7 @@ export class DeployWorld implements Disposable {
   readonly nodes = new Map<number, MachineProgram>();
   /** Every hook and program that has been started. */
   readonly started: Started[] = [];
-  /** What the node has told the program `caller`, which asks it to undeploy. */
+  /** The answers to the program `caller`, which makes the call that its argument describes. */
   readonly answers: string[] = [];
   /** Machines on which every program fails, whatever its release. */
   readonly broken = new Set<number>();
@@ -216,9 +216,8 @@ export class DeployWorld implements Disposable {
     return {
       app: (world) => begin(world, "app"),
       caller: (world) => {
-        const body = { op: "undeploy", app: "shop" };
-        const call = { type: "call", id: 1, service: "muster.apps", body };
-        world.say(JSON.stringify({ type: "ready" }));
+        const call = { type: "call", id: 1, ...JSON.parse(world.start.command[1] as string) };
+        world.say(JSON.stringify({ type: "ready", capabilities: ["streams"] }));
         world.after(2_000, () => world.say(JSON.stringify(call)));
         return { line: (text) => text.includes('"id":1') && this.answers.push(text) };
       },

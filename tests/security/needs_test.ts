@@ -35,6 +35,13 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
     { op: "put", queue: "a", jobs: [{ body: 1 }] },
     ...["create", "show", "pause", "delete"].map((op) => ({ op, queue: "a" })),
   ],
+  "muster.apps": [
+    { op: "list" },
+    { op: "plan", application: {} },
+    { op: "follow", app: "a", rollout: 1 },
+    { op: "approve", app: "a", nodes: [] },
+    ...["show", "rollback", "undeploy"].map((op) => ({ op, app: "a" })),
+  ],
   "muster.tx": [{ op: "begin" }, { op: "list" }],
   "muster.kv": [
     { op: "get", key: "a" },

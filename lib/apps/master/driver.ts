@@ -30,7 +30,9 @@ import { started } from "./starts.ts";
 
 /** What the master works with. */
 export interface MasterGround extends AppDependencies {
+  /** This node. */
   readonly node: NodeContext;
+  /** The release table. */
   readonly table: AgreedTable<AppTable, AppCommand>;
   /** Absent in an open cluster. */
   readonly secrets: AppSecrets | undefined;
@@ -45,6 +47,7 @@ interface Wait {
 
 /** Drives all rollouts, and answers the members' reports, while this node is the master. */
 export class Driver {
+  /** The members that accept deploys. */
   readonly roster: Roster;
   readonly #ground: MasterGround;
   readonly #over: AbortSignal;

@@ -13,4 +13,5 @@
  * @module
  */
 export { Driver, type MasterGround } from "./driver.ts";
-export { OperatorRequest } from "./requests.ts";
+export { type Operator, OperatorRequest } from "./requests.ts";
+export type { Host, Roster } from "./roster.ts";

@@ -31,9 +31,11 @@ import { appView, planView, rolloutView } from "./views.ts";
 
 /** Who makes a request. */
 export interface Operator {
+  /** Its token, in a secured cluster. */
   readonly principal: string | null;
   /** Whether it may see the output of programs and hooks. */
   readonly seesOutput: boolean;
+  /** Aborted when it stops waiting. */
   readonly signal: AbortSignal;
 }
 
@@ -45,6 +47,7 @@ export class OperatorRequest {
   readonly #driver: Driver;
   readonly #operator: Operator;
 
+  /** Acts for that operator. */
   constructor(ground: MasterGround, driver: Driver, operator: Operator) {
     this.#ground = ground;
     this.#driver = driver;

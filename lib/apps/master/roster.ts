@@ -26,9 +26,13 @@ import { DEPLOYS_TAG, SYNC_SERVICE, type SyncRequest } from "../sync.ts";
 
 /** A member that accepts deploys. */
 export interface Host {
+  /** Its id. */
   readonly id: NodeId;
+  /** Its name. */
   readonly name: string;
+  /** Where others dial it. */
   readonly address: string;
+  /** Its tags, as it reported them, or else as gossip has them. */
   readonly tags: Readonly<Record<string, string>>;
   /** Whether it may vote. */
   readonly isTrusted: boolean;
@@ -40,6 +44,7 @@ export interface Host {
   readonly silentMs: Millis;
   /** Identifies its process; `undefined` until it has reported to this master. */
   readonly boot: string | undefined;
+  /** What it last reported. */
   readonly reports: readonly AppReport[];
 }
 
@@ -87,6 +92,7 @@ export class Roster {
   readonly #below: Pick<AppDependencies, "membership" | "consensus">;
   readonly #heard = new Map<NodeId, { at: Millis; request?: Omit<SyncRequest, "stamp"> }>();
 
+  /** Starts without reports. */
   constructor(clock: Clock, below: Pick<AppDependencies, "membership" | "consensus">) {
     this.#clock = clock;
     this.#below = below;

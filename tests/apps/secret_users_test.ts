@@ -1,0 +1,28 @@
+import { assertEquals } from "@std/assert";
+import type { AppDependencies } from "../../lib/apps/mod.ts";
+import type { AppRecord } from "../../lib/apps/records.ts";
+import { secretUsers } from "../../lib/apps/secret_users.ts";
+
+Deno.test("a member may have a secret only if it is admitted and runs a program that uses it", () => {
+  const db = { role: "db" };
+  const tags = { voter: db, approved: db, unapproved: db, elsewhere: {} };
+  const below = {
+    membership: { record: (id: keyof typeof tags) => ({ tags: tags[id] }) },
+    consensus: { hasCopyHere: true, electorate: { mayVote: (id: string) => !/approved/.test(id) } },
+  } as unknown as AppDependencies;
+  const release = (number: number, secret: string) => ({
+    number,
+    application: { programs: { db: { on: db, secrets: [secret] }, web: {} } },
+  });
+  const record = {
+    live: { release: 2, secrets: { KEY: 1 } },
+    releases: [release(2, "KEY"), release(1, "OLD")],
+    rollouts: [],
+    approved: [{ id: "approved" }],
+  } as unknown as AppRecord;
+  const users = secretUsers(below, (app) => app === "shop" ? record : undefined, async () => {});
+  const holders = (app: string, name: string) =>
+    Object.keys(tags).filter((id) => users.mayHave(id, app, name));
+  assertEquals(holders("shop", "KEY"), ["voter", "approved"]);
+  assertEquals([holders("shop", "OLD"), holders("other", "KEY")], [[], []]);
+});
