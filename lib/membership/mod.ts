@@ -18,6 +18,7 @@
  * |---|---|
  * | running the state machine; change events | `membership_service.ts` |
  * | members by name, address, id or service | `directory.ts` |
+ * | long service lists                      | `service_lists.ts`|
  * | warnings about members that cannot be dialled | `reach_notes.ts` |
  * | warnings about duplicate names | `namesakes.ts` |
  *

@@ -9,6 +9,7 @@
  * | one process; the protocol interface | `worker.ts`, `codec.ts`                      |
  * | the protocols                       | `message_codec.ts`, `plain_codec.ts`         |
  * | matching a garbled line to its call | `envelope.ts`                                |
+ * | which worker serves which service   | `worker_services.ts`                         |
  * | calls that a worker makes           | `worker_calls.ts`                            |
  * | `allow` and `envFile`               | `worker_identity.ts`, `env_files.ts`         |
  * | secrets of deployed programs        | `program_secrets.ts`                         |

@@ -173,11 +173,8 @@ Deno.test("a worker's nested calls are cancelled with their parent, and all when
   assertEquals(givenUp(), [true, true]);
 });
 
-Deno.test("a worker may call once it is ready, and its nested calls are cancelled with their parent", () => {
+Deno.test("a worker may call before it is ready, and its nested calls are cancelled with their parent", () => {
   const { codec, say, sent, made } = messages();
-  say({ type: "call", id: 1, service: "other" });
-  assertEquals([sent().map(({ code }) => code), made], [["BAD_REQUEST"], []]);
-  say({ type: "ready" });
   say({ type: "call", id: 1, service: "other" });
   assertEquals([sent(), made], [[], ["other"]]);
   say({ type: "call", id: 1, service: "other" });

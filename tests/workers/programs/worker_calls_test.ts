@@ -13,7 +13,7 @@ async function ask(message: JsonObject): Promise<unknown> {
     made.push(options);
     return Promise.resolve(null);
   }, (line) => sent.push(line));
-  calls.call({ type: "call", id: 1, service: "s", ...message }, true);
+  calls.call({ type: "call", id: 1, service: "s", ...message });
   await Promise.resolve();
   if (made[0] === undefined) {
     const { code, message: why } = JSON.parse(sent[0] as string);
@@ -48,7 +48,7 @@ Deno.test("a call that a worker gives up ends, and has no answer", async () => {
       signal?.addEventListener("abort", () => reject(signal.reason));
     });
   }, (line) => sent.push(line));
-  for (const id of [1, 2]) calls.call({ type: "call", id, service: "s" }, true);
+  for (const id of [1, 2]) calls.call({ type: "call", id, service: "s" });
   calls.cancel({ id: 3 });
   calls.cancel({ id: 1 });
   for (let turn = 0; turn < 5; turn++) await null;
@@ -65,7 +65,7 @@ function calling() {
     made.push({ options, answer: resolve });
     return promise;
   }, (line) => sent.push(JSON.parse(line)));
-  const call = (more: object) => calls.call({ type: "call", service: "s", ...more }, true);
+  const call = (more: object) => calls.call({ type: "call", service: "s", ...more });
   const given = () => made.map(({ options }) => options.signal?.aborted);
   return { calls, call, made, sent, given };
 }
