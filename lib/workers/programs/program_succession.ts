@@ -8,7 +8,7 @@ import {
 } from "../../core/mod.ts";
 import type { ProgramPlan, SwitchOptions } from "../program_options.ts";
 import type { RunningProgram } from "./running_program.ts";
-import { TRIAL_MS } from "../supervision/mod.ts";
+import { CHECK_INTERVAL_MS, FAILED_CHECKS, TRIAL_MS } from "../supervision/mod.ts";
 
 /** The difference between two configurations. */
 export interface ProgramChanges {
@@ -189,6 +189,17 @@ export class ProgramSuccession {
       0,
       ...running.map(({ plan }) => Math.max(plan.minHealthyMs ?? 0, isSingle(plan) ? TRIAL_MS : 0)),
     ));
+    await Promise.all(running.map((program) => this.#confirm(program)));
+  }
+
+  /** Ends a trial with a health check: the periodic ones take longer to notice a hung server. */
+  async #confirm(program: RunningProgram): Promise<void> {
+    for (let round = 1; this.#isTrial && !this.#failure.signal.aborted; round++) {
+      const failure = await program.checkHealth();
+      if (failure === undefined) return;
+      if (round === FAILED_CHECKS) return this.#fail(program, failure);
+      await this.#watch(CHECK_INTERVAL_MS);
+    }
   }
 
   /** Starts programs in order. Starting them together would take CPU from those that serve. */

@@ -153,6 +153,11 @@ export class RunningProgram implements WorkerHandler {
     return this.#web?.route;
   }
 
+  /** See `WebWorkers.checkAll`. Other programs have no checks. */
+  checkHealth(): Promise<string | undefined> | undefined {
+    return this.#web?.checkAll();
+  }
+
   /** Whether a reload or a restart replaces it with a new `RunningProgram`. */
   get isReplacedWhole(): boolean {
     const { state } = this.view();

@@ -74,6 +74,14 @@ export class WebWorkers {
     this.#program.input({ type: "checked", worker, failure });
   }
 
+  /** Checks all workers in the rotation now. Resolves with the reason if one fails. */
+  async checkAll(): Promise<string | undefined> {
+    const { check } = await this.#host.ports();
+    const ports = [...this.#routed];
+    const failures = await Promise.all(ports.map((port) => check(port, this.#program.http)));
+    return failures.find((failure) => failure !== undefined);
+  }
+
   setRouted(worker: WorkerNumber, isRouted: boolean): void {
     const port = this.#ports.get(worker);
     if (port === undefined || this.#routed.has(port) === isRouted) return;

@@ -29,6 +29,7 @@ export class FakeWeb implements WebPorts {
 
   readonly proxy: WebProxy = {
     pid: 1,
+    restarts: 0,
     open: (program, options) => this.#open(program, options),
     drain: () => Promise.resolve(void this.#told.push("drain")),
     resume: () => void this.#told.push("resume"),

@@ -45,6 +45,15 @@ Deno.test("a version that starts to fail its checks gives way to the old workers
   assertEquals([web.rotation, machine.processes.count], [[[1, 2], []], 2]);
 });
 
+Deno.test("a version must still pass its checks when its trial ends", async () => {
+  const { machine, web, program } = await serving();
+  const reloading = program.reload().catch(String);
+  await machine.pass(9_500);
+  web.broken.add(2);
+  assertStringIncludes(String(await machine.done(reloading)), "GET /up answered 503");
+  assertEquals(web.rotation, [[1], []]);
+});
+
 Deno.test("a port in use fails a switch, but is retried by a program that has nothing to go back to", async () => {
   const { machine, web } = await serving();
   web.broken.add(81);
