@@ -36,7 +36,10 @@ export interface ListHost {
 }
 
 /** The oldest services that fit in a record beside these tags. */
-export function servicesInRecord(tags: Tags, services: readonly string[]): string[] {
+export function servicesInRecord(
+  tags: Readonly<Record<string, string>>,
+  services: readonly string[],
+): string[] {
   const fitting = services.slice(0, SERVICES_IN_RECORD);
   while (fitting.length > 0 && !isMetadataInBounds(tags, fitting)) fitting.pop();
   return fitting;

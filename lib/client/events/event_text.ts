@@ -1,4 +1,10 @@
-import { isJsonObject, type JsonObject, type NodeId, sanitize } from "../../core/mod.ts";
+import {
+  isJsonObject,
+  type JsonObject,
+  type NodeId,
+  sanitize,
+  SERVICES_IN_RECORD,
+} from "../../core/mod.ts";
 
 /** A human-readable description of an event. */
 export interface EventText {
@@ -158,7 +164,9 @@ function describeMember(event: JsonObject, names: MemberNames): EventText {
   const services = change === "updated" ? names.newServices(member) : undefined;
   names.learn(member);
   if (services !== undefined) {
-    const text = `${shown(member["name"])} offers ${services === "" ? "nothing" : services}`;
+    const count = Array.isArray(member["services"]) ? member["services"].length : 0;
+    const listed = count > SERVICES_IN_RECORD ? `${count} services` : services || "nothing";
+    const text = `${shown(member["name"])} offers ${listed}`;
     return { text, tone: undefined };
   }
   const who = change === "joined" ? nameAndAddress(member) : shown(member["name"]);
