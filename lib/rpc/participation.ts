@@ -43,5 +43,6 @@ export function notTransactional(service: string): ClusterError {
     "NOT_SUPPORTED",
     `"${service}" is not transactional: serve it with { transactional: true }, or call it ` +
       "outside the transaction with { tx: null }",
+    { details: { capability: "transactions" } },
   );
 }

@@ -93,6 +93,7 @@ export function testWith(
 
 /** Requirements that are not programs, each with a command that succeeds if it is installed. */
 const PROBES: Readonly<Record<string, string>> = {
+  "Berkeley DB": "dpkg -s libdb5.3-dev",
   cJSON: "pkg-config --exists libcjson",
   "python3-wheel": "/usr/bin/python3 -c 'import pip, wheel'",
   postgresql: "command -v initdb || ls /usr/lib/postgresql/*/bin/initdb",

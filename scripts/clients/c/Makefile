@@ -26,3 +26,5 @@ clean:
 	rm -f $(OBJECTS) $(BUILD)/libmuster.a
 
 .PHONY: install clean
+
+include xatmi/xatmi.mk

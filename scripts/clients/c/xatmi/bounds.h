@@ -1,0 +1,45 @@
+/* The library's limits. */
+#ifndef XATMI_BOUNDS_H
+#define XATMI_BOUNDS_H
+
+enum {
+    /* Bytes of a buffer: lengths in the UBF calls are signed 32-bit integers. */
+    BUFFER_BYTES = 0x7ffffff8,
+    /* Bytes of a buffer at least. Programs ask for 0 and expect room for a few values. */
+    SMALLEST_BUFFER_BYTES = 1024,
+    /* Free bytes in a received fielded buffer, since services add their results to the request. */
+    SPARE_FIELD_BYTES = 4096,
+    /* Characters of a field's name, and bytes of a line of a field table. */
+    FIELD_NAME_CHARACTERS = 254,
+    TABLE_LINE_BYTES = 65536,
+    /* Levels of a JSON buffer: a message has 64, and wraps the buffer in a few. */
+    JSON_DEPTH = 56,
+    /* Bytes of the cause that tpstrerror and Fstrerror32 report. */
+    CAUSE_BYTES = 512,
+    /* Seconds of the blocking timeout, unless XATMI_TIMEOUT or the program sets it. */
+    DEFAULT_TIMEOUT_S = 60,
+    /* Seconds of the cluster's longest call and transaction. */
+    LONGEST_S = 3600,
+    /* Outstanding replies, and open conversations, of one thread. */
+    DESCRIPTORS = 2048,
+    CONVERSATIONS = 64,
+    /* A thread's unfinished TPNOREPLY calls: half of the 64 calls that a worker may have. */
+    UNAWAITED_CALLS = 32,
+    /* Services that a thread remembers to exist. Others cost tpacall a round trip. */
+    KNOWN_SERVICES = 1024,
+    /* Milliseconds between attempts of a tpcall while the service's queue is full. */
+    FULL_QUEUE_PAUSE_MS = 20,
+    /* Forwards within one server in a transaction, to end a cycle. */
+    LOCAL_FORWARDS = 16,
+    /* Bytes of a conversation's message: in one chunk of at most 64 KiB, in each part of a longer
+     * one before base64, and in all. */
+    WHOLE_MESSAGE_BYTES = 60000,
+    PART_BYTES = 45000,
+    MESSAGE_BYTES = 4194304,
+    /* Bytes of an event expression or filter, as in other implementations. */
+    EXPRESSION_BYTES = 255,
+    /* Branches that one xa_recover asks for. */
+    RECOVERED_AT_ONCE = 64,
+};
+
+#endif

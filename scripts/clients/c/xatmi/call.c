@@ -1,0 +1,262 @@
+/* Request and reply: tpcall, tpacall, tpgetrply and tpcancel. */
+#include "calls.h"
+
+#include <poll.h>
+
+muster_options xatmi_options(const xatmi_context *context, long flags) {
+    bool is_outside = (flags & TPNOTRAN) || !xatmi_is_participant(context);
+    return (muster_options){.tx = flags & TPNOTRAN ? NULL : context->own.tx,
+                            /* A call without a reply outlives the service that makes it. */
+                            .parent = context->request && !(flags & TPNOREPLY) ? context->request->call : NULL,
+                            .outside = is_outside};
+}
+
+/* Makes the transaction abort-only after a failure, unless the service certainly did no work. */
+static int settle(xatmi_context *context, bool is_transactional, int status) {
+    int error = tperrno;
+    bool is_harmless = error == TPENOENT || error == TPEINVAL || error == TPEBLOCK || error == TPELIMIT;
+    if (status < 0 && is_transactional && !is_harmless) xatmi_doom(context);
+    return status;
+}
+
+int xatmi_take_answer(cJSON *reply, muster_error *error, char **target, long *length, long flags) {
+    bool has_failed = error && strcmp(error->code, "TPESVCFAIL") == 0;
+    if (error && !has_failed) {
+        xatmi_fail_with(error);
+        if (tperrno == TPESVCFAIL) tpurcode = 0;
+        if (tperrno == TPESVCFAIL && target) *length = 0;
+        return -1;
+    }
+    const cJSON *value = error ? xatmi_get(error->details, "body") : reply;
+    const cJSON *seal = xatmi_get(value, XATMI_SEAL);
+    long urcode;
+    bool has_code = xatmi_long_from_json(xatmi_get(seal || !error ? seal : error->details, "urcode"), &urcode);
+    tpurcode = has_code ? urcode : 0;
+    int status = 0;
+    if (target) {
+        const xatmi_type *type = xatmi_type_of(*target, NULL);
+        xatmi_buffer received;
+        status = xatmi_from_json(value, NULL, type, TPEOTYPE, &received);
+        if (status == 0) status = xatmi_check_change(&received, type, flags);
+        if (status == 0) xatmi_deliver(&received, target, length);
+        xatmi_free_buffer(received.data);
+    }
+    cJSON_Delete(reply);
+    if (status == 0 && error) return xatmi_fail_with(error);
+    muster_error_free(error);
+    return status;
+}
+
+/* Checks a request. Returns the thread's context, or NULL. */
+static xatmi_context *prepare(const char *service, char *data, long length, long flags,
+                              xatmi_buffer *buffer) {
+    if (xatmi_check_name(service, "a service") < 0 || xatmi_outgoing(data, length, buffer) < 0) {
+        return NULL;
+    }
+    xatmi_context *context = xatmi_connect();
+    if (!context || !xatmi_is_transactional(context, flags)) return context;
+    if (!(flags & TPNOREPLY)) return xatmi_check_transaction(context) == 0 ? context : NULL;
+    xatmi_fail(TPEINVAL, "in a transaction, TPNOREPLY needs TPNOTRAN");
+    return NULL;
+}
+
+static bool is_full(const muster_error *error) {
+    return error && muster_not_started(error) && strcmp(error->code, "OVERLOADED") == 0;
+}
+
+int tpcall(const char *service, char *data, long length, char **reply, long *reply_length,
+           long flags) {
+    int timeout_ms = xatmi_timeout_ms(flags);
+    const xatmi_type *type;
+    if (xatmi_check_flags(flags, XATMI_WAIT_FLAGS | TPNOTRAN | TPNOCHANGE) < 0) return -1;
+    if (xatmi_check_target(reply, reply_length, &type) < 0) return -1;
+    xatmi_buffer buffer;
+    xatmi_context *context = prepare(service, data, length, flags, &buffer);
+    if (!context) return -1;
+    cJSON *meta, *body = xatmi_to_request(&buffer, &meta), *answer;
+    muster_options options = xatmi_options(context, flags);
+    options.meta = meta;
+    options.timeout_ms = timeout_ms;
+    muster_error *error;
+    for (int64_t deadline = xatmi_now_ms() + timeout_ms;;) {
+        answer = muster_request(context->client, service, body, &options, &error);
+        if (!is_full(error) || (flags & TPNOBLOCK)) break;
+        if (timeout_ms != MUSTER_FOREVER) {
+            options.timeout_ms = (int)(deadline - xatmi_now_ms()) - FULL_QUEUE_PAUSE_MS;
+            if (options.timeout_ms <= 0) break;
+        }
+        muster_error_free(error);
+        poll(NULL, 0, FULL_QUEUE_PAUSE_MS);
+    }
+    cJSON_Delete(meta);
+    cJSON_Delete(body);
+    bool was_full = is_full(error);
+    int status = xatmi_take_answer(answer, error, reply, reply_length, flags);
+    if (was_full) xatmi_fail(flags & TPNOBLOCK ? TPEBLOCK : TPETIME, "%s", xatmi_cause());
+    return settle(context, xatmi_is_transactional(context, flags), status);
+}
+
+static uint64_t *known_slot(xatmi_context *context, uint64_t hash) {
+    return &context->known_services[(hash >> 32) % KNOWN_SERVICES];
+}
+
+/* tpacall must fail if there is no such service. The first call of a name therefore waits for two
+ * round trips to the member, since a refusal can trail the first of them. Returns whether the call
+ * has been answered. */
+static bool is_answered_at_once(xatmi_context *context, uint64_t hash, muster_pending *pending) {
+    if (*known_slot(context, hash) == hash) return false;
+    *known_slot(context, hash) = hash;
+    for (int i = 0; i < 2 && muster_wait_any(&pending, 1, 0) < 0; i++) {
+        cJSON_Delete(muster_request(context->client, "echo", NULL, NULL, NULL));
+    }
+    return muster_wait_any(&pending, 1, 0) == 0;
+}
+
+static void log_failure(muster_error *error) {
+    if (error && strcmp(error->code, "TPESVCFAIL") != 0) {
+        userlog("xatmi: a TPNOREPLY call failed: %s: %s", error->code, error->message);
+    }
+    muster_error_free(error);
+}
+
+/* Frees the slot of a finished TPNOREPLY call, and returns whether there was one. */
+static bool reap(xatmi_context *context, int wait_ms) {
+    int index = muster_wait_any(context->unawaited, UNAWAITED_CALLS, wait_ms);
+    if (index < 0) return false;
+    muster_error *error;
+    cJSON_Delete(muster_finish(context->unawaited[index], &error));
+    context->unawaited[index] = NULL;
+    log_failure(error);
+    return true;
+}
+
+void xatmi_await_unawaited(xatmi_context *context) {
+    int64_t deadline = xatmi_now_ms() + xatmi_timeout_ms(0), left;
+    while ((left = deadline - xatmi_now_ms()) > 0 && reap(context, (int)left)) {}
+    for (size_t i = 0; i < UNAWAITED_CALLS; i++) {
+        if (!context->unawaited[i]) continue;
+        userlog("xatmi: cancelled a TPNOREPLY call that had not finished");
+        muster_cancel(context->unawaited[i]);
+        context->unawaited[i] = NULL;
+    }
+}
+
+static muster_pending **free_slot(xatmi_context *context, long flags, int timeout_ms) {
+    while (reap(context, 0)) {}
+    do {
+        for (size_t i = 0; i < UNAWAITED_CALLS; i++) {
+            if (!context->unawaited[i]) return &context->unawaited[i];
+        }
+    } while (!(flags & TPNOBLOCK) && reap(context, timeout_ms));
+    xatmi_fail(flags & TPNOBLOCK ? TPEBLOCK : TPETIME, "%d TPNOREPLY calls are still running",
+               UNAWAITED_CALLS);
+    return NULL;
+}
+
+int tpacall(const char *service, char *data, long length, long flags) {
+    int timeout_ms = xatmi_timeout_ms(flags);
+    if (xatmi_check_flags(flags, XATMI_WAIT_FLAGS | TPNOTRAN | TPNOREPLY) < 0) return -1;
+    xatmi_buffer buffer;
+    xatmi_context *context = prepare(service, data, length, flags, &buffer);
+    if (!context) return -1;
+    if (!(flags & TPNOREPLY) && context->call_count == DESCRIPTORS) {
+        return xatmi_fail(TPELIMIT, "%d replies are outstanding", DESCRIPTORS);
+    }
+    muster_pending **slot = flags & TPNOREPLY ? free_slot(context, flags, timeout_ms)
+                                              : &context->pendings[context->call_count];
+    if (!slot) return -1;
+    cJSON *meta, *body = xatmi_to_request(&buffer, &meta);
+    if (flags & TPNOREPLY) xatmi_put(meta->child, "noReply", cJSON_CreateTrue());
+    muster_options options = xatmi_options(context, flags);
+    options.meta = meta;
+    options.timeout_ms = MUSTER_FOREVER; /* The blocking timeout is for tpgetrply. */
+    xatmi_descriptor call = {.is_transactional = xatmi_is_transactional(context, flags)};
+    *slot = muster_start(context->client, service, body, &options, &call.error);
+    cJSON_Delete(meta);
+    cJSON_Delete(body);
+    if (!*slot) return settle(context, call.is_transactional, xatmi_fail_with(call.error));
+    uint64_t hash = xatmi_hash(service);
+    if (is_answered_at_once(context, hash, *slot)) {
+        call.reply = muster_finish(*slot, &call.error);
+        *slot = NULL;
+    }
+    if (call.error && muster_not_started(call.error)) {
+        *known_slot(context, hash) = 0;
+        return settle(context, call.is_transactional, xatmi_fail_with(call.error));
+    }
+    if (flags & TPNOREPLY) {
+        cJSON_Delete(call.reply);
+        log_failure(call.error);
+        return 0;
+    }
+    call.cd = xatmi_new_cd(context);
+    context->calls[context->call_count++] = call;
+    return call.cd;
+}
+
+static int index_of(const xatmi_context *context, int cd) {
+    for (size_t i = 0; i < context->call_count; i++) {
+        if (context->calls[i].cd == cd) return (int)i;
+    }
+    return xatmi_fail(TPEBADDESC, "this thread has no outstanding call %d", cd);
+}
+
+static void remove_call(xatmi_context *context, size_t index) {
+    size_t later = --context->call_count - index;
+    memmove(&context->calls[index], &context->calls[index + 1], later * sizeof *context->calls);
+    memmove(&context->pendings[index], &context->pendings[index + 1], later * sizeof(void *));
+}
+
+int tpgetrply(int *cd, char **reply, long *reply_length, long flags) {
+    int timeout_ms = xatmi_timeout_ms(flags);
+    const xatmi_type *type;
+    if (xatmi_check_flags(flags, XATMI_WAIT_FLAGS | TPGETANY | TPNOCHANGE) < 0) return -1;
+    if (!cd) return xatmi_fail(TPEINVAL, "the descriptor is NULL");
+    if (xatmi_check_target(reply, reply_length, &type) < 0) return -1;
+    xatmi_context *context = xatmi_this_thread();
+    int first = flags & TPGETANY ? 0 : index_of(context, *cd), ready = -1;
+    if (first < 0) return -1;
+    size_t count = flags & TPGETANY ? context->call_count : 1;
+    if (count == 0) return xatmi_fail(TPEBADDESC, "this thread has no outstanding calls");
+    muster_pending *const *pendings = context->pendings + first;
+    for (size_t i = 0; i < count && ready < 0; i++) {
+        if (!pendings[i]) ready = (int)i;
+    }
+    if (ready < 0) ready = muster_wait_any(pendings, count, flags & TPNOBLOCK ? 0 : timeout_ms);
+    /* The descriptor stays valid, so the call may still succeed. */
+    if (ready < 0) return xatmi_fail(flags & TPNOBLOCK ? TPEBLOCK : TPETIME, "no reply yet");
+    xatmi_descriptor call = context->calls[first + ready];
+    if (pendings[ready]) call.reply = muster_finish(pendings[ready], &call.error);
+    remove_call(context, (size_t)(first + ready));
+    *cd = call.cd;
+    int status = xatmi_take_answer(call.reply, call.error, reply, reply_length, flags);
+    return settle(context, call.is_transactional, status);
+}
+
+static void cancel(xatmi_context *context, size_t index) {
+    if (context->pendings[index]) muster_cancel(context->pendings[index]);
+    cJSON_Delete(context->calls[index].reply);
+    muster_error_free(context->calls[index].error);
+    remove_call(context, index);
+}
+
+int tpcancel(int cd) {
+    xatmi_context *context = xatmi_this_thread();
+    int index = index_of(context, cd);
+    if (index < 0) return -1;
+    if (context->calls[index].is_transactional) {
+        return xatmi_fail(TPETRAN, "a call in a transaction cannot be cancelled");
+    }
+    cancel(context, (size_t)index);
+    return 0;
+}
+
+int xatmi_cancel_calls(xatmi_context *context, bool only_transactional) {
+    int count = 0;
+    for (size_t i = context->call_count; i-- > 0;) {
+        if (only_transactional && !context->calls[i].is_transactional) continue;
+        cancel(context, i);
+        count++;
+    }
+    return count;
+}

@@ -1,0 +1,131 @@
+/* Each thread's error numbers and their texts, and userlog. */
+#include "buffers.h"
+
+#include <errno.h>
+#include <stdarg.h>
+
+typedef struct last_error {
+    int number;
+    int caused; /* the number that `cause` belongs to; programs may assign to `number` */
+    char cause[CAUSE_BYTES];
+    char text[CAUSE_BYTES + 80];
+} last_error;
+
+static _Thread_local last_error call_error, field_error;
+static _Thread_local long urcode;
+
+static const char *const call_errors[] = {
+    [TPMINVAL] = "No error",
+    [TPEABORT] = "TPEABORT - the transaction was rolled back",
+    [TPEBADDESC] = "TPEBADDESC - invalid descriptor",
+    [TPEBLOCK] = "TPEBLOCK - the call would block",
+    [TPEINVAL] = "TPEINVAL - invalid argument",
+    [TPELIMIT] = "TPELIMIT - a limit was reached",
+    [TPENOENT] = "TPENOENT - not found",
+    [TPEOS] = "TPEOS - operating system error",
+    [TPEPERM] = "TPEPERM - permission denied",
+    [TPEPROTO] = "TPEPROTO - not allowed in this state",
+    [TPESVCERR] = "TPESVCERR - the service did not finish properly",
+    [TPESVCFAIL] = "TPESVCFAIL - the service reported a failure",
+    [TPESYSTEM] = "TPESYSTEM - cluster error",
+    [TPETIME] = "TPETIME - timed out",
+    [TPETRAN] = "TPETRAN - transaction error",
+    [TPGOTSIG] = "TPGOTSIG - interrupted by a signal",
+    [TPERMERR] = "TPERMERR - resource manager error",
+    [TPEITYPE] = "TPEITYPE - the receiver cannot take this buffer",
+    [TPEOTYPE] = "TPEOTYPE - the caller cannot take this buffer",
+    [TPERELEASE] = "TPERELEASE - incompatible version",
+    [TPEHAZARD] = "TPEHAZARD - the transaction's outcome is unknown",
+    [TPEHEURISTIC] = "TPEHEURISTIC - the transaction was decided heuristically",
+    [TPEEVENT] = "TPEEVENT - the conversation has an event",
+    [TPEMATCH] = "TPEMATCH - it exists already",
+    [TPEDIAGNOSTIC] = "TPEDIAGNOSTIC - queue error",
+};
+
+static const char *const field_errors[] = {
+    [FMINVAL] = "No error",
+    [FALIGNERR] = "FALIGNERR - misaligned or corrupted buffer",
+    [FNOTFLD] = "FNOTFLD - not a fielded buffer",
+    [FNOSPACE] = "FNOSPACE - not enough space",
+    [FNOTPRES] = "FNOTPRES - no such occurrence",
+    [FBADFLD] = "FBADFLD - invalid or unknown field id",
+    [FTYPERR] = "FTYPERR - invalid field type",
+    [FEUNIX] = "FEUNIX - operating system error",
+    [FBADNAME] = "FBADNAME - unknown field name",
+    [FMALLOC] = "FMALLOC - out of memory",
+    [FSYNTAX] = "FSYNTAX - syntax error",
+    [FFTOPEN] = "FFTOPEN - cannot open a field table",
+    [FFTSYNTAX] = "FFTSYNTAX - invalid field table",
+    [FEINVAL] = "FEINVAL - invalid argument",
+};
+
+int *xatmi_errno_location(void) { return &call_error.number; }
+int *xatmi_field_error_location(void) { return &field_error.number; }
+long *xatmi_urcode_location(void) { return &urcode; }
+const char *xatmi_cause(void) { return call_error.cause; }
+const char *xatmi_field_cause(void) { return field_error.cause; }
+
+static void record(last_error *last, int number, const char *format, va_list arguments) {
+    char cause[CAUSE_BYTES]; /* An argument may be the previous cause. */
+    vsnprintf(cause, sizeof cause, format, arguments);
+    strcpy(last->cause, cause);
+    last->number = last->caused = number;
+}
+
+int xatmi_fail(int error, const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    record(&call_error, error, format, arguments);
+    va_end(arguments);
+    return -1;
+}
+
+int xatmi_field_fail(int error, const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    record(&field_error, error, format, arguments);
+    va_end(arguments);
+    return -1;
+}
+
+static char *describe(last_error *last, int number, const char *const *texts, size_t count) {
+    if (number < 0 || (size_t)number >= count) return "Unknown error";
+    if (number == 0 || number != last->caused) return (char *)texts[number];
+    snprintf(last->text, sizeof last->text, "%s: %s", texts[number], last->cause);
+    return last->text;
+}
+
+char *tpstrerror(int error) {
+    return describe(&call_error, error, call_errors, sizeof call_errors / sizeof *call_errors);
+}
+
+char *Fstrerror32(int error) {
+    return describe(&field_error, error, field_errors, sizeof field_errors / sizeof *field_errors);
+}
+
+void F_error32(const char *prefix) {
+    fprintf(stderr, "%s: %s\n", prefix ? prefix : "", Fstrerror32(Ferror32));
+}
+
+int userlog(const char *format, ...) {
+    if (!format) return -1;
+    int saved = errno;
+    char *line;
+    va_list arguments;
+    va_start(arguments, format);
+    int length = vasprintf(&line, format, arguments);
+    va_end(arguments);
+    if (length < 0) return -1;
+    length = fprintf(stderr, "%s%s", line, length > 0 && line[length - 1] == '\n' ? "" : "\n");
+    free(line);
+    errno = saved;
+    return length;
+}
+
+void *xatmi_allocated(void *pointer) {
+    if (!pointer) {
+        fputs("xatmi: out of memory\n", stderr);
+        abort();
+    }
+    return pointer;
+}

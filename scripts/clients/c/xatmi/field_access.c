@@ -1,0 +1,174 @@
+/* The calls on single fields. */
+#include "buffers.h"
+
+#include <regex.h>
+
+static bool are_valid(const FBFR32 *buffer, FLDID32 id) {
+    return xatmi_is_fielded(buffer) && xatmi_is_field_id(id);
+}
+
+static xatmi_field *find(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence) {
+    if (!are_valid(buffer, id)) return NULL;
+    FLDOCC32 before;
+    xatmi_field *field = occurrence < 0 ? NULL : xatmi_seek_field(buffer, id, occurrence, &before);
+    if (field && field->id == id) return field;
+    xatmi_field_fail(FNOTPRES, "field %u has no occurrence %d", id, occurrence);
+    return NULL;
+}
+
+size_t xatmi_value_length(int type, const void *value, FLDLEN32 length) {
+    if (type == FLD_STRING) return strlen(value) + 1;
+    return type == FLD_CARRAY ? length : xatmi_fixed_length(type);
+}
+
+#define COMPARE_AS(type)                                                                           \
+    {                                                                                              \
+        type x, y;                                                                                 \
+        memcpy(&x, a, sizeof x);                                                                   \
+        memcpy(&y, b, sizeof y);                                                                   \
+        if (x <= y || x > y) return (x > y) - (x < y);                                             \
+        break; /* NaN compares by its bytes. */                                                    \
+    }
+
+int xatmi_compare_values(int type, const void *a, size_t a_length, const void *b, size_t b_length) {
+    switch (type) {
+    case FLD_SHORT: COMPARE_AS(short)
+    case FLD_LONG: COMPARE_AS(long)
+    case FLD_FLOAT: COMPARE_AS(float)
+    case FLD_DOUBLE: COMPARE_AS(double)
+    }
+    int order = memcmp(a, b, a_length < b_length ? a_length : b_length);
+    return order ? (order > 0) - (order < 0) : (a_length > b_length) - (a_length < b_length);
+}
+
+int xatmi_copy_value(const void *value, FLDLEN32 length, void *target, FLDLEN32 *room) {
+    if (target && room && *room < length) {
+        return xatmi_field_fail(FNOSPACE, "the value has %u bytes, with room for %u", length, *room);
+    }
+    if (target) memmove(target, value, length);
+    if (room) *room = length;
+    return 0;
+}
+
+char *xatmi_clone_value(const void *value, FLDLEN32 length, FLDLEN32 *extra) {
+    char *copy = extra && *extra > BUFFER_BYTES ? NULL : malloc(1 + length + (extra ? *extra : 0));
+    if (!copy) {
+        xatmi_field_fail(FMALLOC, "cannot allocate the value");
+        return NULL;
+    }
+    if (extra) *extra = length;
+    return memcpy(copy, value, length);
+}
+
+int Fchg32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, const void *value, FLDLEN32 length) {
+    if (!are_valid(buffer, id)) return -1;
+    if (occurrence < -1) return xatmi_field_fail(FEINVAL, "the occurrence is negative");
+    if (!value && occurrence < 0) return xatmi_field_fail(FEINVAL, "the value is NULL");
+    if (!value) return Fdel32(buffer, id, occurrence);
+    size_t bytes = xatmi_value_length(xatmi_field_type(id), value, length);
+    return xatmi_set_field(buffer, id, occurrence, value, bytes);
+}
+
+int Fadd32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length) {
+    return Fchg32(buffer, id, -1, value, length);
+}
+
+char *Ffind32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, FLDLEN32 *length) {
+    xatmi_field *field = find(buffer, id, occurrence);
+    if (field && length) *length = field->length;
+    return field ? field->value : NULL;
+}
+
+int Fget32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, void *value, FLDLEN32 *length) {
+    const xatmi_field *field = find(buffer, id, occurrence);
+    return field ? xatmi_copy_value(field->value, field->length, value, length) : -1;
+}
+
+char *Fgetalloc32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, FLDLEN32 *extra) {
+    const xatmi_field *field = find(buffer, id, occurrence);
+    return field ? xatmi_clone_value(field->value, field->length, extra) : NULL;
+}
+
+FLDOCC32 Foccur32(FBFR32 *buffer, FLDID32 id) {
+    FLDOCC32 count = -1;
+    if (are_valid(buffer, id)) xatmi_seek_field(buffer, id, INT32_MAX, &count);
+    return count;
+}
+
+static FLDOCC32 last_of(FBFR32 *buffer, FLDID32 id, FLDOCC32 *occurrence) {
+    FLDOCC32 count = Foccur32(buffer, id);
+    if (count > 0 && occurrence) *occurrence = count - 1;
+    return count > 0 ? count - 1 : 0;
+}
+
+char *Ffindlast32(FBFR32 *buffer, FLDID32 id, FLDOCC32 *occurrence, FLDLEN32 *length) {
+    return Ffind32(buffer, id, last_of(buffer, id, occurrence), length);
+}
+
+int Fgetlast32(FBFR32 *buffer, FLDID32 id, FLDOCC32 *occurrence, void *value, FLDLEN32 *length) {
+    return Fget32(buffer, id, last_of(buffer, id, occurrence), value, length);
+}
+
+/* With a length, a string is a regular expression that must match the whole value. */
+FLDOCC32 Ffindocc32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length) {
+    if (!are_valid(buffer, id)) return -1;
+    if (!value) return xatmi_field_fail(FEINVAL, "the value is NULL");
+    int type = xatmi_field_type(id);
+    bool is_pattern = type == FLD_STRING && length != 0;
+    regex_t pattern;
+    if (is_pattern && regcomp(&pattern, value, REG_EXTENDED) != 0) {
+        return xatmi_field_fail(FSYNTAX, "invalid regular expression");
+    }
+    size_t bytes = xatmi_value_length(type, value, length);
+    FLDOCC32 occurrence;
+    const xatmi_field *field = xatmi_seek_field(buffer, id, 0, &occurrence);
+    for (; field && field->id == id; field = xatmi_next_field(buffer, field), occurrence++) {
+        regmatch_t match;
+        if (xatmi_compare_values(type, field->value, field->length, value, bytes) == 0) break;
+        if (is_pattern && regexec(&pattern, field->value, 1, &match, 0) == 0 && match.rm_so == 0 &&
+            !field->value[match.rm_eo]) {
+            break;
+        }
+    }
+    if (is_pattern) regfree(&pattern);
+    if (field && field->id == id) return occurrence;
+    return xatmi_field_fail(FNOTPRES, "field %u does not have that value", id);
+}
+
+int Fpres32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence) {
+    if (!are_valid(buffer, id) || occurrence < 0) return 0;
+    const xatmi_field *field = xatmi_seek_field(buffer, id, occurrence, &occurrence);
+    return field && field->id == id;
+}
+
+long Flen32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence) {
+    const xatmi_field *field = find(buffer, id, occurrence);
+    return field ? (long)field->length : -1;
+}
+
+int Fdel32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence) {
+    xatmi_field *field = find(buffer, id, occurrence);
+    if (field) xatmi_remove_fields(buffer, field, 1);
+    return field ? 0 : -1;
+}
+
+int Fdelall32(FBFR32 *buffer, FLDID32 id) {
+    xatmi_field *field = find(buffer, id, 0);
+    if (field) xatmi_remove_fields(buffer, field, Foccur32(buffer, id));
+    return field ? 0 : -1;
+}
+
+int Fnext32(FBFR32 *buffer, FLDID32 *id, FLDOCC32 *occurrence, void *value, FLDLEN32 *length) {
+    if (!xatmi_is_fielded(buffer)) return -1;
+    if (!id || !occurrence) return xatmi_field_fail(FEINVAL, "the id or occurrence is NULL");
+    FLDOCC32 next = *id == FIRSTFLDID || *occurrence < 0 ? 0 : *occurrence;
+    if (*id != FIRSTFLDID && *occurrence >= 0 && next < INT32_MAX) next++;
+    const xatmi_field *field = xatmi_seek_field(buffer, *id, next, &next);
+    if (!field) return 0;
+    if (xatmi_copy_value(field->value, field->length, value, length) < 0) return -1;
+    *occurrence = field->id == *id ? next : 0;
+    *id = field->id;
+    /* Moves the thread's cursor there, for the next step. */
+    xatmi_seek_field(buffer, *id, *occurrence, &next);
+    return 1;
+}

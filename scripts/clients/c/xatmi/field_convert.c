@@ -1,0 +1,173 @@
+/* The calls that convert between field types. Numbers convert as C casts do, but saturate. */
+#include "buffers.h"
+
+#include <limits.h>
+#include <locale.h>
+#include <math.h>
+
+static pthread_once_t once = PTHREAD_ONCE_INIT;
+static pthread_key_t result_key; /* the thread's latest converted value */
+static locale_t c_locale;
+
+static void initialize(void) {
+    pthread_key_create(&result_key, free);
+    c_locale = xatmi_allocated(newlocale(LC_ALL_MASK, "C", NULL));
+}
+
+double xatmi_parse_number(const char *text, char **end) {
+    pthread_once(&once, initialize);
+    return strtod_l(text, end, c_locale);
+}
+
+void xatmi_print_number(char text[XATMI_NUMBER_TEXT], double value, bool is_float) {
+    pthread_once(&once, initialize);
+    locale_t before = uselocale(c_locale);
+    for (int digits = is_float ? 6 : 15; digits <= 17; digits++) {
+        snprintf(text, XATMI_NUMBER_TEXT, "%.*g", digits, value);
+        double read = strtod(text, NULL);
+        if (is_float ? (float)read == (float)value : read == value) break;
+    }
+    uselocale(before);
+}
+
+static bool is_type(int type) {
+    return (type >= FLD_SHORT && type <= FLD_CARRAY) ||
+           xatmi_field_fail(FTYPERR, "%d is not a field type", type) == 0;
+}
+
+typedef union scalar {
+    short as_short;
+    long as_long;
+    char as_char;
+    float as_float;
+    double as_double;
+} scalar;
+
+static long saturated(double value) {
+    if (isnan(value)) return 0;
+    return value >= (double)LONG_MAX ? LONG_MAX : value <= (double)LONG_MIN ? LONG_MIN : (long)value;
+}
+
+/* Reads a value as an integer and as a double. `value` is followed by a NUL. */
+static void read_number(int type, const char *value, long *integer, double *real) {
+    scalar from;
+    memcpy(&from, value, xatmi_fixed_length(type));
+    if (type >= FLD_STRING) {
+        *integer = strtol(value, NULL, 10);
+        *real = xatmi_parse_number(value, NULL);
+    } else if (type >= FLD_FLOAT) {
+        *real = type == FLD_FLOAT ? (double)from.as_float : from.as_double;
+        *integer = saturated(*real);
+    } else {
+        *integer = type == FLD_SHORT ? from.as_short : type == FLD_LONG ? from.as_long : from.as_char;
+        *real = (double)*integer;
+    }
+}
+
+/* Converts in place, with room for any number's text and a NUL. Returns the new length. */
+static size_t convert(char *value, size_t length, int type, int new_type) {
+    bool is_text = type >= FLD_STRING || type == FLD_CHAR;
+    if (type == new_type) return length;
+    if (is_text && new_type == FLD_CHAR) return 1;
+    if (is_text && new_type == FLD_STRING) return strlen(value) + 1;
+    if (is_text && new_type == FLD_CARRAY) return type == FLD_STRING ? length - 1 : length;
+    long integer;
+    double real;
+    read_number(type, value, &integer, &real);
+    if (new_type >= FLD_STRING) {
+        if (type >= FLD_FLOAT) xatmi_print_number(value, real, type == FLD_FLOAT);
+        if (type < FLD_FLOAT) snprintf(value, XATMI_NUMBER_TEXT, "%ld", integer);
+        return strlen(value) + (new_type == FLD_STRING);
+    }
+    scalar to = {.as_long = integer};
+    if (new_type == FLD_SHORT) {
+        to.as_short = (short)(integer > SHRT_MAX ? SHRT_MAX : integer < SHRT_MIN ? SHRT_MIN : integer);
+    }
+    if (new_type == FLD_CHAR) to.as_char = (char)integer;
+    if (new_type == FLD_FLOAT) to.as_float = (float)real;
+    if (new_type == FLD_DOUBLE) to.as_double = real;
+    memcpy(value, &to, sizeof to);
+    return xatmi_fixed_length(new_type);
+}
+
+char *Ftypcvt32(FLDLEN32 *new_length, int new_type, const void *value, int type, FLDLEN32 length) {
+    if (!is_type(type) || !is_type(new_type)) return NULL;
+    size_t bytes = value ? xatmi_value_length(type, value, length) : 0;
+    if (!value || bytes > BUFFER_BYTES) {
+        xatmi_field_fail(FEINVAL, "the value is NULL, or its length is invalid");
+        return NULL;
+    }
+    char *result = calloc(1, bytes + XATMI_NUMBER_TEXT);
+    if (!result) {
+        xatmi_field_fail(FMALLOC, "cannot allocate the value");
+        return NULL;
+    }
+    bytes = convert(memcpy(result, value, bytes), bytes, type, new_type);
+    if (new_length) *new_length = (FLDLEN32)bytes;
+    pthread_once(&once, initialize);
+    free(pthread_getspecific(result_key));
+    pthread_setspecific(result_key, result);
+    return result;
+}
+
+static const char *for_field(const FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 *length,
+                             int type) {
+    if (!xatmi_is_fielded(buffer) || !xatmi_is_field_id(id)) return NULL;
+    return Ftypcvt32(length, xatmi_field_type(id), value, type, *length);
+}
+
+int CFchg32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, const void *value, FLDLEN32 length,
+            int type) {
+    if (!value) return Fchg32(buffer, id, occurrence, NULL, 0);
+    value = for_field(buffer, id, value, &length, type);
+    return value ? Fchg32(buffer, id, occurrence, value, length) : -1;
+}
+
+int CFadd32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length, int type) {
+    return CFchg32(buffer, id, -1, value, length, type);
+}
+
+FLDOCC32 CFfindocc32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length, int type) {
+    value = for_field(buffer, id, value, &length, type);
+    return value ? Ffindocc32(buffer, id, value, xatmi_field_type(id) == FLD_STRING ? 0 : length) : -1;
+}
+
+char *CFfind32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, FLDLEN32 *length, int type) {
+    FLDLEN32 stored;
+    const char *value = Ffind32(buffer, id, occurrence, &stored);
+    return value ? Ftypcvt32(length, type, value, xatmi_field_type(id), stored) : NULL;
+}
+
+int CFget32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, void *value, FLDLEN32 *length,
+            int type) {
+    FLDLEN32 converted;
+    const char *found = CFfind32(buffer, id, occurrence, &converted, type);
+    return found ? xatmi_copy_value(found, converted, value, length) : -1;
+}
+
+char *CFgetalloc32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, int type, FLDLEN32 *extra) {
+    FLDLEN32 converted;
+    const char *found = CFfind32(buffer, id, occurrence, &converted, type);
+    return found ? xatmi_clone_value(found, converted, extra) : NULL;
+}
+
+int Fadds32(FBFR32 *buffer, FLDID32 id, const char *value) {
+    return CFadd32(buffer, id, value, 0, FLD_STRING);
+}
+
+int Fchgs32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, const char *value) {
+    return CFchg32(buffer, id, occurrence, value, 0, FLD_STRING);
+}
+
+int Fgets32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, char *value) {
+    return CFget32(buffer, id, occurrence, value, NULL, FLD_STRING);
+}
+
+char *Fgetsa32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, FLDLEN32 *extra) {
+    return CFgetalloc32(buffer, id, occurrence, FLD_STRING, extra);
+}
+
+char *Ffinds32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence) {
+    if (xatmi_field_type(id) == FLD_STRING) return Ffind32(buffer, id, occurrence, NULL);
+    return CFfind32(buffer, id, occurrence, NULL, FLD_STRING);
+}

@@ -1,0 +1,190 @@
+/* Fielded buffers, under their UBF names: the calls of fml32.h, with signed ids and lengths. */
+#ifndef MUSTER_UBF_H
+#define MUSTER_UBF_H
+
+#include "fml32.h"
+
+typedef FBFR32 UBFH;
+typedef int BFLDID;
+typedef int BFLDID32;
+typedef int BFLDLEN;
+typedef int BFLDOCC;
+
+#define BBADFLDID 0
+#define BFIRSTFLDID 0
+
+#define BFLD_SHORT FLD_SHORT
+#define BFLD_LONG FLD_LONG
+#define BFLD_CHAR FLD_CHAR
+#define BFLD_FLOAT FLD_FLOAT
+#define BFLD_DOUBLE FLD_DOUBLE
+#define BFLD_STRING FLD_STRING
+#define BFLD_CARRAY FLD_CARRAY
+
+#define BMINVAL FMINVAL
+#define BALIGNERR FALIGNERR
+#define BNOTFLD FNOTFLD
+#define BNOSPACE FNOSPACE
+#define BNOTPRES FNOTPRES
+#define BBADFLD FBADFLD
+#define BTYPERR FTYPERR
+#define BEUNIX FEUNIX
+#define BBADNAME FBADNAME
+#define BMALLOC FMALLOC
+#define BSYNTAX FSYNTAX
+#define BFTOPEN FFTOPEN
+#define BFTSYNTAX FFTSYNTAX
+#define BEINVAL FEINVAL
+#define Berror Ferror32
+
+static inline UBFH *Balloc(BFLDOCC fields, BFLDLEN bytes) {
+    return Falloc32(fields, (FLDLEN32)bytes);
+}
+static inline UBFH *Brealloc(UBFH *buffer, BFLDOCC fields, BFLDLEN bytes) {
+    return Frealloc32(buffer, fields, (FLDLEN32)bytes);
+}
+#define Bfree Ffree32
+static inline int Binit(UBFH *buffer, BFLDLEN size) {
+    return Finit32(buffer, (FLDLEN32)size);
+}
+static inline long Bneeded(BFLDOCC fields, BFLDLEN bytes) {
+    return Fneeded32(fields, (FLDLEN32)bytes);
+}
+#define Bsizeof Fsizeof32
+#define Bused Fused32
+#define Bunused Funused32
+#define Bisubf Fielded32
+
+static inline int Badd(UBFH *buffer, BFLDID id, const void *value, BFLDLEN length) {
+    return Fadd32(buffer, (FLDID32)id, value, (FLDLEN32)length);
+}
+static inline int Bchg(UBFH *buffer, BFLDID id, BFLDOCC occurrence, const void *value,
+                       BFLDLEN length) {
+    return Fchg32(buffer, (FLDID32)id, occurrence, value, (FLDLEN32)length);
+}
+static inline int Bget(UBFH *buffer, BFLDID id, BFLDOCC occurrence, void *value, BFLDLEN *length) {
+    return Fget32(buffer, (FLDID32)id, occurrence, value, (FLDLEN32 *)length);
+}
+static inline int Bgetlast(UBFH *buffer, BFLDID id, BFLDOCC *occurrence, void *value,
+                           BFLDLEN *length) {
+    return Fgetlast32(buffer, (FLDID32)id, occurrence, value, (FLDLEN32 *)length);
+}
+static inline char *Bgetalloc(UBFH *buffer, BFLDID id, BFLDOCC occurrence, BFLDLEN *extra) {
+    return Fgetalloc32(buffer, (FLDID32)id, occurrence, (FLDLEN32 *)extra);
+}
+static inline char *Bfind(UBFH *buffer, BFLDID id, BFLDOCC occurrence, BFLDLEN *length) {
+    return Ffind32(buffer, (FLDID32)id, occurrence, (FLDLEN32 *)length);
+}
+static inline char *Bfindlast(UBFH *buffer, BFLDID id, BFLDOCC *occurrence, BFLDLEN *length) {
+    return Ffindlast32(buffer, (FLDID32)id, occurrence, (FLDLEN32 *)length);
+}
+static inline BFLDOCC Bfindocc(UBFH *buffer, BFLDID id, const void *value, BFLDLEN length) {
+    return Ffindocc32(buffer, (FLDID32)id, value, (FLDLEN32)length);
+}
+static inline int Bdel(UBFH *buffer, BFLDID id, BFLDOCC occurrence) {
+    return Fdel32(buffer, (FLDID32)id, occurrence);
+}
+static inline int Bdelall(UBFH *buffer, BFLDID id) {
+    return Fdelall32(buffer, (FLDID32)id);
+}
+static inline int Bpres(UBFH *buffer, BFLDID id, BFLDOCC occurrence) {
+    return Fpres32(buffer, (FLDID32)id, occurrence);
+}
+static inline int Blen(UBFH *buffer, BFLDID id, BFLDOCC occurrence) {
+    return (BFLDLEN)Flen32(buffer, (FLDID32)id, occurrence);
+}
+static inline BFLDOCC Boccur(UBFH *buffer, BFLDID id) {
+    return Foccur32(buffer, (FLDID32)id);
+}
+#define Bnum Fnum32
+static inline int Bnext(UBFH *buffer, BFLDID *id, BFLDOCC *occurrence, void *value,
+                        BFLDLEN *length) {
+    return Fnext32(buffer, (FLDID32 *)id, occurrence, value, (FLDLEN32 *)length);
+}
+
+#define Bcpy Fcpy32
+#define Bconcat Fconcat32
+#define Bupdate Fupdate32
+#define Bjoin Fjoin32
+#define Bojoin Fojoin32
+static inline int Bproj(UBFH *buffer, const BFLDID *ids) {
+    return Fproj32(buffer, (const FLDID32 *)ids);
+}
+static inline int Bprojcpy(UBFH *target, UBFH *source, const BFLDID *ids) {
+    return Fprojcpy32(target, source, (const FLDID32 *)ids);
+}
+static inline int Bdelete(UBFH *buffer, const BFLDID *ids) {
+    return Fdelete32(buffer, (const FLDID32 *)ids);
+}
+#define Bcmp Fcmp32
+
+static inline int CBadd(UBFH *buffer, BFLDID id, const void *value, BFLDLEN length, int type) {
+    return CFadd32(buffer, (FLDID32)id, value, (FLDLEN32)length, type);
+}
+static inline int CBchg(UBFH *buffer, BFLDID id, BFLDOCC occurrence, const void *value,
+                        BFLDLEN length, int type) {
+    return CFchg32(buffer, (FLDID32)id, occurrence, value, (FLDLEN32)length, type);
+}
+static inline int CBget(UBFH *buffer, BFLDID id, BFLDOCC occurrence, void *value, BFLDLEN *length,
+                        int type) {
+    return CFget32(buffer, (FLDID32)id, occurrence, value, (FLDLEN32 *)length, type);
+}
+static inline char *CBgetalloc(UBFH *buffer, BFLDID id, BFLDOCC occurrence, int type,
+                               BFLDLEN *extra) {
+    return CFgetalloc32(buffer, (FLDID32)id, occurrence, type, (FLDLEN32 *)extra);
+}
+static inline char *CBfind(UBFH *buffer, BFLDID id, BFLDOCC occurrence, BFLDLEN *length, int type) {
+    return CFfind32(buffer, (FLDID32)id, occurrence, (FLDLEN32 *)length, type);
+}
+static inline BFLDOCC CBfindocc(UBFH *buffer, BFLDID id, const void *value, BFLDLEN length,
+                                int type) {
+    return CFfindocc32(buffer, (FLDID32)id, value, (FLDLEN32)length, type);
+}
+static inline char *Btypcvt(BFLDLEN *new_length, int new_type, const void *value, int type,
+                            BFLDLEN length) {
+    return Ftypcvt32((FLDLEN32 *)new_length, new_type, value, type, (FLDLEN32)length);
+}
+static inline int Badds(UBFH *buffer, BFLDID id, const char *value) {
+    return Fadds32(buffer, (FLDID32)id, value);
+}
+static inline int Bchgs(UBFH *buffer, BFLDID id, BFLDOCC occurrence, const char *value) {
+    return Fchgs32(buffer, (FLDID32)id, occurrence, value);
+}
+static inline int Bgets(UBFH *buffer, BFLDID id, BFLDOCC occurrence, char *value) {
+    return Fgets32(buffer, (FLDID32)id, occurrence, value);
+}
+static inline char *Bgetsa(UBFH *buffer, BFLDID id, BFLDOCC occurrence, BFLDLEN *extra) {
+    return Fgetsa32(buffer, (FLDID32)id, occurrence, (FLDLEN32 *)extra);
+}
+static inline char *Bfinds(UBFH *buffer, BFLDID id, BFLDOCC occurrence) {
+    return Ffinds32(buffer, (FLDID32)id, occurrence);
+}
+
+#define Bprint Fprint32
+#define Bfprint Ffprint32
+#define Bextread Fextread32
+#define Bwrite Fwrite32
+#define Bread Fread32
+
+static inline BFLDID Bfldid(const char *name) {
+    return (BFLDID)Fldid32(name);
+}
+static inline char *Bfname(BFLDID id) {
+    return Fname32((FLDID32)id);
+}
+static inline BFLDID Bmkfldid(int type, BFLDID number) {
+    return (BFLDID)Fmkfldid32(type, (FLDID32)number);
+}
+static inline BFLDID Bfldno(BFLDID id) {
+    return (BFLDID)Fldno32((FLDID32)id);
+}
+static inline int Bfldtype(BFLDID id) {
+    return Fldtype32((FLDID32)id);
+}
+static inline char *Btype(BFLDID id) {
+    return Ftype32((FLDID32)id);
+}
+#define Bstrerror Fstrerror32
+#define B_error F_error32
+
+#endif

@@ -1,0 +1,183 @@
+/* A thread's transaction: its own, or that of the call that it serves. */
+#include "calls.h"
+
+/* Suspended transactions of this process, which any thread may resume. */
+typedef struct suspended {
+    struct suspended *next;
+    long number;
+    xatmi_transaction own;
+} suspended;
+
+enum { OWN = 0x4d4f574e, CALLERS = 0x4d43414c }; /* the kinds of TPTRANID */
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static suspended *all_suspended;
+static long last_number;
+
+bool xatmi_is_participant(const xatmi_context *context) {
+    const xatmi_request *request = context->request;
+    return request && !request->is_suspended && muster_branch_id(request->call);
+}
+
+bool xatmi_is_transactional(const xatmi_context *context, long flags) {
+    return !(flags & TPNOTRAN) && (context->own.tx || xatmi_is_participant(context));
+}
+
+int tpgetlev(void) { return xatmi_is_transactional(xatmi_this_thread(), 0); }
+
+void xatmi_doom(xatmi_context *context) {
+    if (context->own.tx) {
+        muster_tx_set_abort_only(context->own.tx, xatmi_is_utf8(xatmi_cause()) ? xatmi_cause() : "A call failed");
+    } else if (xatmi_is_participant(context)) {
+        context->request->must_abort = true;
+    }
+}
+
+TRANSACTION_STATE xatmi_transaction_state(const xatmi_context *context) {
+    const xatmi_transaction *own = &context->own;
+    if (own->tx && xatmi_now_ms() >= own->deadline_ms) return TX_TIMEOUT_ROLLBACK_ONLY;
+    if (own->tx) return muster_tx_is_abort_only(own->tx) ? TX_ROLLBACK_ONLY : TX_ACTIVE;
+    if (!xatmi_is_participant(context)) return TX_ACTIVE;
+    const xatmi_request *request = context->request;
+    return request->must_abort || muster_cancelled(request->call) ? TX_ROLLBACK_ONLY : TX_ACTIVE;
+}
+
+int xatmi_check_transaction(const xatmi_context *context) {
+    TRANSACTION_STATE state = xatmi_transaction_state(context);
+    if (state == TX_TIMEOUT_ROLLBACK_ONLY) return xatmi_fail(TPETIME, "the transaction has timed out");
+    return state == TX_ACTIVE ? 0 : xatmi_fail(TPETRAN, "the transaction is abort-only");
+}
+
+int tpopen(void) {
+    xatmi_context *context = xatmi_this_thread();
+    if (xatmi_open_rm(context) < 0) return -1;
+    context->is_open = true;
+    return 0;
+}
+
+int tpclose(void) {
+    xatmi_context *context = xatmi_this_thread();
+    if (context->own.tx || (context->request && muster_branch_id(context->request->call))) {
+        return xatmi_fail(TPEPROTO, "the thread is in a transaction");
+    }
+    context->is_open = false;
+    return xatmi_close_rm(context);
+}
+
+int tpbegin(unsigned long timeout_seconds, long flags) {
+    if (xatmi_check_flags(flags, 0) < 0) return -1;
+    xatmi_context *context = xatmi_connect();
+    if (!context) return -1;
+    if (xatmi_is_transactional(context, 0)) return xatmi_fail(TPEPROTO, "the thread is in a transaction");
+    /* Only a service that is called in a transaction is a participant of it. */
+    if (xatmi_has_switch()) {
+        return xatmi_fail(TPETRAN, "this server's resource manager would be outside the "
+                                   "transaction: begin it in the caller");
+    }
+    int timeout_ms = 1000 * (timeout_seconds > 0 && timeout_seconds < LONGEST_S ? (int)timeout_seconds : LONGEST_S);
+    muster_error *error;
+    context->own.deadline_ms = xatmi_now_ms() + timeout_ms;
+    context->own.tx = muster_begin(context->client, timeout_ms, NULL, &error);
+    if (context->own.tx) return 0;
+    xatmi_fail_with(error);
+    return tperrno == TPEPERM ? -1 : xatmi_fail(TPETRAN, "%s", xatmi_cause());
+}
+
+/* Takes the thread's own transaction from it, or returns NULL. */
+static muster_tx *end_own(long flags) {
+    if (xatmi_check_flags(flags, 0) < 0) return NULL;
+    xatmi_context *context = xatmi_this_thread();
+    muster_tx *tx = context->own.tx;
+    if (!tx) {
+        xatmi_fail(TPEPROTO, "this thread has not begun a transaction");
+    } else if (xatmi_cancel_calls(context, true) > 0) {
+        muster_tx_set_abort_only(tx, "A reply was outstanding");
+    }
+    context->own.tx = NULL;
+    return tx;
+}
+
+int tpcommit(long flags) {
+    muster_tx *tx = end_own(flags);
+    muster_error *error = tx ? muster_commit(tx) : NULL;
+    if (!error) return tx ? 0 : -1;
+    xatmi_fail(strcmp(error->code, "TX_UNKNOWN") == 0 ? TPEHAZARD : TPEABORT, "%s", error->message);
+    muster_error_free(error);
+    return -1;
+}
+
+int tpabort(long flags) {
+    muster_tx *tx = end_own(flags);
+    /* If the cluster does not hear of it, the transaction aborts at its timeout. */
+    if (tx) muster_error_free(muster_abort(tx, NULL));
+    return tx ? 0 : -1;
+}
+
+int tpscmt(long flags) {
+    if (flags != TP_CMT_LOGGED && flags != TP_CMT_COMPLETE) {
+        return xatmi_fail(TPEINVAL, "expected TP_CMT_LOGGED or TP_CMT_COMPLETE");
+    }
+    COMMIT_RETURN *setting = &xatmi_this_thread()->settings.when_return;
+    int old = *setting == TX_COMMIT_COMPLETED ? TP_CMT_COMPLETE : TP_CMT_LOGGED;
+    *setting = flags == TP_CMT_COMPLETE ? TX_COMMIT_COMPLETED : TX_COMMIT_DECISION_LOGGED;
+    return old;
+}
+
+int tpsuspend(TPTRANID *id, long flags) {
+    if (xatmi_check_flags(flags, 0) < 0) return -1;
+    if (!id) return xatmi_fail(TPEINVAL, "the id is NULL");
+    xatmi_context *context = xatmi_this_thread();
+    if (!xatmi_is_transactional(context, 0)) return xatmi_fail(TPEPROTO, "there is no transaction");
+    for (size_t i = 0; i < context->call_count; i++) {
+        if (context->calls[i].is_transactional) return xatmi_fail(TPEPROTO, "a reply is outstanding");
+    }
+    if (!context->own.tx) {
+        if (xatmi_end_work(context, TMSUSPEND) < 0) {
+            xatmi_doom(context);
+            return -1;
+        }
+        context->request->is_suspended = true;
+        *id = (TPTRANID){{CALLERS, (long)xatmi_hash(muster_branch_id(context->request->call))}};
+        return 0;
+    }
+    suspended *added = xatmi_allocated(malloc(sizeof *added));
+    pthread_mutex_lock(&mutex);
+    *added = (suspended){all_suspended, ++last_number, context->own};
+    all_suspended = added;
+    *id = (TPTRANID){{OWN, added->number}};
+    pthread_mutex_unlock(&mutex);
+    context->own.tx = NULL;
+    xatmi_hold_client(1);
+    return 0;
+}
+
+static int resume_callers(xatmi_context *context, long hash) {
+    xatmi_request *request = context->request;
+    if (!request || !request->is_suspended || hash != (long)xatmi_hash(muster_branch_id(request->call))) {
+        return xatmi_fail(TPEINVAL, "only the service that suspended this transaction can resume it");
+    }
+    request->is_suspended = false;
+    if (xatmi_start_work(context, TMRESUME) == 0) return 0;
+    xatmi_doom(context);
+    return -1;
+}
+
+int tpresume(TPTRANID *id, long flags) {
+    if (xatmi_check_flags(flags, 0) < 0) return -1;
+    if (!id) return xatmi_fail(TPEINVAL, "the id is NULL");
+    xatmi_context *context = xatmi_connect();
+    if (!context) return -1;
+    if (xatmi_is_transactional(context, 0)) return xatmi_fail(TPEPROTO, "the thread is in a transaction");
+    if (id->info[0] == CALLERS) return resume_callers(context, id->info[1]);
+    pthread_mutex_lock(&mutex);
+    suspended **link = &all_suspended;
+    while (*link && (id->info[0] != OWN || (*link)->number != id->info[1])) link = &(*link)->next;
+    suspended *found = *link;
+    if (found) *link = found->next;
+    pthread_mutex_unlock(&mutex);
+    if (!found) return xatmi_fail(TPEINVAL, "this process has no such suspended transaction");
+    context->own = found->own;
+    free(found);
+    xatmi_hold_client(-1);
+    return 0;
+}

@@ -1,0 +1,174 @@
+/* An XA resource manager as a participant, through the hooks of libmuster. */
+#include "calls.h"
+
+#define FORMAT 0x4d555354L /* "MUST" */
+#define PREFIX "muster_"
+enum { RMID = 1 };
+
+/* A branch that this process has started and not finished. */
+typedef struct started {
+    struct started *next;
+    char id[];
+} started;
+
+static struct xa_switch_t *rm;
+static muster_hooks hooks;
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards `branches` */
+static started *branches;
+
+bool xatmi_has_switch(void) { return rm != NULL; }
+
+/* The data is the branch id, cut before its last "_" into the global part and the qualifier. */
+XID xatmi_xid_of(const char *branch) {
+    XID xid = {.formatID = FORMAT};
+    snprintf(xid.data, MAXGTRIDSIZE + 1, "%s", branch);
+    const char *qualifier = strrchr(xid.data, '_');
+    xid.gtrid_length = qualifier ? qualifier - xid.data : 0;
+    xid.bqual_length = (long)strlen(xid.data) - xid.gtrid_length;
+    return xid;
+}
+
+/* Returns whether the branch was started before. */
+static bool set_started(const char *id, bool is_started) {
+    pthread_mutex_lock(&mutex);
+    started **link = &branches;
+    while (*link && strcmp((*link)->id, id) != 0) link = &(*link)->next;
+    started *found = *link;
+    if (is_started && !found) {
+        *link = xatmi_allocated(calloc(1, sizeof **link + strlen(id) + 1));
+        strcpy((*link)->id, id);
+    }
+    bool was_started = found != NULL;
+    if (!is_started && found) {
+        *link = found->next;
+        free(found);
+    }
+    pthread_mutex_unlock(&mutex);
+    return was_started;
+}
+
+static int fail(const char *function, int result) {
+    /* The program's own handles are useless now, so a new process must take over. */
+    muster_client *worker = result == XAER_RMFAIL ? xatmi_worker() : NULL;
+    if (worker) muster_stop(worker);
+    return xatmi_fail(TPERMERR, "%s of %.32s returned %d", function, rm->name, result);
+}
+
+static int call_with_info(int (*entry)(char *, int, long), const char *function, const char *variable) {
+    const char *given = getenv(variable);
+    char *info = xatmi_allocated(strdup(given ? given : ""));
+    int result = entry(info, RMID, TMNOFLAGS);
+    free(info);
+    if (result == XA_OK) return 0;
+    /* The string may hold a password. */
+    return xatmi_fail(TPERMERR, "%s of %.32s returned %d: check %s", function, rm->name, result, variable);
+}
+
+int xatmi_open_rm(xatmi_context *context) {
+    if (!rm || context->is_rm_open) return 0;
+    context->is_rm_open = call_with_info(rm->xa_open_entry, "xa_open", "XATMI_OPENINFO") == 0;
+    return context->is_rm_open ? 0 : -1;
+}
+
+int xatmi_close_rm(xatmi_context *context) {
+    if (!context->is_rm_open) return 0;
+    context->is_rm_open = false;
+    return call_with_info(rm->xa_close_entry, "xa_close", "XATMI_CLOSEINFO");
+}
+
+int xatmi_start_work(xatmi_context *context, long flags) {
+    if (!rm) return 0;
+    if (xatmi_open_rm(context) < 0) return -1;
+    const char *branch = muster_branch_id(context->request->call);
+    XID xid = xatmi_xid_of(branch);
+    /* Joining fails if the resource manager has dropped the earlier work. Starting would not. */
+    if (set_started(branch, true) && flags != TMRESUME) flags = TMJOIN;
+    int result = rm->xa_start_entry(&xid, RMID, flags);
+    context->request->is_associated = result == XA_OK;
+    return result == XA_OK ? 0 : fail("xa_start", result);
+}
+
+int xatmi_end_work(xatmi_context *context, long flags) {
+    if (!context->request->is_associated) return 0;
+    context->request->is_associated = false;
+    XID xid = xatmi_xid_of(muster_branch_id(context->request->call));
+    int result = rm->xa_end_entry(&xid, RMID, flags);
+    return result == XA_OK ? 0 : fail("xa_end", result);
+}
+
+static muster_error *latest_error(const char *branch) {
+    userlog("xatmi: branch %s: %s", branch, xatmi_cause());
+    return muster_error_new("HANDLER_FAILED", "%s", xatmi_cause());
+}
+
+static muster_error *prepare(const char *branch, void *data) {
+    (void)data;
+    XID xid = xatmi_xid_of(branch);
+    if (xatmi_open_rm(xatmi_this_thread()) < 0) return latest_error(branch);
+    int result = rm->xa_prepare_entry(&xid, RMID, TMNOFLAGS);
+    if (result == XA_OK || result == XA_RDONLY) return NULL;
+    fail("xa_prepare", result);
+    return latest_error(branch);
+}
+
+/* An unknown branch was read-only, or is finished. A heuristic outcome that contradicts the decision
+ * stays an error, so that the transaction remains in `muster tx list` for an operator. */
+static muster_error *finish(const char *branch, bool commits) {
+    XID xid = xatmi_xid_of(branch);
+    if (xatmi_open_rm(xatmi_this_thread()) < 0) return latest_error(branch);
+    int result = (commits ? rm->xa_commit_entry : rm->xa_rollback_entry)(&xid, RMID, TMNOFLAGS);
+    if (result == (commits ? XA_HEURCOM : XA_HEURRB)) result = rm->xa_forget_entry(&xid, RMID, TMNOFLAGS);
+    bool is_rolled_back = result >= XA_RBBASE && result <= XA_RBEND;
+    /* After these, the resource manager forgets a branch that it did not commit. */
+    if (commits && (is_rolled_back || result == XAER_RMERR)) {
+        userlog("xatmi: branch %s had to commit, and may have been rolled back", branch);
+    }
+    if (result != XA_OK && result != XAER_NOTA && (commits || !is_rolled_back)) {
+        fail(commits ? "xa_commit" : "xa_rollback", result);
+        return latest_error(branch);
+    }
+    set_started(branch, false);
+    return NULL;
+}
+
+static muster_error *commit(const char *branch, void *data) {
+    (void)data;
+    return finish(branch, true);
+}
+
+static muster_error *roll_back(const char *branch, void *data) {
+    (void)data;
+    return finish(branch, false);
+}
+
+const muster_hooks *xatmi_use_switch(struct xa_switch_t *xa_switch) {
+    rm = xa_switch;
+    hooks = (muster_hooks){.prepare = prepare, .commit = commit, .abort = roll_back};
+    return rm ? &hooks : NULL;
+}
+
+int xatmi_recover(xatmi_context *context) {
+    if (!rm) return 0;
+    if (rm->flags & TMREGISTER) {
+        return xatmi_fail(TPERMERR, "%.32s registers dynamically: use its static switch", rm->name);
+    }
+    if (xatmi_open_rm(context) < 0) return -1;
+    cJSON *prepared = xatmi_allocated(cJSON_CreateArray());
+    hooks.prepared = prepared;
+    XID xids[RECOVERED_AT_ONCE];
+    for (long flags = TMSTARTRSCAN;; flags = TMNOFLAGS) {
+        memset(xids, 0, sizeof xids);
+        int count = rm->xa_recover_entry(xids, RECOVERED_AT_ONCE, RMID, flags);
+        if (count < 0) return fail("xa_recover", count);
+        for (int i = 0; i < count; i++) {
+            /* After a crash, Berkeley DB has an XID's data, but zeros for the rest. */
+            XID *xid = &xids[i];
+            long length = xid->formatID == FORMAT ? xid->gtrid_length + xid->bqual_length : MAXGTRIDSIZE;
+            if ((xid->formatID != FORMAT && xid->formatID != 0) || length < 0 || length > MAXGTRIDSIZE) continue;
+            xid->data[length] = '\0';
+            if (strncmp(xid->data, PREFIX, strlen(PREFIX)) != 0 || !xatmi_is_utf8(xid->data)) continue;
+            cJSON_AddItemToArray(prepared, xatmi_allocated(cJSON_CreateString(xid->data)));
+        }
+        if (count < RECOVERED_AT_ONCE) return 0;
+    }
+}

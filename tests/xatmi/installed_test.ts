@@ -1,0 +1,271 @@
+/** Installs the XATMI library once, and runs programs that its tools build against real nodes. */
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { type CallContext, ClusterError, connect, type Json, type Node } from "../../lib/mod.ts";
+import { testWith } from "../clients/conformance.ts";
+import { CLIENTS } from "../clients/language.ts";
+import { tokenFor } from "../clients/secured_node.ts";
+import { DatabaseServer } from "../support/database_server.ts";
+import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { outputOf } from "../support/npm_package.ts";
+import { hooks, until } from "../transactions/support.ts";
+import { FIELD_TABLES, PROGRAMS, STRICT } from "./programs.ts";
+
+const SERVICES = "TOUPPER,ECHO,FAIL,RECORD,ACT,CHAT";
+const FORWARDERS = "TO_ECHO,TO_FAIL,TO_NOBODY,TO_stage";
+const PATIENT = { timeoutMs: 30_000 };
+/** The cases of `client.c` that need nothing but the services. */
+const CASES = [
+  "calls",
+  "services",
+  "asynchronous",
+  "limits",
+  "exact",
+  "conversations",
+  "transactions",
+  "tx",
+  "queues",
+  "events",
+  "threads",
+];
+/** `sample()` in `client.c`. */
+const SAMPLE = {
+  COUNT: -3,
+  ACCOUNT: 9007199254740991,
+  GRADE: "A",
+  RATE: 0.1,
+  AMOUNT: 0.30000000000000004,
+  NAME: ["Ada", "Zoë"],
+  PHOTO: "AP8=",
+};
+
+function shell(cwd: string, script: string): Promise<string> {
+  const PATH = `${cwd}/prefix/bin:${Deno.env.get("PATH")}`;
+  const PKG_CONFIG_PATH = `${cwd}/prefix/lib/pkgconfig`;
+  const env = { CLIENTS, PROGRAMS, PATH, PKG_CONFIG_PATH, CFLAGS: STRICT };
+  return outputOf(["sh", "-ec", script], cwd, env);
+}
+
+async function checkTools(cwd: string): Promise<void> {
+  const fails = (script: string, message: string) =>
+    assertRejects(() => shell(cwd, script), Error, message);
+  Deno.writeTextFileSync(`${cwd}/windows.fd`, "\uFEFF# note\r\n*base 10\r\nID 1 long\r\n");
+  await shell(cwd, "FIELDTBLS=windows.fd mkfldhdr -d prefix");
+  assertStringIncludes(Deno.readTextFileSync(`${cwd}/prefix/windows.fd.h`), "ID 33554443 ");
+  Deno.writeTextFileSync(`${cwd}/bad.fd`, "A 1 long\nB 2 view\n");
+  await fails("mkfldhdr32 bad.fd", 'bad.fd, line 2: the type of B is "view"');
+  await fails("mkfldhdr32 absent.fd", "No such file");
+
+  const source = "#include <atmi.h>\nvoid F(TPSVCINFO *r) { tpreturn(TPSUCCESS, 0, 0, 0, 0); }\n";
+  Deno.writeTextFileSync(`${cwd}/a $(b);.c`, source);
+  Deno.writeTextFileSync(`${cwd}/names`, '\uFEFF# note\r\n\r\nq"\\, B : F\r\n');
+  await shell(cwd, "buildserver -k -o 'odd; name' -f 'a $(b);.c' -s @names");
+  assertStringIncludes(Deno.readTextFileSync(`${cwd}/odd; name-main.c`), '{"q\\042\\134", F}');
+  await fails("buildserver -f a.c -s 'A:f();'", "is not a C identifier");
+  await fails("buildclient -f a.c -r db_xa_switch", "a client cannot have an XA switch");
+  await fails("buildserver -f 'a $(b);.c' -s MISSING", "MISSING");
+  assertEquals([...Deno.readDirSync(cwd)].filter(({ name }) => /^(SERVER|bad.fd.h)/.test(name)), []);
+}
+
+/** Starts the XATMI server, and the services in other languages that `client.c` calls. */
+async function offerServices(node: Node, cwd: string, server: string): Promise<void> {
+  const never = (_: Json, { signal }: CallContext) =>
+    new Promise<null>((resolve) => signal.addEventListener("abort", () => resolve(null)));
+  node.handle("never", never, { transactional: true });
+  node.handle("single", never, { concurrency: 1, queue: 0 });
+  node.handle("mirror", (body) => body);
+  node.handle("stage", (body) => body, { transactional: true });
+  node.handle("throw", (code: string) => {
+    throw ClusterError.from({ code, message: "No", details: { body: "sold out", urcode: 3 } });
+  });
+  node.handle("shout", async function* (_, context) {
+    for await (const chunk of context.incoming) yield String(chunk).toUpperCase();
+    return "done";
+  });
+  for (const name of ["seen", "jobs"]) await node.queue(name).create({ backoffMs: 1 });
+  await node.queue("small").create({ maxJobs: 1 });
+  await node.serve("script", { command: ["cat"], protocol: "plain" });
+  const services = `${SERVICES},${FORWARDERS},DESCRIBE`.split(",");
+  await node.serve("app", { command: [server], services, cwd, env: FIELD_TABLES, concurrency: 8 });
+}
+
+async function checkJsonCallers(node: Node): Promise<void> {
+  const call = (service: string, body: unknown) => node.call(service, body, PATIENT);
+  const typeOf = async (body: unknown) => String(await call("DESCRIBE", body)).split(" ")[0];
+  const bytes = { "muster.xatmi": { type: "CARRAY", body: "AAE=" } };
+  assertEquals(await call("TOUPPER", "abc"), "ABC");
+  assertEquals(await call("TO_ECHO", SAMPLE), SAMPLE);
+  assertEquals(await call("TO_ECHO", bytes), "AAE=");
+  assertEquals(await call("ECHO", [0.30000000000000004, null]), [0.30000000000000004, null]);
+  const bodies = [null, "a", SAMPLE, { other: 1 }, 1, bytes];
+  assertEquals(
+    await Promise.all(bodies.map(typeOf)),
+    ["none", "STRING", "FML32", "JSON", "JSON", "CARRAY"],
+  );
+  const { code, details } = await failureOf(call("FAIL", "why"));
+  assertEquals([code, details?.["body"], details?.["urcode"]], ["TPESVCFAIL", "why", 42]);
+  for (const body of [{ COUNT: 40_000 }, { NAME: 1 }, { PHOTO: "?" }, { "muster.xatmi": { type: 1 } }]) {
+    assertEquals((await failureOf(call("ECHO", body))).code, "TPEITYPE");
+  }
+  assertEquals((await failureOf(call("ACT", "binary"))).code, "TPESVCERR");
+  assertEquals((await failureOf(call("ECHO", { ACCOUNT: "9007199254740993" }))).code, "TPESVCERR");
+  const chat = node.stream("CHAT", "hi");
+  await chat.send("succeed");
+  const chunks: unknown[] = [];
+  const read = async () => {
+    for await (const chunk of chat) chunks.push(chunk);
+  };
+  assertEquals([(await failureOf(read())).code, chunks], ["TPESVCERR", ["hi"]]);
+}
+
+async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolean): Promise<void> {
+  await using cluster = new LocalCluster();
+  const options = { volatileTransactions: true };
+  const node = await (isSecured
+    ? cluster.found({ ...options, secure: true, profile: "local", onTokens() {} })
+    : cluster.found(options));
+  // Without security, calls pass through a second member. With it, the programs are C++.
+  const entry = isSecured ? node : await cluster.join(node);
+  const [client, server] = isSecured ? ["./client++", "./server++"] : ["./client", "./server"];
+  const token = isSecured ? await tokenFor(node) : "";
+  const run = (name: string, env = {}) =>
+    outputOf([client, name], cwd, {
+      ...{ ...FIELD_TABLES, MUSTER_CLUSTERIP: entry.address, MUSTER_TOKEN: token },
+      ...env,
+    });
+  await offerServices(node, cwd, server);
+  await using offering = await connect({ clusterip: [node.address], ...token && { token } });
+  await offering.offer({ offered: (body) => body });
+  await until(() => entry.call("offered").then(() => true, () => false));
+
+  for (const name of CASES) await test.step(name, async () => void await run(name));
+  await test.step("JSON services see plain values", async () => {
+    assertEquals(JSON.parse(await run("json_services")), SAMPLE);
+    const [job] = (await node.queue("jobs").peek()).jobs;
+    const { "muster.xatmi": _, ...fields } = job?.body as Record<string, Json>;
+    assertEquals(fields, SAMPLE);
+  });
+  await test.step("JSON callers see plain values", () => checkJsonCallers(node));
+  await test.step("a TPNOREPLY call outlives its client", async () => {
+    await run("no_reply");
+    assertEquals((await node.queue("seen").peek()).jobs.length, 1);
+  });
+  await test.step("a server that exits or crashes is restarted", async () => {
+    const pid = await run("restarts");
+    assert(Deno.readTextFileSync(`${cwd}/done`).split("\n").includes(pid));
+  });
+  if (isSecured) {
+    await test.step("a client without rights gets TPEPERM", async () => {
+      const request = { op: "token-create", kind: "client", roles: ["read-only"] };
+      const made = await node.call<{ token: string }>("muster.security", request);
+      await run("forbidden", { MUSTER_TOKEN: made.token });
+      await run("refused", { MUSTER_TOKEN: "" });
+    });
+    return;
+  }
+  await test.step("a server whose tpsvrinit fails does not start", async () => {
+    await failureOf(node.serve("refusing", { command: [server, "refuse"], cwd }));
+  });
+  await test.step("a server links with pkg-config alone", async () => {
+    await node.serve("linked", { command: ["./linked"], services: ["DESCRIBE2"], cwd });
+    assertEquals(await node.call("DESCRIBE2", null, PATIENT), null);
+  });
+  await test.step("a client survives the loss of its member", async () => {
+    const lost = await cluster.joinKillable(node);
+    node.handle("end-member", () => cluster.crash(lost));
+    await until(() => lost.call("TOUPPER", "a").then(() => true, () => false));
+    await until(() => lost.members.some(({ services }) => services.includes("end-member")));
+    await run("failover", { MUSTER_CLUSTERIP: lost.address });
+    await run("unreachable", { MUSTER_CLUSTERIP: lost.address });
+  });
+}
+
+async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
+  await shell(
+    cwd,
+    `cc $CFLAGS -Iprefix/include -c "$PROGRAMS/bank.c"
+    for switch in db_xa_switch dying_switch; do
+      buildserver -o $switch -r $switch -f bank.o -s PUT,HAS,INSERT -l '-ldb -lpq'
+    done
+    buildclient -o teller -f "$PROGRAMS/teller.c"`,
+  );
+  await using orders = await DatabaseServer.start("postgres");
+  await orders.query("create table item (name text)");
+  await using cluster = new LocalCluster();
+  const resources = { orders: orders.url };
+  const node = await cluster.found({ resources, volatileTransactions: true });
+  // It votes against once the others have prepared.
+  const prepare = async () => {
+    await until(async () => (await orders.query("select 1 from pg_prepared_xacts")).length > 0);
+    throw new Error("No");
+  };
+  node.handle("veto", () => {}, { transactional: hooks({ prepare }) });
+  const serve = (name: string, XATMI_OPENINFO: string) =>
+    node.serve("bank", {
+      command: [`./${name}`],
+      services: ["PUT", "HAS", "INSERT"],
+      cwd,
+      env: { XATMI_OPENINFO, ORDERS: orders.url },
+      concurrency: 2,
+    });
+  let keys = 0;
+  async function check(end: string, services: string[], expected: string, isStored: boolean) {
+    const key = `key ${++keys}`;
+    const env = { MUSTER_CLUSTERIP: node.address, MUSTER_TOKEN: "" };
+    assertEquals(await outputOf(["./teller", end, key, ...services], cwd, env), expected);
+    await until(async () => (await node.call<{ total: number }>("muster.tx", { op: "list" })).total === 0);
+    // Both reads wait for the locks of a branch that was left prepared.
+    const has = () => node.transact((tx) => tx.call("HAS", key, PATIENT));
+    assertEquals((await has()).value, isStored);
+    await orders.query("begin; set local lock_timeout = '25s'; lock table item; commit");
+    assertEquals((await orders.query(`select 1 from item where name = '${key}'`)).length, +isStored);
+  }
+
+  await test.step("a server whose xa_open fails does not start", async () => {
+    await failureOf(serve("db_xa_switch", "absent/directory"));
+  });
+  await test.step("Berkeley DB and PostgreSQL commit or roll back as one", async () => {
+    Deno.mkdirSync(`${cwd}/berkeley`);
+    const program = await serve("db_xa_switch", `${cwd}/berkeley`);
+    await check("commit", ["INSERT", "PUT", "HAS"], "0", true);
+    await check("rollback", ["INSERT"], "0", false);
+    await check("commit", ["INSERT", "veto"], "-2", false);
+    await program.stop();
+  });
+  await serve("dying_switch", `${cwd}/berkeley`);
+  for (const point of ["commit", "rollback", "vote"]) {
+    await test.step(`also if the prepared server is killed before its ${point}`, async () => {
+      Deno.writeTextFileSync(`${cwd}/die-before-${point}`, "");
+      const services = point === "rollback" ? ["INSERT", "veto"] : ["INSERT"];
+      await check("commit", services, point === "commit" ? "0" : "-2", point === "commit");
+      assert(![...Deno.readDirSync(cwd)].some(({ name }) => name.startsWith("die-")));
+    });
+  }
+}
+
+const NEEDS = ["c++", "make", "cJSON", "postgresql", "SQL drivers", "Berkeley DB"];
+
+testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
+  Deno.writeTextFileSync(
+    `${cwd}/linked.c`,
+    `#include <xatmi.h>
+    static void run(TPSVCINFO *request) { tpreturn(TPSUCCESS, 0, 0, 0, 0); }
+    int tpsvrinit(int argc, char **argv) { return tpadvertise("DESCRIBE2", run); }`,
+  );
+  await shell(
+    cwd,
+    `make -j2 -C "$CLIENTS/c" install PREFIX="$PWD/prefix" BUILD="$PWD/build"
+    cp "$PROGRAMS"/* .
+    cp client.c client.cpp
+    cp server.c server.cpp
+    mkfldhdr32 fields.fd
+    buildserver -o server -f server.c -s ${SERVICES} -s ${FORWARDERS}:RELAY
+    buildserver -o server++ -f server.cpp -s ${SERVICES} -s ${FORWARDERS}:RELAY
+    buildclient -o client -f client.c
+    buildclient -o client++ -f client.cpp
+    cc $CFLAGS linked.c -o linked $(pkg-config --cflags --libs xatmi)`,
+  );
+  await test.step("the tools take arguments as text, and explain errors", () => checkTools(cwd));
+  await test.step("C, on two members", (test) => checkCalls(cwd, test, false));
+  await test.step("C++, secured", (test) => checkCalls(cwd, test, true));
+  await test.step("an XA switch", (test) => checkSwitch(cwd, test));
+});

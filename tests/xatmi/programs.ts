@@ -1,0 +1,10 @@
+import { fileURLToPath } from "node:url";
+
+/** The directory of the test programs. */
+export const PROGRAMS: string = fileURLToPath(new URL("programs", import.meta.url));
+
+/** Compiler flags under which any warning, memory error or undefined behavior fails a test. */
+export const STRICT = "-g -Wall -Werror -fsanitize=address,undefined -fno-sanitize-recover=all";
+
+/** The variables by which a program finds `fields.fd`. */
+export const FIELD_TABLES = { FLDTBLDIR32: `absent:${PROGRAMS}`, FIELDTBLS32: "fields.fd" };

@@ -1,0 +1,96 @@
+/* A server on Berkeley DB, through its XA switch, and on PostgreSQL. */
+#define _DEFAULT_SOURCE
+#include "check.h"
+
+#include <db.h>
+#include <muster.h>
+#include <postgresql/libpq-fe.h>
+#include <signal.h>
+#include <unistd.h>
+#include <xa.h>
+
+extern struct xa_switch_t db_xa_switch;
+static DB *db;
+
+static void *pg_connect(void *variable) { return PQconnectdb(getenv(variable)); }
+
+static const char *pg_execute(void *connection, const char *sql) {
+    PGresult *result = PQexec(connection, sql);
+    bool is_ok = PQresultStatus(result) == PGRES_COMMAND_OK;
+    PQclear(result);
+    return is_ok ? NULL : PQerrorMessage(connection);
+}
+
+static void pg_release(void *connection, bool must_close, void *data) {
+    (void)must_close;
+    (void)data;
+    PQfinish(connection);
+}
+
+static const muster_resource orders = {"orders", MUSTER_POSTGRES, pg_connect, pg_execute, pg_release, "ORDERS"};
+
+void PUT(TPSVCINFO *request) {
+    DBT key = {.data = request->data, .size = (u_int32_t)request->len};
+    TPTRANID id;
+    CHECK(tpsuspend(&id, 0) == 0);
+    FAILS(tpbegin(10, 0), TPETRAN);
+    CHECK(tpresume(&id, 0) == 0);
+    tpreturn(db->put(db, NULL, &key, &key, 0) == 0 ? TPSUCCESS : TPFAIL, 0, NULL, 0, 0);
+}
+
+void HAS(TPSVCINFO *request) {
+    DBT key = {.data = request->data, .size = (u_int32_t)request->len};
+    int result = db->exists(db, NULL, &key, 0);
+    CHECK(result == 0 || result == DB_NOTFOUND);
+    tpreturn(TPSUCCESS, 0, typed("JSON", result == 0 ? "true" : "false"), 0, 0);
+}
+
+void INSERT(TPSVCINFO *request) {
+    PGconn *connection = muster_enlist(xatmi_current_call(), &orders);
+    const char *values[] = {request->data};
+    if (!connection) tpreturn(TPFAIL, 0, NULL, 0, 0);
+    PQclear(PQexecParams(connection, "insert into item values ($1)", 1, NULL, values, NULL, NULL, 0));
+    tpforward("PUT", request->data, 0, 0);
+}
+
+int tpsvrinit(int argc, char **argv) {
+    (void)argc;
+    (void)argv;
+    if (tpopen() < 0 || db_create(&db, NULL, DB_XA_CREATE) != 0) return -1;
+    return db->open(db, NULL, "bank.db", NULL, DB_BTREE, DB_CREATE | DB_AUTO_COMMIT | DB_THREAD, 0600) ? -1 : 0;
+}
+
+void tpsvrdone(void) {
+    db->close(db, 0);
+    tpclose();
+}
+
+/* The same switch, but it kills the server at the point that the test names with a file. */
+struct xa_switch_t dying_switch;
+
+static void die_if(const char *file) {
+    if (unlink(file) == 0) raise(SIGKILL);
+}
+
+static int prepare(XID *xid, int rmid, long flags) {
+    int result = db_xa_switch.xa_prepare_entry(xid, rmid, flags);
+    die_if("die-before-vote");
+    return result;
+}
+
+static int commit(XID *xid, int rmid, long flags) {
+    die_if("die-before-commit");
+    return db_xa_switch.xa_commit_entry(xid, rmid, flags);
+}
+
+static int roll_back(XID *xid, int rmid, long flags) {
+    die_if("die-before-rollback");
+    return db_xa_switch.xa_rollback_entry(xid, rmid, flags);
+}
+
+__attribute__((constructor)) static void wrap_switch(void) {
+    dying_switch = db_xa_switch;
+    dying_switch.xa_prepare_entry = prepare;
+    dying_switch.xa_commit_entry = commit;
+    dying_switch.xa_rollback_entry = roll_back;
+}
