@@ -1,6 +1,6 @@
 /** Installs the XATMI library once, and runs programs that its tools build against real nodes. */
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { type CallContext, ClusterError, connect, type Json, type Node } from "../../lib/mod.ts";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { type CallContext, ClusterError, connect, type Json, type Node, type ServedProgram } from "../../lib/mod.ts";
 import { testWith } from "../clients/conformance.ts";
 import { CLIENTS } from "../clients/language.ts";
 import { tokenFor } from "../clients/secured_node.ts";
@@ -43,6 +43,13 @@ function shell(cwd: string, script: string): Promise<string> {
   const PKG_CONFIG_PATH = `${cwd}/prefix/lib/pkgconfig`;
   const env = { CLIENTS, PROGRAMS, PATH, PKG_CONFIG_PATH, CFLAGS: STRICT };
   return outputOf(["sh", "-ec", script], cwd, env);
+}
+
+async function checkRefusal(starting: Promise<ServedProgram>): Promise<void> {
+  const program = await starting;
+  const { workers } = program.status();
+  await program.stop();
+  assertMatch(JSON.stringify(workers), /code 1\b/);
 }
 
 async function checkTools(cwd: string): Promise<void> {
@@ -103,6 +110,8 @@ async function checkJsonCallers(node: Node): Promise<void> {
   );
   const { code, details } = await failureOf(call("FAIL", "why"));
   assertEquals([code, details?.["body"], details?.["urcode"]], ["TPESVCFAIL", "why", 42]);
+  const long = await failureOf(call("FAIL", "x".repeat(5000)));
+  assertEquals(long.details, { urcode: 42 });
   for (const body of [{ COUNT: 40_000 }, { NAME: 1 }, { PHOTO: "?" }, { "muster.xatmi": { type: 1 } }]) {
     assertEquals((await failureOf(call("ECHO", body))).code, "TPEITYPE");
   }
@@ -163,7 +172,7 @@ async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolea
     return;
   }
   await test.step("a server whose tpsvrinit fails does not start", async () => {
-    await failureOf(node.serve("refusing", { command: [server, "refuse"], cwd }));
+    await checkRefusal(node.serve("refusing", { command: [server, "refuse"], cwd }));
   });
   await test.step("a server links with pkg-config alone", async () => {
     await node.serve("linked", { command: ["./linked"], services: ["DESCRIBE2"], cwd });
@@ -221,7 +230,7 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
   }
 
   await test.step("a server whose xa_open fails does not start", async () => {
-    await failureOf(serve("db_xa_switch", "absent/directory"));
+    await checkRefusal(serve("db_xa_switch", "absent/directory"));
   });
   await test.step("Berkeley DB and PostgreSQL commit or roll back as one", async () => {
     Deno.mkdirSync(`${cwd}/berkeley`);

@@ -381,6 +381,11 @@ static void transactions(void) {
         FAILS(call("ECHO", NULL, 0), TPETRAN);
         FAILS(tpcommit(0), TPEABORT);
     }
+    char *large = tpalloc("CARRAY", NULL, 50000);
+    CHECK(tpbegin(60, 0) == 0 && enqueue("jobs", "aborted", NULL, 0) == 0);
+    FAILS(tpcall("FAIL", large, 50000, &large, &length, 0), TPESVCFAIL);
+    FAILS(tpcommit(0), TPEABORT);
+    tpfree(large);
     CHECK(tpbegin(60, 0) == 0 && (cd = tpacall("ECHO", NULL, 0, 0)) > 0);
     FAILS(tpcommit(0), TPEABORT);
     FAILS(tpgetrply(&cd, &reply, &length, 0), TPEBADDESC);

@@ -36,6 +36,8 @@ enum {
     WHOLE_MESSAGE_BYTES = 60000,
     PART_BYTES = 45000,
     MESSAGE_BYTES = 4194304,
+    /* Bytes of the JSON that an error carries. Nodes drop details of over 4,096 characters. */
+    FAILURE_BYTES = 3500,
     /* Bytes of an event expression or filter, as in other implementations. */
     EXPRESSION_BYTES = 255,
     /* Branches that one xa_recover asks for. */

@@ -41,6 +41,9 @@ int xatmi_take_answer(cJSON *reply, muster_error *error, char **target, long *le
         if (status == 0) xatmi_deliver(&received, target, length);
         xatmi_free_buffer(received.data);
     }
+    if (status == 0 && xatmi_get(seal, "failed")) {
+        status = xatmi_fail(TPESVCFAIL, "the service failed with code %ld", tpurcode);
+    }
     cJSON_Delete(reply);
     if (status == 0 && error) return xatmi_fail_with(error);
     muster_error_free(error);

@@ -53,6 +53,16 @@ int tppost(const char *event, char *data, long length, long flags) {
     return (int)tpurcode;
 }
 
+/* Whether a "|" may stand outside all parentheses. */
+static bool has_alternatives(const char *at) {
+    for (int depth = 0; *at; at++) {
+        if (*at == '[' || (*at == '|' && depth <= 0)) return strchr(at, '|') != NULL;
+        depth += (*at == '(') - (*at == ')');
+        if (*at == '\\' && at[1]) at++;
+    }
+    return false;
+}
+
 /* The narrowest topic pattern that covers a regular expression: its literal start, to a dot. */
 static void pattern_for(const char *expression, char pattern[EXPRESSION_BYTES + 2]) {
     size_t length = 0;
@@ -64,7 +74,7 @@ static void pattern_for(const char *expression, char pattern[EXPRESSION_BYTES + 
     pattern[length] = '\0';
     if (!*at || strcmp(at, "$") == 0) return;
     if (length > 0 && strchr("*?{", *at)) length--;
-    if (strchr(at, '|')) length = 0;
+    if (has_alternatives(at)) length = 0;
     while (length > 0 && pattern[length - 1] != '.') length--;
     strcpy(pattern + length, ">");
 }

@@ -161,6 +161,27 @@ static cJSON *forward(const xatmi_request *request, long flags) {
     return result;
 }
 
+/* An error has little room, so an XATMI caller gets a longer buffer as a reply that is marked. */
+static cJSON *fail_with_body(const xatmi_request *request, const char *name, cJSON *body) {
+    char *text = xatmi_print_exactly(body);
+    bool fits = strlen(text) <= FAILURE_BYTES;
+    cJSON_free(text);
+    if (!fits && request->is_exact) {
+        xatmi_put(xatmi_get(body, XATMI_SEAL), "failed", cJSON_CreateTrue());
+        return body;
+    }
+    long urcode = request->urcode;
+    muster_error *error = muster_error_new("TPESVCFAIL", "Service %s failed with code %ld%s", name, urcode,
+                                           fits ? "" : "; its buffer is too long for an error");
+    error->details = xatmi_object();
+    bool is_safe = urcode >= -XATMI_SAFE_INTEGER && urcode <= XATMI_SAFE_INTEGER;
+    xatmi_put(error->details, "urcode",
+              is_safe ? cJSON_CreateNumber((double)urcode) : xatmi_long_as_string(urcode));
+    if (fits) xatmi_put(error->details, "body", body);
+    if (!fits) cJSON_Delete(body);
+    return muster_fail_with(request->call, error);
+}
+
 static cJSON *answer(xatmi_request *request, const char *name, long flags) {
     if (!*request->fault && request->outcome == 0) return forward(request, flags);
     cJSON *body = *request->fault     ? NULL
@@ -171,15 +192,7 @@ static cJSON *answer(xatmi_request *request, const char *name, long flags) {
         userlog("xatmi: service %s: %s", name, request->fault);
         return muster_fail(request->call, "TPESVCERR", "Service %s: %s", name, request->fault);
     }
-    if (request->outcome == TPSUCCESS) return body;
-    long urcode = request->urcode;
-    muster_error *error = muster_error_new("TPESVCFAIL", "Service %s failed with code %ld", name, urcode);
-    error->details = xatmi_object();
-    xatmi_put(error->details, "body", body);
-    bool is_safe = urcode >= -XATMI_SAFE_INTEGER && urcode <= XATMI_SAFE_INTEGER;
-    xatmi_put(error->details, "urcode",
-              is_safe ? cJSON_CreateNumber((double)urcode) : xatmi_long_as_string(urcode));
-    return muster_fail_with(request->call, error);
+    return request->outcome == TPSUCCESS ? body : fail_with_body(request, name, body);
 }
 
 static cJSON *serve_request(xatmi_context *context, const cJSON *body) {
