@@ -28,7 +28,7 @@ run() {
 install_tools() {
   local package missing=() apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq)
   for package in cppcheck g++ git libcjson-dev make mypy pkg-config python3-{pip,setuptools,wheel} \
-    lib{mariadb,pq}-dev golang-github-{go-sql-driver-mysql,lib-pq}-dev \
+    lib{db5.3,mariadb,pq,ssl}-dev golang-github-{go-sql-driver-mysql,lib-pq}-dev \
     python3-{mysqldb,psycopg,psycopg-pool,psycopg2,pymysql}; do
     dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
   done
@@ -60,7 +60,12 @@ check_go() {
 }
 
 check_c() {
-  local sources=(-I c c/*.c examples/*.c "$tests"/*.c)
+  local xatmi=../../tests/xatmi/programs generated=$toolchain/xatmi
+  local sources=(-I c -I c/xatmi/include -I "$generated" c/*.c c/xatmi/*.c c/xatmi/tools/*.c
+    examples/*.c "$tests"/*.c "$xatmi"/*.c)
+  mkdir -p "$generated"
+  run cc -pthread -o "$generated/mkfldhdr32" c/xatmi/{tools/mkfldhdr,buffer,error,field_{storage,table}}.c
+  run "$generated/mkfldhdr32" -d "$generated" "$xatmi/fields.fd"
   run cc -std=c11 -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror "${sources[@]}"
   run cppcheck --quiet --error-exitcode=1 --library=posix --inline-suppr \
     --enable=warning,performance,portability "${sources[@]}"

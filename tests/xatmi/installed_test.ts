@@ -1,6 +1,13 @@
 /** Installs the XATMI library once, and runs programs that its tools build against real nodes. */
-import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
-import { type CallContext, ClusterError, connect, type Json, type Node, type ServedProgram } from "../../lib/mod.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import {
+  type CallContext,
+  ClusterError,
+  connect,
+  type Json,
+  type Node,
+  type ProgramOptions,
+} from "../../lib/mod.ts";
 import { testWith } from "../clients/conformance.ts";
 import { CLIENTS } from "../clients/language.ts";
 import { tokenFor } from "../clients/secured_node.ts";
@@ -45,11 +52,13 @@ function shell(cwd: string, script: string): Promise<string> {
   return outputOf(["sh", "-ec", script], cwd, env);
 }
 
-async function checkRefusal(starting: Promise<ServedProgram>): Promise<void> {
-  const program = await starting;
-  const { workers } = program.status();
+/** Checks that a server does not start, and that its log says why. */
+async function checkRefusal(node: Node, options: ProgramOptions, reason: string): Promise<void> {
+  const program = await node.serve("refusing", options);
+  const logs = () => node.call("muster.serving", { op: "logs", program: "refusing" });
+  await until(async () => JSON.stringify(await logs()).includes(reason));
+  assert(program.status().workers.every(({ state }) => state !== "ready"));
   await program.stop();
-  assertMatch(JSON.stringify(workers), /code 1\b/);
 }
 
 async function checkTools(cwd: string): Promise<void> {
@@ -70,7 +79,10 @@ async function checkTools(cwd: string): Promise<void> {
   await fails("buildserver -f a.c -s 'A:f();'", "is not a C identifier");
   await fails("buildclient -f a.c -r db_xa_switch", "a client cannot have an XA switch");
   await fails("buildserver -f 'a $(b);.c' -s MISSING", "MISSING");
-  assertEquals([...Deno.readDirSync(cwd)].filter(({ name }) => /^(SERVER|bad.fd.h)/.test(name)), []);
+  assertEquals(
+    [...Deno.readDirSync(cwd)].filter(({ name }) => /^(SERVER|bad.fd.h)/.test(name)),
+    [],
+  );
 }
 
 /** Starts the XATMI server, and the services in other languages that `client.c` calls. */
@@ -91,8 +103,7 @@ async function offerServices(node: Node, cwd: string, server: string): Promise<v
   for (const name of ["seen", "jobs"]) await node.queue(name).create({ backoffMs: 1 });
   await node.queue("small").create({ maxJobs: 1 });
   await node.serve("script", { command: ["cat"], protocol: "plain" });
-  const services = `${SERVICES},${FORWARDERS},DESCRIBE`.split(",");
-  await node.serve("app", { command: [server], services, cwd, env: FIELD_TABLES, concurrency: 8 });
+  await node.serve("TOUPPER", { command: [server], cwd, env: FIELD_TABLES, concurrency: 8 });
 }
 
 async function checkJsonCallers(node: Node): Promise<void> {
@@ -112,7 +123,9 @@ async function checkJsonCallers(node: Node): Promise<void> {
   assertEquals([code, details?.["body"], details?.["urcode"]], ["TPESVCFAIL", "why", 42]);
   const long = await failureOf(call("FAIL", "x".repeat(5000)));
   assertEquals(long.details, { urcode: 42 });
-  for (const body of [{ COUNT: 40_000 }, { NAME: 1 }, { PHOTO: "?" }, { "muster.xatmi": { type: 1 } }]) {
+  for (
+    const body of [{ COUNT: 40_000 }, { NAME: 1 }, { PHOTO: "?" }, { "muster.xatmi": { type: 1 } }]
+  ) {
     assertEquals((await failureOf(call("ECHO", body))).code, "TPEITYPE");
   }
   assertEquals((await failureOf(call("ACT", "binary"))).code, "TPESVCERR");
@@ -129,9 +142,10 @@ async function checkJsonCallers(node: Node): Promise<void> {
 async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolean): Promise<void> {
   await using cluster = new LocalCluster();
   const options = { volatileTransactions: true };
-  const node = await (isSecured
-    ? cluster.found({ ...options, secure: true, profile: "local", onTokens() {} })
-    : cluster.found(options));
+  const node =
+    await (isSecured
+      ? cluster.found({ ...options, secure: true, profile: "local", onTokens() {} })
+      : cluster.found(options));
   // Without security, calls pass through a second member. With it, the programs are C++.
   const entry = isSecured ? node : await cluster.join(node);
   const [client, server] = isSecured ? ["./client++", "./server++"] : ["./client", "./server"];
@@ -169,14 +183,26 @@ async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolea
       await run("forbidden", { MUSTER_TOKEN: made.token });
       await run("refused", { MUSTER_TOKEN: "" });
     });
+    await test.step("a commit whose outcome the client cannot learn is TPEHAZARD", async () => {
+      const request = { op: "token-create", kind: "client", roles: ["client"] };
+      const { id, token } = await node.call<{ id: string; token: string }>(
+        "muster.security",
+        request,
+      );
+      const { promise: ended, resolve } = Promise.withResolvers<void>();
+      const prepare = () =>
+        node.call("muster.security", { op: "token-revoke", id }).then(() => ended);
+      node.handle("revoke-in-commit", () => {}, { transactional: hooks({ prepare }) });
+      await run("hazard", { MUSTER_TOKEN: token }).finally(resolve);
+    });
     return;
   }
   await test.step("a server whose tpsvrinit fails does not start", async () => {
-    await checkRefusal(node.serve("refusing", { command: [server, "refuse"], cwd }));
+    await checkRefusal(node, { command: ["./linked", "refuse"], cwd }, "tpsvrinit failed");
   });
   await test.step("a server links with pkg-config alone", async () => {
-    await node.serve("linked", { command: ["./linked"], services: ["DESCRIBE2"], cwd });
-    assertEquals(await node.call("DESCRIBE2", null, PATIENT), null);
+    await node.serve("linked", { command: ["./linked"], cwd });
+    assertEquals(await node.call("LINKED", null, PATIENT), null);
   });
   await test.step("a client survives the loss of its member", async () => {
     const lost = await cluster.joinKillable(node);
@@ -195,6 +221,7 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
     for switch in db_xa_switch dying_switch; do
       buildserver -o $switch -r $switch -f bank.o -s PUT,HAS,INSERT -l '-ldb -lpq'
     done
+    mv db_xa_switch bank
     buildclient -o teller -f "$PROGRAMS/teller.c"`,
   );
   await using orders = await DatabaseServer.start("postgres");
@@ -208,39 +235,43 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
     throw new Error("No");
   };
   node.handle("veto", () => {}, { transactional: hooks({ prepare }) });
-  const serve = (name: string, XATMI_OPENINFO: string) =>
-    node.serve("bank", {
-      command: [`./${name}`],
-      services: ["PUT", "HAS", "INSERT"],
-      cwd,
-      env: { XATMI_OPENINFO, ORDERS: orders.url },
-      concurrency: 2,
-    });
+  const optionsFor = (XATMI_OPENINFO: string): ProgramOptions => ({
+    command: ["./bank"],
+    cwd,
+    env: { XATMI_OPENINFO, ORDERS: orders.url },
+    concurrency: 2,
+  });
   let keys = 0;
   async function check(end: string, services: string[], expected: string, isStored: boolean) {
     const key = `key ${++keys}`;
     const env = { MUSTER_CLUSTERIP: node.address, MUSTER_TOKEN: "" };
     assertEquals(await outputOf(["./teller", end, key, ...services], cwd, env), expected);
-    await until(async () => (await node.call<{ total: number }>("muster.tx", { op: "list" })).total === 0);
+    await until(async () =>
+      (await node.call<{ total: number }>("muster.tx", { op: "list" })).total === 0
+    );
     // Both reads wait for the locks of a branch that was left prepared.
     const has = () => node.transact((tx) => tx.call("HAS", key, PATIENT));
     assertEquals((await has()).value, isStored);
     await orders.query("begin; set local lock_timeout = '25s'; lock table item; commit");
-    assertEquals((await orders.query(`select 1 from item where name = '${key}'`)).length, +isStored);
+    assertEquals(
+      (await orders.query(`select 1 from item where name = '${key}'`)).length,
+      +isStored,
+    );
   }
 
   await test.step("a server whose xa_open fails does not start", async () => {
-    await checkRefusal(serve("db_xa_switch", "absent/directory"));
+    await checkRefusal(node, optionsFor("absent/directory"), "check XATMI_OPENINFO");
   });
+  Deno.mkdirSync(`${cwd}/berkeley`);
+  const bank = await node.serve("bank", optionsFor(`${cwd}/berkeley`));
   await test.step("Berkeley DB and PostgreSQL commit or roll back as one", async () => {
-    Deno.mkdirSync(`${cwd}/berkeley`);
-    const program = await serve("db_xa_switch", `${cwd}/berkeley`);
     await check("commit", ["INSERT", "PUT", "HAS"], "0", true);
     await check("rollback", ["INSERT"], "0", false);
     await check("commit", ["INSERT", "veto"], "-2", false);
-    await program.stop();
   });
-  await serve("dying_switch", `${cwd}/berkeley`);
+  Deno.renameSync(`${cwd}/dying_switch`, `${cwd}/bank`);
+  await bank.restart();
+  await until(() => bank.status().workers[0]?.state === "ready");
   for (const point of ["commit", "rollback", "vote"]) {
     await test.step(`also if the prepared server is killed before its ${point}`, async () => {
       Deno.writeTextFileSync(`${cwd}/die-before-${point}`, "");
@@ -249,6 +280,13 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
       assert(![...Deno.readDirSync(cwd)].some(({ name }) => name.startsWith("die-")));
     });
   }
+  await test.step("a branch that the switch loses keeps its transaction unfinished", async () => {
+    Deno.writeTextFileSync(`${cwd}/lose-branch`, "");
+    await node.transact((tx) => tx.call("PUT", "lost", PATIENT));
+    const logs = () => node.call("muster.serving", { op: "logs", program: "bank" });
+    await until(async () => JSON.stringify(await logs()).includes("has lost a branch"));
+    assertEquals((await node.call<{ total: number }>("muster.tx", { op: "list" })).total, 1);
+  });
 }
 
 const NEEDS = ["c++", "make", "cJSON", "postgresql", "SQL drivers", "Berkeley DB"];
@@ -258,7 +296,7 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
     `${cwd}/linked.c`,
     `#include <xatmi.h>
     static void run(TPSVCINFO *request) { tpreturn(TPSUCCESS, 0, 0, 0, 0); }
-    int tpsvrinit(int argc, char **argv) { return tpadvertise("DESCRIBE2", run); }`,
+    int tpsvrinit(int argc, char **argv) { return argc > 1 ? -1 : tpadvertise("LINKED", run); }`,
   );
   await shell(
     cwd,

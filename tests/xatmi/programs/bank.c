@@ -7,9 +7,8 @@
 #include <postgresql/libpq-fe.h>
 #include <signal.h>
 #include <unistd.h>
-#include <xa.h>
+#include <xatmi_berkeley_db.h>
 
-extern struct xa_switch_t db_xa_switch;
 static DB *db;
 
 static void *pg_connect(void *variable) { return PQconnectdb(getenv(variable)); }
@@ -27,7 +26,8 @@ static void pg_release(void *connection, bool must_close, void *data) {
     PQfinish(connection);
 }
 
-static const muster_resource orders = {"orders", MUSTER_POSTGRES, pg_connect, pg_execute, pg_release, "ORDERS"};
+static const muster_resource orders = {"orders",   MUSTER_POSTGRES, pg_connect,
+                                       pg_execute, pg_release,      "ORDERS"};
 
 void PUT(TPSVCINFO *request) {
     DBT key = {.data = request->data, .size = (u_int32_t)request->len};
@@ -49,7 +49,8 @@ void INSERT(TPSVCINFO *request) {
     PGconn *connection = muster_enlist(xatmi_current_call(), &orders);
     const char *values[] = {request->data};
     if (!connection) tpreturn(TPFAIL, 0, NULL, 0, 0);
-    PQclear(PQexecParams(connection, "insert into item values ($1)", 1, NULL, values, NULL, NULL, 0));
+    PQclear(
+        PQexecParams(connection, "insert into item values ($1)", 1, NULL, values, NULL, NULL, 0));
     tpforward("PUT", request->data, 0, 0);
 }
 
@@ -57,7 +58,10 @@ int tpsvrinit(int argc, char **argv) {
     (void)argc;
     (void)argv;
     if (tpopen() < 0 || db_create(&db, NULL, DB_XA_CREATE) != 0) return -1;
-    return db->open(db, NULL, "bank.db", NULL, DB_BTREE, DB_CREATE | DB_AUTO_COMMIT | DB_THREAD, 0600) ? -1 : 0;
+    return db->open(db, NULL, "bank.db", NULL, DB_BTREE, DB_CREATE | DB_AUTO_COMMIT | DB_THREAD,
+                    0600)
+               ? -1
+               : 0;
 }
 
 void tpsvrdone(void) {
@@ -80,12 +84,14 @@ static int prepare(XID *xid, int rmid, long flags) {
 
 static int commit(XID *xid, int rmid, long flags) {
     die_if("die-before-commit");
-    return db_xa_switch.xa_commit_entry(xid, rmid, flags);
+    if (unlink("lose-branch") == 0 && db_xa_switch.xa_rollback_entry(xid, rmid, flags) == XA_OK)
+        return XAER_RMERR;
+    return xatmi_berkeley_db_commit(xid, rmid, flags);
 }
 
 static int roll_back(XID *xid, int rmid, long flags) {
     die_if("die-before-rollback");
-    return db_xa_switch.xa_rollback_entry(xid, rmid, flags);
+    return xatmi_berkeley_db_rollback(xid, rmid, flags);
 }
 
 __attribute__((constructor)) static void wrap_switch(void) {

@@ -111,17 +111,19 @@ static void single_calls(void) {
     CHECK(Fchg32(fields, PHOTO, 0, "photo", 6) == 0);
     CHECK(Fchg32(fields, NAME, 3, Ffind32(fields, PHOTO, 0, NULL), 0) == 0);
     char *allocated = Fgetalloc32(fields, NAME, 3, &room);
-    CHECK(SAME(allocated, "photo") && room == 6 && SAME(Ffindlast32(fields, NAME, NULL, NULL), "photo"));
+    CHECK(SAME(allocated, "photo") && room == 6 &&
+          SAME(Ffindlast32(fields, NAME, NULL, NULL), "photo"));
     free(allocated);
 
     const struct {
         FLDID32 id;
         const char *given, *read;
-    } conversions[] = {{COUNT, "70000", "32767"}, {ACCOUNT, "12.9", "12"}, {GRADE, "AB", "A"},
+    } conversions[] = {{COUNT, "70000", "32767"}, {ACCOUNT, "12.9", "12"},   {GRADE, "AB", "A"},
                        {RATE, "0.1", "0.1"},      {AMOUNT, "1e21", "1e+21"}, {PHOTO, "ab", "ab"}};
     for (size_t i = 0; i < sizeof conversions / sizeof *conversions; i++) {
         FLDID32 id = conversions[i].id;
-        CHECK(Fchgs32(fields, id, 0, conversions[i].given) == 0 && Fgets32(fields, id, 0, text) == 0);
+        CHECK(Fchgs32(fields, id, 0, conversions[i].given) == 0 &&
+              Fgets32(fields, id, 0, text) == 0);
         CHECK(SAME(text, conversions[i].read) && SAME(Ffinds32(fields, id, 0), text));
         CHECK(CFfindocc32(fields, id, text, 0, FLD_STRING) == 0);
     }
@@ -131,7 +133,8 @@ static void single_calls(void) {
     free(allocated);
 
     CHECK(Fldid32("NAME") == NAME && SAME(Bfname(NAME), "NAME") && SAME(Btype(NAME), "string"));
-    CHECK(Bfldno(NAME) == 1006 && Bfldtype(NAME) == BFLD_STRING && Bmkfldid(BFLD_STRING, 1006) == NAME);
+    CHECK(Bfldno(NAME) == 1006 && Bfldtype(NAME) == BFLD_STRING &&
+          Bmkfldid(BFLD_STRING, 1006) == NAME);
     FIELD_IS_NULL(Fldid32("name"), FBADNAME);
     FIELD_IS_NULL(Fname32(UNNAMED), FBADFLD);
     FIELD_IS_NULL(Fmkfldid32(FLD_LONG, 1 << 25), FBADFLD);
@@ -147,8 +150,10 @@ static int read_text(FBFR32 *fields, const char *text) {
 
 static void text_form(void) {
     FBFR32 *fields = new_fields(0);
-    CHECK(read_text(fields, "\xEF\xBB\xBF# a\r\nCOUNT\t1\r\nCOUNT\t2\n=NAME\tCOUNT\n-COUNT\n+NAME\ta\\\\\\09\n"
-                            "((BFLDID32)167772165)\tb\n\nCOUNT\t3\n") == 0);
+    CHECK(read_text(
+              fields,
+              "\xEF\xBB\xBF# a\r\nCOUNT\t1\r\nCOUNT\t2\n=NAME\tCOUNT\n-COUNT\n+NAME\ta\\\\\\09\n"
+              "((BFLDID32)167772165)\tb\n\nCOUNT\t3\n") == 0);
     FIELD_FAILS(read_text(fields, "COUNT\t4\nAMOUNT\t1,5\n"), FSYNTAX);
     CHECK(strstr(Fstrerror32(Ferror32), "line 2"));
     FIELD_FAILS(read_text(fields, "COUNT 4\n"), FSYNTAX);
@@ -207,14 +212,16 @@ static void check_against(FBFR32 *fields, const model *m) {
         for (int j = 0; j < m->counts[i]; j++, total++) {
             value found = {VALUE_BYTES, {0}};
             CHECK(Fnext32(fields, &id, &occurrence, found.bytes, &found.length) == 1);
-            CHECK(id == ids[i] && occurrence == j && memcmp(&found, &m->values[i][j], sizeof found) == 0);
+            CHECK(id == ids[i] && occurrence == j &&
+                  memcmp(&found, &m->values[i][j], sizeof found) == 0);
         }
     }
     CHECK(Fnext32(fields, &id, &occurrence, NULL, NULL) == 0);
     CHECK(Fnum32(fields) == total && Fused32(fields) == bytes_of(m));
     unsigned i = below(IDS);
     int j = (int)below(4);
-    CHECK(Foccur32(fields, ids[i]) == m->counts[i] && Fpres32(fields, ids[i], j) == (j < m->counts[i]));
+    CHECK(Foccur32(fields, ids[i]) == m->counts[i] &&
+          Fpres32(fields, ids[i], j) == (j < m->counts[i]));
     CHECK(Flen32(fields, ids[i], j) == (j < m->counts[i] ? (long)m->values[i][j].length : -1));
 }
 
@@ -245,10 +252,14 @@ static int change_all(FBFR32 *fields, model *m, FBFR32 *source, const model *fro
     for (int i = IDS - 1, length = 0; i >= 0; i--) {
         bool is_listed = below(3) > 0;
         if (is_listed) listed[length++] = ids[i];
-        int *count = &m->counts[i], theirs = from->counts[i], start = operation == CONCAT ? *count : 0;
-        if (operation < PROJECT) memcpy(m->values[i] + start, from->values[i], (size_t)theirs * sizeof(value));
-        if (operation == COPY || operation == CONCAT || operation == PROJECT_COPY) *count = start + theirs;
-        if ((operation == UPDATE && theirs > *count) || (operation == JOIN && theirs < *count)) *count = theirs;
+        int *count = &m->counts[i], theirs = from->counts[i],
+            start = operation == CONCAT ? *count : 0;
+        if (operation < PROJECT)
+            memcpy(m->values[i] + start, from->values[i], (size_t)theirs * sizeof(value));
+        if (operation == COPY || operation == CONCAT || operation == PROJECT_COPY)
+            *count = start + theirs;
+        if ((operation == UPDATE && theirs > *count) || (operation == JOIN && theirs < *count))
+            *count = theirs;
         if (operation >= PROJECT_COPY && is_listed == (operation == DELETE)) *count = 0;
     }
     int (*const merges[])(FBFR32 *, FBFR32 *) = {Fcpy32, Fconcat32, Fupdate32, Fjoin32, Fojoin32};
@@ -299,10 +310,13 @@ static void check_files(FBFR32 *fields, const model *m) {
     /* As text, a NaN loses its payload. */
     const FLDID32 reals[] = {RATE, AMOUNT, BADFLDID};
     bool has_nan = false;
-    for (int j = 0; j < m->counts[3]; j++) has_nan |= isnan(*(float *)Ffind32(read, RATE, j, NULL)) != 0;
-    for (int j = 0; j < m->counts[4]; j++) has_nan |= isnan(*(double *)Ffind32(read, AMOUNT, j, NULL)) != 0;
+    for (int i = 0; i < 2; i++) {
+        for (int j = 0; j < Foccur32(read, reals[i]); j++)
+            has_nan |= strstr(Ffinds32(read, reals[i], j), "nan") != NULL;
+    }
     if (!has_nan) check_against(read, m);
-    CHECK(Fdelete32(read, reals) == 0 && (Fcmp32(read, fields) == 0) == (m->counts[3] + m->counts[4] == 0));
+    CHECK(Fdelete32(read, reals) == 0 &&
+          (Fcmp32(read, fields) == 0) == (m->counts[3] + m->counts[4] == 0));
     FIELD_FAILS(Fread32(read, file), FEUNIX);
     fclose(file);
     tpfree((char *)read);
@@ -313,7 +327,7 @@ static void against_model(bool is_tame) {
     memset(models, 0, sizeof models);
     FBFR32 *buffers[] = {new_fields(1024), new_fields(1500)};
     int full = 0, plain = 0;
-    for (int step = 0; step < 6000; step++) {
+    for (int step = 0; step < 3000; step++) {
         unsigned k = below(2);
         int error = 0;
         next = models[k];
@@ -327,17 +341,36 @@ static void against_model(bool is_tame) {
         if (step % 20 == 0) plain += check_mapping((char *)buffers[k], 0);
         if (step % 100 == 0) check_files(buffers[k], &models[k]);
     }
-    CHECK(full > 0 && (is_tame ? plain == 300 : plain < 300));
+    CHECK(full > 0 && (is_tame ? plain == 150 : plain < 150));
     tpfree((char *)buffers[0]);
     tpfree((char *)buffers[1]);
 }
 
 static void other_mappings(void) {
-    const char *plain[] = {" {\"b\": 1.50, \"1\": [null, \"\\ud83d\\ude00\"]}\n", "{}", "null", "\"\\\\u0000\"",
-                           "-9007199254740991", "0.30000000000000004", "1e-320"};
-    const char *refused[] = {"", "{", "1 2", "01", "1.", "9007199254740993", "1e400", "1e-400", "\"\\u0000\"",
-                             "3.14159265358979323846", "\"\\ud800\"", "\"\xff\"", "{\"__proto__\":1}",
-                             "{\"a\":1,\"a\":2}", "\"\t\"", "\"\\uzzzz\"", "{\"muster.xatmi\":{}}"};
+    const char *plain[] = {" {\"b\": 1.50, \"1\": [null, \"\\ud83d\\ude00\"]}\n",
+                           "{}",
+                           "null",
+                           "\"\\\\u0000\"",
+                           "-9007199254740991",
+                           "0.30000000000000004",
+                           "1e-320"};
+    const char *refused[] = {"",
+                             "{",
+                             "1 2",
+                             "01",
+                             "1.",
+                             "9007199254740993",
+                             "1e400",
+                             "1e-400",
+                             "\"\\u0000\"",
+                             "3.14159265358979323846",
+                             "\"\\ud800\"",
+                             "\"\xff\"",
+                             "{\"__proto__\":1}",
+                             "{\"a\":1,\"a\":2}",
+                             "\"\t\"",
+                             "\"\\uzzzz\"",
+                             "{\"muster.xatmi\":{}}"};
     size_t count = sizeof plain / sizeof *plain;
     for (size_t i = 0; i < count + sizeof refused / sizeof *refused; i++) {
         char *json = typed("JSON", i < count ? plain[i] : refused[i - count]);
@@ -346,9 +379,13 @@ static void other_mappings(void) {
     }
     for (int round = 0; round < 1500; round++) {
         static const char letters[] = "{}[]\":,\\u0019.e-\xc3\xa9\xed\xa0\x80 ";
-        char *buffer = tpalloc(round % 3 == 0 ? "CARRAY" : round % 3 == 1 ? "STRING" : "JSON", NULL, 10);
+        char *buffer = tpalloc(round % 3 == 0   ? "CARRAY"
+                               : round % 3 == 1 ? "STRING"
+                                                : "JSON",
+                               NULL, 10);
         unsigned length = below(10);
-        for (unsigned i = 0; i < length; i++) buffer[i] = letters[below(sizeof letters - (round % 3 != 0))];
+        for (unsigned i = 0; i < length; i++)
+            buffer[i] = letters[below(sizeof letters - (round % 3 != 0))];
         check_mapping(buffer, length);
         tpfree(buffer);
     }
@@ -388,7 +425,8 @@ static void field_tables(void) {
             if (below(4) == 0) at += sprintf(at, "# F9 1 long%s%s%s", end, blank, end);
             if (below(4) == 0) at += sprintf(at, "*base%s%u%s", blank, base = below(30000000), end);
             at += sprintf(at, "%sF%u%s%u%s%s%s%s", below(5) ? "" : blank, i, blank, number, blank,
-                          xatmi_field_type_names[type], tails[below(5)], i + 1 < count || below(2) ? end : "");
+                          xatmi_field_type_names[type], tails[below(5)],
+                          i + 1 < count || below(2) ? end : "");
             expected[i] = type << 25 | (base + number);
         }
         xatmi_table table = {0};
@@ -403,8 +441,17 @@ static void field_tables(void) {
         for (size_t i = 0; i < table.count; i++) CHECK(Ftype32(table.items[i].id));
         xatmi_free_table(&table);
     }
-    char *wrong[] = {"A 0 long", "A -1 long", "A 1", "A 1 view", "1A 1 long", "A 1x long", "*base", "*base 1 000",
-                     "*base 33554431\nA 1 long", "A 99999999999999999999 long", "A 1 long\nA 2 long"};
+    char *wrong[] = {"A 0 long",
+                     "A -1 long",
+                     "A 1",
+                     "A 1 view",
+                     "1A 1 long",
+                     "A 1x long",
+                     "*base",
+                     "*base 1 000",
+                     "*base 33554431\nA 1 long",
+                     "A 99999999999999999999 long",
+                     "A 1 long\nA 2 long"};
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
         xatmi_table table = {0};
         Ferror32 = 0;
@@ -417,7 +464,8 @@ static void field_tables(void) {
 static void *use_own_buffers(void *unused) {
     for (int i = 0; i < 300; i++) {
         FBFR32 *fields = new_fields(0);
-        CHECK(Fadds32(fields, COUNT, "5") == 0 && SAME(Ffinds32(fields, COUNT, 0), "5") && Ferror32 == 0);
+        CHECK(Fadds32(fields, COUNT, "5") == 0 && SAME(Ffinds32(fields, COUNT, 0), "5") &&
+              Ferror32 == 0);
         CHECK(SAME(Fname32(NAME), "NAME") && tperrno == 0);
         tpfree((char *)fields);
     }

@@ -49,7 +49,8 @@ static int dequeue(const char *queue, long control_flags, long flags) {
 }
 
 #define TAKES(queue, text) CHECK(dequeue(queue, TPQWAIT, 0) == 0 && SAME(reply, text))
-#define DIAGNOSES(call, control, code) CHECK((call) == -1 && tperrno == TPEDIAGNOSTIC && (control).diagnostic == (code))
+#define DIAGNOSES(call, control, code)                                                             \
+    CHECK((call) == -1 && tperrno == TPEDIAGNOSTIC && (control).diagnostic == (code))
 #define IS_EMPTY(queue) DIAGNOSES(dequeue(queue, 0, 0), taken, QMENOMSG)
 #define HAS_EVENT(call, which) CHECK((call) == -1 && tperrno == TPEEVENT && event == (which))
 #define RECEIVE(cd) tprecv(cd, &reply, &length, 0, &event)
@@ -105,8 +106,10 @@ static void calls(void) {
 }
 
 static void services(void) {
-    const char *faults[] = {"no return", "foreign", "flags", "no name", "huge", "outstanding", "connected", "unfinished"};
-    for (size_t i = 0; i < sizeof faults / sizeof *faults; i++) FAILS(call("ACT", faults[i], 0), TPESVCERR);
+    const char *faults[] = {"no return", "foreign",     "flags",     "no name",
+                            "huge",      "outstanding", "connected", "unfinished"};
+    for (size_t i = 0; i < sizeof faults / sizeof *faults; i++)
+        FAILS(call("ACT", faults[i], 0), TPESVCERR);
     CHECK(call("ACT", "grow", 0) == 0 && SAME(reply, "grow"));
     CHECK(call("ACT", "free", 0) == 0 && length == 0);
     CHECK(call("ACT", "no reply", 0) == 0);
@@ -153,7 +156,8 @@ static void asynchronous(void) {
 
 static void limits(void) {
     int cd = tpacall("single", NULL, 0, 0), count = 0;
-    while (tpacall("single", NULL, 0, 0) < 0) CHECK(tperrno == TPELIMIT && ++count < 2 && call("echo", NULL, 0) == 0);
+    while (tpacall("single", NULL, 0, 0) < 0)
+        CHECK(tperrno == TPELIMIT && ++count < 2 && call("echo", NULL, 0) == 0);
     FAILS(tpgetrply(&count, &reply, &length, TPGETANY), TPELIMIT);
     FAILS(call("single", NULL, TPNOBLOCK), TPEBLOCK);
     BRIEFLY();
@@ -180,7 +184,8 @@ static UBFH *sample(void) {
     BFLDLEN room = 0;
     CHECK(Badds(fields, COUNT, "-3") == 0 && Badds(fields, ACCOUNT, "9007199254740991") == 0);
     CHECK(Badds(fields, GRADE, "A") == 0 && Badds(fields, RATE, "0.1") == 0);
-    CHECK(Badds(fields, AMOUNT, "0.30000000000000004") == 0 && Badd(fields, PHOTO, "\0\xff", 2) == 0);
+    CHECK(Badds(fields, AMOUNT, "0.30000000000000004") == 0 &&
+          Badd(fields, PHOTO, "\0\xff", 2) == 0);
     CHECK(Badd(fields, NAME, "Ada", 0) == 0 && Badd(fields, NAME, "Zo\xc3\xab", 0) == 0);
     CHECK(Bfind(fields, NAME, 1, &room) && room == 5);
     return fields;
@@ -235,7 +240,8 @@ static void exact(void) {
     UBFH *fields = sample();
     long lowest = LONG_MIN + 1;
     double nan = NAN;
-    CHECK(Badd(fields, ACCOUNT, (char *)&lowest, 0) == 0 && Badd(fields, AMOUNT, (char *)&nan, 0) == 0);
+    CHECK(Badd(fields, ACCOUNT, (char *)&lowest, 0) == 0 &&
+          Badd(fields, AMOUNT, (char *)&nan, 0) == 0);
     CHECK(Badd(fields, Bmkfldid(BFLD_STRING, 5), "unnamed", 0) == 0);
     check_exact((char *)fields, 0, 0);
 }
@@ -243,8 +249,10 @@ static void exact(void) {
 static void json_services(void) {
     UBFH *fields = sample();
     receive_as("FML32");
-    CHECK(tpcall("mirror", (char *)fields, 0, &reply, &length, 0) == 0 && Bcmp(fields, (UBFH *)reply) == 0);
-    CHECK(tpcall("script", (char *)fields, 0, &reply, &length, 0) == 0 && Bcmp(fields, (UBFH *)reply) == 0);
+    CHECK(tpcall("mirror", (char *)fields, 0, &reply, &length, 0) == 0 &&
+          Bcmp(fields, (UBFH *)reply) == 0);
+    CHECK(tpcall("script", (char *)fields, 0, &reply, &length, 0) == 0 &&
+          Bcmp(fields, (UBFH *)reply) == 0);
     char *unknown = typed("JSON", "{\"NOBODY\": 1}");
     FAILS(tpcall("mirror", unknown, 0, &reply, &length, 0), TPEOTYPE);
     receive_as("STRING");
@@ -253,7 +261,8 @@ static void json_services(void) {
     CHECK(tpcall("mirror", (char *)fields, 0, &reply, &length, 0) == 0);
     puts(reply);
     receive_as("CARRAY");
-    CHECK(tpcall("offered", reply, 1, &reply, &length, 0) == 0 && has_type(reply, "CARRAY") && length == 1);
+    CHECK(tpcall("offered", reply, 1, &reply, &length, 0) == 0 && has_type(reply, "CARRAY") &&
+          length == 1);
     FAILS(call("throw", "TPESVCFAIL", 0), TPEOTYPE);
     receive_as("STRING");
     FAILS(call("throw", "TPESVCFAIL", 0), TPESVCFAIL);
@@ -346,9 +355,11 @@ static void transactions(void) {
     FAILS(tpconnect("CHAT", NULL, 0, TPSENDONLY), TPETRAN);
     FAILS(call("NOBODY", NULL, 0), TPENOENT);
     FAILS(call("FAIL", NULL, TPNOTRAN), TPESVCFAIL);
-    CHECK(tppost("news", NULL, 0, TPNOTRAN) == 0 && tpdiscon(tpconnect("CHAT", NULL, 0, TPSENDONLY | TPNOTRAN)) == 0);
+    CHECK(tppost("news", NULL, 0, TPNOTRAN) == 0 &&
+          tpdiscon(tpconnect("CHAT", NULL, 0, TPSENDONLY | TPNOTRAN)) == 0);
     CHECK(call("DESCRIBE", NULL, TPNOTRAN) == 0 && SAME(reply, "none 0 0"));
-    CHECK(call("ACT", "participate", 0) == 0 && call("TO_stage", "far", 0) == 0 && SAME(reply, "far"));
+    CHECK(call("ACT", "participate", 0) == 0 && call("TO_stage", "far", 0) == 0 &&
+          SAME(reply, "far"));
     int cd = tpacall("DESCRIBE", NULL, 0, 0);
     FAILS(tpcancel(cd), TPETRAN);
     FAILS(tpsuspend(&id, 0), TPEPROTO);
@@ -357,7 +368,8 @@ static void transactions(void) {
     IS_EMPTY("jobs");
     CHECK(tpterm() == 0);
     pthread_t thread;
-    CHECK(pthread_create(&thread, NULL, resume_and_commit, &id) == 0 && pthread_join(thread, NULL) == 0);
+    CHECK(pthread_create(&thread, NULL, resume_and_commit, &id) == 0 &&
+          pthread_join(thread, NULL) == 0);
     FAILS(tpresume(&id, 0), TPEINVAL);
     FAILS(tpresume(NULL, 0), TPEINVAL);
 
@@ -372,9 +384,12 @@ static void transactions(void) {
     const struct {
         const char *service, *text;
         int error;
-    } failures[] = {{"FAIL", "", TPESVCFAIL},        {"TO_FAIL", "", TPESVCFAIL},
-                    {"ACT", "ignore failure", TPESVCERR}, {"ACT", "suspended", TPESVCERR},
-                    {"TO_NOBODY", "", TPESVCERR},    {"mirror", "", TPETRAN}};
+    } failures[] = {{"FAIL", "", TPESVCFAIL},
+                    {"TO_FAIL", "", TPESVCFAIL},
+                    {"ACT", "ignore failure", TPESVCERR},
+                    {"ACT", "suspended", TPESVCERR},
+                    {"TO_NOBODY", "", TPESVCERR},
+                    {"mirror", "", TPETRAN}};
     for (size_t i = 0; i < sizeof failures / sizeof *failures; i++) {
         CHECK(tpbegin(60, 0) == 0 && enqueue("jobs", "aborted", NULL, 0) == 0);
         FAILS(call(failures[i].service, failures[i].text, 0), failures[i].error);
@@ -415,7 +430,8 @@ static void tx(void) {
     CHECK(tx_info(&info) == 1 && info.transaction_state == TX_ROLLBACK_ONLY);
     CHECK(tx_set_transaction_timeout(1) == TX_OK && tx_commit() == TX_ROLLBACK);
     FAILS(call("never", NULL, 0), TPETIME);
-    while (tx_info(&info) == 1 && info.transaction_state != TX_TIMEOUT_ROLLBACK_ONLY) poll(NULL, 0, 10);
+    while (tx_info(&info) == 1 && info.transaction_state != TX_TIMEOUT_ROLLBACK_ONLY)
+        poll(NULL, 0, 10);
     FAILS(call("ECHO", NULL, 0), TPETIME);
     CHECK(tx_set_transaction_control(TX_UNCHAINED) == TX_OK && tx_commit() == TX_ROLLBACK);
     CHECK(tx_info(NULL) == 0 && tx_close() == TX_OK);
@@ -457,7 +473,8 @@ static void queues(void) {
     CHECK(dequeue("jobs", TPQPEEK, 0) == 0 && SAME(reply, "urgent"));
     CHECK(dequeue("jobs", 0, 0) == 0 && SAME(reply, "urgent") && taken.flags == control.flags);
     CHECK(taken.priority == 100 && taken.urcode == LONG_MAX && SAME(taken.msgid, control.msgid));
-    CHECK(memcmp(taken.corrid, control.corrid, TMCORRIDLEN) == 0 && SAME(taken.replyqueue, "replies"));
+    CHECK(memcmp(taken.corrid, control.corrid, TMCORRIDLEN) == 0 &&
+          SAME(taken.replyqueue, "replies"));
     CHECK(SAME(taken.failurequeue, "failures"));
     TAKES("jobs", "usual");
     CHECK(!(taken.flags & TPQCORRID) && taken.priority == 50);
@@ -489,10 +506,13 @@ static void events(void) {
     control.flags = TPEVQUEUE;
     strcpy(control.name2, "jobs");
     CHECK(tpsubscribe("ALARM", NULL, &control, 0) > 0);
-    CHECK(post("order.newer", "big 1", 0) >= 0 && post("order.new", "small", 0) == 1 && tpurcode == 1);
+    CHECK(post("order.newer", "big 1", 0) >= 0 && post("order.new", "small", 0) == 1 &&
+          tpurcode == 1);
     CHECK(post("order.paid", "big \xff", TPNOREPLY) == 0 && post("ALARM", "fire", 0) == 1);
     TAKES("seen", "big \xff");
     TAKES("jobs", "fire");
+    CHECK(post("startup", "from tpsvrinit", 0) == 1);
+    TAKES("seen", "from tpsvrinit");
     CHECK(tpunsubscribe(handle, 0) == 1);
     FAILS(tpunsubscribe(handle, 0), TPEINVAL);
     CHECK(tpunsubscribe(-1, 0) == 1 && post("ALARM", "nobody", 0) == 0);
@@ -506,7 +526,8 @@ static void *work(void *argument) {
         FAILS(call("FAIL", text, 0), TPESVCFAIL);
         CHECK(SAME(reply, text) && tpurcode == 42);
         int cd = tpacall("ECHO", reply, 0, 0);
-        CHECK(tpgetrply(&cd, &reply, &length, TPGETANY) == 0 && SAME(reply, text) && tpurcode == LONG_MIN);
+        CHECK(tpgetrply(&cd, &reply, &length, TPGETANY) == 0 && SAME(reply, text) &&
+              tpurcode == LONG_MIN);
         CHECK(i % 5 || (tpbegin(60, 0) == 0 && call("ECHO", text, 0) == 0 && tpcommit(0) == 0));
     }
     tpfree(reply);
@@ -546,15 +567,13 @@ static void failover(void) {
     CHECK(call("TOUPPER", "again", 0) == 0 && SAME(reply, "AGAIN"));
 }
 
-/* The test's participant ends the only member that this client knows, while it commits. */
+/* The test's participant revokes this client's token while it commits. */
 static void hazard(void) {
-    CHECK(tpbegin(5, 0) == 0 && call("end-in-commit", NULL, 0) == 0);
+    CHECK(tpbegin(30, 0) == 0 && call("revoke-in-commit", NULL, 0) == 0);
     FAILS(tpcommit(0), TPEHAZARD);
 }
 
-static void unreachable(void) {
-    FAILS(tpinit(NULL), TPESYSTEM);
-}
+static void unreachable(void) { FAILS(tpinit(NULL), TPESYSTEM); }
 
 static void refused(void) {
     FAILS(tpinit(NULL), TPEPERM);
@@ -571,14 +590,16 @@ static void forbidden(void) {
 }
 
 int main(int argc, char **argv) {
-#define CASE(name) {#name, name}
+#define CASE(name)                                                                                 \
+    { #name, name }
     const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {CASE(calls), CASE(services), CASE(asynchronous), CASE(limits), CASE(no_reply), CASE(exact),
-                 CASE(json_services), CASE(conversations), CASE(transactions), CASE(tx), CASE(queues),
-                 CASE(events), CASE(threads), CASE(restarts), CASE(failover), CASE(hazard),
-                 CASE(unreachable), CASE(refused), CASE(forbidden)};
+    } cases[] = {CASE(calls),        CASE(services), CASE(asynchronous),  CASE(limits),
+                 CASE(no_reply),     CASE(exact),    CASE(json_services), CASE(conversations),
+                 CASE(transactions), CASE(tx),       CASE(queues),        CASE(events),
+                 CASE(threads),      CASE(restarts), CASE(failover),      CASE(hazard),
+                 CASE(unreachable),  CASE(refused),  CASE(forbidden)};
     size_t i = 0;
     while (argc < 2 || !SAME(cases[i].name, argv[1])) CHECK(++i < sizeof cases / sizeof *cases);
     cases[i].run();

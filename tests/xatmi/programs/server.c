@@ -142,10 +142,17 @@ void CHAT(TPSVCINFO *request) {
 }
 
 int tpsvrinit(int argc, char **argv) {
-    printf("starting\n");
-    if (argc > 1 && SAME(argv[1], "refuse")) return -1;
+    printf("%s starts with %d arguments\n", argv[0], argc - 1);
     tpreturn(TPSUCCESS, 0, NULL, 0, 0);
     CHECK(tperrno == TPEPROTO && tpopen() == 0);
+    TPEVCTL control;
+    memset(&control, 0, sizeof control);
+    control.flags = TPEVSERVICE;
+    strcpy(control.name1, "RECORD");
+    char *reply = NULL;
+    long length;
+    CHECK(tpsubscribe("startup", NULL, &control, 0) > 0 &&
+          tpcall("echo", NULL, 0, &reply, &length, 0) == 0);
     return tpadvertise("DESCRIBE", DESCRIBE);
 }
 

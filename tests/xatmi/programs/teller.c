@@ -5,7 +5,8 @@
 #include <tx.h>
 
 int main(int argc, char **argv) {
-    CHECK(argc > 3 && tx_open() == TX_OK && tx_set_transaction_timeout(60) == TX_OK && tx_begin() == TX_OK);
+    CHECK(argc > 3 && tx_open() == TX_OK && tx_set_transaction_timeout(60) == TX_OK &&
+          tx_begin() == TX_OK);
     char *key = typed("STRING", argv[2]), *reply = tpalloc("STRING", NULL, 0);
     long length;
     for (int i = 3; i < argc; i++) CHECK(tpcall(argv[i], key, 0, &reply, &length, 0) == 0);

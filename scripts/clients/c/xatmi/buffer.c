@@ -172,7 +172,8 @@ int xatmi_outgoing(char *data, long length, xatmi_buffer *buffer) {
     if (!type) return -1;
     if (type->kind == XATMI_INIT) return xatmi_fail(TPEINVAL, "a TPINIT buffer cannot be sent");
     if (type->kind == XATMI_FIELDED) {
-        if (!xatmi_is_fielded((FBFR32 *)data)) return xatmi_fail(TPEINVAL, "%s", xatmi_field_cause());
+        if (!xatmi_is_fielded((FBFR32 *)data))
+            return xatmi_fail(TPEINVAL, "%s", xatmi_field_cause());
         used = ((FBFR32 *)data)->used;
     } else if (type->kind == XATMI_BYTES) {
         if (length < 0 || (size_t)length > size) {

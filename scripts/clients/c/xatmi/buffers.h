@@ -33,7 +33,13 @@ void *xatmi_allocated(void *pointer);
 
 /* buffer.c */
 
-typedef enum xatmi_kind { XATMI_STRING, XATMI_BYTES, XATMI_JSON, XATMI_FIELDED, XATMI_INIT } xatmi_kind;
+typedef enum xatmi_kind {
+    XATMI_STRING,
+    XATMI_BYTES,
+    XATMI_JSON,
+    XATMI_FIELDED,
+    XATMI_INIT
+} xatmi_kind;
 
 typedef struct xatmi_type {
     const char *name; /* NULL for a buffer of Falloc32 */

@@ -5,16 +5,18 @@
 
 muster_options xatmi_options(const xatmi_context *context, long flags) {
     bool is_outside = (flags & TPNOTRAN) || !xatmi_is_participant(context);
-    return (muster_options){.tx = flags & TPNOTRAN ? NULL : context->own.tx,
-                            /* A call without a reply outlives the service that makes it. */
-                            .parent = context->request && !(flags & TPNOREPLY) ? context->request->call : NULL,
-                            .outside = is_outside};
+    return (muster_options){
+        .tx = flags & TPNOTRAN ? NULL : context->own.tx,
+        /* A call without a reply outlives the service that makes it. */
+        .parent = context->request && !(flags & TPNOREPLY) ? context->request->call : NULL,
+        .outside = is_outside};
 }
 
 /* Makes the transaction abort-only after a failure, unless the service certainly did no work. */
 static int settle(xatmi_context *context, bool is_transactional, int status) {
     int error = tperrno;
-    bool is_harmless = error == TPENOENT || error == TPEINVAL || error == TPEBLOCK || error == TPELIMIT;
+    bool is_harmless =
+        error == TPENOENT || error == TPEINVAL || error == TPEBLOCK || error == TPELIMIT;
     if (status < 0 && is_transactional && !is_harmless) xatmi_doom(context);
     return status;
 }
@@ -30,7 +32,8 @@ int xatmi_take_answer(cJSON *reply, muster_error *error, char **target, long *le
     const cJSON *value = error ? xatmi_get(error->details, "body") : reply;
     const cJSON *seal = xatmi_get(value, XATMI_SEAL);
     long urcode;
-    bool has_code = xatmi_long_from_json(xatmi_get(seal || !error ? seal : error->details, "urcode"), &urcode);
+    bool has_code =
+        xatmi_long_from_json(xatmi_get(seal || !error ? seal : error->details, "urcode"), &urcode);
     tpurcode = has_code ? urcode : 0;
     int status = 0;
     if (target) {

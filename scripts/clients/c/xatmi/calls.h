@@ -19,8 +19,8 @@ typedef struct xatmi_conversation {
     muster_call *call;      /* at the service */
     bool is_exact;          /* the other end is an XATMI program */
     bool has_control;
-    cJSON *early;  /* a chunk that arrived before it was asked for */
-    char *parts;   /* of a long message, so far */
+    cJSON *early; /* a chunk that arrived before it was asked for */
+    char *parts;  /* of a long message, so far */
     size_t parts_length;
     cJSON *result; /* with `error`: how the service ended, if it did before tpconnect returned */
     muster_error *error;
@@ -31,10 +31,10 @@ typedef struct xatmi_request {
     muster_call *call;
     jmp_buf returned;
     bool is_running;
-    char *data;        /* the request's buffer, wherever it has moved; NULL once it is freed */
-    bool is_exact;     /* the caller is an XATMI program */
-    bool is_suspended; /* the service has left its caller's transaction for now */
-    bool must_abort;   /* something failed in that transaction */
+    char *data;         /* the request's buffer, wherever it has moved; NULL once it is freed */
+    bool is_exact;      /* the caller is an XATMI program */
+    bool is_suspended;  /* the service has left its caller's transaction for now */
+    bool must_abort;    /* something failed in that transaction */
     bool is_associated; /* the resource manager does this thread's work in it */
     xatmi_conversation conversation;
     /* From tpreturn or tpforward. `outcome` is 0 for tpforward. */
@@ -70,7 +70,7 @@ typedef struct xatmi_context {
     xatmi_descriptor calls[DESCRIPTORS];
     muster_pending *pendings[DESCRIPTORS];
     muster_pending *unawaited[UNAWAITED_CALLS];
-    uint64_t known_services[KNOWN_SERVICES]; /* hashes of names */
+    uint64_t known_services[KNOWN_SERVICES];         /* hashes of names */
     xatmi_conversation conversations[CONVERSATIONS]; /* free while `cd` is 0 */
 
     xatmi_transaction own;
@@ -120,6 +120,11 @@ long xatmi_accept(xatmi_context *context, const cJSON *descriptor);
 void xatmi_end_conversation(xatmi_conversation *conversation);
 /* Disconnects the conversations that the thread started, and returns their number. */
 int xatmi_disconnect_all(xatmi_context *context);
+
+/* event.c */
+
+/* Returns once no subscription uses the client. */
+void xatmi_end_subscriptions(void);
 
 /* transaction.c */
 

@@ -207,20 +207,34 @@ static const struct {
     const char *code;
     int unstarted, started;
 } meanings[] = {
-    {"TPESVCERR", TPESVCERR, TPESVCERR},      {"TPEITYPE", TPEITYPE, TPEITYPE},
-    {"TPETRAN", TPETRAN, TPETRAN},            {"TX_ABORTED", TPETRAN, TPETRAN},
-    {"UNKNOWN_SERVICE", TPENOENT, TPESVCERR}, {"NO_ROUTE", TPENOENT, TPESVCERR},
-    {"UNAVAILABLE", TPENOENT, TPESVCERR},     {"CIRCUIT_OPEN", TPENOENT, TPESVCERR},
-    {"TIMEOUT", TPETIME, TPETIME},            {"CANCELLED", TPETIME, TPETIME},
-    {"OVERLOADED", TPELIMIT, TPESVCERR},      {"TOO_LARGE", TPEINVAL, TPESVCERR},
-    {"BAD_REQUEST", TPEINVAL, TPESVCFAIL},    {"BAD_MESSAGE", TPESYSTEM, TPEOTYPE},
-    {"WORKER_LOST", TPESVCERR, TPESVCERR},    {"HANDLER_FAILED", TPESVCERR, TPESVCERR},
-    {"UNREACHABLE", TPESYSTEM, TPESVCERR},    {"SHUTTING_DOWN", TPESYSTEM, TPESVCERR},
-    {"NO_CLUSTER", TPESYSTEM, TPESYSTEM},     {"NO_QUORUM", TPESYSTEM, TPESYSTEM},
-    {"NOT_READY", TPESYSTEM, TPESYSTEM},      {"NOT_SUPPORTED", TPESYSTEM, TPESYSTEM},
-    {"FORBIDDEN", TPEPERM, TPEPERM},          {"UNAUTHENTICATED", TPEPERM, TPEPERM},
-    {"TOKEN_INVALID", TPEPERM, TPEPERM},      {"TOKEN_EXPIRED", TPEPERM, TPEPERM},
-    {"TOKEN_USED_UP", TPEPERM, TPEPERM},      {"SECURED", TPEPERM, TPEPERM},
+    {"TPESVCERR", TPESVCERR, TPESVCERR},
+    {"TPEITYPE", TPEITYPE, TPEITYPE},
+    {"TPETRAN", TPETRAN, TPETRAN},
+    {"TX_ABORTED", TPETRAN, TPETRAN},
+    {"UNKNOWN_SERVICE", TPENOENT, TPESVCERR},
+    {"NO_ROUTE", TPENOENT, TPESVCERR},
+    {"UNAVAILABLE", TPENOENT, TPESVCERR},
+    {"CIRCUIT_OPEN", TPENOENT, TPESVCERR},
+    {"TIMEOUT", TPETIME, TPETIME},
+    {"CANCELLED", TPETIME, TPETIME},
+    {"OVERLOADED", TPELIMIT, TPESVCERR},
+    {"TOO_LARGE", TPEINVAL, TPESVCERR},
+    {"BAD_REQUEST", TPEINVAL, TPESVCFAIL},
+    {"BAD_MESSAGE", TPESYSTEM, TPEOTYPE},
+    {"WORKER_LOST", TPESVCERR, TPESVCERR},
+    {"HANDLER_FAILED", TPESVCERR, TPESVCERR},
+    {"UNREACHABLE", TPESYSTEM, TPESVCERR},
+    {"SHUTTING_DOWN", TPESYSTEM, TPESVCERR},
+    {"NO_CLUSTER", TPESYSTEM, TPESYSTEM},
+    {"NO_QUORUM", TPESYSTEM, TPESYSTEM},
+    {"NOT_READY", TPESYSTEM, TPESYSTEM},
+    {"NOT_SUPPORTED", TPESYSTEM, TPESYSTEM},
+    {"FORBIDDEN", TPEPERM, TPEPERM},
+    {"UNAUTHENTICATED", TPEPERM, TPEPERM},
+    {"TOKEN_INVALID", TPEPERM, TPEPERM},
+    {"TOKEN_EXPIRED", TPEPERM, TPEPERM},
+    {"TOKEN_USED_UP", TPEPERM, TPEPERM},
+    {"SECURED", TPEPERM, TPEPERM},
     {"WRONG_AUTHORITY", TPEPERM, TPEPERM},
 };
 
@@ -233,7 +247,8 @@ static int number_of(const muster_error *error) {
     bool is_unsupported = strcmp(error->code, "NOT_SUPPORTED") == 0;
     if (is_unsupported && has_detail(error, "capability", "meta")) return TPEITYPE;
     if (is_unsupported && has_detail(error, "capability", "transactions")) return TPETRAN;
-    if (strcmp(error->code, "TX_ABORTED") == 0 && has_detail(error, "reason", "TIMEOUT")) return TPETIME;
+    if (strcmp(error->code, "TX_ABORTED") == 0 && has_detail(error, "reason", "TIMEOUT"))
+        return TPETIME;
     bool is_unstarted = muster_not_started(error);
     for (size_t i = 0; i < sizeof meanings / sizeof *meanings; i++) {
         if (strcmp(meanings[i].code, error->code) != 0) continue;

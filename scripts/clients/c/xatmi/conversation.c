@@ -40,7 +40,8 @@ long xatmi_accept(xatmi_context *context, const cJSON *descriptor) {
                                          .call = request->call,
                                          .is_exact = request->is_exact,
                                          .has_control = !xatmi_get(descriptor, "sends")};
-    if (request->is_exact) muster_yield(request->call, control_chunk("accepted", cJSON_CreateTrue()));
+    if (request->is_exact)
+        muster_yield(request->call, control_chunk("accepted", cJSON_CreateTrue()));
     /* The first read lets the caller send. */
     if (!conversation->has_control) muster_read(request->call, 0, &conversation->early);
     return TPCONV | (conversation->has_control ? TPSENDONLY : TPRECVONLY);
@@ -86,11 +87,13 @@ static int await_service(xatmi_conversation *conversation, int timeout_ms) {
 int tpconnect(const char *service, char *data, long length, long flags) {
     int timeout_ms = xatmi_timeout_ms(flags);
     xatmi_buffer buffer;
-    if (xatmi_check_flags(flags, XATMI_WAIT_FLAGS | TPNOTRAN | TPSENDONLY | TPRECVONLY) < 0) return -1;
+    if (xatmi_check_flags(flags, XATMI_WAIT_FLAGS | TPNOTRAN | TPSENDONLY | TPRECVONLY) < 0)
+        return -1;
     if (!(flags & TPSENDONLY) == !(flags & TPRECVONLY)) {
         return xatmi_fail(TPEINVAL, "pass either TPSENDONLY or TPRECVONLY");
     }
-    if (xatmi_check_name(service, "a service") < 0 || xatmi_outgoing(data, length, &buffer) < 0) return -1;
+    if (xatmi_check_name(service, "a service") < 0 || xatmi_outgoing(data, length, &buffer) < 0)
+        return -1;
     xatmi_context *context = xatmi_connect();
     if (!context) return -1;
     if (xatmi_is_transactional(context, flags)) {
@@ -113,7 +116,8 @@ int tpconnect(const char *service, char *data, long length, long flags) {
     cJSON_Delete(body);
     if (!conversation->stream) return xatmi_fail_with(error);
     conversation->has_control = flags & TPSENDONLY;
-    if (await_service(conversation, timeout_ms) == 0) return conversation->cd = xatmi_new_cd(context);
+    if (await_service(conversation, timeout_ms) == 0)
+        return conversation->cd = xatmi_new_cd(context);
     xatmi_end_conversation(conversation);
     return -1;
 }
@@ -136,7 +140,8 @@ static int report_end(xatmi_conversation *conversation, char **target, long *len
         if (conversation->stream) {
             conversation->result = muster_finish(conversation->stream, &conversation->error);
         }
-        int status = xatmi_take_answer(conversation->result, conversation->error, target, length, flags);
+        int status =
+            xatmi_take_answer(conversation->result, conversation->error, target, length, flags);
         conversation->stream = NULL;
         conversation->result = NULL;
         conversation->error = NULL;
@@ -153,8 +158,9 @@ static int report_end(xatmi_conversation *conversation, char **target, long *len
 static muster_flow send_chunk(xatmi_conversation *conversation, cJSON *chunk, int wait_ms) {
     if (conversation->call) return muster_yield(conversation->call, chunk) ? MUSTER_OK : MUSTER_END;
     muster_error *error = NULL;
-    muster_flow flow =
-        conversation->stream ? muster_send(conversation->stream, chunk, wait_ms, &error) : MUSTER_END;
+    muster_flow flow = conversation->stream
+                           ? muster_send(conversation->stream, chunk, wait_ms, &error)
+                           : MUSTER_END;
     cJSON_Delete(chunk);
     if (error) xatmi_fail(TPEINVAL, "%s", error->message);
     muster_error_free(error);
@@ -175,7 +181,8 @@ static muster_flow send_message(xatmi_conversation *conversation, cJSON *message
     }
     for (size_t at = 0; message && at < length && flow == MUSTER_OK; at += PART_BYTES) {
         bool has_more = length - at > PART_BYTES;
-        cJSON *part = control_chunk("part", xatmi_to_base64(text + at, has_more ? PART_BYTES : length - at));
+        cJSON *part =
+            control_chunk("part", xatmi_to_base64(text + at, has_more ? PART_BYTES : length - at));
         if (has_more) xatmi_put(part->child, "more", cJSON_CreateTrue());
         /* Half a message cannot be taken back. */
         flow = send_chunk(conversation, part, at == 0 ? wait_ms : MUSTER_FOREVER);
@@ -196,7 +203,8 @@ int tpsend(int cd, char *data, long length, long flags, long *event) {
     if (!conversation->has_control) return xatmi_fail(TPEPROTO, "the other end has control");
     muster_flow flow = MUSTER_OK;
     if (conversation->is_exact || data) {
-        cJSON *message = conversation->is_exact ? xatmi_seal(&buffer, 0, false) : xatmi_to_plain(&buffer);
+        cJSON *message =
+            conversation->is_exact ? xatmi_seal(&buffer, 0, false) : xatmi_to_plain(&buffer);
         if (!message) return -1;
         if (conversation->is_exact && (flags & TPRECVONLY)) {
             xatmi_put(message->child, "turn", cJSON_CreateTrue());
@@ -256,10 +264,12 @@ int tprecv(int cd, char **data, long *length, long flags, long *event) {
     if (conversation->has_control) return xatmi_fail(TPEPROTO, "this end has control");
     cJSON *message;
     muster_flow flow = receive_message(conversation, flags & TPNOBLOCK ? 0 : timeout_ms, &message);
-    if (flow == MUSTER_WAIT) return xatmi_fail(flags & TPNOBLOCK ? TPEBLOCK : TPETIME, "no message yet");
+    if (flow == MUSTER_WAIT)
+        return xatmi_fail(flags & TPNOBLOCK ? TPEBLOCK : TPETIME, "no message yet");
     *length = 0;
     bool is_input_over = flow == MUSTER_END && conversation->call && !conversation->is_exact;
-    if (flow != MUSTER_OK && !is_input_over) return report_end(conversation, data, length, flags, event);
+    if (flow != MUSTER_OK && !is_input_over)
+        return report_end(conversation, data, length, flags, event);
     if (flow == MUSTER_OK && !message) return xatmi_fail(TPEOTYPE, "the message is malformed");
     conversation->has_control = is_input_over || sealed_field(message, "turn");
     long urcode = tpurcode;
@@ -271,7 +281,8 @@ int tprecv(int cd, char **data, long *length, long flags, long *event) {
 int tpdiscon(int cd) {
     xatmi_conversation *conversation = conversation_of(cd);
     if (!conversation) return -1;
-    if (conversation->call) return xatmi_fail(TPEBADDESC, "a service ends its conversation with tpreturn");
+    if (conversation->call)
+        return xatmi_fail(TPEBADDESC, "a service ends its conversation with tpreturn");
     xatmi_end_conversation(conversation);
     return 0;
 }

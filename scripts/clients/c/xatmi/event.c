@@ -19,9 +19,13 @@ typedef struct subscription {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the rest */
 static subscription *subscriptions;
 static long last_handle;
+static int ending; /* removed, but not yet freed */
+static pthread_cond_t ended = PTHREAD_COND_INITIALIZER;
 
 static int fail_with(muster_error *error) {
-    int number = strcmp(error->code, "BAD_REQUEST") == 0 || strcmp(error->code, "TOO_LARGE") == 0 ? TPEINVAL : 0;
+    int number = strcmp(error->code, "BAD_REQUEST") == 0 || strcmp(error->code, "TOO_LARGE") == 0
+                     ? TPEINVAL
+                     : 0;
     xatmi_fail_with(error);
     if (!number) number = tperrno == TPEPERM || tperrno == TPETIME ? tperrno : TPESYSTEM;
     return xatmi_fail(number, "%s", xatmi_cause());
@@ -31,7 +35,8 @@ int tppost(const char *event, char *data, long length, long flags) {
     int timeout_ms = xatmi_timeout_ms(flags);
     xatmi_buffer buffer;
     if (xatmi_check_flags(flags, XATMI_WAIT_FLAGS | TPNOTRAN | TPNOREPLY) < 0) return -1;
-    if (xatmi_check_name(event, "an event") < 0 || xatmi_outgoing(data, length, &buffer) < 0) return -1;
+    if (xatmi_check_name(event, "an event") < 0 || xatmi_outgoing(data, length, &buffer) < 0)
+        return -1;
     xatmi_context *context = xatmi_connect();
     if (!context) return -1;
     if (xatmi_is_transactional(context, flags)) {
@@ -81,7 +86,8 @@ static void pattern_for(const char *expression, char pattern[EXPRESSION_BYTES + 
 
 static bool matches_whole(const regex_t *expression, const char *text) {
     regmatch_t match;
-    return text && regexec(expression, text, 1, &match, 0) == 0 && match.rm_so == 0 && !text[match.rm_eo];
+    return text && regexec(expression, text, 1, &match, 0) == 0 && match.rm_so == 0 &&
+           !text[match.rm_eo];
 }
 
 static int pass_on(const subscription *each, const xatmi_buffer *buffer) {
@@ -108,22 +114,27 @@ static int pass_on(const subscription *each, const xatmi_buffer *buffer) {
 static void on_event(const cJSON *event, void *data) {
     const subscription *each = data;
     const char *topic = cJSON_GetStringValue(xatmi_get(event, "topic"));
-    if (xatmi_get(event, "lost")) userlog("xatmi: events for %s may have been lost", each->control.name1);
+    if (xatmi_get(event, "lost"))
+        userlog("xatmi: events for %s may have been lost", each->control.name1);
     if (each->is_removed || !matches_whole(&each->expression, topic)) return;
     xatmi_buffer buffer;
-    if (xatmi_from_json(xatmi_get(event, "body"), NULL, NULL, TPEITYPE, &buffer) < 0 || pass_on(each, &buffer) < 0) {
-        userlog("xatmi: event %s did not reach %s: %s", topic, each->control.name1, tpstrerror(tperrno));
+    if (xatmi_from_json(xatmi_get(event, "body"), NULL, NULL, TPEITYPE, &buffer) < 0 ||
+        pass_on(each, &buffer) < 0) {
+        userlog("xatmi: event %s did not reach %s: %s", topic, each->control.name1,
+                tpstrerror(tperrno));
     }
     xatmi_free_buffer(buffer.data);
 }
 
 static int check_subscription(const char *expression, const char *filter, const TPEVCTL *control) {
-    if (!expression || !*expression || strlen(expression) > EXPRESSION_BYTES || strlen(filter) > EXPRESSION_BYTES) {
+    if (!expression || !*expression || strlen(expression) > EXPRESSION_BYTES ||
+        strlen(filter) > EXPRESSION_BYTES) {
         return xatmi_fail(TPEINVAL, "an expression has 1 to %d bytes", EXPRESSION_BYTES);
     }
     static const char *const operators[] = {"==", "!=", "%%", "!%", "&&", "||", "<=", ">="};
     for (size_t i = 0; i < sizeof operators / sizeof *operators; i++) {
-        if (strstr(filter, operators[i])) return xatmi_fail(TPEINVAL, "Boolean filters are not supported");
+        if (strstr(filter, operators[i]))
+            return xatmi_fail(TPEINVAL, "Boolean filters are not supported");
     }
     long target = control ? control->flags & ~TPEVPERSIST : 0;
     if (target != TPEVSERVICE && target != TPEVQUEUE) {
@@ -140,7 +151,8 @@ static void free_subscription(subscription *each) {
     free(each);
 }
 
-static subscription *new_subscription(const char *expression, const char *filter, const TPEVCTL *control) {
+static subscription *new_subscription(const char *expression, const char *filter,
+                                      const TPEVCTL *control) {
     subscription *added = xatmi_allocated(calloc(1, sizeof *added));
     if (regcomp(&added->expression, expression, REG_EXTENDED) != 0) {
         free(added);
@@ -174,7 +186,9 @@ long tpsubscribe(const char *expression, const char *filter, TPEVCTL *control, l
     pthread_mutex_lock(&mutex);
     const subscription *equal = subscriptions;
     while (equal && strcmp(equal->group, added->group) != 0) equal = equal->next;
-    if (!equal) added->listening = muster_listen(context->client, pattern, added->group, on_event, added, &error);
+    if (!equal)
+        added->listening =
+            muster_listen(context->client, pattern, added->group, on_event, added, &error);
     if (added->listening) {
         handle = added->handle = ++last_handle;
         added->next = subscriptions;
@@ -193,6 +207,10 @@ static void *end_subscriptions(void *list) {
         next = each->next;
         free_subscription(each);
         xatmi_hold_client(-1);
+        pthread_mutex_lock(&mutex);
+        ending--;
+        pthread_cond_broadcast(&ended);
+        pthread_mutex_unlock(&mutex);
     }
     return NULL;
 }
@@ -212,15 +230,25 @@ int tpunsubscribe(long handle, long flags) {
         each->is_removed = true;
         removed = each;
         count++;
+        ending++;
     }
     pthread_mutex_unlock(&mutex);
-    if (count == 0 && handle != -1) return xatmi_fail(TPEINVAL, "this process has no subscription %ld", handle);
+    if (count == 0 && handle != -1)
+        return xatmi_fail(TPEINVAL, "this process has no subscription %ld", handle);
     pthread_t thread;
-    if (removed && xatmi_this_thread()->request && pthread_create(&thread, NULL, end_subscriptions, removed) == 0) {
+    if (removed && xatmi_this_thread()->request &&
+        pthread_create(&thread, NULL, end_subscriptions, removed) == 0) {
         pthread_detach(thread);
     } else {
         end_subscriptions(removed);
     }
     tpurcode = count;
     return count;
+}
+
+void xatmi_end_subscriptions(void) {
+    tpunsubscribe(-1, 0);
+    pthread_mutex_lock(&mutex);
+    while (ending > 0) pthread_cond_wait(&ended, &mutex);
+    pthread_mutex_unlock(&mutex);
 }

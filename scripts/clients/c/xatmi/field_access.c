@@ -43,7 +43,8 @@ int xatmi_compare_values(int type, const void *a, size_t a_length, const void *b
 
 int xatmi_copy_value(const void *value, FLDLEN32 length, void *target, FLDLEN32 *room) {
     if (target && room && *room < length) {
-        return xatmi_field_fail(FNOSPACE, "the value has %u bytes, with room for %u", length, *room);
+        return xatmi_field_fail(FNOSPACE, "the value has %u bytes, with room for %u", length,
+                                *room);
     }
     if (target) memmove(target, value, length);
     if (room) *room = length;

@@ -45,7 +45,9 @@ typedef union scalar {
 
 static long saturated(double value) {
     if (isnan(value)) return 0;
-    return value >= (double)LONG_MAX ? LONG_MAX : value <= (double)LONG_MIN ? LONG_MIN : (long)value;
+    return value >= (double)LONG_MAX   ? LONG_MAX
+           : value <= (double)LONG_MIN ? LONG_MIN
+                                       : (long)value;
 }
 
 /* Reads a value as an integer and as a double. `value` is followed by a NUL. */
@@ -59,7 +61,9 @@ static void read_number(int type, const char *value, long *integer, double *real
         *real = type == FLD_FLOAT ? (double)from.as_float : from.as_double;
         *integer = saturated(*real);
     } else {
-        *integer = type == FLD_SHORT ? from.as_short : type == FLD_LONG ? from.as_long : from.as_char;
+        *integer = type == FLD_SHORT  ? from.as_short
+                   : type == FLD_LONG ? from.as_long
+                                      : from.as_char;
         *real = (double)*integer;
     }
 }
@@ -81,7 +85,9 @@ static size_t convert(char *value, size_t length, int type, int new_type) {
     }
     scalar to = {.as_long = integer};
     if (new_type == FLD_SHORT) {
-        to.as_short = (short)(integer > SHRT_MAX ? SHRT_MAX : integer < SHRT_MIN ? SHRT_MIN : integer);
+        to.as_short = (short)(integer > SHRT_MAX   ? SHRT_MAX
+                              : integer < SHRT_MIN ? SHRT_MIN
+                                                   : integer);
     }
     if (new_type == FLD_CHAR) to.as_char = (char)integer;
     if (new_type == FLD_FLOAT) to.as_float = (float)real;
@@ -129,7 +135,8 @@ int CFadd32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length, int 
 
 FLDOCC32 CFfindocc32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length, int type) {
     value = for_field(buffer, id, value, &length, type);
-    return value ? Ffindocc32(buffer, id, value, xatmi_field_type(id) == FLD_STRING ? 0 : length) : -1;
+    return value ? Ffindocc32(buffer, id, value, xatmi_field_type(id) == FLD_STRING ? 0 : length)
+                 : -1;
 }
 
 char *CFfind32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, FLDLEN32 *length, int type) {

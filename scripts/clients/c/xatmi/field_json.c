@@ -43,7 +43,8 @@ cJSON *xatmi_fields_to_json(FBFR32 *fields, cJSON *ids, bool *is_exact) {
         next = xatmi_next_field(fields, field);
         bool has_more = next && next->id == field->id;
         if (!array) name = Fname32(field->id);
-        cJSON *value = name && strcmp(name, "__proto__") != 0 ? value_to_json(field, is_exact) : NULL;
+        cJSON *value =
+            name && strcmp(name, "__proto__") != 0 ? value_to_json(field, is_exact) : NULL;
         if (!value) {
             if (name) xatmi_field_fail(FTYPERR, "JSON cannot carry the value of %s", name);
             cJSON_Delete(object);
@@ -67,17 +68,18 @@ static bool append(FBFR32 **fields, FLDID32 id, const void *value, size_t length
 
 static bool add_value(FBFR32 **fields, FLDID32 id, const cJSON *value) {
     const char *text = cJSON_GetStringValue(value);
-    long integer;
+    long integer = 0;
+    bool is_integer = xatmi_long_from_json(value, &integer);
+    short small = (short)integer;
+    float single = (float)value->valuedouble;
     switch (xatmi_field_type(id)) {
     case FLD_SHORT:
-        return xatmi_long_from_json(value, &integer) && integer == (short)integer &&
-               append(fields, id, &(short){(short)integer}, sizeof(short));
-    case FLD_LONG:
-        return xatmi_long_from_json(value, &integer) && append(fields, id, &integer, sizeof integer);
+        return is_integer && integer == small && append(fields, id, &small, sizeof(short));
+    case FLD_LONG: return is_integer && append(fields, id, &integer, sizeof integer);
     case FLD_CHAR: return text && strlen(text) <= 1 && append(fields, id, text, 1);
     case FLD_FLOAT:
-        return cJSON_IsNumber(value) && isfinite((float)value->valuedouble) &&
-               append(fields, id, &(float){(float)value->valuedouble}, sizeof(float));
+        return cJSON_IsNumber(value) && isfinite(single) &&
+               append(fields, id, &single, sizeof(float));
     case FLD_DOUBLE:
         return cJSON_IsNumber(value) && append(fields, id, &value->valuedouble, sizeof(double));
     case FLD_STRING: return text && append(fields, id, text, strlen(text) + 1);
@@ -98,12 +100,14 @@ typedef struct member {
 
 static int compare_members(const void *a, const void *b) {
     const member *x = a, *y = b;
-    return x->id != y->id ? (x->id > y->id) - (x->id < y->id) : strcmp(x->value->string, y->value->string);
+    return x->id != y->id ? (x->id > y->id) - (x->id < y->id)
+                          : strcmp(x->value->string, y->value->string);
 }
 
 /* `*listed` is where to look first: the sender lists the ids in the order of the members. */
 static FLDID32 id_of(const char *name, const cJSON *ids, const cJSON **listed) {
-    const cJSON *found = *listed && strcmp((*listed)->string, name) == 0 ? *listed : xatmi_get(ids, name);
+    const cJSON *found =
+        *listed && strcmp((*listed)->string, name) == 0 ? *listed : xatmi_get(ids, name);
     if (!found) return Fldid32(name);
     *listed = found->next;
     long id;
@@ -113,7 +117,8 @@ static FLDID32 id_of(const char *name, const cJSON *ids, const cJSON **listed) {
 
 static bool add_member(FBFR32 **fields, const member *each) {
     const cJSON *value = each->value;
-    bool is_added = cJSON_IsArray(value) || cJSON_IsNull(value) || add_value(fields, each->id, value);
+    bool is_added =
+        cJSON_IsArray(value) || cJSON_IsNull(value) || add_value(fields, each->id, value);
     for (const cJSON *item = value->child; item && is_added; item = item->next) {
         is_added = add_value(fields, each->id, item);
     }
@@ -122,7 +127,8 @@ static bool add_member(FBFR32 **fields, const member *each) {
 }
 
 FBFR32 *xatmi_fields_from_json(const cJSON *object, const cJSON *ids) {
-    member *members = xatmi_allocated(calloc((size_t)cJSON_GetArraySize(object) + 1, sizeof *members));
+    member *members =
+        xatmi_allocated(calloc((size_t)cJSON_GetArraySize(object) + 1, sizeof *members));
     const cJSON *listed = cJSON_IsObject(ids) ? ids->child : NULL;
     size_t count = 0;
     bool is_valid = true;

@@ -68,7 +68,8 @@ bool xatmi_is_field_id(FLDID32 id) {
 }
 
 FLDLEN32 xatmi_fixed_length(int type) {
-    static const FLDLEN32 lengths[] = {sizeof(short), sizeof(long), 1, sizeof(float), sizeof(double)};
+    static const FLDLEN32 lengths[] = {sizeof(short), sizeof(long), 1, sizeof(float),
+                                       sizeof(double)};
     return type < FLD_STRING ? lengths[type] : 0;
 }
 
@@ -147,7 +148,8 @@ int xatmi_set_field(FBFR32 *fields, FLDID32 id, FLDOCC32 occurrence, const void 
     uint64_t new_bytes =
         (uint64_t)empties * xatmi_field_bytes(empty_length) + xatmi_field_bytes(length);
     if (length > BUFFER_BYTES || fields->used - old_bytes + new_bytes > fields->size) {
-        return xatmi_field_fail(FNOSPACE, "the buffer has %u free bytes", fields->size - fields->used);
+        return xatmi_field_fail(FNOSPACE, "the buffer has %u free bytes",
+                                fields->size - fields->used);
     }
     void *copy = NULL;
     /* The value may come from Ffind32 on this buffer. */
@@ -156,7 +158,8 @@ int xatmi_set_field(FBFR32 *fields, FLDID32 id, FLDOCC32 occurrence, const void 
     }
     size_t offset = offset_of(fields, next);
     splice(fields, offset, old_bytes, (size_t)new_bytes);
-    for (size_t i = 0; i < empties; i++) offset = write_field(fields, offset, id, NULL, empty_length);
+    for (size_t i = 0; i < empties; i++)
+        offset = write_field(fields, offset, id, NULL, empty_length);
     write_field(fields, offset, id, value, length);
     fields->count += (uint32_t)empties + (old_bytes == 0);
     free(copy);
@@ -240,7 +243,7 @@ int Finit32(FBFR32 *buffer, FLDLEN32 size) {
     if (!buffer) return xatmi_field_fail(FNOTFLD, "the buffer is NULL");
     if (!is_aligned(buffer)) return -1;
     size_t room = BUFFER_BYTES;
-    FBFR32 header;
+    FBFR32 header = {0};
     if (!xatmi_type_of(buffer, &room) && size >= sizeof header && !read_header(buffer, &header)) {
         return xatmi_field_fail(FNOTFLD, "the address is not valid");
     }

@@ -61,16 +61,20 @@ static int parse_line(char *line, long *base, xatmi_table *table) {
     }
     if (!type_name) return xatmi_field_fail(FFTSYNTAX, "expected NAME NUMBER TYPE");
     if (number < 0 || *base + number < 1 || *base + number > LAST_NUMBER) {
-        return xatmi_field_fail(FFTSYNTAX, "%s needs a number that is 1 to %ld with its base, not "
-                                "\"%.20s\"", name, LAST_NUMBER, digits);
+        return xatmi_field_fail(FFTSYNTAX,
+                                "%s needs a number that is 1 to %ld with its base, not "
+                                "\"%.20s\"",
+                                name, LAST_NUMBER, digits);
     }
     for (int type = 0; type <= FLD_CARRAY; type++) {
         if (strcasecmp(type_name, xatmi_field_type_names[type]) != 0) continue;
         define(table, name, Fmkfldid32(type, (FLDID32)(*base + number)));
         return 0;
     }
-    return xatmi_field_fail(FFTSYNTAX, "the type of %s is \"%.20s\": expected short, long, char, "
-                            "float, double, string or carray", name, type_name);
+    return xatmi_field_fail(FFTSYNTAX,
+                            "the type of %s is \"%.20s\": expected short, long, char, "
+                            "float, double, string or carray",
+                            name, type_name);
 }
 
 /* Reads up to LF, CRLF or CR. Returns 1, 0 at the end of the file, or -1. */
@@ -79,7 +83,8 @@ static int read_line(FILE *file, char *line) {
     int byte;
     while ((byte = getc(file)) != EOF && byte != '\n' && byte != '\r') {
         if (byte == 0) return xatmi_field_fail(FFTSYNTAX, "a NUL byte: save the file as UTF-8");
-        if (length + 1 == TABLE_LINE_BYTES) return xatmi_field_fail(FFTSYNTAX, "the line is too long");
+        if (length + 1 == TABLE_LINE_BYTES)
+            return xatmi_field_fail(FFTSYNTAX, "the line is too long");
         if (byte != 0x1A) line[length++] = (char)byte; /* DOS editors end a file with it. */
     }
     if (byte == '\r' && (byte = getc(file)) != '\n') ungetc(byte, file);
@@ -115,7 +120,8 @@ int xatmi_read_table(const char *name, xatmi_table *table) {
     for (const char *at = directories;; at++) {
         int length = *name == '/' ? 0 : (int)strcspn(at, ":");
         char *path;
-        if (asprintf(&path, "%.*s%s%s", length, at, length ? "/" : "", name) < 0) xatmi_allocated(NULL);
+        if (asprintf(&path, "%.*s%s%s", length, at, length ? "/" : "", name) < 0)
+            xatmi_allocated(NULL);
         FILE *file = fopen(path, "re");
         int reason = errno, status = file ? xatmi_parse_table(file, path, table) : -1;
         free(path);

@@ -10,8 +10,8 @@ int Ffprint32(FBFR32 *buffer, FILE *file) {
     for (const xatmi_field *field = NULL; (field = xatmi_next_field(buffer, field));) {
         FLDLEN32 length;
         const char *name = Fname32(field->id);
-        const char *bytes =
-            Ftypcvt32(&length, FLD_CARRAY, field->value, xatmi_field_type(field->id), field->length);
+        const char *bytes = Ftypcvt32(&length, FLD_CARRAY, field->value,
+                                      xatmi_field_type(field->id), field->length);
         if (!bytes) return -1;
         if (name) fprintf(file, "%s\t", name);
         if (!name) fprintf(file, "((FLDID32)%u)\t", field->id);
@@ -103,7 +103,8 @@ int Fextread32(FBFR32 *buffer, FILE *file) {
     char *text = NULL;
     size_t room = 0;
     int status = 0;
-    for (long number = 1, length; status == 0 && (length = getline(&text, &room, file)) >= 0; number++) {
+    for (long number = 1, length; status == 0 && (length = getline(&text, &room, file)) >= 0;
+         number++) {
         if (length > 0 && text[length - 1] == '\n') text[--length] = '\0';
         if (length > 0 && text[length - 1] == '\r') text[--length] = '\0';
         if (length == 0) break;

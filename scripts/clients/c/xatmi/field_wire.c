@@ -12,8 +12,8 @@ char *xatmi_pack_fields(FBFR32 *fields, size_t *length) {
     char *bytes = xatmi_allocated(malloc(fields->used)), *at = bytes;
     for (const xatmi_field *field = NULL; (field = xatmi_next_field(fields, field));) {
         bool is_string = xatmi_field_type(field->id) == FLD_STRING;
-        uint32_t head[] = {
-            field->id, is_string ? (uint32_t)strnlen(field->value, field->length) : field->length};
+        uint32_t head[] = {field->id, is_string ? (uint32_t)strnlen(field->value, field->length)
+                                                : field->length};
         at = mempcpy(mempcpy(at, head, sizeof head), field->value, head[1]);
     }
     *length = (size_t)(at - bytes);

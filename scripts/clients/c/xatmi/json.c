@@ -41,7 +41,8 @@ cJSON *xatmi_to_base64(const void *bytes, size_t length) {
         size_t count = length - i < 3 ? length - i : 3;
         uint32_t bits = 0;
         for (size_t j = 0; j < count; j++) bits |= (uint32_t)from[i + j] << (16 - 8 * j);
-        for (size_t j = 0; j < 4; j++) *to++ = j <= count ? ALPHABET[bits >> (18 - 6 * j) & 63] : '=';
+        for (size_t j = 0; j < 4; j++)
+            *to++ = j <= count ? ALPHABET[bits >> (18 - 6 * j) & 63] : '=';
     }
     *to = '\0';
     cJSON *item = xatmi_allocated(cJSON_CreateNull());
@@ -144,7 +145,8 @@ static void spell_numbers(cJSON *value) {
     if (!cJSON_IsNumber(value)) return;
     char *text = value->valuestring = xatmi_allocated(cJSON_malloc(XATMI_NUMBER_TEXT));
     double number = value->valuedouble;
-    if (number >= -XATMI_SAFE_INTEGER && number <= XATMI_SAFE_INTEGER && number == (double)(long)number) {
+    if (number >= -XATMI_SAFE_INTEGER && number <= XATMI_SAFE_INTEGER &&
+        number == (double)(long)number) {
         snprintf(text, XATMI_NUMBER_TEXT, "%ld", (long)number);
     } else {
         xatmi_print_number(text, number, false);
@@ -181,7 +183,8 @@ cJSON *xatmi_long_as_string(long value) {
     return xatmi_allocated(cJSON_CreateString(text));
 }
 
-/* Not cJSON_Compare, which takes close numbers for equal, and exponential time on nested objects. */
+/* Not cJSON_Compare, which takes close numbers for equal, and exponential time on nested objects.
+ */
 bool xatmi_is_same_json(const cJSON *a, const cJSON *b) {
     if (!a || !b || (a->type & 0xFF) != (b->type & 0xFF)) return false;
     if (cJSON_IsNumber(a)) return a->valuedouble == b->valuedouble;

@@ -2,8 +2,8 @@
  * descriptor, which restores it exactly: {"type", "ids" of fields, "data" in base64, "urcode"}.
  *
  * A request has its descriptor in the call's `meta`, since the caller does not know who answers.
- * Everywhere else the two are sealed in one value: an object gains the key XATMI_SEAL, and any other
- * value becomes the "body" of the descriptor under that key. */
+ * Everywhere else the two are sealed in one value: an object gains the key XATMI_SEAL, and any
+ * other value becomes the "body" of the descriptor under that key. */
 #include "buffers.h"
 
 /* Returns NULL if there is no plain value. */
@@ -124,7 +124,8 @@ static int from_plain(const xatmi_type *type, const cJSON *value, const cJSON *i
     if (type->kind == XATMI_FIELDED && cJSON_IsObject(value)) {
         return from_scratch(type, xatmi_fields_from_json(value, ids), error, buffer);
     }
-    if (type->kind != XATMI_JSON) return xatmi_fail(error, "the value is not a %s buffer", type->name);
+    if (type->kind != XATMI_JSON)
+        return xatmi_fail(error, "the value is not a %s buffer", type->name);
     char *text = xatmi_print_exactly(value);
     from_bytes(type, text, strlen(text), buffer);
     cJSON_free(text);
@@ -146,8 +147,8 @@ static const xatmi_type *type_for(const cJSON *value, const xatmi_type *wanted) 
     return xatmi_type_named(is_string ? "STRING" : "JSON");
 }
 
-static int from_described(const cJSON *plain, const cJSON *descriptor, bool may_be_edited, int error,
-                          xatmi_buffer *buffer) {
+static int from_described(const cJSON *plain, const cJSON *descriptor, bool may_be_edited,
+                          int error, xatmi_buffer *buffer) {
     const cJSON *name = xatmi_get(descriptor, "type"), *data = xatmi_get(descriptor, "data");
     if (!name) return 0;
     const xatmi_type *type = xatmi_type_named(cJSON_GetStringValue(name));

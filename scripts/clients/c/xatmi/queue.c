@@ -32,7 +32,8 @@ static int fail_with(TPQCTL *control, muster_error *error) {
 /* Checks what both calls have in common. Returns the thread's context, or NULL. */
 static xatmi_context *prepare(const char *space, const char *queue, TPQCTL *control,
                               long control_flags, long flags) {
-    if (xatmi_check_name(space, "a queue space") < 0 || xatmi_check_name(queue, "a queue") < 0) return NULL;
+    if (xatmi_check_name(space, "a queue space") < 0 || xatmi_check_name(queue, "a queue") < 0)
+        return NULL;
     control->diagnostic = 0;
     *control->diagmsg = '\0';
     if (control->flags & ~control_flags) {
@@ -42,7 +43,8 @@ static xatmi_context *prepare(const char *space, const char *queue, TPQCTL *cont
     xatmi_context *context = xatmi_connect();
     if (!context || !xatmi_is_transactional(context, flags)) return context;
     if (context->own.tx) return xatmi_check_transaction(context) == 0 ? context : NULL;
-    xatmi_fail(TPETRAN, "only the program that began a transaction can use queues in it: pass TPNOTRAN");
+    xatmi_fail(TPETRAN,
+               "only the program that began a transaction can use queues in it: pass TPNOTRAN");
     return NULL;
 }
 
@@ -53,7 +55,8 @@ static bool is_queue_name(const char name[TMQNAMELEN + 1]) {
 static const char *fault_in(const TPQCTL *control) {
     long flags = control->flags;
     if ((flags & TPQTIME_ABS) && (flags & TPQTIME_REL)) return "TPQTIME_ABS excludes TPQTIME_REL";
-    if ((flags & (TPQTIME_ABS | TPQTIME_REL)) && (control->deq_time < 0 || control->deq_time > LATEST_S)) {
+    if ((flags & (TPQTIME_ABS | TPQTIME_REL)) &&
+        (control->deq_time < 0 || control->deq_time > LATEST_S)) {
         return "deq_time is out of range";
     }
     if ((flags & TPQPRIORITY) && (control->priority < 1 || control->priority > HIGHEST_PRIORITY)) {
@@ -72,8 +75,10 @@ static cJSON *job_body(const xatmi_buffer *buffer, const TPQCTL *control) {
     cJSON *body = xatmi_seal(buffer, control->urcode, true), *seal = xatmi_get(body, XATMI_SEAL);
     if (flags & TPQCORRID) xatmi_put(seal, "corrid", xatmi_to_base64(control->corrid, TMCORRIDLEN));
     if (flags & TPQREPLYQ) xatmi_put(seal, "replyqueue", cJSON_CreateString(control->replyqueue));
-    if (flags & TPQFAILUREQ) xatmi_put(seal, "failurequeue", cJSON_CreateString(control->failurequeue));
-    if (flags & TPQPRIORITY) xatmi_put(seal, "priority", cJSON_CreateNumber((double)control->priority));
+    if (flags & TPQFAILUREQ)
+        xatmi_put(seal, "failurequeue", cJSON_CreateString(control->failurequeue));
+    if (flags & TPQPRIORITY)
+        xatmi_put(seal, "priority", cJSON_CreateNumber((double)control->priority));
     return body;
 }
 
@@ -109,7 +114,8 @@ int tpenqueue(const char *space, const char *queue, TPQCTL *control, char *data,
     xatmi_buffer buffer;
     if (xatmi_check_flags(flags, XATMI_WAIT_FLAGS | TPNOTRAN) < 0) return -1;
     if (xatmi_outgoing(data, length, &buffer) < 0) return -1;
-    long known = TPQCORRID | TPQREPLYQ | TPQFAILUREQ | TPQPRIORITY | TPQMSGID | TPQTIME_ABS | TPQTIME_REL;
+    long known =
+        TPQCORRID | TPQREPLYQ | TPQFAILUREQ | TPQPRIORITY | TPQMSGID | TPQTIME_ABS | TPQTIME_REL;
     xatmi_context *context = prepare(space, queue, control, known, flags);
     if (!context) return -1;
     if (fault_in(control)) return diagnose(control, QMEINVAL, fault_in(control));
@@ -135,8 +141,10 @@ static void describe_job(const cJSON *job, TPQCTL *control) {
     }
     if (!xatmi_long_from_json(xatmi_get(seal, "urcode"), &control->urcode)) control->urcode = 0;
     control->flags |= copy_name(control->msgid, TMMSGIDLEN, xatmi_get(job, "id"), TPQMSGID);
-    control->flags |= copy_name(control->replyqueue, TMQNAMELEN + 1, xatmi_get(seal, "replyqueue"), TPQREPLYQ);
-    control->flags |= copy_name(control->failurequeue, TMQNAMELEN + 1, xatmi_get(seal, "failurequeue"), TPQFAILUREQ);
+    control->flags |=
+        copy_name(control->replyqueue, TMQNAMELEN + 1, xatmi_get(seal, "replyqueue"), TPQREPLYQ);
+    control->flags |= copy_name(control->failurequeue, TMQNAMELEN + 1,
+                                xatmi_get(seal, "failurequeue"), TPQFAILUREQ);
     size_t length;
     char *corrid = xatmi_from_base64(xatmi_get(seal, "corrid"), &length);
     if (corrid) {
@@ -163,7 +171,8 @@ static int peek(xatmi_context *context, const char *queue, TPQCTL *control, cons
     cJSON_Delete(request);
     if (!page) return fail_with(control, error);
     const cJSON *job = cJSON_GetArrayItem(xatmi_get(page, "jobs"), 0);
-    int status = job ? read_job(job, type, received) : diagnose(control, QMENOMSG, "the queue is empty");
+    int status =
+        job ? read_job(job, type, received) : diagnose(control, QMENOMSG, "the queue is empty");
     if (status == 0) status = xatmi_check_change(received, type, flags);
     if (status == 0) describe_job(job, control);
     cJSON_Delete(page);
@@ -207,7 +216,8 @@ int tpdequeue(const char *space, const char *queue, TPQCTL *control, char **data
     xatmi_context *context = prepare(space, queue, control, known, flags);
     if (!context) return -1;
     long asked = control->flags & (TPQWAIT | TPQPEEK);
-    if (asked == (TPQWAIT | TPQPEEK)) return diagnose(control, QMEINVAL, "TPQPEEK excludes TPQWAIT");
+    if (asked == (TPQWAIT | TPQPEEK))
+        return diagnose(control, QMEINVAL, "TPQPEEK excludes TPQWAIT");
     xatmi_buffer received = {0};
     int status;
     if (asked == TPQPEEK) {

@@ -11,16 +11,16 @@ typedef struct advertised {
     char name[];
 } advertised;
 
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards `services` */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;    /* guards `services` */
 static pthread_mutex_t changing = PTHREAD_MUTEX_INITIALIZER; /* held while the node is told */
-static advertised *services;
+static advertised *services[256];                            /* by hash */
 static int argument_count;
 static char **arguments;
 static const xatmi_server *server;
 static bool has_started;
 
 static advertised **link_to(const char *name) {
-    advertised **link = &services;
+    advertised **link = &services[xatmi_hash(name) % (sizeof services / sizeof *services)];
     while (*link && strcmp((*link)->name, name) != 0) link = &(*link)->next;
     return link;
 }
@@ -70,7 +70,8 @@ static void leave_service(int outcome, long urcode, const char *next, char *data
     if (xatmi_outgoing(data, length, &request->reply) < 0) {
         set_fault(request, xatmi_cause());
         if (data != request->data) tpfree(data);
-    } else if (xatmi_check_flags(flags, 0) < 0 || (outcome == 0 && xatmi_check_name(next, "a service") < 0)) {
+    } else if (xatmi_check_flags(flags, 0) < 0 ||
+               (outcome == 0 && xatmi_check_name(next, "a service") < 0)) {
         set_fault(request, xatmi_cause());
     } else if (outcome == 0) {
         strcpy(request->next, next);
@@ -100,7 +101,9 @@ static void run_function(xatmi_request *request, service_function function, TPSV
 static void run_service(xatmi_context *context, const char *name, service_function function,
                         xatmi_buffer buffer, long flags) {
     xatmi_request *request = context->request;
-    TPSVCINFO info = {.flags = flags, .data = buffer.data, .len = (long)buffer.length,
+    TPSVCINFO info = {.flags = flags,
+                      .data = buffer.data,
+                      .len = (long)buffer.length,
                       .cd = request->conversation.cd};
     snprintf(info.name, sizeof info.name, "%s", name);
     request->data = buffer.data;
@@ -121,7 +124,8 @@ static void run_service(xatmi_context *context, const char *name, service_functi
     bool has_failed = request->outcome == TPFAIL || request->outcome == TPEXIT;
     if (request->must_abort && !has_failed) set_fault(request, "its transaction is abort-only");
     const xatmi_conversation *conversation = &request->conversation;
-    if ((flags & TPCONV) && request->outcome == 0) set_fault(request, "a conversation cannot be forwarded");
+    if ((flags & TPCONV) && request->outcome == 0)
+        set_fault(request, "a conversation cannot be forwarded");
     if (conversation->cd && !conversation->has_control && (!has_failed || request->reply.data)) {
         set_fault(request, "it does not have control of the conversation");
     }
@@ -140,8 +144,8 @@ static void forward_in_transaction(xatmi_context *context) {
         } else {
             char *data = NULL;
             long length = 0;
-            int status = tpcall(request->next, request->reply.data, (long)request->reply.length, &data,
-                                &length, TPNOTIME);
+            int status = tpcall(request->next, request->reply.data, (long)request->reply.length,
+                                &data, &length, TPNOTIME);
             if (status < 0 && tperrno != TPESVCFAIL) set_fault(request, xatmi_cause());
             xatmi_free_buffer(request->reply.data);
             xatmi_outgoing(data, length, &request->reply);
@@ -171,8 +175,9 @@ static cJSON *fail_with_body(const xatmi_request *request, const char *name, cJS
         return body;
     }
     long urcode = request->urcode;
-    muster_error *error = muster_error_new("TPESVCFAIL", "Service %s failed with code %ld%s", name, urcode,
-                                           fits ? "" : "; its buffer is too long for an error");
+    muster_error *error =
+        muster_error_new("TPESVCFAIL", "Service %s failed with code %ld%s", name, urcode,
+                         fits ? "" : "; its buffer is too long for an error");
     error->details = xatmi_object();
     bool is_safe = urcode >= -XATMI_SAFE_INTEGER && urcode <= XATMI_SAFE_INTEGER;
     xatmi_put(error->details, "urcode",
@@ -211,7 +216,8 @@ static cJSON *serve_request(xatmi_context *context, const cJSON *body) {
         return muster_fail(call, "TPEITYPE", "Service %s: %s", name, xatmi_cause());
     }
     request->is_exact = descriptor && !xatmi_get(descriptor, "plainReply");
-    long flags = (muster_branch_id(call) ? TPTRAN : 0) | (xatmi_get(descriptor, "noReply") ? TPNOREPLY : 0);
+    long flags =
+        (muster_branch_id(call) ? TPTRAN : 0) | (xatmi_get(descriptor, "noReply") ? TPNOREPLY : 0);
     if ((flags & TPTRAN) && xatmi_start_work(context, TMNOFLAGS) < 0) {
         xatmi_free_buffer(buffer.data);
         return muster_fail(call, "TPETRAN", "Service %s: %s", name, xatmi_cause());
@@ -236,8 +242,10 @@ static cJSON *serve_request(xatmi_context *context, const cJSON *body) {
 static cJSON *handle(muster_call *call, const cJSON *body, void *data) {
     (void)data;
     xatmi_context *context = xatmi_connect();
-    if (context && !context->is_serving) context->is_serving = tpsvrthrinit(argument_count, arguments) >= 0;
-    if (!context || !context->is_serving) return muster_fail(call, "TPESVCERR", "tpsvrthrinit failed");
+    if (context && !context->is_serving)
+        context->is_serving = tpsvrthrinit(argument_count, arguments) >= 0;
+    if (!context || !context->is_serving)
+        return muster_fail(call, "TPESVCERR", "tpsvrthrinit failed");
     xatmi_request request = {.call = call};
     context->request = &request;
     cJSON *result = serve_request(context, body);
@@ -258,7 +266,8 @@ static int fail_to_change(muster_error *error) {
 
 int tpadvertise(const char *service, service_function function) {
     if (xatmi_check_name(service, "a service") < 0) return -1;
-    if (*service == '.') return xatmi_fail(TPEINVAL, "the name of a service cannot start with a dot");
+    if (*service == '.')
+        return xatmi_fail(TPEINVAL, "the name of a service cannot start with a dot");
     if (!function) return xatmi_fail(TPEINVAL, "the function is NULL");
     muster_client *client = xatmi_worker();
     if (!client) return -1;
@@ -309,8 +318,8 @@ static bool start(muster_client *client, void *data) {
 static void stop(muster_client *client, void *data) {
     (void)client;
     (void)data;
-    tpunsubscribe(-1, 0);
     if (has_started && server->done) server->done();
+    xatmi_end_subscriptions();
 }
 
 int xatmi_serve(int argc, char **argv, const xatmi_server *given) {

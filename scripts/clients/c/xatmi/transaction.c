@@ -27,7 +27,8 @@ int tpgetlev(void) { return xatmi_is_transactional(xatmi_this_thread(), 0); }
 
 void xatmi_doom(xatmi_context *context) {
     if (context->own.tx) {
-        muster_tx_set_abort_only(context->own.tx, xatmi_is_utf8(xatmi_cause()) ? xatmi_cause() : "A call failed");
+        muster_tx_set_abort_only(context->own.tx,
+                                 xatmi_is_utf8(xatmi_cause()) ? xatmi_cause() : "A call failed");
     } else if (xatmi_is_participant(context)) {
         context->request->must_abort = true;
     }
@@ -44,7 +45,8 @@ TRANSACTION_STATE xatmi_transaction_state(const xatmi_context *context) {
 
 int xatmi_check_transaction(const xatmi_context *context) {
     TRANSACTION_STATE state = xatmi_transaction_state(context);
-    if (state == TX_TIMEOUT_ROLLBACK_ONLY) return xatmi_fail(TPETIME, "the transaction has timed out");
+    if (state == TX_TIMEOUT_ROLLBACK_ONLY)
+        return xatmi_fail(TPETIME, "the transaction has timed out");
     return state == TX_ACTIVE ? 0 : xatmi_fail(TPETRAN, "the transaction is abort-only");
 }
 
@@ -68,13 +70,17 @@ int tpbegin(unsigned long timeout_seconds, long flags) {
     if (xatmi_check_flags(flags, 0) < 0) return -1;
     xatmi_context *context = xatmi_connect();
     if (!context) return -1;
-    if (xatmi_is_transactional(context, 0)) return xatmi_fail(TPEPROTO, "the thread is in a transaction");
+    if (xatmi_is_transactional(context, 0))
+        return xatmi_fail(TPEPROTO, "the thread is in a transaction");
     /* Only a service that is called in a transaction is a participant of it. */
     if (xatmi_has_switch()) {
-        return xatmi_fail(TPETRAN, "this server's resource manager would be outside the "
-                                   "transaction: begin it in the caller");
+        return xatmi_fail(TPETRAN,
+                          "this server's resource manager would be outside the "
+                          "transaction: begin it in the caller");
     }
-    int timeout_ms = 1000 * (timeout_seconds > 0 && timeout_seconds < LONGEST_S ? (int)timeout_seconds : LONGEST_S);
+    int timeout_ms =
+        1000 *
+        (timeout_seconds > 0 && timeout_seconds < LONGEST_S ? (int)timeout_seconds : LONGEST_S);
     muster_error *error;
     context->own.deadline_ms = xatmi_now_ms() + timeout_ms;
     context->own.tx = muster_begin(context->client, timeout_ms, NULL, &error);
@@ -129,7 +135,8 @@ int tpsuspend(TPTRANID *id, long flags) {
     xatmi_context *context = xatmi_this_thread();
     if (!xatmi_is_transactional(context, 0)) return xatmi_fail(TPEPROTO, "there is no transaction");
     for (size_t i = 0; i < context->call_count; i++) {
-        if (context->calls[i].is_transactional) return xatmi_fail(TPEPROTO, "a reply is outstanding");
+        if (context->calls[i].is_transactional)
+            return xatmi_fail(TPEPROTO, "a reply is outstanding");
     }
     if (!context->own.tx) {
         if (xatmi_end_work(context, TMSUSPEND) < 0) {
@@ -153,8 +160,10 @@ int tpsuspend(TPTRANID *id, long flags) {
 
 static int resume_callers(xatmi_context *context, long hash) {
     xatmi_request *request = context->request;
-    if (!request || !request->is_suspended || hash != (long)xatmi_hash(muster_branch_id(request->call))) {
-        return xatmi_fail(TPEINVAL, "only the service that suspended this transaction can resume it");
+    if (!request || !request->is_suspended ||
+        hash != (long)xatmi_hash(muster_branch_id(request->call))) {
+        return xatmi_fail(TPEINVAL,
+                          "only the service that suspended this transaction can resume it");
     }
     request->is_suspended = false;
     if (xatmi_start_work(context, TMRESUME) == 0) return 0;
@@ -167,7 +176,8 @@ int tpresume(TPTRANID *id, long flags) {
     if (!id) return xatmi_fail(TPEINVAL, "the id is NULL");
     xatmi_context *context = xatmi_connect();
     if (!context) return -1;
-    if (xatmi_is_transactional(context, 0)) return xatmi_fail(TPEPROTO, "the thread is in a transaction");
+    if (xatmi_is_transactional(context, 0))
+        return xatmi_fail(TPEPROTO, "the thread is in a transaction");
     if (id->info[0] == CALLERS) return resume_callers(context, id->info[1]);
     pthread_mutex_lock(&mutex);
     suspended **link = &all_suspended;

@@ -8,6 +8,7 @@ enum { RMID = 1 };
 /* A branch that this process has started and not finished. */
 typedef struct started {
     struct started *next;
+    bool is_lost; /* The resource manager rolled it back, although it had to commit. */
     char id[];
 } started;
 
@@ -28,23 +29,26 @@ XID xatmi_xid_of(const char *branch) {
     return xid;
 }
 
-/* Returns whether the branch was started before. */
-static bool set_started(const char *id, bool is_started) {
+typedef enum branch_state { UNKNOWN, STARTED, LOST } branch_state;
+
+/* Returns the earlier state. A lost branch stays lost. */
+static branch_state set_state(const char *id, branch_state state) {
     pthread_mutex_lock(&mutex);
     started **link = &branches;
     while (*link && strcmp((*link)->id, id) != 0) link = &(*link)->next;
     started *found = *link;
-    if (is_started && !found) {
+    branch_state before = !found ? UNKNOWN : found->is_lost ? LOST : STARTED;
+    if (state != UNKNOWN && !found) {
         *link = xatmi_allocated(calloc(1, sizeof **link + strlen(id) + 1));
         strcpy((*link)->id, id);
     }
-    bool was_started = found != NULL;
-    if (!is_started && found) {
+    if (state == LOST) (*link)->is_lost = true;
+    if (state == UNKNOWN && before == STARTED) {
         *link = found->next;
         free(found);
     }
     pthread_mutex_unlock(&mutex);
-    return was_started;
+    return before;
 }
 
 static int fail(const char *function, int result) {
@@ -54,14 +58,16 @@ static int fail(const char *function, int result) {
     return xatmi_fail(TPERMERR, "%s of %.32s returned %d", function, rm->name, result);
 }
 
-static int call_with_info(int (*entry)(char *, int, long), const char *function, const char *variable) {
+static int call_with_info(int (*entry)(char *, int, long), const char *function,
+                          const char *variable) {
     const char *given = getenv(variable);
     char *info = xatmi_allocated(strdup(given ? given : ""));
     int result = entry(info, RMID, TMNOFLAGS);
     free(info);
     if (result == XA_OK) return 0;
     /* The string may hold a password. */
-    return xatmi_fail(TPERMERR, "%s of %.32s returned %d: check %s", function, rm->name, result, variable);
+    return xatmi_fail(TPERMERR, "%s of %.32s returned %d: check %s", function, rm->name, result,
+                      variable);
 }
 
 int xatmi_open_rm(xatmi_context *context) {
@@ -82,7 +88,7 @@ int xatmi_start_work(xatmi_context *context, long flags) {
     const char *branch = muster_branch_id(context->request->call);
     XID xid = xatmi_xid_of(branch);
     /* Joining fails if the resource manager has dropped the earlier work. Starting would not. */
-    if (set_started(branch, true) && flags != TMRESUME) flags = TMJOIN;
+    if (set_state(branch, STARTED) != UNKNOWN && flags != TMRESUME) flags = TMJOIN;
     int result = rm->xa_start_entry(&xid, RMID, flags);
     context->request->is_associated = result == XA_OK;
     return result == XA_OK ? 0 : fail("xa_start", result);
@@ -111,24 +117,24 @@ static muster_error *prepare(const char *branch, void *data) {
     return latest_error(branch);
 }
 
-/* An unknown branch was read-only, or is finished. A heuristic outcome that contradicts the decision
+/* An unknown branch was read-only, or is finished. An outcome that contradicts the decision
  * stays an error, so that the transaction remains in `muster tx list` for an operator. */
 static muster_error *finish(const char *branch, bool commits) {
     XID xid = xatmi_xid_of(branch);
     if (xatmi_open_rm(xatmi_this_thread()) < 0) return latest_error(branch);
     int result = (commits ? rm->xa_commit_entry : rm->xa_rollback_entry)(&xid, RMID, TMNOFLAGS);
-    if (result == (commits ? XA_HEURCOM : XA_HEURRB)) result = rm->xa_forget_entry(&xid, RMID, TMNOFLAGS);
+    if (result == (commits ? XA_HEURCOM : XA_HEURRB))
+        result = rm->xa_forget_entry(&xid, RMID, TMNOFLAGS);
     bool is_rolled_back = result >= XA_RBBASE && result <= XA_RBEND;
     /* After these, the resource manager forgets a branch that it did not commit. */
-    if (commits && (is_rolled_back || result == XAER_RMERR)) {
-        userlog("xatmi: branch %s had to commit, and may have been rolled back", branch);
-    }
+    if (commits && (is_rolled_back || result == XAER_RMERR)) set_state(branch, LOST);
     if (result != XA_OK && result != XAER_NOTA && (commits || !is_rolled_back)) {
         fail(commits ? "xa_commit" : "xa_rollback", result);
         return latest_error(branch);
     }
-    set_started(branch, false);
-    return NULL;
+    if (set_state(branch, UNKNOWN) != LOST || result == XA_OK) return NULL;
+    xatmi_fail(TPERMERR, "%.32s has lost a branch that had to commit", rm->name);
+    return latest_error(branch);
 }
 
 static muster_error *commit(const char *branch, void *data) {
@@ -163,10 +169,14 @@ int xatmi_recover(xatmi_context *context) {
         for (int i = 0; i < count; i++) {
             /* After a crash, Berkeley DB has an XID's data, but zeros for the rest. */
             XID *xid = &xids[i];
-            long length = xid->formatID == FORMAT ? xid->gtrid_length + xid->bqual_length : MAXGTRIDSIZE;
-            if ((xid->formatID != FORMAT && xid->formatID != 0) || length < 0 || length > MAXGTRIDSIZE) continue;
+            long length =
+                xid->formatID == FORMAT ? xid->gtrid_length + xid->bqual_length : MAXGTRIDSIZE;
+            if ((xid->formatID != FORMAT && xid->formatID != 0) || length < 0 ||
+                length > MAXGTRIDSIZE)
+                continue;
             xid->data[length] = '\0';
-            if (strncmp(xid->data, PREFIX, strlen(PREFIX)) != 0 || !xatmi_is_utf8(xid->data)) continue;
+            if (strncmp(xid->data, PREFIX, strlen(PREFIX)) != 0 || !xatmi_is_utf8(xid->data))
+                continue;
             cJSON_AddItemToArray(prepared, xatmi_allocated(cJSON_CreateString(xid->data)));
         }
         if (count < RECOVERED_AT_ONCE) return 0;
