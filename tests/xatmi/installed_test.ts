@@ -249,8 +249,9 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
     await until(async () =>
       (await node.call<{ total: number }>("muster.tx", { op: "list" })).total === 0
     );
-    // Both reads wait for the locks of a branch that was left prepared.
+    // Neither read succeeds while a prepared branch holds its locks.
     const has = () => node.transact((tx) => tx.call("HAS", key, PATIENT));
+    await until(() => has().then(() => true, () => false));
     assertEquals((await has()).value, isStored);
     await orders.query("begin; set local lock_timeout = '25s'; lock table item; commit");
     assertEquals(

@@ -41,7 +41,7 @@ void PUT(TPSVCINFO *request) {
 void HAS(TPSVCINFO *request) {
     DBT key = {.data = request->data, .size = (u_int32_t)request->len};
     int result = db->exists(db, NULL, &key, 0);
-    CHECK(result == 0 || result == DB_NOTFOUND);
+    if (result != 0 && result != DB_NOTFOUND) tpreturn(TPFAIL, result, NULL, 0, 0);
     tpreturn(TPSUCCESS, 0, typed("JSON", result == 0 ? "true" : "false"), 0, 0);
 }
 

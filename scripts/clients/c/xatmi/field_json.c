@@ -5,7 +5,8 @@
 
 static cJSON *real_to_json(const xatmi_field *field, bool *is_exact) {
     bool is_float = xatmi_field_type(field->id) == FLD_FLOAT;
-    double value = is_float ? (double)*(const float *)field->value : *(const double *)field->value;
+    const void *stored = field->value;
+    double value = is_float ? (double)*(const float *)stored : *(const double *)stored;
     if (!isfinite(value)) return NULL;
     if (value == 0 && signbit(value)) {
         *is_exact = false;
