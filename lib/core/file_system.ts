@@ -22,11 +22,14 @@ export interface FileSystem {
   info(path: string): FileInfo | undefined;
   /** The names in a directory; none if it does not exist. */
   list(directory: string): Promise<string[]>;
-  /** A file's contents, in pieces. It ends early once it has yielded more than `limit` bytes. */
+  /**
+   * A file's contents, in pieces that are each valid only until the next is asked for. It ends
+   * early once it has yielded more than `limit` bytes.
+   */
   read(path: string, limit: number): AsyncIterable<Uint8Array>;
   /** A symbolic link's target. */
   readLink(path: string): string;
-  /** Creates a file that must not exist yet, and makes its contents durable. */
+  /** Creates a new file, and makes its contents durable. A piece may be reused once written. */
   create(
     path: string,
     mode: number,

@@ -29,6 +29,7 @@ export * from "./masker.ts";
  * | metrics                                     | `metric.ts`, `loop_lag.ts`        |
  * | detecting lost data in a data directory     | `held.ts`                         |
  * | blobs; data format versions                 | `blobs.ts`, `data_format.ts`      |
+ * | the interface to trees of files             | `file_system.ts`                  |
  * | the SQL interface                           | `sql.ts`, `database_url.ts`       |
  * | shared limits; the version                  | `limits.ts`, `version.ts`         |
  *

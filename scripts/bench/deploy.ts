@@ -13,6 +13,8 @@ const MAIN = new URL("../../main.ts", import.meta.url).pathname;
 const FILES = 10_000;
 const FILE_BYTES = 20_000;
 const MEMBERS = ["ada", "bob", "cy"];
+/** The least that a daemon is watched on each member. It is subtracted from the times. */
+const HEALTHY_MS = 1_000;
 /** Between deploys, so that each member has made its spare copy of the latest release. */
 const PAUSE_MS = 15_000;
 
@@ -48,8 +50,9 @@ export async function measureDeploy(rounds: number): Promise<DeployResult> {
   for (const name of MEMBERS) members.push(await start(stack, top, name, members[0]?.address));
   const address = members[0]?.address as string;
   const env = { XDG_CACHE_HOME: `${top}/cache` };
-  const deploy = () =>
-    timed(Deno.execPath(), ["run", "-A", MAIN, "deploy", `${top}/app`, "-e", address], env);
+  const command = ["run", "-A", MAIN, "deploy", `${top}/app`, "--clusterip", address];
+  const deploy = async () =>
+    await timed(Deno.execPath(), command, env) - MEMBERS.length * HEALTHY_MS;
   const rsync = async () => {
     let total = 0;
     for (const name of MEMBERS) {
@@ -86,6 +89,7 @@ export async function measureDeploy(rounds: number): Promise<DeployResult> {
 export function deployTable(result: DeployResult): string {
   const seconds = (ms: number | null) => ms === null ? "-" : `${(ms / 1_000).toFixed(2)} s`;
   return [
+    ["times are without minHealthyMs"],
     ["first deploy of 10,000 files (200 MB)", seconds(result.firstMs)],
     ["  largest growth of a member", `${(result.grownBytes / 1e6).toFixed(0)} MB`],
     ["  slowest key write", `${result.slowestWriteMs.toFixed(0)} ms`],
@@ -99,7 +103,7 @@ export function deployTable(result: DeployResult): string {
 async function writeApplication(directory: string): Promise<void> {
   for (let at = 0; at < 100; at++) Deno.mkdirSync(`${directory}/${at}`, { recursive: true });
   for (let at = 0; at < FILES; at++) await writeFile(directory, at);
-  const programs = { idle: { command: ["cat"], protocol: "none", minHealthyMs: 0 } };
+  const programs = { idle: { command: ["cat"], protocol: "none", minHealthyMs: HEALTHY_MS } };
   Deno.writeTextFileSync(`${directory}/services.json`, JSON.stringify({ name: "bench", programs }));
 }
 

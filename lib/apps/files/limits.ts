@@ -4,10 +4,10 @@
 export const APPLICATION_BYTES = 65_536;
 /** Queues, and schedules, that an application declares: each takes a write during a deploy. */
 export const DECLARATIONS = 256;
-/** The longest `hookTimeoutMs`, a day: no other deploy can begin meanwhile. */
+/** Milliseconds of the longest `hookTimeoutMs`, a day: no other deploy can begin meanwhile. */
 export const HOOK_MAX_MS = 86_400_000;
 /** Bytes of the state that a member saves beside its releases: a guard against a foreign file. */
-export const STATE_BYTES = 67_108_864;
+export const SAVED_STATE_BYTES = 67_108_864;
 /** Bytes of a release's files: a member keeps five releases, and a copy of each to run. */
 export const RELEASE_BYTES = 1_073_741_824;
 /** Files and links of a release, and separately its directories: their list must fit in memory. */
@@ -30,14 +30,12 @@ export const WANTED_OBJECTS = 768;
 export const CHUNK_FILE_BYTES = 43_008;
 /** Files that are read or written at once, so that the disk can sync them together. */
 export const PARALLEL_FILES = 8;
-/** Bytes up to which a file is held in memory, so that the next need not wait for its disk. */
-export const SMALL_FILE_BYTES = 262_144;
 /** Bytes that a file system takes for a file besides its contents, as an estimate. */
 export const FILE_OVERHEAD_BYTES = 4_096;
 /** Bytes written between two checks of the free space: little beside the database's reserve. */
 export const ROOM_CHECK_BYTES = 1_048_576;
 /** Milliseconds of silence after which a transfer fails: a busy disk can stall for several. */
-export const SILENCE_MS = 20_000;
+export const TRANSFER_SILENCE_MS = 20_000;
 /** Uploads that a member receives at once: each holds a list of files in memory. */
 export const UPLOADS = 4;
 /** Milliseconds for which files without a release are kept: a failed deploy can then resume. */
@@ -50,5 +48,5 @@ export const UNCLAIMED_UPLOADS = 4;
 export const SPARE_FROM_BYTES = 2_097_152;
 /** Milliseconds until the spare copy is begun, so that the release's programs start first. */
 export const SPARE_AFTER_MS = 1_000;
-/** Milliseconds of synchronous work after which a long task lets the event loop run. */
+/** Milliseconds after which a long task pauses: a key write waits for it at each of its hops. */
 export const TURN_MS = 5;

@@ -15,7 +15,7 @@ import type { MemberCalls, ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter, openStream, type Stream } from "../../streams/mod.ts";
 import { AppDirectory } from "./app_directory.ts";
 import { isAppName } from "./application.ts";
-import { COLLECT_MS, STATE_BYTES, UPLOADS } from "./limits.ts";
+import { COLLECT_MS, SAVED_STATE_BYTES, UPLOADS } from "./limits.ts";
 import { isReleaseFiles } from "./manifest.ts";
 import { type Disk, replaceFile } from "./object_store.ts";
 import {
@@ -25,7 +25,7 @@ import {
   type ReleaseStore,
   type StoredRelease,
 } from "./release_store.ts";
-import { PeerFault, Transfer } from "./transfer.ts";
+import { concatenated, PeerFault, Transfer } from "./transfer.ts";
 
 /** What {@linkcode MemberFiles} needs from its node. */
 export interface FilesDependencies {
@@ -154,8 +154,8 @@ export class MemberFiles implements ReleaseStore {
     const path = `${this.#root}/state.json`;
     return this.#run(`read ${path}`, async () => {
       if (this.#disk.files.info(path) === undefined) return undefined;
-      const pieces = await Array.fromAsync(this.#disk.files.read(path, STATE_BYTES));
-      return JSON.parse(Buffer.concat(pieces).toString());
+      const bytes = await concatenated(this.#disk.files.read(path, SAVED_STATE_BYTES));
+      return JSON.parse(new TextDecoder().decode(bytes));
     });
   }
 

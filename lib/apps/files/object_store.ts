@@ -1,17 +1,15 @@
-import { Buffer } from "node:buffer";
 import { type Clock, ClusterError, type FileSystem } from "../../core/mod.ts";
 import {
   FILE_OVERHEAD_BYTES,
   INDEX_BYTES,
   PAGE_BYTES,
   ROOM_CHECK_BYTES,
-  SMALL_FILE_BYTES,
   WANTED_OBJECTS,
 } from "./limits.ts";
 import { type Entry, ManifestCheck, parseIndex, parsePage, refusal } from "./manifest.ts";
 import { FileTasks, pacer } from "./pacing.ts";
 import type { ReleaseFiles } from "./release_store.ts";
-import { type Transfer, verified, type Wanted } from "./transfer.ts";
+import { concatenated, type Transfer, verified, type Wanted } from "./transfer.ts";
 
 /** An object that should be stored is missing or was corrupt. Fetching it again helps. */
 export class LostObject extends ClusterError {}
@@ -144,7 +142,7 @@ export class ObjectStore {
   async #readWhole(wanted: Wanted): Promise<Uint8Array> {
     // Any object can be named as a page, however large.
     if ((this.#sizeOf(wanted[0]) ?? 0) > wanted[1]) throw refusal("its manifest is malformed");
-    return Buffer.concat(await Array.fromAsync(this.read(wanted, "the manifest")));
+    return await concatenated(this.read(wanted, "the manifest"));
   }
 
   /**
@@ -208,7 +206,7 @@ export class ObjectStore {
     // The files are of no use unless the release directory fits too.
     this.#disk.checkRoom(total + copy.bytes + (missing.length + copy.count) * FILE_OVERHEAD_BYTES);
     let done = 0;
-    async function* counted({ wanted, name, isExact }: Missing) {
+    async function* counted({ wanted, name, isExact }: Missing, onEnd: () => void) {
       const end = done + wanted[1];
       for await (const piece of transfer.next(wanted, name)) {
         if (isExact) done += piece.length;
@@ -216,6 +214,7 @@ export class ObjectStore {
         yield piece;
       }
       if (isExact && done !== end) throw wrongSize(name);
+      onEnd();
     }
     const written = { bytes: 0 };
     await using tasks = new FileTasks(this.#disk.clock);
@@ -223,14 +222,15 @@ export class ObjectStore {
       const batch = missing.slice(at, at + WANTED_OBJECTS);
       await transfer.ask(batch.map(({ wanted }) => wanted), total - done);
       for (const each of batch) {
-        const [hash, limit] = each.wanted;
-        const contents = whileRoom(this.#disk, counted(each), written);
-        if (limit > SMALL_FILE_BYTES) {
-          await replaceFile(this.#disk, `${this.#objects}/${hash}`, contents);
-        } else {
-          const pieces = await Array.fromAsync(contents);
-          await tasks.add(() => replaceFile(this.#disk, `${this.#objects}/${hash}`, pieces));
-        }
+        // The next object is written as soon as this one is, while this one is being synced.
+        const { promise, resolve, reject } = Promise.withResolvers<void>();
+        const contents = whileRoom(this.#disk, counted(each, resolve), written);
+        await tasks.add(() => {
+          const stored = replaceFile(this.#disk, `${this.#objects}/${each.wanted[0]}`, contents);
+          stored.catch(reject);
+          return stored;
+        });
+        await promise;
       }
     }
     await tasks.finish();

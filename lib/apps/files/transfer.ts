@@ -1,14 +1,10 @@
+import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { type Clock, ClusterError, isInteger, isJsonObject, type Json } from "../../core/mod.ts";
-import {
-  CHUNK_FILE_BYTES,
-  PARALLEL_FILES,
-  RELEASE_BYTES,
-  SILENCE_MS,
-  SMALL_FILE_BYTES,
-  WANTED_OBJECTS,
-} from "./limits.ts";
+import { CHUNK_BYTES } from "../../streams/mod.ts";
+import { CHUNK_FILE_BYTES, RELEASE_BYTES, TRANSFER_SILENCE_MS, WANTED_OBJECTS } from "./limits.ts";
 import { isHash } from "./manifest.ts";
+import { pacer } from "./pacing.ts";
 
 /** An object's hash, and the most bytes that it may have. */
 export type Wanted = readonly [hash: string, limit: number];
@@ -42,10 +38,11 @@ export class Transfer {
   readonly #channel: Channel;
   readonly #incoming: AsyncIterator<Json>;
   readonly #clock: Clock;
+  readonly #buffer = new Uint8Array(CHUNK_BYTES);
   /** The unread pieces of the last chunk, reversed. */
   #pieces: Json[] = [];
 
-  /** Every wait for the other end fails after `SILENCE_MS`. */
+  /** Every wait for the other end fails after `TRANSFER_SILENCE_MS`. */
   constructor(channel: Channel, clock: Clock, peer: string) {
     this.peer = peer;
     this.#channel = channel;
@@ -58,7 +55,7 @@ export class Transfer {
     await this.#send({ want, left });
   }
 
-  /** The next object's bytes. It throws before it ends if they do not match. */
+  /** The next object's bytes, in one reused buffer. It throws before it ends if they are wrong. */
   next(wanted: Wanted, name: string): AsyncIterable<Uint8Array> {
     const reason = `${name} arrived corrupted from ${this.peer}: its checksum is wrong`;
     return verified(this.#nextPieces(), wanted, () => new PeerFault("UNREACHABLE", reason));
@@ -75,21 +72,24 @@ export class Transfer {
       if (pieces.length > 0) await this.#send(pieces.splice(0));
       room = CHUNK_FILE_BYTES;
     };
+    const add = async (piece: string | null, bytes: number) => {
+      pieces.push(piece);
+      if ((room -= bytes + PIECE_BYTES) <= 0) await flush();
+    };
+    const pace = pacer(this.#clock);
     for (let request; (request = await this.#receive()) !== undefined;) {
       if (!isRequest(request)) throw this.#malformed();
       let { left } = request;
-      for await (const bytes of readAhead(request.want, read)) {
-        if (bytes === null) {
-          pieces.push(null);
-          if ((room -= PIECE_BYTES) <= 0) await flush();
-          continue;
+      for (const wanted of request.want) {
+        for await (const bytes of read(wanted)) {
+          for (let at = 0; at < bytes.length;) {
+            const piece = bytes.subarray(at, at += room);
+            await add(piece.toBase64(), piece.length);
+          }
+          progress?.(sentBytes += bytes.length, left = Math.max(0, left - bytes.length));
         }
-        for (let at = 0; at < bytes.length;) {
-          const piece = bytes.subarray(at, at += room);
-          pieces.push(piece.toBase64());
-          if ((room -= piece.length + PIECE_BYTES) <= 0) await flush();
-        }
-        progress?.(sentBytes += bytes.length, left = Math.max(0, left - bytes.length));
+        await add(null, 0);
+        await pace();
       }
       await flush();
     }
@@ -110,8 +110,10 @@ export class Transfer {
 
   #decode(piece: unknown): Uint8Array {
     try {
-      const bytes = Uint8Array.fromBase64(piece as string);
-      if (bytes.length > 0) return bytes;
+      const { read, written } = this.#buffer.setFromBase64(piece as string);
+      if (written > 0 && read === (piece as string).length) {
+        return this.#buffer.subarray(0, written);
+      }
     } catch {
       // Not base64.
     }
@@ -130,8 +132,10 @@ export class Transfer {
   /** A stream's own idle limit does not count while the other end is a whole window behind. */
   #inTime<T>(wait: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const timer = this.#clock.setTimer(SILENCE_MS, () => {
-        reject(new PeerFault("TIMEOUT", `${this.peer} was silent for ${SILENCE_MS / 1_000} s`));
+      const timer = this.#clock.setTimer(TRANSFER_SILENCE_MS, () => {
+        reject(
+          new PeerFault("TIMEOUT", `${this.peer} was silent for ${TRANSFER_SILENCE_MS / 1_000} s`),
+        );
       });
       wait().finally(() => timer.cancel()).then(resolve, (thrown) => {
         const { code, message, retryable } = ClusterError.from(thrown);
@@ -153,23 +157,9 @@ function isRequest(request: unknown): request is { want: Wanted[]; left: number 
     );
 }
 
-/** Yields each object's bytes and then `null`. Small objects are read several at a time. */
-async function* readAhead(
-  objects: readonly Wanted[],
-  read: (wanted: Wanted) => AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-): AsyncGenerator<Uint8Array | null> {
-  for (let at = 0; at < objects.length; at += PARALLEL_FILES) {
-    const group = await Promise.allSettled(
-      objects.slice(at, at + PARALLEL_FILES).map(async (wanted) =>
-        wanted[1] <= SMALL_FILE_BYTES ? await Array.fromAsync(read(wanted)) : read(wanted)
-      ),
-    );
-    for (const each of group) {
-      if (each.status === "rejected") throw each.reason;
-      yield* each.value;
-      yield null;
-    }
-  }
+/** All the bytes of a source that reuses its buffer. */
+export async function concatenated(contents: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  return Buffer.concat(await Array.fromAsync(contents, (piece) => piece.slice()));
 }
 
 /** Passes bytes on, and throws `mismatch` at their end unless they are the wanted object. */

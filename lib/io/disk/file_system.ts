@@ -11,6 +11,8 @@ const READ_BYTES = 262_144;
 const INLINE_BYTES = 65_536;
 /** Bytes written between two syncs: a large file's all at once would hold up the node's log. */
 const SYNC_BYTES = 4_194_304;
+/** Read buffers that are kept: as many as files are read at once. */
+const POOLED_BUFFERS = 8;
 const IS_WINDOWS = Deno.build.os === "windows";
 
 /** This machine's files. */
@@ -28,18 +30,7 @@ export const SYSTEM_FILES: FileSystem = {
   },
   info,
   list: (directory) => readdir(directory).catch((error) => orAbsent(error, [])),
-  async *read(path, limit) {
-    using file = Deno.openSync(path);
-    for (let left = limit + 1; left > 0;) {
-      const buffer = new Uint8Array(Math.min(left, READ_BYTES));
-      const bytes = left <= INLINE_BYTES ? file.readSync(buffer) : await file.read(buffer);
-      if (bytes === null) return;
-      left -= bytes;
-      yield buffer.subarray(0, bytes);
-      // A short read that ends at the expected size saves asking for the end of the file.
-      if (left === 1 && bytes < buffer.length) return;
-    }
-  },
+  read: pooledReader(),
   readLink: (path) => Deno.readLinkSync(path),
   async create(path, mode, contents) {
     using file = Deno.openSync(path, { write: true, createNew: true, mode });
@@ -87,6 +78,26 @@ export const SYSTEM_FILES: FileSystem = {
   },
   room: diskRoom,
 };
+
+/** Reuses its buffers: they would outlive minor collections, and add up to tens of megabytes. */
+function pooledReader(): FileSystem["read"] {
+  const pool: Uint8Array[] = [];
+  return async function* (path, limit) {
+    using file = Deno.openSync(path);
+    const whole = pool.pop() ?? new Uint8Array(READ_BYTES);
+    try {
+      for (let left = limit + 1; left > 0;) {
+        const buffer = whole.subarray(0, left);
+        const bytes = left <= INLINE_BYTES ? file.readSync(buffer) : await file.read(buffer);
+        if (bytes === null) return;
+        left -= bytes;
+        yield buffer.subarray(0, bytes);
+      }
+    } finally {
+      if (pool.length < POOLED_BUFFERS) pool.push(whole);
+    }
+  };
+}
 
 function info(path: string): FileInfo | undefined {
   try {

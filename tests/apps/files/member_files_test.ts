@@ -1,8 +1,8 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import {
   COLLECT_MS,
-  SILENCE_MS,
   SPARE_AFTER_MS,
+  TRANSFER_SILENCE_MS,
   UNCLAIMED_MS,
 } from "../../../lib/apps/files/limits.ts";
 import { hashOf } from "../../../lib/apps/files/manifest.ts";
@@ -277,8 +277,8 @@ Deno.test("a fetch passes over silent and corrupt sources, and repairs a corrupt
   Deno.writeTextFileSync(lab.objectPath("ada", "right"), "wrong");
   lab.silent.add("mute");
   const fetched = cy.fetch("shop", packed.files, from("mute", "ada", "bob"));
-  await eventually("it waits", () => [...lab.clock.held.values()].includes(SILENCE_MS));
-  lab.clock.fire(SILENCE_MS);
+  await eventually("it waits", () => [...lab.clock.held.values()].includes(TRANSFER_SILENCE_MS));
+  lab.clock.fire(TRANSFER_SILENCE_MS);
   await fetched;
   assertEquals(await ada.holds("shop", packed.files), false);
 

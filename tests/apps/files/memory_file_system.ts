@@ -68,7 +68,8 @@ export class MemoryFileSystem implements FileSystem {
     mode: number,
     contents: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   ): Promise<void> {
-    await this.#add(path, "file", mode, Buffer.concat(await Array.fromAsync(contents)));
+    const pieces = await Array.fromAsync(contents, (piece) => new Uint8Array(piece));
+    await this.#add(path, "file", mode, Buffer.concat(pieces));
   }
 
   createDirectory(path: string, mode: number): Promise<void> {
