@@ -59,6 +59,7 @@ export class ServedCall implements CallContext {
   tracestate: string | undefined;
   principal: string | undefined;
   client: string | undefined;
+  /** What the caller sent beside the body. */
   meta: JsonObject | undefined;
   /** Set for a stream, and for a call from a client: the other end of its connection. */
   remote: Address | undefined;
