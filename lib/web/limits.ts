@@ -25,6 +25,8 @@ export const BODY_LEAST_BYTES = 1_024;
  * Servers close idle connections after a second or more, so a request never races with that close.
  */
 export const REUSE_MS = 500;
+/** Bytes of a response body that are joined to its head as a string: one plain write is cheaper. */
+export const JOINED_BODY_BYTES = 4_096;
 /** Access log lines per report, which makes 1,000 a second: the node has to store them. */
 export const LOG_LINES_PER_REPORT = 250;
 /** Characters of one field of an access log line. */

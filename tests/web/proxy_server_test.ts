@@ -241,6 +241,19 @@ test("a GET is retried on a standby worker; a POST only if it was not sent", asy
   assertEquals([await ask(port), dying.seen.length], ["502 The worker failed", 4]);
 });
 
+test("a POST that is lost on a reused connection is not sent again", async () => {
+  await using worker = await startWorker(({ method, socket }, response) =>
+    method === "POST" ? socket.destroy() : response.end("ok")
+  );
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port]);
+  assertMatch(
+    await new RawClient(port, head("GET /") + head("POST /", "Connection: close")).closed(),
+    /okHTTP\/1.1 502/,
+  );
+  assertEquals(worker.seen.map(({ method }) => method), ["GET", "POST"]);
+});
+
 test("a POST never uses a connection that the worker may be closing as idle", async () => {
   // This worker loses the race every time: it drops a connection that was idle for a second.
   const usedAt = new WeakMap<object, number>();
@@ -317,12 +330,13 @@ test("the worker decides on 100 Continue", async () => {
 test("server-sent events arrive one by one, and the worker sees the client leave", async () => {
   const streams: ServerResponse[] = [];
   await using worker = await startWorker((_, response) => {
-    response.writeHead(200, { "Content-Type": "text/event-stream" }).flushHeaders();
+    response.socket?.setDefaultEncoding("latin1");
+    response.writeHead(200, { "Content-Type": "text/event-stream", X: "\xe9" }).flushHeaders();
     streams.push(response);
   });
   await using proxy = new Proxy();
   const client = new RawClient(await proxy.open([worker.port]), head("GET /"));
-  await client.until("text/event-stream");
+  await client.until("text/event-stream\r\nX: \xe9\r\n");
   for (const event of ["data: 1\n\n", "data: 2\n\n"]) {
     streams[0]?.write(event);
     await client.until(event);

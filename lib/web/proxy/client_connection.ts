@@ -29,12 +29,14 @@ export class ClientConnection implements Origin {
   readonly requests: InFlight[] = [];
   /** The TCP socket, also below TLS. */
   readonly socket: Socket;
+  /** The socket that carries HTTP: the same, or the TLS socket above it. */
+  carrier: Socket;
   #idleSince = performance.now();
   #hasServed = false;
   #trust: readonly [ProxyRoute, boolean] | undefined;
 
   constructor(socket: Socket) {
-    this.socket = socket;
+    this.socket = this.carrier = socket;
     this.address = unmapped(socket.remoteAddress);
     this.localAddress = unmapped(socket.localAddress);
     this.authority = formatAddress({ host: this.localAddress, port: socket.localPort ?? 0 });
@@ -43,6 +45,11 @@ export class ClientConnection implements Origin {
     socket.on("close", () => {
       for (const request of this.requests.splice(0)) request.finish();
     });
+  }
+
+  /** Whether it can carry another response. */
+  get isOpen(): boolean {
+    return this.carrier.writable && this.socket.writable;
   }
 
   add(request: InFlight): void {
@@ -56,7 +63,7 @@ export class ClientConnection implements Origin {
     this.#idleSince = now;
     this.#hasServed = true;
     // A response may have ended the connection. The client then knows that the rest was not run.
-    if (this.socket.writable) this.requests[0]?.start();
+    if (this.isOpen) this.requests[0]?.start();
   }
 
   isTrustedBy(route: ProxyRoute): boolean {

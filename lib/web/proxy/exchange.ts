@@ -10,6 +10,7 @@ import {
 import type { Socket } from "node:net";
 import {
   BODY_LEAST_BYTES,
+  JOINED_BODY_BYTES,
   type ProxyLimits,
   RESPONSE_HEADER_BYTES,
   RESPONSE_MS,
@@ -295,8 +296,10 @@ export class Exchange implements InFlight {
     incoming.on("data", (chunk: Buffer) => {
       if (this.#incoming === incoming) this.#begin(incoming);
       if (this.#incoming !== incoming) return;
+      const isSmall = this.#responseBytes === 0 && chunk.length <= JOINED_BODY_BYTES;
       this.#responseBytes += chunk.length;
-      if (response.write(chunk) || this.#blockedSince !== undefined) return;
+      const hasRoom = response.write(isSmall ? chunk.toString("latin1") : chunk, "latin1");
+      if (hasRoom || this.#blockedSince !== undefined) return;
       incoming.pause();
       this.#blockedSince = performance.now();
       response.once("drain", () => {

@@ -65,6 +65,7 @@ export class ProxyServer implements ExchangeContext {
       // The sweep enforces these two.
       requestTimeout: 0,
       keepAliveTimeout: 0,
+      optimizeEmptyRequests: true,
       shouldUpgradeCallback: isUpgrade,
     };
     const admit = (request: IncomingMessage, response: ServerResponse) =>
@@ -161,6 +162,7 @@ export class ProxyServer implements ExchangeContext {
   }
 
   async #open(state: RouteState, isRestored: boolean): Promise<Reply> {
+    checkRuntime(state.program);
     const address = await addressOf(state);
     const siblings = [...this.#routes.values()].filter(({ route }) =>
       route.program === state.program
@@ -250,6 +252,8 @@ export class ProxyServer implements ExchangeContext {
     socket.on("close", () => port.connections.delete(client));
     socket.setKeepAlive(true, TCP_KEEPALIVE_MS);
     const serve = (carrier: Socket) => {
+      // Otherwise `flushHeaders` would encode header bytes above 127 as UTF-8.
+      client.carrier = carrier.setDefaultEncoding("latin1");
       this.#clients.set(carrier, [port, client]);
       this.#http.emit("connection", carrier);
     };
@@ -284,7 +288,7 @@ export class ProxyServer implements ExchangeContext {
   #admit(request: IncomingMessage, response: ServerResponse, tunnel?: Socket): void {
     const [port, client] = this.#clients.get(request.socket) as [ListeningPort, ClientConnection];
     if (client.requests.length >= PIPELINED_REQUESTS) client.socket.destroy();
-    if (!client.socket.writable) return;
+    if (!client.isOpen) return;
     client.add(new Exchange(this, port, client, request, response, tunnel));
   }
 
@@ -301,6 +305,14 @@ export class ProxyServer implements ExchangeContext {
     socket.on("drain", () => response.emit("drain"));
     this.#admit(request, response, socket);
   }
+}
+
+/** An older `node:http` is an emulation that cannot serve our sockets, and would just hang. */
+function checkRuntime(program: string): void {
+  const [major = 0, minor = 0] = Deno.version.deno.split(".").map(Number);
+  if (major > 2 || (major === 2 && minor >= 9)) return;
+  const why = `the HTTP proxy needs Deno 2.9, and this is ${Deno.version.deno}`;
+  throw new ClusterError("NOT_SUPPORTED", `Cannot serve ${program}: ${why}`);
 }
 
 /** The IP address to bind, in the form in which sockets report it. */

@@ -4,7 +4,7 @@ import { REUSE_MS } from "../limits.ts";
 
 /**
  * A connection to a worker. It is also the `agent` of its requests: `http.Agent` hides whether a
- * failed request had been sent, and costs more CPU time.
+ * failed request had been sent, may repeat it by itself, and costs more CPU time.
  */
 export class UpstreamConnection {
   readonly keepAlive = true;
@@ -15,6 +15,8 @@ export class UpstreamConnection {
 
   constructor(port: number, idle: UpstreamConnection[]) {
     this.socket = connect({ host: "127.0.0.1", port, noDelay: true });
+    // Otherwise `flushHeaders` would encode header bytes above 127 as UTF-8.
+    this.socket.setDefaultEncoding("latin1");
     // A request reports its own errors, and an idle connection is simply not reused.
     this.socket.on("error", () => {});
     this.socket.on("free", () => idle.push(this));

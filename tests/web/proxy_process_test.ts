@@ -1,0 +1,231 @@
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { Buffer } from "node:buffer";
+import { once } from "node:events";
+import * as http from "node:http";
+import * as net from "node:net";
+import type { Readable, Writable } from "node:stream";
+import * as tls from "node:tls";
+import { ClusterError } from "../../lib/core/mod.ts";
+import { SystemClock } from "../../lib/io/mod.ts";
+import { SystemProcesses } from "../../lib/io/processes/mod.ts";
+import { createProxy, type WebProxy } from "../../lib/web/mod.ts";
+import { Process } from "../../scripts/bench/contender.ts";
+import { useOf } from "../../scripts/prove/process_use.ts";
+import { eventually } from "../support/eventually.ts";
+import { freePort } from "../support/free_ports.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { isAlive } from "../support/is_alive.ts";
+import { ask, head, startWorker, writeCertificate } from "./http_peers.ts";
+
+/** Declares a test with a real proxy process and a temporary directory. */
+function test(
+  name: string,
+  check: (proxy: WebProxy, cwd: string, warnings: string[]) => Promise<void>,
+): void {
+  const fn = async () => {
+    const warnings: string[] = [];
+    const proxy = createProxy({
+      clock: new SystemClock(),
+      processes: new SystemProcesses(),
+      host: "127.0.0.1",
+      warn: (message) => warnings.push(message),
+    });
+    await inFolder((cwd) => check(proxy, cwd, warnings)).finally(() => proxy.stop());
+  };
+  Deno.test({ name, fn, sanitizeOps: false, sanitizeResources: false });
+}
+
+async function untilServed(port: number): Promise<void> {
+  const deadline = performance.now() + 30_000;
+  while (await ask(port) !== "200 ok") assert(performance.now() < deadline, "it is not served");
+}
+
+async function certificateAt(port: number, servername: string): Promise<unknown> {
+  const socket = tls.connect({ host: "127.0.0.1", port, servername, rejectUnauthorized: false });
+  await once(socket, "secureConnect");
+  const { subject } = socket.getPeerCertificate();
+  socket.destroy();
+  return subject.CN;
+}
+
+test("a killed or hung proxy is replaced, with its routes and totals", async (proxy, _, warned) => {
+  await using worker = await startWorker("ok");
+  const lines: string[] = [];
+  const options = { port: freePort(), accessLog: true };
+  const route = await proxy.open("web", options, { log: (line) => lines.push(line) });
+  await route.setUpstreams([worker.port]);
+  const first = proxy.pid as number;
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) Deno.kill(first, signal);
+  assertEquals(await ask(route.port), "200 ok");
+  for (const [index, signal] of (["SIGKILL", "SIGSTOP"] as const).entries()) {
+    await eventually("it is counted", () => route.statistics().requests === index + 1);
+    const { pid } = proxy;
+    if (index === 0) assertEquals(pid, first);
+    Deno.kill(pid as number, signal);
+    await eventually("it is replaced", () => proxy.pid !== pid && proxy.pid !== undefined);
+    await untilServed(route.port);
+  }
+  const last = proxy.pid as number;
+  await route.close(60_000);
+  const { statuses, inFlight, latency } = route.statistics();
+  assertEquals([statuses["2xx"], inFlight, latency.upTo(Infinity), lines.length], [3, 0, 3, 3]);
+  assertEquals([proxy.pid, isAlive(last)], [undefined, false]);
+  assertEquals(warned, [
+    "The HTTP proxy was killed by SIGKILL; restarting it",
+    "The HTTP proxy did not respond for 5 s; restarting it",
+  ]);
+});
+
+test("the proxy exits when its node is killed", async (_, cwd) => {
+  const from = (path: string) => JSON.stringify(import.meta.resolve(`../../lib/${path}/mod.ts`));
+  await Deno.writeTextFile(
+    `${cwd}/node.js`,
+    `import { SystemClock } from ${from("io")};
+    import { SystemProcesses } from ${from("io/processes")};
+    import { createProxy } from ${from("web")};
+    const [clock, processes] = [new SystemClock(), new SystemProcesses()];
+    const proxy = createProxy({ clock, processes, host: "localhost", warn: console.error });
+    await proxy.open("web", { port: 0 });
+    console.log(proxy.pid);`,
+  );
+  const node = new Process([`--allow-run=${Deno.execPath()}`, `${cwd}/node.js`]);
+  const pid = Number(await node.lineLike(/^\d+$/).finally(() => node[Symbol.asyncDispose]()));
+  await eventually("the proxy exits", () => !isAlive(pid));
+});
+
+test("a port in use is named, and is taken once it is free again", async (proxy, _, warned) => {
+  await using worker = await startWorker("ok");
+  await assertRejects(
+    () => proxy.open("shop", { port: worker.port }),
+    ClusterError,
+    `Cannot listen on 127.0.0.1:${worker.port} for shop: the port is in use`,
+  );
+  assertEquals(proxy.pid, undefined);
+
+  const route = await proxy.open("shop", { port: freePort() });
+  await route.setUpstreams([worker.port]);
+  await proxy.drain(60_000);
+  const other = Deno.listen({ hostname: "127.0.0.1", port: route.port });
+  proxy.resume();
+  await eventually(
+    "it warns",
+    () => warned.some((line) => line.includes(`${route.port} for shop`)),
+  );
+  other.close();
+  await untilServed(route.port);
+});
+
+test("a leave can be cancelled while the ports still serve", async (proxy) => {
+  await using worker = await startWorker("ok");
+  const route = await proxy.open("web", { port: 0, shutdownDelayMs: 600_000 });
+  await route.setUpstreams([worker.port]);
+  const drained = proxy.drain(0);
+  await route.setUpstreams([worker.port]);
+  assertEquals(await ask(route.port, "GET /.muster/up"), "503 The node is stopping");
+  assertEquals(await ask(route.port), "200 ok");
+  proxy.resume();
+  await Promise.all([drained, route.setUpstreams([worker.port])]);
+  assertEquals(await ask(route.port, "GET /.muster/up"), "200 Ready");
+});
+
+test("certificates are chosen by name, and reread; a bad one is refused", async (proxy, cwd) => {
+  await Promise.all(["a", "b"].map((name) => writeCertificate(cwd, name, name)));
+  const open = (name: string, port: number, cert = `${name}.crt`, key = `${name}.key`) =>
+    proxy.open(name, { port, hosts: [`${name}.test`], tls: { cert, key } }, { cwd });
+  const a = await open("a", 0);
+  await open("b", a.port);
+  assertEquals(await certificateAt(a.port, "a.test"), "a");
+  assertEquals(await certificateAt(a.port, "b.test"), "b");
+  assertEquals(await ask(a.port, "GET /", "Host: a.test"), "400 Use HTTPS");
+  await assertRejects(() => open("c", 0), ClusterError, "Cannot read http.tls.cert of c");
+  await assertRejects(() => open("c", 0, "a.key", "a.key"), ClusterError, "not a PEM certificate");
+  await writeCertificate(cwd, "a", "renewed");
+  await a.reloadTls();
+  await Deno.copyFile(`${cwd}/b.key`, `${cwd}/a.key`);
+  await assertRejects(() => a.reloadTls(), ClusterError, "does not belong to the certificate");
+  assertEquals(await certificateAt(a.port, "a.test"), "renewed");
+});
+
+test("over TLS, nothing that follows a refused request is executed", async (proxy, cwd) => {
+  await using worker = await startWorker("ok");
+  await writeCertificate(cwd, "a", "a");
+  const route = await proxy.open("a", { port: 0, tls: { cert: "a.crt", key: "a.key" } }, { cwd });
+  await route.setUpstreams([worker.port]);
+  const socket = tls.connect({ host: "127.0.0.1", port: route.port, rejectUnauthorized: false });
+  socket.write(head("GET /") + head("GET /", "Host: a", "Host: b") + head("POST /"));
+  assertMatch((await socket.toArray()).join(""), /okHTTP\/1.1 400 /);
+  await route.close(60_000);
+  assertEquals([route.statistics().requests, worker.seen.length], [1, 1]);
+});
+
+const MIB = 2 ** 20;
+/** Set `MUSTER_TEST_TRANSFER_MIB=1024` for a longer run. */
+const TRANSFER_MIB = Number(Deno.env.get("MUSTER_TEST_TRANSFER_MIB") ?? 256);
+
+/** Writes as fast as the stream accepts. Calls `stalled` when it stops accepting, or at the end. */
+async function flood(stream: Writable, stalled: () => void): Promise<void> {
+  const chunk = Buffer.alloc(MIB);
+  for (let sent = 0; sent < TRANSFER_MIB; sent++) {
+    if (stream.write(chunk)) continue;
+    const timer = setTimeout(stalled, 500);
+    await once(stream, "drain");
+    clearTimeout(timer);
+  }
+  stalled();
+}
+
+for (const isSecure of [false, true]) {
+  for (const kind of ["upload", "download", "tunnel"]) {
+    const name = `a large ${kind} to a stalled peer takes bounded memory${
+      isSecure ? " (TLS)" : ""
+    }`;
+    test(name, async (proxy, cwd, warned) => {
+      const stall = Promise.withResolvers<void>();
+      const receiver = Promise.withResolvers<Readable>();
+      await using worker = await startWorker((request, response) => {
+        if (kind === "upload") receiver.resolve(request);
+        else void flood(response, stall.resolve);
+      });
+      worker.server.on("upgrade", (_, socket) => {
+        socket.write("HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+        receiver.resolve(socket.on("error", () => {}));
+      });
+      await writeCertificate(cwd, "a", "a");
+      const secured = isSecure ? { tls: { cert: "a.crt", key: "a.key" } } : {};
+      const route = await proxy.open("web", { port: 0, ...secured }, { cwd });
+      await route.setUpstreams([worker.port]);
+      // A client on `node:tls` cannot stall, so a relay in front of it does.
+      const relay = net.createServer((near) => {
+        const far = net.connect(route.port, "127.0.0.1").on("error", () => {});
+        near.on("error", () => {}).pipe(far).pipe(near);
+        if (kind !== "download") return;
+        worker.server.once("request", () => far.unpipe(near));
+        void stall.promise.then(() => setTimeout(() => far.pipe(near)));
+      });
+      await once(relay.listen(0, "127.0.0.1"), "listening");
+      const place = { host: "127.0.0.1", port: (relay.address() as net.AddressInfo).port };
+      const socket = isSecure
+        ? tls.connect({ ...place, rejectUnauthorized: false })
+        : net.connect(place);
+      const request = http.request({
+        createConnection: () => socket,
+        method: kind === "upload" ? "PUT" : "GET",
+        headers: kind === "tunnel" ? { Connection: "Upgrade", Upgrade: "websocket" } : {},
+      }).on("error", () => {});
+      request.on("response", (response) => receiver.resolve(response.on("error", () => {})));
+      request.on("upgrade", () => void flood(socket, stall.resolve));
+      if (kind === "upload") void flood(request, stall.resolve);
+      else request.end();
+
+      await stall.promise;
+      const { memory } = useOf(proxy.pid as number);
+      assert(memory < 200 * MIB, `the proxy holds ${memory} bytes`);
+      let bytes = 0;
+      (await receiver.promise).on("data", (chunk) => bytes += chunk.length);
+      await eventually("all arrives", () => bytes === TRANSFER_MIB * MIB, [], 120_000);
+      socket.destroy();
+      relay.close();
+      assertEquals(warned, []);
+    });
+  }
+}
