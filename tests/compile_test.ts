@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { TextLineStream } from "@std/streams/text-line-stream";
 import { bundleProgram, commitOfTree } from "../scripts/package/bundle.ts";
 import { VERSION } from "../lib/core/mod.ts";
@@ -6,6 +6,7 @@ import { Child } from "./cli/child.ts";
 import { onTerminal, WHY_NOT } from "./cli/terminal.ts";
 import { assertServesConsole } from "./support/console_assets.ts";
 import { killProcess } from "./support/kill_process.ts";
+import { answerOfPackagedProxy } from "./web/packaged_proxy.ts";
 
 const TOP = new URL("../", import.meta.url);
 /** The exit code of scripts/package/compile.ts when the runtime to embed is not to be had. */
@@ -171,6 +172,19 @@ Deno.test({
     const { members } = await membersOnceAlive(first.address, [first.address, second.address]);
     const state = members.find(({ address }) => address === third.address)?.state ?? "left";
     assertEquals(state, "left");
+  },
+});
+
+Deno.test({
+  name: `the binary starts itself as the HTTP proxy${reason}`,
+  ignore: isIgnored || BUILD.code !== 0,
+  async fn() {
+    // `DENORT_BIN` may be an older runtime, which the proxy process itself refuses.
+    const isOld = /\b2\.[0-8]\./.test(
+      JSON.parse(await outputOf([binary, "version", "--json"])).runtime,
+    );
+    const answer = await answerOfPackagedProxy(binary, BUILD.output);
+    assertStringIncludes(answer, isOld ? "the HTTP proxy needs Deno 2.9" : "200 ok");
   },
 });
 

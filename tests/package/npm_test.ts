@@ -9,6 +9,7 @@ import { assertServesConsole } from "../support/console_assets.ts";
 import { eventually } from "../support/eventually.ts";
 import { deadAddress, LocalCluster } from "../support/local_cluster.ts";
 import { installedPackage, outputOf } from "../support/npm_package.ts";
+import { answerOfPackagedProxy } from "../web/packaged_proxy.ts";
 
 const TOP = new URL("../../", import.meta.url);
 const MUSTER = "../node_modules/.bin/muster";
@@ -112,6 +113,10 @@ Deno.test("the installed npm package", async (test) => {
       }
     });
   }
+
+  await test.step("starts the HTTP proxy", async () => {
+    assertEquals(await answerOfPackagedProxy(`${cwd}/${MUSTER}`, cwd), "200 ok");
+  });
 
   await test.step("starts without Node.js after its install script, and can be moved", async () => {
     const top = `${cwd}/it's $here/node_modules/muster`;
