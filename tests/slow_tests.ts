@@ -90,6 +90,7 @@ export const SLOW_TESTS: readonly string[] = [
   "transactions/sessions_test.ts",
   "transactions/shop_test.ts",
   "transport/client_silence_test.ts",
+  "web/proxy_process_test.ts",
   "wire/foreign_test.ts",
   "wire/members_view_test.ts",
   "wire/piecewise_json_test.ts",
