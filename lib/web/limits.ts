@@ -8,7 +8,7 @@ export const PROXY_START_MS = 30_000;
 export const PROXY_RETRY_MS = 1_000;
 /** Milliseconds of `shutdownDelayMs`: by default HAProxy needs three checks, two seconds apart. */
 export const SHUTDOWN_DELAY_MS = 7_000;
-/** Milliseconds after a request for `/.muster/up` in which a load balancer is assumed to exist. */
+/** Milliseconds for which a request for `/.muster/up` implies a load balancer: it polls often. */
 export const PROBED_MS = 60_000;
 /** Milliseconds of `responseTimeoutMs`, as in nginx. */
 export const RESPONSE_MS = 60_000;
@@ -18,7 +18,7 @@ export const REQUEST_HEADER_BYTES = 32_768;
 export const RESPONSE_HEADER_BYTES = 65_536;
 /** Pipelined requests per connection. They are served one at a time. */
 export const PIPELINED_REQUESTS = 32;
-/** Bytes of a request body that must arrive within `bodyMs`: less than any real network carries. */
+/** Bytes of a request body that must arrive within `PROXY_BODY_MS`: any network does more. */
 export const BODY_LEAST_BYTES = 1_024;
 /**
  * Milliseconds from the start of a request in which its connection to the worker may be reused.
@@ -29,41 +29,22 @@ export const REUSE_MS = 500;
 export const JOINED_BODY_BYTES = 4_096;
 /** Access log lines per report, which makes 1,000 a second: the node has to store them. */
 export const LOG_LINES_PER_REPORT = 250;
-/** Characters of one field of an access log line. */
+/** Characters of one field of an access log line: enough for most URLs. */
 export const LOG_FIELD_CHARACTERS = 512;
 
-/** The limits that tests lower. */
-export interface ProxyLimits {
-  /** Client connections. */
-  readonly connections: number;
-  /** Requests per program that wait for a worker. */
-  readonly waiting: number;
-  /** Milliseconds that a request waits for a worker. */
-  readonly waitMs: number;
-  /** Milliseconds for a TLS handshake and a request's headers. */
-  readonly headersMs: number;
-  /** Milliseconds in which a request body must advance. */
-  readonly bodyMs: number;
-  /** Milliseconds for which a client may read nothing of a response. */
-  readonly sendMs: number;
-  /** Milliseconds that a client connection may be idle. */
-  readonly idleMs: number;
-  /** The same while its port is closing. */
-  readonly closingIdleMs: number;
-}
-
-/** The limits in production. */
-export const PROXY_LIMITS: ProxyLimits = {
-  // About 200 MB when idle, and two file descriptors each.
-  connections: 10_000,
-  waiting: 1_024,
-  // Enough for a crashed worker to restart.
-  waitMs: 5_000,
-  headersMs: 10_000,
-  bodyMs: 30_000,
-  sendMs: 60_000,
-  // Above the 60 s of nginx and cloud load balancers, so that they close first.
-  idleMs: 75_000,
-  // A busy client sends its next request sooner, and that response says `Connection: close`.
-  closingIdleMs: 2_000,
-};
+/** Client connections: about 200 MB when idle, and up to two file descriptors each. */
+export const PROXY_CONNECTIONS = 10_000;
+/** Requests per program that wait for a worker: more would time out before their turn. */
+export const PROXY_WAITING_REQUESTS = 1_024;
+/** Milliseconds that a request waits for a worker: enough for a crashed one to restart. */
+export const PROXY_WAIT_MS = 5_000;
+/** Milliseconds for a TLS handshake and a request's headers: a few round trips on a bad network. */
+export const PROXY_HEADERS_MS = 10_000;
+/** Milliseconds in which a request body must advance, because it occupies a worker. */
+export const PROXY_BODY_MS = 30_000;
+/** Milliseconds for which a client may read nothing of a response, as in nginx. */
+export const PROXY_SEND_MS = 60_000;
+/** Milliseconds that a connection may be idle: above a load balancer's 60 s, so it closes first. */
+export const PROXY_IDLE_MS = 75_000;
+/** Milliseconds of that while a port closes: a busy client returns sooner, and is told to close. */
+export const PROXY_CLOSING_IDLE_MS = 2_000;

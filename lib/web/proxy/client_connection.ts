@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { formatAddress } from "../../core/mod.ts";
-import type { ProxyLimits } from "../limits.ts";
 import type { Origin } from "./headers.ts";
+import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 
 /** What a connection and its server need from a request in flight. */

@@ -11,13 +11,13 @@ import type { Socket } from "node:net";
 import {
   BODY_LEAST_BYTES,
   JOINED_BODY_BYTES,
-  type ProxyLimits,
   RESPONSE_HEADER_BYTES,
   RESPONSE_MS,
 } from "../limits.ts";
 import type { ClientConnection, InFlight } from "./client_connection.ts";
 import { readHead, type RequestHead, requestHeaders, responseHeaders } from "./headers.ts";
 import type { ListeningPort } from "./listening_port.ts";
+import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 import type { Traffic } from "./traffic.ts";
 import type { Upstream, UpstreamConnection } from "./upstream.ts";

@@ -14,6 +14,7 @@
  * | validating and rewriting headers                | `headers.ts`           |
  * | a route's options and workers                   | `proxy_route.ts`       |
  * | the connections to one worker                   | `upstream.ts`          |
+ * | the limits that tests lower                     | `proxy_limits.ts`      |
  * | statistics and the access log                   | `traffic.ts`           |
  *
  * One periodic sweep checks every timeout, because a timer per request would cost throughput.
@@ -21,4 +22,3 @@
  * @module
  */
 export { serveNode } from "./node_channel.ts";
-export { ProxyServer } from "./proxy_server.ts";

@@ -1,7 +1,8 @@
 import { createInterface } from "node:readline";
 import process from "node:process";
-import { PROXY_LIMITS, REPORT_MS } from "../limits.ts";
+import { REPORT_MS } from "../limits.ts";
 import type { Command, Reply, Report } from "../messages.ts";
+import { PROXY_LIMITS } from "./proxy_limits.ts";
 import { ProxyServer } from "./proxy_server.ts";
 
 /** Executes the node's commands until it closes standard input, as it does by dying. */

@@ -7,7 +7,6 @@ import {
   PIPELINED_REQUESTS,
   PROBED_MS,
   PROXY_RETRY_MS,
-  type ProxyLimits,
   REPORT_MS,
   REQUEST_HEADER_BYTES,
   SHUTDOWN_DELAY_MS,
@@ -17,6 +16,7 @@ import { ClientConnection } from "./client_connection.ts";
 import { Exchange, type ExchangeContext } from "./exchange.ts";
 import { isUpgrade } from "./headers.ts";
 import { ListeningPort } from "./listening_port.ts";
+import type { ProxyLimits } from "./proxy_limits.ts";
 import { ProxyRoute } from "./proxy_route.ts";
 import { secureContextOf, terminateTls } from "./tls_termination.ts";
 import { Traffic } from "./traffic.ts";
