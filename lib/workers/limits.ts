@@ -23,8 +23,8 @@ export const LINE_DEPTH = 256;
 export const STRAY_REPLY_MS = 1_000;
 /** Log lines kept per worker: two stack traces. */
 export const WORKER_LOG_LINES = 200;
-/** Final log lines quoted in a failed worker's error: the end of a stack trace. */
-export const LAST_WORDS_LINES = 8;
+/** Final log lines quoted in a failed worker's error: a stack trace, and the message above it. */
+export const LAST_WORDS_LINES = 30;
 /** Characters of each quoted line: all must fit an error's details. */
 export const LAST_WORDS_CHARACTERS = 200;
 /** Log lines accepted per worker and second: a log is not a data channel. */

@@ -122,7 +122,7 @@ Deno.test("a failure report quotes the worker's own last lines, truncated", () =
   logs.add("a", 2, "of another worker");
   logs.note("a", 1, "it ended");
   const words = logs.lastWords("a", 1);
-  assertEquals([words.length, words[0], words.at(-1)], [LAST_WORDS_LINES, "line 2", "line 9"]);
+  assertEquals([words.length, words[0]], [LAST_WORDS_LINES, "line 2"]);
   logs.begin("a", 1);
   logs.add("a", 1, "x".repeat(LAST_WORDS_CHARACTERS + 1));
   assertEquals(logs.lastWords("a", 1), ["x".repeat(LAST_WORDS_CHARACTERS)]);
@@ -164,4 +164,14 @@ Deno.test("a follower that has fallen behind is told so, once", () => {
   const { lines, next } = book.read({ after: 0, lines: 1_000 });
   assertEquals([lines[0]?.level, lines[1]?.text], ["warning", "100"]);
   assertEquals(book.read({ after: next, lines: 1_000 }).lines, []);
+});
+
+Deno.test("a failure report reaches the message above a Node.js stack trace", () => {
+  const { logs } = book();
+  const message = "Error: Cannot find module 'express'";
+  const frames = Array<string>(10).fill("    at Module._load (node:internal/modules/cjs/loader)");
+  const fields = ["  code: 'MODULE_NOT_FOUND',", "  requireStack: [ '/app/server.js' ]", "}"];
+  const lines = [message, "Require stack:", "- /app/server.js", ...frames, ...fields];
+  for (const line of [...lines, "", "Node.js v20.20.2"]) logs.add("a", 1, line);
+  assertEquals(logs.lastWords("a", 1)[0], message);
 });
