@@ -12,7 +12,8 @@ toolchain=$(cd ../.. && pwd)/.toolchain
 PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
 workers=../prove/queue_workers
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" ../examples/shop ../prove/stream_source.py)
+sites=../prove/web_sites
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/stream_source.py)
 failed=0
 
 run() {
@@ -51,9 +52,10 @@ check_python() {
 check_go() {
   run go version >/dev/null
   command -v go >/dev/null || return
-  run test -z "$(gofmt -l . "$tests" "$workers" ../examples/shop)"
+  run test -z "$(gofmt -l . "$tests" "$workers" "$sites" ../examples/shop)"
   run sh -c "cd go && go vet ./..."
   run sh -c "cd $workers && go vet ./..."
+  run sh -c "cd $sites && go vet ./..."
   run sh -c "cd $tests/go && go vet ./..."
   run sh -c "cd $tests/go-sql && go vet ./..."
   run sh -c "cd ../examples/shop/stock && go vet ./..."
@@ -79,7 +81,7 @@ for task; do
     format)
       run ruff check --fix-only "${ruff_arguments[@]}"
       run ruff format "${ruff_arguments[@]}"
-      run gofmt -w go "$tests" "$workers" ../examples/shop
+      run gofmt -w go "$tests" "$workers" "$sites" ../examples/shop
       run deno run -RW single_files.ts
       ;;
     *)

@@ -9,7 +9,8 @@ export const MEMBER_HOSTS = ["10.77.0.1", "10.77.0.2", "10.77.0.3"] as const;
 /** The addresses of the databases. Both belong to the host of this process and its clients. */
 export const DATABASE_HOSTS = { postgres: "10.77.0.101", mariadb: "10.77.0.102" } as const;
 
-const CLIENT_HOST = "10.77.0.100";
+/** The host of this process and its clients. */
+export const CLIENT_HOST = "10.77.0.100";
 const GATEWAY = "10.77.0.254";
 const ROUTER = "router";
 const MARK = "MUSTER_PROVE_LAB";

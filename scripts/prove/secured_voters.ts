@@ -70,6 +70,12 @@ export class SecuredVoters implements AsyncDisposable {
     await Promise.all(chosen.map((node) => this.#processes.kill(node)));
   }
 
+  /** Stops a member with SIGTERM, and returns its exit code. */
+  async stop(index: number): Promise<number> {
+    const node = this.nodes.find(({ name }) => name === VOTER_NAMES[index]) as ProcessNode;
+    return (await this.#processes.leave(node)).code;
+  }
+
   /** A further admin's client, which first uses the first of these addresses. */
   async connect(clusterip: readonly string[]): Promise<ClusterClient> {
     const token = (await Deno.readTextFile(`${this.#directory}/n0/admin.token`)).trim();
