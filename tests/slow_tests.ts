@@ -16,6 +16,7 @@ export const SLOW_TESTS: readonly string[] = [
   "sim/",
   "admin/leaving_calls_test.ts",
   "apps/deploy_processes_test.ts",
+  "apps/files/member_files_test.ts",
   "apps/rollout_faults_test.ts",
   "bootstrap/regain_test.ts",
   "bootstrap/returning_founder_test.ts",

@@ -64,7 +64,7 @@ export const COMPLETION_MS = 300;
  * deliberate second Ctrl-C comes later.
  */
 export const SAME_SIGNAL_MS = 300;
-/** Milliseconds between attempts to ask for the rollout of a changed secret. */
+/** Milliseconds between requests for a changed secret's rollout: a fraction of an election. */
 export const ROLL_RETRY_MS = 250;
 /** Milliseconds without an answer after which its result is unknown: several elections. */
 export const ROLL_UNSEEN_MS = 60_000;
