@@ -41,12 +41,14 @@ export class RawClient implements Disposable {
   readonly socket: net.Socket;
   received = "";
   isClosed = false;
+  /** Whether the connection ended with an error, and not with a FIN. */
+  hasFailed = false;
 
   /** Connects to a loopback port, and sends `text`. */
   constructor(port: number, text = "", host = "127.0.0.1") {
     this.socket = net.connect(port, host)
       .on("data", (chunk: Buffer) => this.received += chunk.toString("latin1"))
-      .on("error", () => {})
+      .on("error", () => this.hasFailed = true)
       .on("close", () => this.isClosed = true);
     this.write(text);
   }

@@ -99,6 +99,9 @@ test("forwarding headers are kept only from a trusted proxy", async () => {
   assertEquals(await ask(trusting, ...sent), "200 10.1.1.1, 127.0.0.1 https");
   const other = await proxy.open([worker.port], { trustedProxies: ["10.0.0.0/8"] }, "other");
   assertEquals(await ask(other, ...sent), "200 127.0.0.1 http");
+  // A load balancer overwrites only the usual spelling, so this one is its client's.
+  await ask(trusting, "GET /", "X_Forwarded_Proto: https");
+  assertEquals(worker.seen.at(-1)?.headers["x_forwarded_proto"], undefined);
 });
 
 test("a malformed or ambiguous request reaches no worker, and harms no other", async () => {
@@ -165,6 +168,15 @@ test("pipelined requests are served in order, up to a limit", async () => {
   await new RawClient(port, head("GET /").repeat(1_000)).closed();
   assert(worker.seen.length < 100);
   await proxy.inFlight(0);
+});
+
+test("an upgrade pipelined behind a refused request does not crash the proxy", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy({ headersMs: 600_000 });
+  const port = await proxy.open([worker.port]);
+  const upgrade = head("GET /", "Connection: Upgrade", "Upgrade: websocket");
+  await new RawClient(port, head("GET /", "Expect: more") + upgrade).closed();
+  assertEquals([await ask(port), worker.seen.length], ["200 ok", 1]);
 });
 
 test("slow clients and silent workers time out", async () => {
@@ -279,6 +291,49 @@ test("a response that the worker cuts short is cut short for the client", async 
   worker.seen[0]?.socket.destroy();
   assertMatch(await client.closed(), /\r\n4\r\npart\r\n$/);
   assertEquals(worker.seen.length, 1);
+});
+
+test("a response without framing is cut with a reset, so that it is not taken as whole", async () => {
+  await using worker = await startWorker((_, response) => response.write("part"));
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port]);
+  const faults = [
+    () => worker.seen[0]?.socket.destroy(),
+    () => proxy.server.execute({ type: "close", route: 0, timeoutMs: 0 }),
+  ];
+  for (const fault of faults) {
+    using client = new RawClient(port, "GET / HTTP/1.0\r\n\r\n");
+    await client.until("part");
+    await fault();
+    await client.closed();
+    assert(client.hasFailed);
+  }
+});
+
+test("a body after the response to a HEAD fails no request", async () => {
+  // Older versions of gunicorn send one.
+  await using worker = await startWorker(({ url, socket }) =>
+    socket.write(`HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n${url === "/late" ? "" : "ok"}`)
+  );
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port]);
+  assertEquals([await ask(port, "HEAD /"), await ask(port, "HEAD /late")], ["200", "200"]);
+  assertEquals(await ask(port, "POST /"), "200 ok");
+  assertEquals(new Set(worker.seen.map(({ socket }) => socket)).size, 3);
+});
+
+test("a tunnel ends after its client has left, even if the worker keeps it open", async () => {
+  await using worker = await startWorker("ok");
+  worker.server.on("upgrade", (_, socket) => {
+    socket.on("error", () => {});
+    socket.write("HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+  });
+  await using proxy = new Proxy({ sendMs: 50 });
+  const upgrade = head("GET /", "Connection: Upgrade", "Upgrade: websocket");
+  using client = new RawClient(await proxy.open([worker.port]), upgrade);
+  await client.until("101");
+  client.socket.end();
+  await proxy.inFlight(0);
 });
 
 test("an invalid response gets a 502", async () => {

@@ -66,6 +66,12 @@ export class ClientConnection implements Origin {
     if (this.isOpen) this.requests[0]?.start();
   }
 
+  /** Closes it, with a reset if a request is in flight: a FIN completes an HTTP/1.0 response. */
+  cut(): void {
+    if (this.requests.length > 0 && this.socket.writable) this.socket.resetAndDestroy();
+    else this.socket.destroy();
+  }
+
   isTrustedBy(route: ProxyRoute): boolean {
     if (route.options.trustedProxies === undefined) return false;
     if (this.#trust?.[0] !== route) this.#trust = [route, route.trusts(this.address)];

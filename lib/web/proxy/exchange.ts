@@ -116,9 +116,7 @@ export class Exchange implements InFlight {
   sweep(now: number): void {
     const { limits } = this.#context;
     if (this.#isWaiting) return this.wake();
-    if (now - (this.#blockedSince ?? now) > limits.sendMs) {
-      return void this.#client.socket.destroy();
-    }
+    if (now - (this.#blockedSince ?? now) > limits.sendMs) return this.#client.cut();
     if (this.#upstream === undefined || this.#status === 101) return;
     if (this.#incoming !== undefined && this.#begin(this.#incoming)) this.#response.flushHeaders();
     const isClientsTurn = this.#head.hasBody && this.#outgoing !== undefined &&
@@ -310,8 +308,11 @@ export class Exchange implements InFlight {
     incoming.on("end", () => {
       if (this.#incoming === incoming) this.#begin(incoming);
       if (this.#incoming !== incoming) return;
-      // The connection returns to its pool by itself, unless the request is still being sent.
-      if (this.#outgoing?.writableEnded === true) this.#socket = undefined;
+      // The connection returns to its pool by itself, unless the request is still being sent. Some
+      // servers send a body after a HEAD, which would be read as the response to the next request.
+      if (this.#outgoing?.writableEnded && this.#request.method !== "HEAD") {
+        this.#socket = undefined;
+      }
       this.#abandon();
       if (incoming.rawTrailers.length > 0) response.addTrailers(incoming.trailers);
       this.#end();
@@ -357,6 +358,8 @@ export class Exchange implements InFlight {
     this.#response.detachSocket(client);
     if (rest.length > 0) socket.unshift(rest);
     socket.pipe(client).pipe(socket);
+    // A worker may never close its half.
+    client.on("end", () => this.#blockedSince ??= performance.now());
     socket.on("close", () => {
       // The client still gets what the worker sent, but it cannot keep the connection.
       this.#abandon();
@@ -365,9 +368,9 @@ export class Exchange implements InFlight {
     });
   }
 
-  /** Handles the failure of an attempt. */
+  /** Handles the failure of an attempt. What follows a complete response does not matter. */
   #fail(socket: Socket): void {
-    if (this.#socket !== socket) return;
+    if (this.#socket !== socket || this.#incoming?.complete) return;
     const upstream = this.#upstream as Upstream;
     const { method } = this.#request;
     const wasSent = this.#outgoing !== undefined;
@@ -399,7 +402,7 @@ export class Exchange implements InFlight {
   /** Responds in the proxy's own name. If a response has begun, a cut shows it to be incomplete. */
   #answer(status: number, reason: string): void {
     this.#abandon();
-    if (this.#status !== 0) return void this.#client.socket.destroy();
+    if (this.#status !== 0) return this.#client.cut();
     const body = `${reason}\n`;
     const headers = ["Content-Type", "text/plain", "Cache-Control", "no-store"];
     if (status === 503) headers.push("Retry-After", "1");

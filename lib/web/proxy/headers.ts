@@ -87,7 +87,9 @@ export function requestHeaders(
     const value = rawHeaders[index + 1] as string;
     const key = name.toLowerCase();
     if (key === "host" || key === "content-length" || HOP_BY_HOP.has(key)) continue;
-    if (named.includes(key) || (!isTrusted && FORWARDING.test(key))) continue;
+    if (named.includes(key)) continue;
+    // A load balancer overwrites only the spelling with `-`, and passes on its client's `_`.
+    if (FORWARDING.test(key) && (!isTrusted || key.includes("_"))) continue;
     if (key === "x-forwarded-for") chain += `${value}, `;
     else result.push(name, value);
   }

@@ -238,7 +238,7 @@ export class ProxyServer implements ExchangeContext {
   #checkDrains(): void {
     for (const drain of this.#drains) {
       const left = drain.left();
-      if (performance.now() >= drain.deadline) { for (const { socket } of left) socket.destroy(); }
+      if (performance.now() >= drain.deadline) { for (const client of left) client.cut(); }
       if (left.length > 0) continue;
       this.#drains.delete(drain);
       drain.done();
@@ -300,7 +300,12 @@ export class ProxyServer implements ExchangeContext {
     if (rest.length > 0) socket.unshift(rest);
     const response = new ServerResponse(request);
     response.shouldKeepAlive = false;
-    response.assignSocket(socket);
+    try {
+      response.assignSocket(socket);
+    } catch {
+      // An earlier response that is not ours, such as a 417, still has the socket.
+      return void socket.destroy();
+    }
     response.on("finish", () => socket.destroySoon());
     socket.on("drain", () => response.emit("drain"));
     this.#admit(request, response, socket);
