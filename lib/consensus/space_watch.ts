@@ -129,7 +129,8 @@ export class SpaceWatch {
     const { [FULL_TAG]: announced, ...others } = own.tags;
     if (full === announced) return;
     const tags = full === undefined ? others : { ...others, [FULL_TAG]: full };
-    if (isMetadataInBounds(tags, own.services)) this.#membership.step({ type: "describe", tags });
+    // Service names make room for tags.
+    if (isMetadataInBounds(tags, [])) this.#membership.step({ type: "describe", tags });
   }
 }
 
