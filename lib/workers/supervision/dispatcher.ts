@@ -179,6 +179,8 @@ export class CallQueue {
   }
 
   remove(call: CallNumber): boolean {
+    // An iterator that is never advanced keeps every table that the map has had since.
+    this.#order = this.#waiting.values();
     return this.#waiting.delete(call);
   }
 

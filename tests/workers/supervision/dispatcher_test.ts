@@ -1,6 +1,7 @@
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import fc from "fast-check";
 import { CallQueue } from "../../../lib/workers/supervision/dispatcher.ts";
+import { collectGarbage } from "../../support/collect_garbage.ts";
 
 /** What is done to a queue, and to a list that does the same slowly. */
 const STEPS = fc.array(
@@ -42,4 +43,17 @@ Deno.test("the call queue matches a simple list, and knows the earliest deadline
     assertEquals(queue.takeAll(), list.map(({ call }) => call));
     assertEquals(queue.take(), undefined);
   }));
+});
+
+Deno.test("a queue whose calls are only removed, never taken, does not grow", async () => {
+  const heapBytes = async () => (await collectGarbage(), Deno.memoryUsage().heapUsed);
+  const queue = new CallQueue();
+  const before = await heapBytes();
+  for (let call = 0; call < 500_000; call++) {
+    queue.add(call, 1, "service");
+    queue.remove(call - 4);
+  }
+  const grown = await heapBytes() - before;
+  assert(grown < 10_000_000, `it grew by ${grown} bytes`);
+  assertEquals(queue.take()?.call, 499_996);
 });
