@@ -76,10 +76,9 @@ export class ServiceLists {
     // A digest could return to an earlier value unseen, after a fetch had got the list in between.
     this.#version = `${Math.floor(this.#clock.wallTime()).toString(36)}.${++this.#changes}`;
     const record = this.#host.record(this.#self);
-    const isOnlyTag = record?.tags[SERVICES_TAG] !== undefined &&
-      services.length > record.services.length &&
-      record.services.every((service, index) => service === services[index]);
-    if (!isOnlyTag) return this.#host.announce();
+    const staysLong = record?.tags[SERVICES_TAG] !== undefined &&
+      services.length > record.services.length;
+    if (!staysLong) return this.#host.announce();
     this.#collecting ??= this.#clock.setTimer(COLLECT_MS, () => {
       this.#collecting = undefined;
       this.#host.announce();

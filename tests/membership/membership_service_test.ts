@@ -358,3 +358,18 @@ Deno.test("the answer of a join is filled to the last byte, and not past it", ()
     joinRecords([record("a", "alive", "x".repeat(length)), self], "self").length;
   assertEquals([told(left), told(left + 1)], [2, 1]);
 });
+
+Deno.test("withdrawing 1,000 services one by one changes the record at most 65 times", () => {
+  const { service, clock } = joined();
+  const names = Array.from({ length: 1_000 }, (_, at) => `s${at}`);
+  const own = () => service.record(idOf(2)) as MemberRecord;
+  service.offer(names);
+  const before = own().incarnation;
+  service.offer(names.slice(1));
+  clock.advance(clock.now() + 100);
+  assertEquals(own().services, names.slice(1, 65));
+  for (let at = 2; at <= names.length; at++) service.offer(names.slice(at));
+  assertEquals(own().services, []);
+  assert(own().incarnation - before <= 1 + 65, `${own().incarnation - before} changes`);
+  service.stop();
+});
