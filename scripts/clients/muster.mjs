@@ -243,6 +243,7 @@ class Peer {
         if (isNew) delete this.handlers[name];
         throw error;
       });
+      this.handlers[name] = handler; // an earlier withdrawal may have removed it meanwhile
     };
     const withdraw = (name) => ask("withdraw", name).then(() => void delete this.handlers[name]);
     if (this.onStart !== undefined) {

@@ -41,6 +41,11 @@ Deno.test("calls go only to the workers that advertise their service", async (te
     assertEquals([await call("taken"), await call("one")], [1, owner]);
   });
 
+  await test.step("a service is advertised again while its withdrawal is in flight", async () => {
+    await call("one", { withdraw: "one", advertise: "one" });
+    assertEquals(await call("one"), owner);
+  });
+
   await test.step("a queued call outlives the withdrawal of its service", async () => {
     const [withdrawn, queued] = [call("one", { withdraw: "one" }), call("one")];
     await withdrawn;

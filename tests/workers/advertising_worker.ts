@@ -8,8 +8,10 @@ let self: ServingWorker;
 const change: Handler = async (order: Order, context) => {
   if (order?.exit) Deno.exit(3);
   if (order?.through !== undefined) await context.call(order.through, null);
-  if (order?.withdraw !== undefined) await self.withdraw(order.withdraw);
-  if (order?.advertise !== undefined) await self.advertise(order.advertise, change);
+  await Promise.all([
+    order?.withdraw !== undefined && self.withdraw(order.withdraw),
+    order?.advertise !== undefined && self.advertise(order.advertise, change),
+  ]);
   return Deno.pid;
 };
 

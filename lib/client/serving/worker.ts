@@ -110,6 +110,8 @@ function servingWorker(handlers: Record<string, Handler>, calls: CallsThroughNod
         if (isNew) delete handlers[service];
         throw error;
       });
+      // An earlier withdrawal may have removed it meanwhile.
+      handlers[service] = handler;
     },
     async withdraw(service) {
       await calls.ask("withdraw", service);
