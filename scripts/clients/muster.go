@@ -1096,7 +1096,7 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	ended := make(chan error, 2)
 	onHello := func(wanted []string) {
 		if node.onStart != nil {
-			if err := node.onStart(&Worker{node}); err != nil {
+			if err := node.onStart(&Worker{node: node}); err != nil {
 				ended <- err
 				return
 			}
@@ -1150,7 +1150,10 @@ func offered(handlers, initial map[string]Handler, wanted []string) []string {
 }
 
 // A Worker changes the services of the process that runs Serve. Goroutines may keep and share it.
-type Worker struct{ node *peer }
+type Worker struct {
+	node     *peer
+	changing sync.Mutex // keeps the handlers in step with what the node was told
+}
 
 // OnStart makes Serve call start before the first call. An error ends Serve.
 func OnStart(start func(*Worker) error) ServeOption {
@@ -1162,6 +1165,8 @@ func (w *Worker) Advertise(ctx context.Context, service string, handler Handler)
 	if handler == nil {
 		return &Error{Code: "BAD_REQUEST", Message: "The handler is nil"}
 	}
+	w.changing.Lock()
+	defer w.changing.Unlock()
 	var previous Handler
 	// A call may arrive before the node's answer.
 	w.node.update(func() { previous, w.node.handlers[service] = w.node.handlers[service], handler })
@@ -1174,6 +1179,8 @@ func (w *Worker) Advertise(ctx context.Context, service string, handler Handler)
 
 // Withdraw stops new calls of a service to this worker.
 func (w *Worker) Withdraw(ctx context.Context, service string) error {
+	w.changing.Lock()
+	defer w.changing.Unlock()
 	err := w.ask(ctx, "withdraw", service)
 	if err == nil {
 		w.node.update(func() { delete(w.node.handlers, service) })

@@ -3452,25 +3452,28 @@ class Worker:
 
     def __init__(self, node: Peer, runner: CoroutineRunner) -> None:
         self._node, self._runner = node, runner
+        self._changing = threading.Lock()  # Keeps the handlers in step with what the node was told.
 
     def advertise(self, name: str, handler: Callable[..., Any]) -> None:
         """Offers `f(body)` or `f(body, call)` as a service, or replaces its handler."""
         added = Services()
         added.service(name)(handler)
-        is_new = name not in self._node.handlers
-        # A call may arrive before the node's answer.
-        self._node.handlers.update(blocking_handlers(added, self._runner))
-        try:
-            self._ask("advertise", name)
-        except Exception:
-            if is_new:
-                self._node.handlers.pop(name, None)
-            raise
+        with self._changing:
+            is_new = name not in self._node.handlers
+            # A call may arrive before the node's answer.
+            self._node.handlers.update(blocking_handlers(added, self._runner))
+            try:
+                self._ask("advertise", name)
+            except Exception:
+                if is_new:
+                    self._node.handlers.pop(name, None)
+                raise
 
     def withdraw(self, name: str) -> None:
         """Stops new calls of a service to this worker."""
-        self._ask("withdraw", name)
-        self._node.handlers.pop(name, None)
+        with self._changing:
+            self._ask("withdraw", name)
+            self._node.handlers.pop(name, None)
 
     def _ask(self, request: str, name: str) -> None:
         self._node.require("advertise")
