@@ -44,6 +44,7 @@ export const SLOW_TESTS: readonly string[] = [
   "etcd/engine/leader_key_test.ts",
   "etcd/engine/real_engine_test.ts",
   "etcd/engine/trouble_test.ts",
+  "http/app_routes_test.ts",
   "http/stream_test.ts",
   "io/databases/servers_test.ts",
   "io/disk/sqlite_store_test.ts",

@@ -9,7 +9,7 @@ const ACTIONS: readonly RegExp[] = [
   /^POST \/api\/v1\/programs\//,
 ];
 /** The fields that say what an action applies to, the longest last. Job bodies are never logged. */
-const LOGGED_FIELDS = ["state", "to", "workers", "ids"];
+const LOGGED_FIELDS = ["state", "to", "workers", "release", "ids"];
 /** Characters of a request that are logged. */
 const LOGGED_CHARACTERS = 1_000;
 /** The longest pause between two batches of one bulk action. */

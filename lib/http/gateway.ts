@@ -5,6 +5,7 @@ import { type MembersDocument, membersDocument } from "../client/surveys/mod.ts"
 import { type Clock, ClusterError, messageOf, type TokenGrant, VERSION } from "../core/mod.ts";
 import { type EventSink, readMembersView } from "../wire/mod.ts";
 import { logActions } from "./action_log.ts";
+import { addAppRoutes } from "./app_routes.ts";
 import { addProgramRoutes } from "./program_routes.ts";
 import { answer, errorAnswer, jsonAnswer } from "./answers.ts";
 import { callerOf, type ClientPool } from "./client_pool.ts";
@@ -89,6 +90,7 @@ export class Gateway {
     addViewRoutes(app, sources);
     addKeyRoutes(app, sources.clock);
     addQueueRoutes(app, sources.clock);
+    addAppRoutes(app, sources.clock);
     addCallRoute(app, sources.clock);
     addTopicRoutes(app, sources.clock);
     app.notFound(({ req }) => unroutedAnswer(app, req.raw));

@@ -18,13 +18,14 @@
  * | `GET`, `PUT`, `DELETE /api/v1/kv/KEY`, `GET /api/v1/kv?prefix=` | the key-value store; `If-Match: REVISION`; `?wait=` for a change |
  * | `/api/v1/queues/…`, `/schedules/…` | queues, jobs and schedules |
  * | `POST /api/v1/publish/TOPIC`, `GET /api/v1/subscribe/PATTERN` | events |
- * | `GET /api/v1/openapi.json` | the OpenAPI description of those two rows |
+ * | `GET /api/v1/apps[/APP]`, `POST /api/v1/apps/APP/rollback` | deployed applications |
+ * | `GET /api/v1/openapi.json` | the OpenAPI description of those three rows |
  * | `POST /api/v1/call/SERVICE` | the service's reply; with `?stream=true`, chunks |
  *
  * | owns                                       | file                            |
  * |--------------------------------------------|---------------------------------|
  * | the node's part and its settings           | `http_part.ts`                  |
- * | the routes                                 | `gateway.ts`, `view_routes.ts`, `key_routes.ts`, `queue_routes.ts` |
+ * | the routes                                 | `gateway.ts`, `view_routes.ts`, `key_routes.ts`, `queue_routes.ts`, `app_routes.ts` |
  * | routes from the tables of operations       | `operation_routes.ts`, `openapi.ts` |
  * | CSRF and DNS rebinding protection          | `request_guard.ts`              |
  * | a connection to the node for each token    | `client_pool.ts`                |

@@ -1,6 +1,6 @@
 import { type JsonObject, VERSION } from "../core/mod.ts";
 import { describeRights, fieldsOf } from "../core/shapes/mod.ts";
-import { PUBLISH, PUT_JOB, type Route, ROUTES, SUBSCRIBE } from "./operation_routes.ts";
+import { APP_ROUTES, PUBLISH, PUT_JOB, type Route, ROUTES, SUBSCRIBE } from "./operation_routes.ts";
 
 const PATH_PARAMETER = /[:*](\w+)/g;
 const STRING = { type: "string" };
@@ -20,7 +20,7 @@ const ERROR = {
   }),
 };
 
-/** The OpenAPI 3.1 description of the routes for queues, schedules and events. */
+/** The OpenAPI 3.1 description of the routes for queues, schedules, events and applications. */
 export function openApiDocument(): object {
   const paths: Record<string, Record<string, object>> = {};
   for (const route of ROUTES) {
@@ -29,7 +29,7 @@ export function openApiDocument(): object {
   }
   return {
     openapi: "3.1.0",
-    info: { title: "Muster queues, schedules and events", version: VERSION },
+    info: { title: "Muster queues, schedules, events and applications", version: VERSION },
     // Relative to this document, so that it holds under a proxy's path.
     servers: [{ url: "../v1" }],
     // Only a secured cluster needs a token.
@@ -47,6 +47,8 @@ function describe(route: Route): object {
   const fields = fieldsOf(operation.request);
   const inPath = Array.from(path.matchAll(PATH_PARAMETER), ([, name]) => name as string);
   const schema = bodySchema(route, inPath);
+  // Queues have a `list` and a `show` too.
+  const id = APP_ROUTES.includes(route) ? `app-${op}` : op;
   const success = {
     description: `Returns ${operation.reply.description}.`,
     content: route === SUBSCRIBE
@@ -55,7 +57,7 @@ function describe(route: Route): object {
   };
   return {
     // Clients make a method name of it, and some cannot find one with a dash.
-    operationId: op.replace(/-\w/g, (dashed) => dashed.slice(1).toUpperCase()),
+    operationId: id.replace(/-\w/g, (dashed) => dashed.slice(1).toUpperCase()),
     summary: operation.description,
     description: `Rights in a secured cluster: ${describeRights(operation)}.`,
     parameters: [

@@ -1,3 +1,5 @@
+import { APP_OPERATIONS } from "../apps/protocol/mod.ts";
+import { ClusterError } from "../core/mod.ts";
 import { reply } from "../core/shapes/mod.ts";
 import { EVENT_OPERATIONS } from "../pubsub/mod.ts";
 import {
@@ -52,8 +54,25 @@ export const PUBLISH: Route = routeOf("publish", EVENT_OPERATIONS.publish);
 /** Streams events. */
 export const SUBSCRIBE: Route = routeOf("subscribe", EVENT_OPERATIONS.subscribe);
 
+/** The routes for deployed applications. */
+export const APP_ROUTES: readonly Route[] = routesOf(APP_OPERATIONS);
+
 /** The routes of all operations. */
-export const ROUTES: readonly Route[] = [...QUEUE_ROUTES, PUT_JOB, PUBLISH, SUBSCRIBE];
+export const ROUTES: readonly Route[] = [
+  ...QUEUE_ROUTES,
+  PUT_JOB,
+  PUBLISH,
+  SUBSCRIBE,
+  ...APP_ROUTES,
+];
+
+/** Joins the parameters of a path and the other fields into a request, or throws `BAD_REQUEST`. */
+export function requestOf(op: string, parameters: object, fields: object): object {
+  const target = { op, ...parameters };
+  const repeated = Object.keys(target).find((name) => name in fields);
+  if (repeated === undefined) return { ...fields, ...target };
+  throw new ClusterError("BAD_REQUEST", `"${repeated}" belongs in the path, not in the body`);
+}
 
 /** Matches the paths of the routes that meet a condition; `withMethod`, as `METHOD PATH`. */
 export function routesWhere(

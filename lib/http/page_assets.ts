@@ -16,6 +16,8 @@ import queueActions from "./page/queue_actions.js" with { type: "text" };
 import queueRights from "./page/queue_rights.js" with { type: "text" };
 import store from "./page/store.js" with { type: "text" };
 import topology from "./page/topology.js" with { type: "text" };
+import application from "./page/views/application.js" with { type: "text" };
+import applications from "./page/views/applications.js" with { type: "text" };
 import events from "./page/views/events.js" with { type: "text" };
 import job from "./page/views/job.js" with { type: "text" };
 import keys from "./page/views/keys.js" with { type: "text" };
@@ -59,6 +61,8 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "queue_rights.js": queueRights,
   "store.js": store,
   "topology.js": topology,
+  "views/application.js": application,
+  "views/applications.js": applications,
   "views/events.js": events,
   "views/job.js": job,
   "views/keys.js": keys,

@@ -22,7 +22,7 @@ import {
 } from "../queues/protocol/mod.ts";
 import { jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
-import { API, PUT_JOB, QUEUE_ROUTES, type Route } from "./operation_routes.ts";
+import { API, PUT_JOB, QUEUE_ROUTES, requestOf, type Route } from "./operation_routes.ts";
 import { booleanField, integerField, taking } from "./query_fields.ts";
 import { jsonOf } from "./request_body.ts";
 
@@ -87,12 +87,7 @@ async function execute<Op extends QueueOp>(
   op: Op,
   fields: object,
 ): Promise<QueueReply<Op>> {
-  const target = { op, ...req.param() };
-  const repeated = Object.keys(target).find((name) => name in fields);
-  if (repeated !== undefined) {
-    throw new ClusterError("BAD_REQUEST", `"${repeated}" belongs in the path, not in the body`);
-  }
-  const request = parseQueueRequest({ ...fields, ...target });
+  const request = parseQueueRequest(requestOf(op, req.param(), fields));
   // The master's address is of no use to an HTTP client.
   const { master: _, ...reply } = await caller.client.call({
     service: QUEUE_SERVICE,

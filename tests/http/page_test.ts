@@ -10,6 +10,7 @@ import { httpOfNode } from "../support/http_node.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { KillablePorts } from "../support/killable_ports.ts";
 import { proxyTo, SCENARIOS } from "./console_scenarios.ts";
+import { MARKUP, withReleases } from "./deployed_app.ts";
 
 /** Where pictures of the page are kept: people look at them, and continuous integration too. */
 const PICTURES = new URL("../../dist/page/", import.meta.url);
@@ -53,6 +54,7 @@ Deno.test({
       await t.step("a node of another version has another page", () => followsUpgrade(browser));
       await t.step("keys are seen without a majority", () => readsWithoutMajority(browser));
       await t.step("a secured cluster is shown to who has a token", () => logsIn(browser));
+      await t.step("an admin sees a failed deploy, and rolls back", () => rollsBack(browser));
     } finally {
       await browser.close();
     }
@@ -341,6 +343,41 @@ async function logsIn(browser: Browser): Promise<void> {
     }
     node.signal();
     await node.done;
+  });
+}
+
+function rollsBack(browser: Browser): Promise<void> {
+  return withReleases(async ({ url, admin, reader }) => {
+    await using page = await open(browser, `${url}#apps`, []);
+    const signIn = async (token: string) => {
+      await page.getByLabel(/This cluster is secured/).fill(token);
+      await page.keyboard.press("Enter");
+    };
+    const release = (message: string) =>
+      page.getByLabel("Releases").locator("tr", { hasText: message });
+    const rollout = page.getByLabel("Latest rollout");
+    await signIn(reader);
+    await page.getByRole("link", { name: "shop" }).click();
+    await release(MARKUP).getByText("grace").waitFor();
+    await rollout.getByText("needs the operate right").waitFor();
+    assertEquals(await page.locator("main button, main pre").count(), 0);
+
+    await page.getByRole("button", { name: "Sign out" }).click();
+    await signIn(admin);
+    assertEquals(await rollout.locator("pre").innerText(), MARKUP);
+    await rollout.locator("tr", { hasText: "ada" }).locator('[data-state="failed"]').waitFor();
+    assertEquals(await page.locator("main img").count(), 0);
+    await picture(page, "application");
+
+    // Only the first release has a button: the second is live, and the third has failed.
+    await page.getByRole("button", { name: "Roll back" }).click();
+    await page.getByRole("dialog").getByText("muster rollback shop 1").waitFor();
+    await page.getByRole("dialog").getByRole("button", { name: "Roll back" }).click();
+    await release("First").locator('[data-state="live"]').waitFor();
+    await rollout.locator('[data-state="switched"]').waitFor();
+    await page.setViewportSize({ width: 400, height: 800 });
+    await picture(page, "application-narrow");
+    assertEquals(await page.evaluate("document.documentElement.scrollWidth"), 400);
   });
 }
 

@@ -64,6 +64,7 @@ export const APP_OPERATIONS = {
     request: object({ app }, { release: integer(1), ...author }),
     reply: theRollout,
     rights: ["admin"],
+    http: "POST /apps/:app/rollback",
     audited: true,
   }),
   undeploy: operation({
@@ -95,12 +96,14 @@ export const APP_OPERATIONS = {
     request: object({ app }),
     reply: reply<AppView>("the application"),
     rights: ["see"],
+    http: "GET /apps/:app",
   }),
   list: operation({
     description: "Describes all applications.",
     request: object({}),
     reply: reply<{ apps: AppView[] }>("`{apps}`"),
     rights: ["see"],
+    http: "GET /apps",
   }),
 };
 

@@ -14,7 +14,12 @@ const TONES = Object.entries({
   doubtful: ["suspect", "paused", "delayed", "waiting", "starting", "aborting", "prepared"],
   bad: ["dead", "crash-looping", "failed", "blocked", "in-doubt", "hazard", "disconnected", "down"],
   accent: ["master", "committing", "action"],
-});
+}).concat(Object.entries({
+  // Releases, rollouts and their members.
+  good: ["switched", "current"],
+  doubtful: ["reverting", "behind", "away"],
+  accent: ["in progress", "deploying", "copying", "installing", "migrating", "switching"],
+}));
 
 /** @param {string} state */
 export function toneOf(state) {
@@ -50,6 +55,14 @@ export function when(time) {
  */
 export function box(className, ...children) {
   return h("div", { class: className }, ...children);
+}
+
+/**
+ * @param {Content} content
+ * @param {string | undefined} caption Shown below it, in small print.
+ */
+export function captioned(content, caption) {
+  return [box("", content), h("small", null, caption)];
 }
 
 /**

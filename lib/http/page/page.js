@@ -5,6 +5,8 @@ import { box, link, view } from "./components.js";
 import { h, render, useErrorBoundary } from "./libraries.js";
 import { LiveConnection } from "./live.js";
 import { members, store, update } from "./store.js";
+import { Application } from "./views/application.js";
+import { Applications } from "./views/applications.js";
 import { Activity } from "./views/events.js";
 import { Job } from "./views/job.js";
 import { Keys } from "./views/keys.js";
@@ -27,6 +29,7 @@ import { Transactions } from "./views/transactions.js";
 const SECTIONS = [
   ["now", "Overview", "M2 9h3l2.5-6 3 12L13 9h3"],
   ["members", "Members", "M2 3h14v5H2zM2 10h14v5H2zM5 5.5h1M5 12.5h1"],
+  ["apps", "Applications", "M3 3h5v5H3zM10 3h5v5h-5zM3 10h5v5H3zM10 10h5v5h-5z"],
   ["services", "Services", "M9 2l6 3.5v7L9 16l-6-3.5v-7zM3 5.5L9 9l6-3.5M9 9v7"],
   ["queues", "Queues", "M3 9h12v6H3zM4 6h10M6 3h6"],
   ["schedules", "Schedules", "M9 2a7 7 0 100 14A7 7 0 009 2M9 5v4l3 2"],
@@ -54,6 +57,8 @@ function Route({ route: [section, name, tab, id] }) {
       return h(Overview, null);
     case "members":
       return name ? h(Member, { name }) : h(Members, null);
+    case "apps":
+      return name ? h(Application, { name }) : h(Applications, null);
     case "services":
       return name ? h(Service, { name }) : h(Services, null);
     case "queues":

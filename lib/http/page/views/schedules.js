@@ -1,6 +1,17 @@
 import { actionButton } from "../actions.js";
 import { post, url, useQuery } from "../api.js";
-import { badge, box, card, hint, link, loaded, table, view, when } from "../components.js";
+import {
+  badge,
+  box,
+  captioned,
+  card,
+  hint,
+  link,
+  loaded,
+  table,
+  view,
+  when,
+} from "../components.js";
 import { cli, duration, number, timestamp } from "../format.js";
 import { h } from "../libraries.js";
 import { mayRun, pauseButton } from "../queue_actions.js";
@@ -65,14 +76,6 @@ export function Schedules() {
         )),
     ),
   );
-}
-
-/**
- * @param {import("../libraries.js").Content} content
- * @param {string | undefined} caption
- */
-function captioned(content, caption) {
-  return [box("", content), h("small", null, caption)];
 }
 
 /** @param {ScheduleInfo} schedule */
