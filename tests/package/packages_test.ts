@@ -91,6 +91,9 @@ Deno.test("the systemd unit and its variables are flags of a node", async () => 
   const [, command = ""] = /^ExecStart=\/usr\/local\/bin\/muster (.*)$/m.exec(unit) ?? [];
   assertEquals((await nodeFlags(command.split(" "))).text("data"), "%S/muster");
   assertMatch(unit, /^OOMPolicy=continue$/m);
+  // Hooks need a writable home directory, and releases must be executable.
+  assertMatch(unit, /^CacheDirectory=muster$[^]*^Environment=HOME=%C\/muster$/m);
+  assertMatch(unit, /^ExecPaths=%S\/muster /m);
   const variables = new Set((await nodeCommand()).flags.map(({ name }) => variableOf(name)));
   const text = await Deno.readTextFile(new URL("systemd/muster.env", FOLDER));
   const named = [...text.matchAll(/^#?(MUSTER_\w+)=/gm)].map(([, name = ""]) => name);
