@@ -1,7 +1,8 @@
 /**
  * An example application: `deno task shop [--once]`. One transaction spans `orders.ts`,
  * `payments.py` on PostgreSQL, `stock/` in Go on MariaDB, a key and a queue. This file starts them
- * with throwaway databases, places some orders, and without `--once` keeps running until Ctrl-C.
+ * with throwaway databases, places some orders, and without `--once` serves the web page until
+ * Ctrl-C. `muster deploy` of this directory runs the page without databases: see `services.json`.
  *
  * @module
  */
@@ -92,6 +93,19 @@ async function placeOrders({ node, payments, stock }: Shop): Promise<void> {
   console.log(`Receipt: ${(await node.kv.get("receipts/1"))?.value}`);
 }
 
+/** Starts the web page on a free port, and returns its URL. */
+async function servePage({ node }: Shop): Promise<string> {
+  const deno = [Deno.execPath(), "run", "--quiet", "--allow-all"];
+  const web = await node.serve("web", {
+    cwd: HERE,
+    command: [...deno, "web.mjs", ...deno, "../../../main.ts"],
+    http: { port: 0, health: "/up" },
+    allow: ["call:order"],
+    startTimeoutMs: PATIENT_MS,
+  });
+  return `http://127.0.0.1:${web.status().http?.port}/`;
+}
+
 async function main(): Promise<number> {
   if (Deno.args.some((flag) => flag !== "--once")) {
     console.error("Usage: deno task shop [--once]");
@@ -113,8 +127,10 @@ async function main(): Promise<number> {
   const shop = await start(stack, python);
   await placeOrders(shop);
   if (Deno.args.includes("--once")) return 0;
+  const url = await servePage(shop);
   console.log(`
-The shop is ready; Ctrl-C stops it and deletes its data. In another terminal:
+The shop is ready at ${url}
+Ctrl-C stops it and deletes its data. In another terminal:
   export MUSTER_CLUSTERIP=${shop.node.address}
   deno run -A main.ts call order '{"id": "4", "customer": "bob", "item": "tea", "quantity": 1}'
   deno run -A main.ts kv get receipts/4`);
