@@ -3,6 +3,7 @@ import { ClusterError } from "../../lib/core/mod.ts";
 import { readProgram } from "../../lib/workers/configuration/mod.ts";
 import { run, startProgram } from "../cli/harness.ts";
 import { foundSecured } from "../clients/secured_node.ts";
+import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { deadAddress, LocalCluster } from "../support/local_cluster.ts";
 
@@ -67,6 +68,30 @@ Deno.test("allow also limits what a worker calls and forwards to over its pipe",
   const forward = (service: string) => node.call("limited", { type: "reply", forward: service });
   assertEquals(await forward("open"), "program:limited");
   assertEquals((await assertRejects(() => forward("closed"), ClusterError)).code, "FORBIDDEN");
+});
+
+Deno.test("a program's token is masked in its log and its errors", async () => {
+  await using cluster = new LocalCluster();
+  const lines: string[] = [];
+  const node = await cluster.found({
+    ...{ secure: true, profile: "local", onTokens: () => {} },
+    onEvent: (event) => void (event.event === "line" && lines.push(event.text)),
+  });
+  const script = `
+import json, os, sys
+token = os.environ["MUSTER_TOKEN"]
+def send(**message): print(json.dumps(message), flush=True)
+print("stderr", token, file=sys.stderr, flush=True)
+print("stdout", token)
+send(type="ready")
+for message in map(json.loads, sys.stdin):
+    if message["type"] == "call": send(type="error", id=message["id"], message="error " + token)
+`;
+  await node.serve("chatty", { command: ["python3", "-c", script], allow: ["read:a"] });
+  assertEquals((await assertRejects(() => node.call("chatty"), ClusterError)).message, "error ***");
+  const printed = () => lines.filter((line) => line.startsWith("std")).sort();
+  await eventually("both lines are logged", () => printed().length === 2, [node]);
+  assertEquals(printed(), ["stderr ***", "stdout ***"]);
 });
 
 Deno.test("an envFile is reread on request, and a bad one changes nothing", () =>

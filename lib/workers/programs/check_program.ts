@@ -47,7 +47,10 @@ export function startOf(
   identity?: ProgramStart["env"],
 ): ProgramStart {
   const { command, cwd, env, fileEnv, supervision } = plan;
-  const secrets = secretsOf(plan)?.held?.values;
+  const stored = secretsOf(plan)?.held;
+  // Its token is masked like a secret, in case it prints its environment.
+  const own = identity?.["MUSTER_TOKEN"];
+  const secrets = own ? { ...stored, MUSTER_TOKEN: own } : stored;
   const group: Record<string, string> = token === undefined
     ? {}
     : { MUSTER_GROUP_TOKEN: String(token) };

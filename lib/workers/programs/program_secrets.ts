@@ -1,4 +1,4 @@
-import { type Clock, ClusterError, Masker, messageOf, retry, sleep } from "../../core/mod.ts";
+import { type Clock, ClusterError, messageOf, retry, sleep } from "../../core/mod.ts";
 import { SECRETS_PATIENCE_MS, SECRETS_RETRY_MS } from "../limits.ts";
 import type { ProgramPlan, SecretSource } from "../program_options.ts";
 
@@ -11,21 +11,21 @@ type Values = Readonly<Record<string, string>>;
 export class HeldSecrets implements SecretSource {
   readonly versions: SecretSource["versions"];
   readonly #source: SecretSource;
-  #held: { readonly values: Values; readonly masker: Masker } | undefined;
+  #held: Values | undefined;
 
   constructor(source: SecretSource) {
     this.versions = Object.fromEntries(Object.entries(source.versions).toSorted());
     this.#source = source;
   }
 
-  /** The values and their masker, once they were fetched. */
-  get held(): { readonly values: Values; readonly masker: Masker } | undefined {
+  /** The values, once they were fetched. */
+  get held(): Values | undefined {
     return this.#held;
   }
 
   async fetch(signal?: AbortSignal): Promise<Values> {
-    const values = this.#held?.values ?? await this.#source.fetch(signal);
-    this.#held ??= { values, masker: new Masker(Object.values(values)) };
+    const values = this.#held ?? await this.#source.fetch(signal);
+    this.#held ??= values;
     return values;
   }
 }

@@ -515,7 +515,7 @@ export class RunningProgram implements WorkerHandler {
 
   #spawn(number: WorkerNumber, slot: number): void {
     this.#host.logs.begin(this.plan.name, slot, this.plan.supervision.protocol === "none");
-    const worker = new Worker(number, slot, this, secretsOf(this.plan)?.held?.masker);
+    const worker = new Worker(number, slot, this);
     this.#workers.set(number, worker);
     if (this.#web === undefined) return this.#launch(worker);
     this.#web.prepare(number).then(
@@ -534,6 +534,7 @@ export class RunningProgram implements WorkerHandler {
       worker.identity = allow &&
         new WorkerIdentity(this.#host, name, allow, () => this.#renew(number));
       const start = startOf(this.plan, this.#held?.token, worker.identity?.env);
+      if (start.secrets !== undefined) worker.hide(Object.values(start.secrets));
       worker.began(
         processes.spawn(port === undefined ? start : withPort(start, this.plan.env, port), worker),
         this.#codecFor(worker),

@@ -1,7 +1,7 @@
 import {
   ClusterError,
   type Json,
-  type Masker,
+  Masker,
   type ProcessHandler,
   type ProgramEnd,
   type RunningProcess,
@@ -43,7 +43,7 @@ export class Worker implements ProcessHandler, Listener {
   /** The worker number that users see. */
   readonly slot: number;
   readonly #handler: WorkerHandler;
-  readonly #masker: Masker | undefined;
+  #masker: Masker | undefined;
   #process: RunningProcess | undefined;
   #codec: Codec | undefined;
   /** Characters written since its input was last drained. */
@@ -58,12 +58,15 @@ export class Worker implements ProcessHandler, Listener {
   /** Set if its program has `allow`. */
   identity: WorkerIdentity | undefined;
 
-  /** `masker` hides its secrets in its log and its errors. Replies are the program's business. */
-  constructor(worker: WorkerNumber, slot: number, handler: WorkerHandler, masker?: Masker) {
-    this.#masker = masker;
+  constructor(worker: WorkerNumber, slot: number, handler: WorkerHandler) {
     this.worker = worker;
     this.slot = slot;
     this.#handler = handler;
+  }
+
+  /** Masks these secrets in its log and its errors. Replies are the program's business. */
+  hide(secrets: readonly string[]): void {
+    this.#masker = new Masker(secrets);
   }
 
   /** Attaches the spawned process, and starts the protocol. */
