@@ -128,6 +128,9 @@ Deno.test("the installed npm package", async (test) => {
     assertStringIncludes(await version(top, { PATH: cwd }), `muster ${VERSION}`);
     await Deno.rename(top, `${top}-moved`);
     assertStringIncludes(await version(`${top}-moved`), `muster ${VERSION}`);
+    // Node.js has a flag of this name, and looks for it after the script too.
+    const help = [`${top}-moved/${MANIFEST.bin.muster}`, "serve", "--env-file", "none", "--help"];
+    assertStringIncludes(await outputOf(help, cwd), "--env-file FILE");
   });
 
   await test.step("exports what Deno gets, and says why it cannot join or connect", async () => {

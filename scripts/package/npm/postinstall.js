@@ -9,8 +9,9 @@ const { args, isWindows, program } = require("./command.js");
 const quote = (word) => `'${word.replaceAll("'", "'\\''")}'`;
 
 const launcher = require.resolve("./muster.js");
+// Without `--`, Node.js takes the `--env-file` of `muster serve` for its own.
 const shortcut = `":" //; [ "$0" -ef ${quote(launcher)} ] && [ -x ${quote(program)} ] && ` +
-  `exec ${[program, ...args].map(quote).join(" ")} "$@"; exec node "$0" "$@"`;
+  `exec ${[program, ...args].map(quote).join(" ")} "$@"; exec node -- "$0" "$@"`;
 
 // A checkout stays unchanged, and a line break in a path would end the JavaScript comment.
 if (!isWindows && launcher.includes("/node_modules/") && /^.*$/.test(shortcut)) {
