@@ -38,6 +38,11 @@ export const PROXY_CONNECTIONS = 10_000;
 export const PROXY_WAITING_REQUESTS = 1_024;
 /** Milliseconds that a request waits for a worker: enough for a crashed one to restart. */
 export const PROXY_WAIT_MS = 5_000;
+/**
+ * Milliseconds from opening a route in which requests wait for its first worker: the default start
+ * timeout. A load balancer without health checks sends them as soon as the port is open.
+ */
+export const FIRST_WORKER_MS = 30_000;
 /** Milliseconds for a TLS handshake and a request's headers: a few round trips on a bad network. */
 export const PROXY_HEADERS_MS = 10_000;
 /** Milliseconds in which a request body must advance, because it occupies a worker. */

@@ -196,9 +196,9 @@ export class Exchange implements InFlight {
     // The request may be what kills the workers, so it does not wait for their replacements.
     if (this.#wasLost) return this.#answer(502, "The worker failed");
     const { waitMs, waiting } = this.#context.limits;
-    if (now - (this.#waitingSince ??= now) < waitMs && this.#traffic.waiting < waiting) {
-      this.#setWaiting(true);
-    } else this.#answer(503, "No worker is ready");
+    const until = Math.max((this.#waitingSince ??= now) + waitMs, this.route.startingUntil);
+    if (now < until && this.#traffic.waiting < waiting) this.#setWaiting(true);
+    else this.#answer(503, "No worker is ready");
   }
 
   #setWaiting(isWaiting: boolean): void {

@@ -1,6 +1,7 @@
 import { BlockList, isIPv6 } from "node:net";
 import type { SecureContext } from "node:tls";
 import { isWildcard } from "../../core/mod.ts";
+import { FIRST_WORKER_MS } from "../limits.ts";
 import type { RouteState } from "../messages.ts";
 import type { HttpOptions } from "../types.ts";
 import { AccessLog, type Traffic } from "./traffic.ts";
@@ -23,6 +24,8 @@ export class ProxyRoute {
   /** A closing route keeps no port open. */
   isClosing = false;
   isClosed = false;
+  /** Until when requests wait for its first worker; 0 once it has had one. */
+  startingUntil: number = performance.now() + FIRST_WORKER_MS;
   /** The active and standby workers, and removed ones that still have requests. */
   readonly #upstreams = new Map<number, Upstream>();
   readonly #trusted: BlockList | undefined;
@@ -56,6 +59,7 @@ export class ProxyRoute {
     };
     this.active = active.map(upstreamAt);
     this.standby = standby.map(upstreamAt);
+    if (this.hasWorkers) this.startingUntil = 0;
   }
 
   /** Resolves when a worker has no request and no connection, which could delay its exit. */
