@@ -12,8 +12,10 @@ const IS_MUSTER = Symbol.for("muster.main");
  * @throws {ClusterError} `NOT_SUPPORTED` in a compiled program that embeds the library.
  */
 export function proxyCommand(): string[] {
+  // Linux adds this suffix once an upgrade has replaced the file.
+  const executable = Deno.execPath().replace(/ \(deleted\)$/, "");
   if (Deno.build.standalone) {
-    if (IS_MUSTER in globalThis) return [Deno.execPath(), PROXY_ARGUMENT];
+    if (IS_MUSTER in globalThis) return [executable, PROXY_ARGUMENT];
     throw new ClusterError(
       "NOT_SUPPORTED",
       "Cannot start the HTTP proxy from a compiled program that embeds Muster: " +
@@ -21,7 +23,7 @@ export function proxyCommand(): string[] {
     );
   }
   const flags = ["--quiet", "--no-config", "--no-lock", "--no-npm", "--no-prompt", "--allow-net"];
-  return [Deno.execPath(), "run", ...flags, import.meta.url, PROXY_ARGUMENT];
+  return [executable, "run", ...flags, import.meta.url, PROXY_ARGUMENT];
 }
 
 /** Runs the proxy in this process, and exits when the node closes its standard input. */

@@ -15,7 +15,7 @@ import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { isAlive } from "../support/is_alive.ts";
-import { ask, head, startWorker, writeCertificate } from "./http_peers.ts";
+import { ask, head, RawClient, startWorker, writeCertificate } from "./http_peers.ts";
 
 /** Declares a test with a real proxy process and a temporary directory. */
 function test(
@@ -229,3 +229,23 @@ for (const isSecure of [false, true]) {
     });
   }
 }
+
+test("a response arrives even if the worker closes without reading the body", async (proxy) => {
+  await using worker = await startWorker(({ socket }) =>
+    socket.write("HTTP/1.1 413 Too Large\r\nContent-Length: 2\r\n\r\nno", () => socket.destroy())
+  );
+  const route = await proxy.open("web", { port: 0 });
+  await route.setUpstreams([worker.port]);
+  const upload = head("POST /", `Content-Length: ${4 << 20}`) + "x".repeat(4 << 20);
+  for (let count = 0; count < 10; count++) {
+    using client = new RawClient(route.port, upload);
+    assertMatch(await client.until("\r\n\r\n"), /^HTTP\/1.1 413/);
+  }
+});
+
+test("the proxy starts after an upgrade has replaced the node's executable", async (proxy) => {
+  const { execPath } = Deno;
+  Deno.execPath = () => `${execPath()} (deleted)`;
+  const route = await proxy.open("web", { port: 0 }).finally(() => Deno.execPath = execPath);
+  assertEquals(await ask(route.port, "GET /.muster/up"), "503 No worker is ready");
+});

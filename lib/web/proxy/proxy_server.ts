@@ -122,10 +122,11 @@ export class ProxyServer implements ExchangeContext {
     // A closed route is kept until this report, which has its last requests.
     for (const [id, { route }] of routes) if (route.isClosed) this.#routes.delete(id);
     const programs = new Map(routes.map(([, { route }]) => [route.program, route.traffic]));
+    const logs = routes.filter(([, { route }]) => route.log !== undefined).length;
     return {
       traffic: [...programs].map(([program, traffic]) => traffic.take(program)),
       log: routes.flatMap(([id, { route }]) =>
-        route.log?.take().map((line) => [id, line] as const) ?? []
+        route.log?.take(logs).map((line) => [id, line] as const) ?? []
       ),
     };
   }

@@ -1,4 +1,4 @@
-import { LatencyHistogram } from "../../core/mod.ts";
+import { FRAME_BYTES, LatencyHistogram } from "../../core/mod.ts";
 import { LOG_FIELD_CHARACTERS, LOG_LINES_PER_REPORT } from "../limits.ts";
 import type { TrafficReport } from "../messages.ts";
 
@@ -39,8 +39,12 @@ export class AccessLog {
     this.#lines.push(pairs.map(([name, value]) => `${name}=${escaped(String(value))}`).join(" "));
   }
 
-  take(): string[] {
-    const lines = this.#lines;
+  /** Takes the lines that fit in its part of a report, which `logs` logs share. */
+  take(logs: number): string[] {
+    // The node reads at most a frame. JSON may double a line, and the statistics need room too.
+    let room = FRAME_BYTES / 4 / logs;
+    const lines = this.#lines.filter((line) => (room -= line.length) >= 0);
+    this.#dropped += this.#lines.length - lines.length;
     if (this.#dropped > 0) lines.push(`dropped=${this.#dropped}`);
     this.#lines = [];
     this.#dropped = 0;

@@ -1,6 +1,20 @@
 import type { ClientRequest } from "node:http";
-import { connect, type Socket } from "node:net";
+import { Socket } from "node:net";
 import { REUSE_MS } from "../limits.ts";
+
+/**
+ * A worker may respond, as with a 413, and close before it has read the body. A failed write would
+ * destroy the socket with that response unread, so failures are left for the reading side to find.
+ */
+class WorkerSocket extends Socket {
+  override _write(chunk: unknown, encoding: BufferEncoding, done: () => void): void {
+    super._write(chunk, encoding, () => done());
+  }
+
+  override _writev(chunks: { chunk: unknown; encoding: BufferEncoding }[], done: () => void): void {
+    super._writev?.(chunks, () => done());
+  }
+}
 
 /**
  * A connection to a worker. It is also the `agent` of its requests: `http.Agent` hides whether a
@@ -14,7 +28,7 @@ export class UpstreamConnection {
   usedAt = 0;
 
   constructor(port: number, idle: UpstreamConnection[]) {
-    this.socket = connect({ host: "127.0.0.1", port, noDelay: true });
+    this.socket = new WorkerSocket().connect(port, "127.0.0.1").setNoDelay(true);
     // Otherwise `flushHeaders` would encode header bytes above 127 as UTF-8.
     this.socket.setDefaultEncoding("latin1");
     // A request reports its own errors, and an idle connection is simply not reused.
