@@ -2,6 +2,9 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { deadAddress } from "../support/local_cluster.ts";
 import { found, run, startProgram } from "./harness.ts";
+import type { Message } from "../../lib/core/mod.ts";
+import { idOf } from "../support/street.ts";
+import { answering, membersAnswer, refusal, runWith } from "./played_member.ts";
 
 const WORKER = new URL("../workers/odd_worker.ts", import.meta.url).pathname;
 const COMMAND = [Deno.execPath(), "run", "--quiet", "--no-check", WORKER];
@@ -178,6 +181,26 @@ Deno.test("--all applies each member's file in turn, and stops at the first that
   await bob.write(daemon("echo one"));
   const again = await ada.reload("--all");
   assertEquals([again.code, again.out.match(/already matches/g)?.length], [0, 3]);
+});
+
+Deno.test("--all goes on past a member that refuses or has no file, and exits with 1", async () => {
+  const replies = {
+    [idOf(0)]: refusal("FORBIDDEN", "not you"),
+    [idOf(1)]: { ...refusal("BAD_REQUEST", "no file"), details: { noFile: true } },
+    [idOf(2)]: { body: { replaced: ["web"] } },
+  };
+  const { code, out } = await runWith(
+    ["reload", "--config", "--all"],
+    answering({
+      members: membersAnswer({ ada: "alive", bob: "alive", eve: "alive" }),
+      "muster.serving": { body: { programs: [{ program: "web", services: [], workers: [] }] } },
+      "muster.node": ({ node }: Message) => replies[String(node)],
+    }),
+  );
+  assertEquals([code, out.split("\n").filter((line) => !line.startsWith(" "))], [1, [
+    "ada is not reloaded: not you",
+    "eve: web is replaced",
+  ]]);
 });
 
 Deno.test("--config needs a node that was started with a services file", async () => {
