@@ -149,7 +149,7 @@ export class ProgramSuccession {
     ];
     for (const program of this.#fresh) {
       const predecessor = named(this.#old, program.plan);
-      if (predecessor?.route !== undefined) program.scaleLike(predecessor, order !== undefined);
+      if (predecessor?.plan.http !== undefined) program.scaleLike(predecessor, order !== undefined);
       aside.add(program);
       program.onFailure = (reason, details) => this.#fail(program, reason, details);
     }
@@ -192,12 +192,15 @@ export class ProgramSuccession {
     await Promise.all(running.map((program) => this.#confirm(program)));
   }
 
-  /** Ends a trial with a health check: the periodic ones take longer to notice a hung server. */
+  /**
+   * Ends a trial with a health check. The periodic ones take longer to notice a hung server, and a
+   * crash is reported only when all of the worker's processes have ended.
+   */
   async #confirm(program: RunningProgram): Promise<void> {
     for (let round = 1; this.#isTrial && !this.#failure.signal.aborted; round++) {
       const failure = await program.checkHealth();
       if (failure === undefined) return;
-      if (round === FAILED_CHECKS) return this.#fail(program, failure);
+      if (round === FAILED_CHECKS) return this.#fail(program, failure.reason, failure.details);
       await this.#watch(CHECK_INTERVAL_MS);
     }
   }
@@ -260,8 +263,10 @@ export class ProgramSuccession {
       const stopped = this.#stopped.get(program);
       if (stopped === undefined) return program;
       const again = this.#host.make(program.plan);
-      again.scaleLike(program, true);
-      if (stopped.isWanted) restarting.push(again);
+      // Since it was stopped, operators' commands have reached only its successor.
+      const successor = named(this.#fresh, program.plan);
+      again.scaleLike(successor?.wasScaled ? successor : program, true);
+      if (stopped.isWanted && !successor?.wasStopped) restarting.push(again);
       return again;
     });
     if (this.#hasSwitched) this.#handOver(this.#next, restored);
@@ -269,7 +274,7 @@ export class ProgramSuccession {
     await Promise.all([...this.#stopped.values()].map(({ ended }) => ended));
     let { message } = error;
     for (const program of restarting) {
-      if (this.#host.leaving.aborted) break;
+      if (this.#host.leaving.aborted || program.wasStopped) continue;
       await program.order("start").catch((cause) => {
         message += `; the previous "${program.plan.name}" is down too, and being retried: ` +
           cause.message;

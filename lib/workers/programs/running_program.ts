@@ -97,6 +97,7 @@ export class RunningProgram implements WorkerHandler {
   readonly #services: WorkerServices;
   #hasWarned = false;
   #wasStopped = false;
+  #wasScaled = false;
   #retired: Promise<void> | undefined;
   /** The slot number of the worker that ended last. */
   #lastEnded: number | undefined;
@@ -153,9 +154,25 @@ export class RunningProgram implements WorkerHandler {
     return this.#web?.route;
   }
 
-  /** See `WebWorkers.checkAll`. Other programs have no checks. */
-  checkHealth(): Promise<string | undefined> | undefined {
-    return this.#web?.checkAll();
+  /** Whether it has been told to stop, and not to start since. */
+  get wasStopped(): boolean {
+    return this.#wasStopped;
+  }
+
+  /** Whether an operator has set its number of workers. */
+  get wasScaled(): boolean {
+    return this.#wasScaled;
+  }
+
+  /** Finds a worker that is failing, or that fails `WebWorkers.checkAll`, and its last output. */
+  async checkHealth(): Promise<{ reason: string; details: JsonObject } | undefined> {
+    const failure = await this.#web?.checkAll();
+    const { failing } = this.#program;
+    const reason = failing?.fault ?? failure?.reason;
+    if (reason === undefined) return undefined;
+    const slot = failing?.number ?? (failure && this.#workers.get(failure.worker)?.slot);
+    const log = this.#host.logs.lastWords(this.plan.name, slot);
+    return { reason, details: log.length === 0 ? {} : { log } };
   }
 
   /** Whether a reload or a restart replaces it with a new `RunningProgram`. */
@@ -232,7 +249,7 @@ export class RunningProgram implements WorkerHandler {
     if (order === "reload" || order === "restart" || (order === "start" && this.#wasStopped)) {
       this.#plan = withEnvFile(this.#host.processes, this.#plan);
     }
-    this.#wasStopped = order === "stop";
+    if (order !== "reload") this.#wasStopped = order === "stop";
     if (order === "stop") this.onFailure?.("it was stopped", {});
     try {
       if (this.route !== undefined && order !== "start" && order !== "stop") {
@@ -291,6 +308,7 @@ export class RunningProgram implements WorkerHandler {
     if (workers === undefined) {
       throw new TypeError(`workers is ${JSON.stringify(given)}: ${WORKERS_RULE}`);
     }
+    this.#wasScaled = true;
     this.#scale(workers);
   }
 

@@ -74,11 +74,14 @@ export class WebWorkers {
     this.#program.input({ type: "checked", worker, failure });
   }
 
-  /** Checks all workers in the rotation now. Resolves with the reason if one fails. */
-  async checkAll(): Promise<string | undefined> {
+  /** Checks all workers in the rotation now. Resolves with one that fails, if any. */
+  async checkAll(): Promise<{ worker: WorkerNumber; reason: string } | undefined> {
     const { check } = await this.#host.ports();
-    const ports = [...this.#routed];
-    const failures = await Promise.all(ports.map((port) => check(port, this.#program.http)));
+    const routed = [...this.#ports].filter(([, port]) => this.#routed.has(port));
+    const failures = await Promise.all(routed.map(async ([worker, port]) => {
+      const reason = await check(port, this.#program.http);
+      return reason === undefined ? undefined : { worker, reason };
+    }));
     return failures.find((failure) => failure !== undefined);
   }
 

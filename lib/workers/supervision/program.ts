@@ -109,6 +109,11 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     return { running, waiting: this.#dispatcher.queue.size, workers: workers.size };
   }
 
+  /** A worker that has failed, but whose processes have not all ended yet. */
+  get failing(): Pick<WorkerProcess, "number" | "fault"> | undefined {
+    return this.#pool.slots.find(({ worker }) => worker?.fault !== undefined)?.worker;
+  }
+
   /** The status of the program and its workers. */
   view(now: Millis): SupervisedProgram {
     this.#context.now = now;

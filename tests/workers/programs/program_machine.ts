@@ -3,6 +3,7 @@ import {
   type Json,
   type Millis,
   type Processes,
+  type ProcessHandler,
   type ProgramStart,
   SeededRandom,
 } from "../../../lib/core/mod.ts";
@@ -119,6 +120,8 @@ export class ProgramMachine {
   isFull = false;
   /** Whether what programs take of the machine can be told. */
   canMeasure = true;
+  /** The handler of the process that started last. */
+  lastStarted: ProcessHandler | undefined;
   readonly #now: () => Millis;
 
   constructor() {
@@ -131,6 +134,7 @@ export class ProgramMachine {
       if (this.isFull) throw new Error("there are too many processes");
       const name = `${start.command[1] ?? start.command[0]}`;
       this.told.push(`+${name}`);
+      this.lastStarted = handler;
       const { ended } = handler;
       handler.ended = (how) => {
         this.told.push(`-${name}`);

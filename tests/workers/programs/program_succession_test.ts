@@ -83,6 +83,40 @@ Deno.test("when a new daemon dies within minHealthyMs, every old program is back
   assertEquals([machine.take(), machine.processes.count], [[], 3]);
 });
 
+Deno.test("a stop or a scale during a daemon's trial outlasts the way back", async () => {
+  const machine = new ProgramMachine();
+  await machine.run("mail", DAEMON);
+  const mail = machine.programs.find("mail");
+  const tryLate = () => machine.become({ mail: { ...DAEMON, command: ["late"] } }).catch(String);
+  const scaled = tryLate();
+  await machine.pass(1_000);
+  mail.scale(3);
+  assertStringIncludes(String(await machine.done(scaled)), "it exited with code 5");
+  assertEquals([mail.view().state, machine.processes.count], ["running", 3]);
+  const stopped = tryLate();
+  await machine.pass(1_000);
+  await machine.done(mail.order("stop"));
+  assertStringIncludes(String(await machine.done(stopped)), "it was stopped");
+  assertEquals([mail.view().state, machine.processes.count], ["stopped", 0]);
+});
+
+Deno.test("a new worker fails its trial even if its children outlive the trial", async () => {
+  for (const kind of [{ protocol: "none" }, { http: { port: 80 } }] as const) {
+    const machine = new ProgramMachine();
+    await machine.run("app", { ...kind, command: ["daemon"] });
+    const switching = machine.become({ app: { ...kind, command: ["stubborn"] } })
+      .catch((error) => error);
+    await machine.pass(8_000);
+    machine.lastStarted?.errorLine("out of luck");
+    machine.lastStarted?.leaderEnded?.({ code: 7, signal: null });
+    const { message, details } = await machine.done(switching, 30_000) as ClusterError;
+    assertEquals([message, details], [
+      'The previous version is back, because the new "app" failed: it exited with code 7',
+      { log: ["out of luck"] },
+    ]);
+  }
+});
+
 Deno.test("owners switch their own programs, and do not wait for each other", async () => {
   const machine = new ProgramMachine();
   const { programs } = machine;

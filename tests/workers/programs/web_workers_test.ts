@@ -89,6 +89,17 @@ Deno.test("a range of web workers follows the requests in flight, also across a 
   assertEquals(machine.processes.count, 1);
 });
 
+Deno.test("a reload keeps an operator's scale, also if the port was in use until then", async () => {
+  const machine = new ProgramMachine();
+  machine.web.broken.add(80);
+  const program = await machine.run("web", { ...WEB, minHealthyMs: 0 }) as ServedProgram;
+  machine.programs.find("web").scale(3);
+  await machine.pass(5_000);
+  machine.web.broken.clear();
+  await machine.done(program.reload());
+  assertEquals(machine.processes.count, 3);
+});
+
 Deno.test("a stop during a trial ends both versions, and a start opens the port again", async () => {
   const { machine, web, program } = await serving();
   const reloading = program.reload().catch(String);
