@@ -14,7 +14,7 @@ export const REPLACED_KEPT_MS = 60_000;
 export const UPKEEP_MS = 1_000;
 /** Milliseconds that a write waits for the key: a new master fetches it in about a second. */
 export const KEY_WAIT_MS = 4_000;
-/** Milliseconds between checks for that. */
+/** Milliseconds between checks for that: a few round trips, so the first secret is not delayed. */
 export const KEY_LOOK_MS = 100;
 /** Milliseconds that a holder of the key may take to answer, before the next one is asked. */
 export const HOLDER_TIMEOUT_MS = 2_000;

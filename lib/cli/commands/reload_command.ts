@@ -29,7 +29,7 @@ const CHANGES: Readonly<Record<string, string>> = {
 export const reloadCommand: Command = {
   name: "reload",
   summary: "replace a program's workers without dropping calls",
-  usage: ["reload PROGRAM [--node NODE]", "reload --config [--all | --node NODE]"],
+  usage: ["reload PROGRAM [--node NODE]", "reload --config [--all|--node NODE]"],
   flags: [
     {
       name: "config",

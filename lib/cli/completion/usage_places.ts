@@ -112,7 +112,7 @@ function placesOf(name: string, usage: string, flags: readonly Flag[]): Place[] 
   let [depth, fewest, isValue] = [0, 0, false];
   // Drop optional suffixes, as in `NAME[#WORKER]`.
   const words = usage.slice(name.length).replace(/([^\s[])\[[^\]]*\]/g, "$1").split(" ");
-  for (const word of words.filter((each) => !["", "--", "|"].includes(each))) {
+  for (const word of words.filter((each) => each !== "" && each !== "--")) {
     depth += word.split("[").length - 1;
     const placeholder = word.replace(/[[\]]/g, "");
     const flag = /--([a-z-]+)$/.exec(placeholder)?.[1];

@@ -120,7 +120,7 @@ Deno.test("reload --config reports each change on the contacted node, or that th
   assertEquals(none.out, "node0 already matches its configuration");
   const json = await runWith(["reload", "--config", "--json"], () => ({ added: ["a"] }));
   assertEquals(JSON.parse(json.out), { node: idOf(0), added: ["a"] });
-  const extra = await runWith(["reload", "--config", "--node", "bob"], () => ({}));
+  const extra = await runWith(["reload", "--config", "greet"], () => ({}));
   assertEquals([extra.code, extra.asked], [2, []]);
 });
 
@@ -164,7 +164,10 @@ Deno.test("a program operation runs on each member with the program, and reports
   // A reload goes from member to member, and the first that fails ends it.
   const failing = running(members, () => refusal("HANDLER_FAILED", "no good"));
   const reloaded = await runWith(["reload", "x"], failing);
-  assertEquals([reloaded.code, reloaded.out], [1, "ada: x is not reloaded: no good"]);
+  assertEquals([reloaded.code, reloaded.out], [
+    1,
+    "ada: x is not reloaded: no good\nStopped there. Not touched: bob",
+  ]);
   assertEquals(ordersIn(reloaded.asked), [[0, "reload", "x"]]);
   const both = await runWith(["stop", "x"], failing);
   assertEquals([both.code, ordersIn(both.asked).length], [1, 2]);
