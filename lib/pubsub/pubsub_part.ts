@@ -180,9 +180,8 @@ export class PubSub implements Part {
     if (!isAwaited) return this.#publish(publication);
     return this.#publish(publication, call.signal).catch((thrown) => {
       const error = ClusterError.from(thrown);
-      if (error.code !== "QUEUE_FULL" || call.rights?.allows({ action: "see" }) !== false) {
-        throw thrown;
-      }
+      const maySee = call.rights?.allows({ action: "see" }) ?? principal === undefined;
+      if (error.code !== "QUEUE_FULL" || maySee) throw thrown;
       // The queue's name needs `see`.
       const message = "A queue that is bound to the topic is full; try again later";
       throw ClusterError.from({ ...error.toJSON(), message });

@@ -187,7 +187,8 @@ export class Queues implements Part, QueueEngine {
     }
     // This member's own retries must not take effect twice either.
     if (takesRequestId(request)) request.requestId ??= ids.next();
-    const maySee = (): boolean => call.rights?.allows({ action: "see" }) !== false;
+    const maySee = (): boolean =>
+      call.rights?.allows({ action: "see" }) ?? call.principal === undefined;
     let reply: Record<string, Json>;
     try {
       reply = await this.#execute(request, callerOf(request, call, clock)) as typeof reply;

@@ -1,5 +1,6 @@
-import type { Json, Rights } from "../core/mod.ts";
+import type { Json } from "../core/mod.ts";
 import { withoutHint } from "../queues/mod.ts";
+import type { ServedCall } from "../rpc/mod.ts";
 import type { TxDetails, TxOutcome, TxRequest } from "./protocol/mod.ts";
 
 /** The statuses of a branch that quote no error. */
@@ -8,20 +9,25 @@ const HIDDEN = "the details need the right operate";
 
 /**
  * A reply without what a client may not read. Errors of handlers and databases may contain any
- * data, so they are for operators and the transaction's owner; names of queues need `see`.
+ * data, so they are for operators and the transaction's owner; names of queues need `see`. The
+ * `rights` of a client that another member proxies are unknown here, so it counts as having none.
  */
-export function disclosed(op: TxRequest["op"], reply: Json, rights: Rights | undefined): Json {
-  if (rights === undefined) return reply;
+export function disclosed(
+  op: TxRequest["op"],
+  reply: Json,
+  { principal, rights }: Pick<ServedCall, "principal" | "rights">,
+): Json {
+  if (principal === undefined) return reply;
   const { reason, owner, branches } = reply as Partial<TxOutcome> & Partial<TxDetails>;
   const changes: Partial<TxDetails> = {};
-  if (op === "show" && owner !== rights.principal && !rights.allows({ action: "operate" })) {
+  if (op === "show" && owner !== principal && !rights?.allows({ action: "operate" })) {
     if (reason) changes.reason = { code: reason.code, message: `${reason.code}; ${HIDDEN}` };
     changes.branches = (branches ?? []).map((branch) =>
       PLAIN_STATUSES.includes(branch.status)
         ? branch
         : { ...branch, status: `unfinished; ${HIDDEN}` }
     );
-  } else if (reason && !rights.allows({ action: "see" })) {
+  } else if (reason && !rights?.allows({ action: "see" })) {
     changes.reason = { ...reason, message: withoutHint(reason) };
   } else return reply;
   return { ...reply as object, ...changes } as Json;

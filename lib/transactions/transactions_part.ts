@@ -254,7 +254,7 @@ export class Transactions implements Part, TransactionAccess {
         rights?.allows({ action: "operate" }) === true;
       if (!isOverruled) throw error;
       return this.#send({ request, isOperator: true }, timeoutMs);
-    }).then((reply) => disclosed(request.op, reply, rights));
+    }).then((reply) => disclosed(request.op, reply, { principal, rights }));
   }
 
   async #serveAsMaster(envelope: MasterEnvelope): Promise<Json> {

@@ -1,9 +1,10 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { connect, type Json } from "../../lib/mod.ts";
 import { startProgram } from "../cli/harness.ts";
+import { tokenFor } from "../clients/secured_node.ts";
 import { until } from "../queues/postgres/checks.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { failureOf } from "../support/local_cluster.ts";
+import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { SecuredNode } from "../support/secured_node.ts";
 
 const SECRET = "card-4111";
@@ -112,4 +113,26 @@ Deno.test("a full queue is not named to a publisher without see", async () => {
     const { err } = await node.run("publish pay 2 --wait", await node.token("blind"));
     assert(/is full/.test(err) && !err.includes("payroll"), err);
   });
+});
+
+Deno.test("a client learns no more by addressing another member", async () => {
+  await using cluster = new LocalCluster();
+  const master = await cluster.found({
+    secure: true,
+    profile: "local",
+    onTokens: () => {},
+    volatileTransactions: true,
+  });
+  const security = (body: Json) => master.call<{ token: string }>("muster.security", body);
+  const { token } = await security({ op: "token-create", kind: "join" });
+  const member = await cluster.join(master, { token });
+  await using owner = await connect({ clusterip: master.address, token: await tokenFor(master) });
+  const { id } = await owner.call<{ id: string }>("muster.tx", { op: "begin" });
+  await owner.call("muster.tx", { op: "abort", id, reason: SECRET });
+  await using other = await connect({ clusterip: master.address, token: await tokenFor(master) });
+  for (const node of [master.id, member.id]) {
+    const sees = async (client: typeof owner) =>
+      JSON.stringify(await client.call("muster.tx", { op: "show", id }, { node })).includes(SECRET);
+    assertEquals([await sees(owner), await sees(other)], [true, false]);
+  }
 });
