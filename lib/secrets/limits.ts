@@ -18,7 +18,7 @@ export const KEY_WAIT_MS = 4_000;
 export const KEY_LOOK_MS = 100;
 /** Milliseconds that a holder of the key may take to answer, before the next one is asked. */
 export const HOLDER_TIMEOUT_MS = 2_000;
-/** Milliseconds of a long poll for a rollout's result. */
+/** Milliseconds of a long poll for a rollout's result: it ends well before its call times out. */
 export const ROLL_POLL_MS = 5_000;
 /** Milliseconds for a request to the master: a long poll or a new key, and an election. */
 export const SECRET_REQUEST_MS = 15_000;

@@ -101,10 +101,9 @@ Deno.test("checking a number is fast in any spelling", () => {
 });
 
 Deno.test("keys are not looked for deeper than any value may be", () => {
-  const startedAt = performance.now();
-  assertEquals(lossIn("[".repeat(10_000_000)), undefined);
-  // It takes a few; to go on to the end takes seconds.
-  assert(performance.now() - startedAt < 1_000);
+  const nested = (levels: number) => `${"[".repeat(levels)}{"a":1,"a":2}${"]".repeat(levels)}`;
+  assert(lossIn(nested(10)) !== undefined);
+  assertEquals(lossIn(nested(100_000)), undefined);
 });
 
 Deno.test("a key that stands twice in one object is named, however it is written", () => {
