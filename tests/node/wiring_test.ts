@@ -15,6 +15,7 @@ Deno.test("lower parts signal higher ones, and consensus is first to learn of a 
   const { acceptor, bootstrap, consensus, membership, others, peers, policies, services } = parts;
   hear(consensus, "link");
   hear(membership, "step");
+  hear(membership, "offer");
   hear(services, "follow");
   hear(others, "answered");
   hear(life, "fail");
@@ -41,9 +42,7 @@ Deno.test("lower parts signal higher ones, and consensus is first to learn of a 
       ["rejected", link, error, undefined],
     ]],
     [() => policies.onChange.emit(new Map() as never), [["follow", new Map()]]],
-    [() => parts.rpc.registry.handle("greet", () => 1), [
-      ["step", { type: "describe", services: ["greet"] }],
-    ]],
+    [() => parts.rpc.registry.handle("greet", () => 1), [["offer", ["greet"]]]],
     [() => life.events.emit(shown), [["changed"]]],
     [() => life.events.emit({ event: "warning", code: "TIMEOUT", message: "m" }), []],
   ];
