@@ -25,7 +25,7 @@ export const STRAY_REPLY_MS = 1_000;
 export const WORKER_LOG_LINES = 200;
 /** Final log lines quoted in a failed worker's error: a stack trace, and the message above it. */
 export const LAST_WORDS_LINES = 30;
-/** Characters of each quoted line: all must fit an error's details. */
+/** Characters of each quoted line: about 20 such lines fit an error's details. */
 export const LAST_WORDS_CHARACTERS = 200;
 /** Log lines accepted per worker and second: a log is not a data channel. */
 export const WORKER_LINES_PER_SECOND = 1_000;

@@ -1,5 +1,6 @@
 import {
   type Clock,
+  ERROR_CHARACTERS,
   LOG_LINE_CHARACTERS,
   type Millis,
   piecesOf,
@@ -130,8 +131,11 @@ export class WorkerLogs {
   lastWords(program: string, worker: number | undefined): string[] {
     if (worker === undefined) return [];
     const { now } = this.#pagesOf(program, worker);
-    return now.filter(({ level }) => level !== "info").slice(-LAST_WORDS_LINES)
+    const log = now.filter(({ level }) => level !== "info").slice(-LAST_WORDS_LINES)
       .map(({ text }) => text.slice(0, LAST_WORDS_CHARACTERS));
+    // An error is sent without its details if they are longer.
+    while (JSON.stringify({ log }).length > ERROR_CHARACTERS) log.shift();
+    return log;
   }
 
   /** Resolves when there may be a line after `after`, or after `waitMs`. */

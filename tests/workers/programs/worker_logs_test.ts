@@ -1,5 +1,6 @@
-import { assertEquals } from "@std/assert";
-import { LOG_LINE_CHARACTERS } from "../../../lib/core/mod.ts";
+import { assert, assertEquals } from "@std/assert";
+import { ClusterError, LOG_LINE_CHARACTERS } from "../../../lib/core/mod.ts";
+import { errorMessage } from "../../../lib/wire/error_message.ts";
 import {
   LAST_WORDS_CHARACTERS,
   LAST_WORDS_LINES,
@@ -127,6 +128,18 @@ Deno.test("a failure report quotes the worker's own last lines, truncated", () =
   logs.add("a", 1, "x".repeat(LAST_WORDS_CHARACTERS + 1));
   assertEquals(logs.lastWords("a", 1), ["x".repeat(LAST_WORDS_CHARACTERS)]);
   assertEquals(logs.lastWords("a", undefined), []);
+});
+
+Deno.test("long last lines still reach the caller in an error's details", () => {
+  for (const filler of ["x", "\u001b"]) {
+    const { logs } = book();
+    for (let n = 0; n < LAST_WORDS_LINES; n++) logs.add("a", 1, filler.repeat(150));
+    logs.add("a", 1, "the cause");
+    const log = logs.lastWords("a", 1);
+    assert(log.length > 1 && log.at(-1) === "the cause");
+    const error = new ClusterError("RELOAD_FAILED", "It failed", { details: { log } });
+    assertEquals(errorMessage(error)["details"], { log });
+  }
 });
 
 Deno.test("a worker's lines are kept while its successors write nothing", () => {
