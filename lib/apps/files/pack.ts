@@ -54,17 +54,23 @@ export class ChangedFile extends ClusterError {
   }
 }
 
-/** Returns whether a path is left out. `.musterignore` comes last, so that `!` can override. */
+/**
+ * Returns whether a path is left out. A `!` rule overrides a default only if it names it: otherwise
+ * `!src/**` would upload `src/.env`.
+ */
 export async function ignoreRules(
   text: string,
   hasInstall: boolean,
 ): Promise<(path: string, isDirectory: boolean) => boolean> {
   const { default: ignore } = await import("npm:ignore@7.0.16");
-  const rules = ignore({ ignoreCase: false, allowRelativePaths: true })
-    .add([".git", ".env*", ...hasInstall ? ["node_modules"] : []])
-    .add(text.replace(/^\ufeff/, "").normalize().split(/\r\n?|\n/));
+  const lines = text.replace(/^\ufeff/, "").normalize().split(/\r\n?|\n/);
+  const overrides = lines.filter((line) => /^!.*(\.git|\.env|node_modules)[^/]*\/?\s*$/.test(line));
+  const defaults = [".git", ".env*", ...hasInstall ? ["node_modules"] : [], ...overrides];
+  const lists = [defaults, lines]
+    .map((rules) => ignore({ ignoreCase: false, allowRelativePaths: true }).add(rules));
   // macOS may store an accent as a character of its own.
-  return (path, isDirectory) => rules.ignores(path.normalize() + (isDirectory ? "/" : ""));
+  return (path, isDirectory) =>
+    lists.some((rules) => rules.ignores(path.normalize() + (isDirectory ? "/" : "")));
 }
 
 /**

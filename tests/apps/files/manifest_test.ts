@@ -126,6 +126,19 @@ Deno.test(".musterignore has the syntax of .gitignore, and can override the defa
   assertEquals((await ignoreRules("", false))("node_modules", true), false);
 });
 
+Deno.test("a ! rule overrides a default only if it names it", async () => {
+  const paths = ["src/a.js", "src/.env", "src/.env.public", "src/.git/", "src/node_modules/"];
+  const left = async (text: string) => {
+    const isIgnored = await ignoreRules(text, true);
+    return paths.filter((path) => !isIgnored(path.replace(/\/$/, ""), path.endsWith("/")));
+  };
+  for (const text of ["*\n!src/\n!src/**", "*\n!*/\n!*.js", "!.*"]) {
+    assertEquals(await left(text), ["src/a.js"], text);
+  }
+  const named = await left("!src/.env.*\n!node_modules/ \n!.git\n.git");
+  assertEquals(named, ["src/a.js", "src/.env.public", "src/node_modules/"]);
+});
+
 Deno.test("whatever else .musterignore says, only a ! rule lets an .env file through", async () => {
   const text = fc.string({ unit: fc.constantFrom(..."ab*?[]\\/#-^(){}+. \n"), maxLength: 20 });
   const property = fc.asyncProperty(text, async (rules) => {
