@@ -187,7 +187,9 @@ export class AppDirectory {
   collect(kept: readonly StoredRelease[]): Promise<boolean> {
     const { files } = this.#disk;
     return this.#changes.run(async () => {
-      if (files.info(`${this.#path}/releases`) === undefined) return false;
+      // The data directory may also hold an `apps` of the user's, even with `releases` in it.
+      const isOurs = SUBDIRECTORIES.every((name) => files.info(`${this.#path}/${name}`));
+      if (!isOurs) return false;
       const paths = kept.map(({ release, files }) => this.#releasePath(release, files));
       if (kept.length === 0) await this.#takeSpare(false);
       for (const name of await files.list(`${this.#path}/releases`)) {

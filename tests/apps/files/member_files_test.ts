@@ -340,6 +340,14 @@ Deno.test("old releases are deleted at once, and an abandoned upload after an ho
   assertEquals(namesIn(`${lab.top}/ada/apps`), [".tmp", "state.json"]);
 });
 
+Deno.test("a directory under apps that the node did not create is not deleted", async () => {
+  await using lab = new Lab();
+  lab.write("apps/blog/releases/2024/index.html", "mine");
+  const ada = await lab.start("ada", SYSTEM_FILES, `${lab.top}/app`);
+  await ada.keepOnly([]);
+  assertEquals(Deno.readTextFileSync(`${lab.top}/app/apps/blog/releases/2024/index.html`), "mine");
+});
+
 Deno.test({
   name: `a release that does not fit is refused, and leaves the disk free${NO_FULL_DISK}`,
   ignore: NO_FULL_DISK !== "",
