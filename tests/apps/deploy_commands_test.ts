@@ -41,7 +41,7 @@ Deno.test("the commands show what changes, and end by saying which release is li
         ...["+ new.txt", "~ services.json", "- old.txt", "~ app", "+ mail", "+ digest"],
       ].map((change) => `  ${change}`).join(""),
     );
-    assertEquals(ending(run), [0, "shop: nothing has changed; release 1 is live"]);
+    assertEquals(ending(run), [0, "shop: dry run, nothing was deployed; release 1 is live"]);
     const { plan } = JSON.parse(await world.succeed("deploy", "/shop", "--dry-run", "--json"));
     assertEquals([plan.files.added, state()], [["new.txt"], before]);
   });

@@ -146,7 +146,7 @@ export class AppSession implements AsyncDisposable {
     const rollout = typeof this.#rollout === "object" ? this.#rollout : null;
     const live = rollout === null ? await this.#liveRelease(app) : rollout.live;
     if (isJson) output.out(jsonLine({ app, live, rollout, ...this.facts }));
-    else this.say(liveLine(app, live, this.#rollout));
+    else this.say(liveLine(app, live, this.#rollout, this.#args.isOn("dry-run")));
     return code;
   }
 

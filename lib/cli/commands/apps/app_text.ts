@@ -90,11 +90,13 @@ export function liveLine(
   app: string,
   live: number | null | undefined,
   rollout: RolloutView | "unknown" | undefined,
+  isDryRun: boolean,
 ): string {
   const state = live === undefined
     ? "the cluster did not say which release is live"
     : `${live === null ? "no release" : `release ${live}`} is live`;
   const advice = `see muster releases ${app}`;
+  if (isDryRun) return `${app}: dry run, nothing was deployed; ${state}`;
   if (rollout === undefined) return `${app}: nothing has changed; ${state}`;
   if (rollout === "unknown") return `${app}: the rollout may have started (${advice}); ${state}`;
   if (!isOver(rollout)) return `${app}: the rollout goes on (${advice}); until it ends, ${state}`;
