@@ -112,3 +112,18 @@ Deno.test("a deploy is followed to its end after the loss of its member and of t
   const run = await world.machines.until(command.done);
   assertEquals(ending(run), [0, "shop: release 1 is live"], run.err);
 });
+
+Deno.test("neither a program nor a --join machine may upload or list files", async () => {
+  using world = await DeployWorld.of([ACCEPTS, ACCEPTS]);
+  const files = { id: "0".repeat(64), count: 0, bytes: 0 };
+  const programs = Object.fromEntries(["upload", "list"].map((op) => {
+    const body = { op, app: "shop", files };
+    const call = { service: "muster.files", node: "node1", body, stream: true };
+    return [op, { command: ["caller", JSON.stringify(call)] }];
+  }));
+  assertEquals((await world.deploy({ version: "v1" }, { programs })).code, 0);
+  world.machines.files.set("/local.json", JSON.stringify({ programs }));
+  await world.add(3, "--join", ["--services", "/local.json"]);
+  await world.until(() => world.answers.length >= 6, () => world.answers.join("\n"));
+  assertEquals(world.answers.filter((answer) => !answer.includes("FORBIDDEN")), []);
+});

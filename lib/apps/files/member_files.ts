@@ -10,7 +10,7 @@ import {
   Semaphore,
   type Timer,
 } from "../../core/mod.ts";
-import type { NodeContext } from "../../part/mod.ts";
+import type { HostNode } from "../../part/mod.ts";
 import type { MemberCalls, ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter, openStream, type Stream } from "../../streams/mod.ts";
 import { AppDirectory } from "./app_directory.ts";
@@ -30,7 +30,7 @@ import { concatenated, PeerFault, Transfer } from "./transfer.ts";
 /** What {@linkcode MemberFiles} needs from its node. */
 export interface FilesDependencies {
   /** The node, which must have a data directory. */
-  readonly node: Pick<NodeContext, "id" | "self" | "ports" | "store" | "events">;
+  readonly node: Pick<HostNode, "id" | "self" | "ports" | "store" | "events" | "options">;
   /** Calls other members. */
   readonly members: MemberCalls;
   /** Whether a member may have an application's files. */
@@ -184,6 +184,9 @@ export class MemberFiles implements ReleaseStore {
     if (op === "read") {
       await this.#checkReader(app, call);
       await this.#use(app, ({ store }) => transfer.supply((wanted) => store.read(wanted)));
+    } else if (call.principal === undefined && this.#isSecured) {
+      // A supervised program calls as its node does, without a token, and is no admin.
+      throw new ClusterError("FORBIDDEN", "That requires an admin token");
     } else if (!isReleaseFiles(files) || (op !== "upload" && op !== "list")) {
       throw new ClusterError("BAD_REQUEST", 'Expected the "op" upload or list, with "files"');
     } else if (op === "upload") await this.#upload(app, files, transfer);
@@ -195,6 +198,10 @@ export class MemberFiles implements ReleaseStore {
       });
     }
     return null;
+  }
+
+  get #isSecured(): boolean {
+    return this.#dependencies.node.options.certified !== undefined;
   }
 
   async #checkReader(app: string, { from, principal }: ServedCall): Promise<void> {

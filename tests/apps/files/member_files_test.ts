@@ -77,7 +77,7 @@ class Lab implements AsyncDisposable {
     await this.members.get(name)?.stop();
     Deno.mkdirSync(data, { recursive: true });
     const dependencies = {
-      node: { id: name, self: { name }, ports: { clock: this.clock } },
+      node: { id: name, self: { name }, ports: { clock: this.clock }, options: {} },
       members: {
         call: (to: string, { body, pipe }: { body: Json; pipe: Pipe }) =>
           this.serve(to, name, body, pipe),
