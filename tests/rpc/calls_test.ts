@@ -311,20 +311,11 @@ Deno.test("calls for any member spread over those that offer the service", async
   }
 });
 
-Deno.test("a service that would not fit the node's metadata is refused, and changes nothing", async () => {
+Deno.test("a node offers services whose names do not all fit in its metadata", async () => {
   await using cluster = new LocalCluster();
   const a = await cluster.found({ name: "a" });
-  const offered: string[] = [];
-  let refusal: unknown;
-  for (let i = 0; i < 64 && refusal === undefined; i++) {
-    const service = `${i}-`.padEnd(128, "s");
-    try {
-      a.handle(service, () => i);
-      offered.push(service);
-    } catch (error) {
-      refusal = error;
-    }
-  }
-  assert(refusal instanceof RangeError);
+  const offered = Array.from({ length: 64 }, (_, i) => `${i}-`.padEnd(128, "s"));
+  for (const [i, service] of offered.entries()) a.handle(service, () => i);
   assertEquals(a.members[0]?.services, offered);
+  assertEquals(await a.call(offered[63] as string, null), 63);
 });

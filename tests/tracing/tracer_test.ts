@@ -135,7 +135,7 @@ Deno.test("what a worker calls for a call belongs to its trace, and begins none"
     parent: 1,
     traceparent: "odd",
   }];
-  for (const [id, more] of said.entries()) calls.call({ id, service: "s", ...more }, true);
+  for (const [id, more] of said.entries()) calls.call({ id, service: "s", ...more });
   assertEquals(traces, [undefined, GIVEN, "", own, GIVEN]);
 });
 
