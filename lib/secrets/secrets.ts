@@ -1,7 +1,7 @@
 import { ADMIN_NEEDS, ClusterError, type Json, type NodeId, Signal, sleep } from "../core/mod.ts";
 import type { Leadership } from "../consensus/mod.ts";
 import type { NodeContext, Part, SystemServices } from "../part/mod.ts";
-import type { MemberCalls } from "../rpc/mod.ts";
+import type { MemberCalls, ServedCall } from "../rpc/mod.ts";
 import type { VoterKeys } from "../security/mod.ts";
 import type { AgreedTable, SharedState } from "../state/mod.ts";
 import type { AppSecrets, SecretUsers, SecretValues, SecretVersions } from "./app_secrets.ts";
@@ -42,7 +42,7 @@ export class Secrets implements Part, AppSecrets {
     [SECRETS_SERVICE]: {
       from: "anyone",
       needs: () => ADMIN_NEEDS,
-      serve: (body, { from, signal }) => this.#relay(body, from, signal),
+      serve: (body, call) => this.#relay(body, call),
     },
     [SECRETS_MASTER_SERVICE]: {
       from: "voter",
@@ -175,9 +175,9 @@ export class Secrets implements Part, AppSecrets {
     }
   }
 
-  /** Passes on a request whose token this node has checked. Code in this process is trusted. */
-  async #relay(body: Json, from: string | undefined, signal: AbortSignal): Promise<Json> {
-    if (from !== undefined && from !== this.#node.id) throw notAdmin();
+  /** Passes on an admin's request. Members and supervised programs call without a token. */
+  async #relay(body: Json, { rights, signal }: ServedCall): Promise<Json> {
+    if (rights?.allows({ action: "admin" }) !== true) throw notAdmin();
     const { op } = checked(SECRETS_REQUEST, body);
     const isRepeatable = op === "list" || op === "rolled";
     const { leaderCalls } = this.#below.state;

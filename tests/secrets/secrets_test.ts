@@ -42,7 +42,9 @@ class SecretsWorld {
   }
 
   call<Reply>(body: Json, { node } = this.master, service = SECRETS_SERVICE): Promise<Reply> {
-    return node.call<Reply>(service, body, { node: node.id, timeoutMs: 20_000 });
+    // As if the member had checked an admin's token, or claimed to have.
+    const options = { node: node.id, timeoutMs: 20_000, rights: { allows: () => true } };
+    return node.call<Reply>(service, body, options);
   }
 
   complete<T>(promise: Promise<T>): Promise<T> {
