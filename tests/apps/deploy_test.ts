@@ -243,6 +243,15 @@ Deno.test("a program cannot deploy, and an unapproved member is refused files", 
   assertStringIncludes(world.answers.join(), "may not have the files of shop");
 });
 
+Deno.test("a program cannot set a secret", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  const set = { service: "muster.secrets", body: { op: "set", app: "shop", values: { KEY: "x" } } };
+  const programs = { caller: { command: ["caller", JSON.stringify(set)] } };
+  assertRun(await world.deploy({ version: "v1" }, { programs }), 0);
+  await world.until(() => world.answers.length === 1, () => "no answer");
+  assertStringIncludes(world.answers.join(), "That requires an admin token");
+});
+
 Deno.test("--deploys needs a data directory, and a secured cluster beyond loopback", async () => {
   using world = new DeployWorld();
   const open = ["--deploys", "--makeMasterOnError", "--insecure", "--host", "10.0.0.1"];
@@ -250,4 +259,12 @@ Deno.test("--deploys needs a data directory, and a secured cluster beyond loopba
   assertRun(await start(...open, "--clusterip", "10.0.0.1"), 2, "--deploys needs --data");
   const { code, err } = await start(...open, "--clusterip", "10.0.0.1", "--data", "/open");
   assert(code !== 0 && err.includes("Refusing --deploys on 10.0.0.1:8001"), err);
+});
+
+Deno.test("--deploys is refused with --insecure on loopback too, which can expose the HTTP API", async () => {
+  using world = new DeployWorld();
+  const own = ["--host", "127.0.0.1", "--clusterip", "127.0.0.1", "--data", "/open"];
+  const node = world.machines.start(1, ["--deploys", "--makeMasterOnError", "--insecure", ...own]);
+  const { code, err } = await world.machines.until(node.done);
+  assert(code !== 0 && err.includes("Refusing --deploys with --insecure"), err);
 });

@@ -51,6 +51,11 @@ export async function acceptDeploys(
     const reason = `Refusing --deploys on ${bound}: ${OPEN_CLUSTER}; use --secure or --token`;
     throw new ClusterError("NOT_PERMITTED", reason);
   }
+  // With --insecure the HTTP API may listen beyond loopback, and it can call any service.
+  if (!membership.isSecured && node.options.insecure) {
+    const reason = `Refusing --deploys with --insecure: ${OPEN_CLUSTER}; use --secure or --token`;
+    throw new ClusterError("NOT_PERMITTED", reason);
+  }
   const processes = await workers.processes();
   checkPermission(() => processes.check("sh"));
   const master = new LeaderCalls(node.ports.clock, consensus, trustedCalls(node, below));
@@ -70,11 +75,9 @@ export async function acceptDeploys(
   return {
     files,
     joined() {
-      const own = membership.record(node.id);
-      const tags = { ...own?.tags, [DEPLOYS_TAG]: "true" };
-      if (isMetadataInBounds(tags, own?.services ?? [])) {
-        membership.step({ type: "describe", tags });
-      }
+      const tags = { ...membership.record(node.id)?.tags, [DEPLOYS_TAG]: "true" };
+      // Service names make room for tags.
+      if (isMetadataInBounds(tags, [])) membership.step({ type: "describe", tags });
       agent.start(saved);
     },
     async stop() {
@@ -103,7 +106,7 @@ function checkPermission(check: () => string | undefined): void {
  * Calls whose answers may be obeyed. A joining node learns who the master is from whichever member
  * admits it, so the master's own certificate must show that it may vote.
  */
-function trustedCalls(
+export function trustedCalls(
   { id, events }: HostNode,
   { membership, connections, rpc }: AppDependencies,
 ): MemberCalls {
