@@ -51,6 +51,8 @@ export interface Surroundings {
 /** A run that is under way. */
 export interface RunningProgram {
   readonly done: Promise<Run>;
+  /** The lines of its output so far, including any printed after it is done. */
+  readonly printed: readonly string[];
   /** As Ctrl-C does, unless another is named. */
   signal(name?: string): void;
   /** Types on its terminal. */
@@ -161,6 +163,7 @@ export function startProgram(
   }
   return {
     done,
+    printed: out,
     type: (text) => keyboards.forEach((callback) => callback(text)),
     signal,
     line: (shape) => {

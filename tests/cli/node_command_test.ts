@@ -61,6 +61,7 @@ Deno.test("a second signal ends a node at once", async () => {
   node.signal("SIGTERM");
   assertEquals((await node.done).code, 1);
   // It still leaves in the background, which a process would not have waited for.
+  await untilGone(() => node.printed.some((line) => line.includes("stopped: got SIGINT")));
   await untilGone(() => other.members.filter(({ state }) => state === "alive").length === 1);
 });
 

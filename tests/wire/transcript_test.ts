@@ -139,7 +139,7 @@ Deno.test("the transcript shows every message that the document lists between no
       .flatMap(({ steps }) => steps.flatMap(({ text }) => [...typesIn(text)])),
   );
   assertEquals(rows.filter((type) => !shown.has(type)), []);
-  assertEquals(new Set(rows).size, 8);
+  assertEquals(new Set(rows).size, 10);
 });
 
 /** The types of the messages in a text. */

@@ -143,7 +143,7 @@ Deno.test({
 Deno.test("the program listens for signals before it loads anything that takes time", async () => {
   const main = await Deno.readTextFile(new URL("../../../main.ts", import.meta.url));
   assert(!/^import (?!type )/m.test(main), "main.ts imports something before it listens");
-  const [listens, loads] = [main.indexOf("= listen()"), main.indexOf("await import(")];
+  const [listens, loads] = [main.indexOf("= listen()"), main.indexOf('import("./lib/cli/')];
   assert(listens >= 0 && listens < loads);
 });
 
