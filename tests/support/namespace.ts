@@ -1,3 +1,5 @@
+import { killProcess } from "./kill_process.ts";
+
 /**
  * Addresses that no network outside a namespace has to know: those for documentation and private
  * use.
@@ -50,7 +52,12 @@ export class Namespace {
     return ["ip", "netns", "exec", this.#name, ...command];
   }
 
+  /** Also kills what is left in it, such as the daemons of a killed node. */
   [Symbol.dispose](): void {
+    const { stdout } = new Deno.Command("ip", { args: ["netns", "pids", this.#name] }).outputSync();
+    for (const pid of new TextDecoder().decode(stdout).match(/\d+/g) ?? []) {
+      killProcess({ kill: (signal) => Deno.kill(Number(pid), signal) });
+    }
     ip("netns", "del", this.#name);
   }
 }
