@@ -188,6 +188,8 @@ async function proxy(): Promise<void> {
       console.log(`  the proxy of ${VOTER_NAMES[index]} was back in ${ms} ms`);
       assert(isShort || ms < 1_000, "That is over a second");
     }, { mayFail: true });
+    // nginx avoids a failed host for its `fail_timeout`, and would soon have none left.
+    await delay(3_000);
   }
   await underLoad(["POST", "GET"], () => delay(1_000));
 }
