@@ -110,7 +110,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
   }
 
   /** A worker that has failed, but whose processes have not all ended yet. */
-  get failing(): Pick<WorkerProcess, "number" | "fault"> | undefined {
+  get failing(): { readonly number: number; readonly fault: string | undefined } | undefined {
     return this.#pool.slots.find(({ worker }) => worker?.fault !== undefined)?.worker;
   }
 
