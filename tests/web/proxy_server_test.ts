@@ -14,7 +14,8 @@ import { ask, head, RawClient, startWorker } from "./http_peers.ts";
 /** The proxy in this process, with a fast sweep. */
 class Proxy implements AsyncDisposable {
   readonly server: ProxyServer;
-  readonly #sweep = setInterval(() => this.server.sweep(), 10);
+  isSweeping = true;
+  readonly #sweep = setInterval(() => this.isSweeping && this.server.sweep(), 10);
   #routes = 0;
 
   constructor(limits: Partial<ProxyLimits> = {}) {
@@ -244,7 +245,11 @@ test("a GET is retried on a standby worker; a POST only if it was not sent", asy
   await using proxy = new Proxy();
   const port = await proxy.open([]);
   await proxy.route([dying.port], [old.port]);
-  assertEquals([await ask(port), await ask(port, "GET /head")], ["200 old", "200 old"]);
+  // A sweep would pass the head on to the client, after which no retry is possible.
+  proxy.isSweeping = false;
+  const answers = [await ask(port), await ask(port, "GET /head")];
+  proxy.isSweeping = true;
+  assertEquals(answers, ["200 old", "200 old"]);
   assertEquals(await ask(port, "POST /"), "502 The worker failed");
   assertEquals([dying.seen.length, old.seen.length], [3, 2]);
   await proxy.route([freePort()], [old.port]);
