@@ -14,8 +14,11 @@ import type { Cryptography } from "./cryptography.ts";
 import { isPrivileged, parseToken, RuleRights, tokenText } from "./rules/mod.ts";
 import type { SecuredIdentity } from "./secured_identity.ts";
 
-/** Starts the secret of a program's token, so that any member knows one without a lookup. */
-const MARKER = "00000000";
+/**
+ * Starts the secret of a program's token, so that any member knows one without a lookup. It is
+ * arbitrary, unlike zeros, which people write as a placeholder.
+ */
+const MARKER = "9d3c71e5";
 /** The random bytes that follow it. */
 const SECRET_BYTES = 16;
 /** Hex digits of the digest that ends a shortened principal. */
