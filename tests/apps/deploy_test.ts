@@ -1,4 +1,6 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { METRICS_SERVICE } from "../../lib/metrics/mod.ts";
+import { prometheusText } from "../../lib/metrics/prometheus/mod.ts";
 import type { Run } from "../cli/harness.ts";
 import { DESK } from "../cli/simulated_machines.ts";
 import { DAEMON, DeployWorld } from "./deploy_world.ts";
@@ -143,6 +145,9 @@ Deno.test("a member starts what it has without a quorum, and catches up without 
   assertEquals(world.running, "1:v3 2:v3 3:v1");
   const { state, release, problem } = (await world.view()).members[2] ?? {};
   assertEquals([state, release, problem], ["behind", 1, "install failed: it exited with status 3"]);
+  const metrics = prometheusText(JSON.parse(await world.succeed("call", "node3", METRICS_SERVICE)));
+  assertMatch(metrics, /^muster_app_release\{app="shop"\} 1$/m);
+  assertMatch(metrics, /^muster_app_behind\{app="shop"\} 1$/m);
 
   // A rollback installs a release that a member has missed.
   assertRun(await world.run("rollback", "shop"), 0);

@@ -58,7 +58,10 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     await secured.transact(() => {});
     const voters = () => founder.statusView()["voters"] as string[];
     await eventually("three vote", () => voters().length === 3, [founder], PATIENCE_MS);
-    const wanted = METRICS.map(({ name, labels = [] }) => `${name} ${labels.toSorted()}`);
+    // No node runs deploys here: `tests/apps/deploy_test.ts` checks those metrics.
+    const wanted = METRICS.filter(({ name }) => !name.startsWith("muster_app_")).map((
+      { name, labels = [] },
+    ) => `${name} ${labels.toSorted()}`);
     const giveUpAt = performance.now() + PATIENCE_MS;
     const told = new Set<string>();
     while (told.size < wanted.length && performance.now() < giveUpAt) {
