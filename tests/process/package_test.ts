@@ -116,7 +116,7 @@ Deno.test("deno publish sends the package for JSR alone: few files, with types, 
     const ours = ["LICENSE", "README.md", "deno.json", "lib/mod.d.ts", "lib/mod.js"]
       .concat("docs/reference/protocol.md", "main.d.ts", "main.js");
     assertEquals(
-      files.filter((file) => !/^[\w-]+-[0-9A-Z]{8}\.js$/.test(file)).toSorted(),
+      files.filter((file) => !/^[\w.-]+-[0-9A-Z]{8}\.js$/.test(file)).toSorted(),
       ours.toSorted(),
     );
     assertEquals([...published.err.matchAll(/^ +file:/gm)].length, files.length);
