@@ -156,6 +156,9 @@ Deno.test({
   async fn() {
     const shell = new Shell("exec cat");
     const { pid } = shell.process;
+    // During `exec` a process has no resident memory.
+    shell.process.write("running");
+    await shell.until("running");
     const usage = await usageOf(pid);
     assert((usage.get(pid)?.residentBytes ?? 0) > 10_000);
     shell.process.end();
