@@ -6,17 +6,11 @@ import {
   messageOf,
   type Processes,
   type ProgramEnd,
-  SERVICES_PER_NODE,
   unsupported,
   type UsageOfGroups,
 } from "../../core/mod.ts";
 import type { HostNode } from "../../part/mod.ts";
-import {
-  isSystemService,
-  notTransactional,
-  type ParticipantPool,
-  type ServiceRegistry,
-} from "../../rpc/mod.ts";
+import { notTransactional, type ServiceRegistry } from "../../rpc/mod.ts";
 import { workerRange, WORKERS_RULE } from "../configuration/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import type { ProgramView } from "../../wire/mod.ts";
@@ -39,6 +33,7 @@ import { MessageCodec } from "./message_codec.ts";
 import { DaemonCodec, PlainCodec } from "./plain_codec.ts";
 import { secretsOf, SecretsWait } from "./program_secrets.ts";
 import { ProgramCalls } from "./program_calls.ts";
+import { type OffersHost, ProgramOffers } from "./program_offers.ts";
 import { doneEvent, messageOfNews, viewOf } from "./program_view.ts";
 import type { ProgramOrder } from "./serving_requests.ts";
 import type { Route } from "../../web/mod.ts";
@@ -46,7 +41,6 @@ import type { WebHost } from "./web_host.ts";
 import { WebWorkers, withPort } from "./web_workers.ts";
 import type { Codec } from "./codec.ts";
 import { Worker, type WorkerHandler } from "./worker.ts";
-import { WorkerServices } from "./worker_services.ts";
 import { type CallForWorker, WorkerCalls } from "./worker_calls.ts";
 
 /** The worker number under which a web program's access log appears. */
@@ -57,10 +51,8 @@ export interface ProgramHost {
   readonly node: HostNode;
   readonly processes: Processes;
   readonly registry:
-    & Pick<
-      ServiceRegistry,
-      "handle" | "has" | "isExpected" | "names" | "invalidate" | "transactions"
-    >
+    & OffersHost["registry"]
+    & Pick<ServiceRegistry, "transactions">
     & IdentityHost["registry"];
   /** Calls a service for a worker. */
   readonly call: CallForWorker;
@@ -86,15 +78,13 @@ export class RunningProgram implements WorkerHandler {
   readonly #secretsWait: SecretsWait;
   readonly #workers = new Map<WorkerNumber, Worker>();
   readonly #asked = new Map<ProgramOrder, PromiseWithResolvers<void>>();
-  /** Withdraws each offered service. */
-  readonly #withdrawals = new Map<string, () => void>();
   readonly #group: ProgramGroup | undefined;
   /** Set while this member holds the group. */
   #held: HeldGroup | undefined;
   #isOffered = false;
   /** Whether it offers nothing, because it is on trial or has been replaced. */
   #isAside: boolean;
-  readonly #services: WorkerServices;
+  readonly #offers: ProgramOffers;
   #hasWarned = false;
   #wasStopped = false;
   #wasScaled = false;
@@ -111,7 +101,6 @@ export class RunningProgram implements WorkerHandler {
     this.#group = group;
     this.#isAside = isAside;
     this.#host = host;
-    this.#services = new WorkerServices(plan.services);
     const { ports } = host.node;
     const isTaken = (number: number) =>
       host.versionsOf(plan.name).some((other) =>
@@ -137,6 +126,12 @@ export class RunningProgram implements WorkerHandler {
       log: (line) => this.log(PROXY_SLOT, line),
     }, isAside ? "unused" : "active");
     this.#calls = new ProgramCalls(ports.clock, (input) => this.input(input));
+    this.#offers = new ProgramOffers(host, {
+      plan: () => this.#plan,
+      supervision: this.#program,
+      calls: this.#calls,
+      versions: () => host.versionsOf(plan.name).map((each) => each.#offers),
+    });
     this.#machine = new MachineRunner<ProgramInput, ProgramEffect>(
       ports.clock,
       this.#program,
@@ -361,57 +356,36 @@ export class RunningProgram implements WorkerHandler {
   }
 
   serves(services: readonly string[] | undefined, worker: WorkerNumber): void {
-    this.#services.ready(worker, services ?? this.plan.services);
+    this.#offers.services.ready(worker, services ?? this.plan.services);
     this.#servicesChanged();
   }
 
   advertises(worker: WorkerNumber, services: readonly string[], isAdded: boolean): void {
-    if (isAdded) this.#checkAdvertised(worker, services);
-    this.#services.change(worker, services, isAdded);
+    if (isAdded) this.#offers.check(worker, services, this.#workers.get(worker)?.identity);
+    this.#offers.services.change(worker, services, isAdded);
     this.#servicesChanged();
-  }
-
-  #checkAdvertised(worker: WorkerNumber, services: readonly string[]): void {
-    const { registry } = this.#host;
-    const versions = [this, ...this.#host.versionsOf(this.plan.name)];
-    const isOurs = (service: string) =>
-      versions.some((each) =>
-        each.#withdrawals.has(service) || each.plan.services.includes(service)
-      );
-    for (const service of services) {
-      if (!this.plan.services.includes(service)) {
-        this.#workers.get(worker)?.identity?.checkOffer(service);
-      }
-      const isTaken = isSystemService(service) || registry.has(service) ||
-        registry.isExpected(service);
-      if (isTaken && !isOurs(service)) {
-        throw new TypeError(`This node already has a service "${service}"`);
-      }
-    }
-    const all = new Set([...registry.names, ...this.#services.of(worker), ...services]);
-    if (all.size > SERVICES_PER_NODE) {
-      throw new TypeError(`A node offers at most ${SERVICES_PER_NODE} services`);
-    }
   }
 
   #servicesChanged(): void {
     this.#offer();
-    this.#calls.refuseUnserved(this.#services.offered);
+    this.#calls.refuseUnserved(this.#offers.services.offered);
     // Restrictions first, so that no step in between sends a worker a call that it lacks.
-    const all = [...this.#services.restrictions()].sort(([, a], [, b]) => Number(!a) - Number(!b));
+    const all = [...this.#offers.services.restrictions()].sort(([, a], [, b]) =>
+      Number(!a) - Number(!b)
+    );
     for (const [worker, services] of all) this.input({ type: "serves", worker, services });
   }
 
   #withdrawWorker(worker: WorkerNumber): void {
-    const { offered } = this.#services;
-    this.#services.remove(worker);
-    if (this.#services.offered.size !== offered.size) this.#servicesChanged();
+    const { offered } = this.#offers.services;
+    this.#offers.services.remove(worker);
+    if (this.#offers.services.offered.size !== offered.size) this.#servicesChanged();
   }
 
   holds(worker: WorkerNumber, prepared: unknown): void {
     this.#host.registry.transactions?.recover(
       this.#calls.channelTo(worker),
-      [...this.#services.of(worker)],
+      [...this.#offers.services.of(worker)],
       prepared,
     );
   }
@@ -599,49 +573,14 @@ export class RunningProgram implements WorkerHandler {
     return new MessageCodec(greeting, worker.write, worker, own, ports.clock);
   }
 
-  /** Updates the registry to match the services that its workers serve. */
   #offer(): void {
-    const served = this.#services;
-    const wanted = this.#isOffered && !this.#isAside ? served.offered : new Set<string>();
-    for (const [service, withdraw] of this.#withdrawals) {
-      if (wanted.has(service)) continue;
-      this.#withdrawals.delete(service);
-      withdraw();
-    }
-    const isFree = () => this.#program.isFree;
-    const load = () => this.#program.load;
-    const participants: ParticipantPool = {
-      get services() {
-        return served.common;
-      },
-      isLocal: true,
-      reserve: (context, until) => this.#calls.reserve(context, until),
-    };
-    for (const service of wanted) {
-      if (this.#withdrawals.has(service)) continue;
-      const { registry, node } = this.#host;
-      try {
-        const options = {
-          ...this.plan.features?.[service],
-          isQueueing: true,
-          isCopying: true,
-          participants,
-          isFree,
-          load,
-          slots: () => this.#program.slots,
-        };
-        this.#withdrawals.set(service, registry.handle(service, this.#calls.serve, options));
-      } catch (error) {
-        const message = `${this.plan.name} cannot offer "${service}": ${messageOf(error)}`;
-        node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
-      }
-    }
+    this.#offers.update(this.#isOffered && !this.#isAside);
   }
 
   #done(order: ProgramOrder, error: string | undefined): void {
     const asked = this.#asked.get(order);
     this.#asked.delete(order);
-    for (const service of this.#withdrawals.keys()) this.#host.registry.invalidate(service);
+    this.#offers.invalidate();
     if (error === undefined) {
       // No event for a start or for a group that moves: workers and groups emit their own.
       const hasMoved = order === "stop" && this.#group?.wants(this) === true;

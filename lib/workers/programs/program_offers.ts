@@ -1,0 +1,108 @@
+import { messageOf, SERVICES_PER_NODE } from "../../core/mod.ts";
+import type { HostNode } from "../../part/mod.ts";
+import { isSystemService, type ParticipantPool, type ServiceRegistry } from "../../rpc/mod.ts";
+import type { ProgramPlan } from "../program_options.ts";
+import type { Program, WorkerNumber } from "../supervision/mod.ts";
+import type { ProgramCalls } from "./program_calls.ts";
+import type { WorkerIdentity } from "./worker_identity.ts";
+import { WorkerServices } from "./worker_services.ts";
+
+/** What a program needs from its node to offer services. */
+export interface OffersHost {
+  readonly node: HostNode;
+  readonly registry: Pick<
+    ServiceRegistry,
+    "handle" | "has" | "isExpected" | "names" | "invalidate"
+  >;
+}
+
+/** The program whose services are offered. */
+export interface OfferingProgram {
+  readonly plan: () => ProgramPlan;
+  readonly supervision: Pick<Program, "isFree" | "load" | "slots">;
+  readonly calls: ProgramCalls;
+  /** The offers of all its versions that may have processes. */
+  readonly versions: () => ProgramOffers[];
+}
+
+/** Keeps the node's service registry in line with what a program's workers serve. */
+export class ProgramOffers {
+  readonly services: WorkerServices;
+  readonly #host: OffersHost;
+  readonly #program: OfferingProgram;
+  /** Withdraws each offered service. */
+  readonly #withdrawals = new Map<string, () => void>();
+
+  constructor(host: OffersHost, program: OfferingProgram) {
+    this.#host = host;
+    this.#program = program;
+    this.services = new WorkerServices(program.plan().services);
+  }
+
+  /** Registers the services that the workers serve, or withdraws all unless `isOffered`. */
+  update(isOffered: boolean): void {
+    const served = this.services;
+    const wanted = isOffered ? served.offered : new Set<string>();
+    for (const [service, withdraw] of this.#withdrawals) {
+      if (wanted.has(service)) continue;
+      this.#withdrawals.delete(service);
+      withdraw();
+    }
+    const { registry, node } = this.#host;
+    const { calls, supervision } = this.#program;
+    const { name, features } = this.#program.plan();
+    const participants: ParticipantPool = {
+      get services() {
+        return served.common;
+      },
+      isLocal: true,
+      reserve: (context, until) => calls.reserve(context, until),
+    };
+    const shared = {
+      isQueueing: true,
+      isCopying: true,
+      participants,
+      isFree: () => supervision.isFree,
+      load: () => supervision.load,
+      slots: () => supervision.slots,
+    };
+    for (const service of wanted) {
+      if (this.#withdrawals.has(service)) continue;
+      try {
+        const options = { ...features?.[service], ...shared };
+        this.#withdrawals.set(service, registry.handle(service, calls.serve, options));
+      } catch (error) {
+        const message = `${name} cannot offer "${service}": ${messageOf(error)}`;
+        node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
+      }
+    }
+  }
+
+  /** Discards the cached replies of the offered services. */
+  invalidate(): void {
+    for (const service of this.#withdrawals.keys()) this.#host.registry.invalidate(service);
+  }
+
+  /** Throws unless a worker with that identity may advertise these services. */
+  check(worker: WorkerNumber, services: readonly string[], identity?: WorkerIdentity): void {
+    const { registry } = this.#host;
+    const planned = this.#program.plan().services;
+    const versions = [this, ...this.#program.versions()];
+    const isOurs = (service: string) =>
+      versions.some((each) =>
+        each.#withdrawals.has(service) || each.#program.plan().services.includes(service)
+      );
+    for (const service of services) {
+      if (!planned.includes(service)) identity?.checkOffer(service);
+      const isTaken = isSystemService(service) || registry.has(service) ||
+        registry.isExpected(service);
+      if (isTaken && !isOurs(service)) {
+        throw new TypeError(`This node already has a service "${service}"`);
+      }
+    }
+    const all = new Set([...registry.names, ...this.services.of(worker), ...services]);
+    if (all.size > SERVICES_PER_NODE) {
+      throw new TypeError(`A node offers at most ${SERVICES_PER_NODE} services`);
+    }
+  }
+}
