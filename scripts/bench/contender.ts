@@ -9,15 +9,22 @@ export class Process implements AsyncDisposable {
   readonly #command: string;
 
   /**
-   * @param args what follows `deno run --allow-net`.
+   * @param args what follows `deno run --allow-net`, or another program.
    * @param root the tree whose programs run. Default: this one.
    */
-  constructor(args: readonly string[], root: URL = new URL("../../", import.meta.url)) {
-    this.#command = args.join(" ");
-    this.#child = new Deno.Command(Deno.execPath(), {
-      args: ["run", "--allow-net", "--no-prompt", ...args],
-      cwd: root,
+  constructor(
+    args: readonly string[] | { command: readonly string[]; env: Record<string, string> },
+    root: URL = new URL("../../", import.meta.url),
+  ) {
+    const { command, env } = "command" in args ? args : {
+      command: [Deno.execPath(), "run", "--allow-net", "--no-prompt", ...args],
       env: { NO_COLOR: "1" },
+    };
+    this.#command = command.join(" ");
+    this.#child = new Deno.Command(command[0] as string, {
+      args: command.slice(1),
+      cwd: root,
+      env,
       stdin: "piped",
       stdout: "piped",
       stderr: "inherit",

@@ -16,6 +16,7 @@ export const SECTIONS = [
     "transactions",
     "proxy",
     "deploy",
+    "xatmi",
   ] as const,
 ] as const;
 
@@ -63,6 +64,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   transactions  commits across PostgreSQL and MariaDB, against the same SQL without a log; failover
   proxy    HTTP requests to a web program, against Caddy and nginx if they are installed (needs wrk)
   deploy   10,000 files to three members, then one changed, against rsync if it is installed
+  xatmi    tpcall and tpacall to an XATMI server, against the TypeScript client and a C worker
 
   --only SECTION  run only these sections; comma-separated or repeated (default: all)
   --seconds N     the duration of each measurement (default: 1)

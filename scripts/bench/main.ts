@@ -26,6 +26,7 @@ import {
 import { measureWorkers } from "./workers.ts";
 import { measureWrites } from "./writes.ts";
 import { measureStreams, streamTable } from "./streams.ts";
+import { measureXatmi, xatmiTable } from "./xatmi/mod.ts";
 
 /** Takes what came of a section, and how a person reads it. */
 type Report = <T>(section: string, result: T, table: (result: T) => string) => void;
@@ -75,6 +76,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   }
   if (sections.has("proxy")) report("proxy", await measureProxy(flags), proxyTable);
   if (sections.has("deploy")) report("deploy", await measureDeploy(rounds), deployTable);
+  if (sections.has("xatmi")) report("xatmi", await measureXatmi(seconds, rounds), xatmiTable);
 }
 
 if (import.meta.main) {

@@ -26,15 +26,18 @@ const WARM_UP_MS = 200;
  */
 const TIMED_SHARE = 16;
 
-/** Makes each measurement that stdin asks for and prints what came of it. */
-export async function measureRequests(call: (body: unknown) => Promise<unknown>): Promise<void> {
+/** Makes each measurement that stdin asks for and prints its sample, with the fields of `more`. */
+export async function measureRequests(
+  call: (body: unknown) => Promise<unknown>,
+  more: () => object = () => ({}),
+): Promise<void> {
   const lines = Deno.stdin.readable.pipeThrough(new TextDecoderStream())
     .pipeThrough(new TextLineStream());
   for await (const line of lines) {
     if (line === "") continue;
     const request = JSON.parse(line) as Request;
     await measure(call, { ...request, durationMs: WARM_UP_MS });
-    console.log(JSON.stringify(await measure(call, request)));
+    console.log(JSON.stringify({ ...await measure(call, request), ...more() }));
   }
 }
 

@@ -64,7 +64,7 @@ check_go() {
 check_c() {
   local xatmi=../../tests/xatmi/programs generated=$toolchain/xatmi
   local sources=(-I c -I c/xatmi/include -I "$generated" c/*.c c/xatmi/*.c c/xatmi/tools/*.c
-    examples/*.c "$tests"/*.c "$xatmi"/*.c)
+    examples/*.c ../bench/xatmi/*.c "$tests"/*.c "$xatmi"/*.c)
   mkdir -p "$generated"
   run cc -pthread -o "$generated/mkfldhdr32" c/xatmi/{tools/mkfldhdr,buffer,error,field_{storage,table}}.c
   run "$generated/mkfldhdr32" -d "$generated" "$xatmi/fields.fd"

@@ -43,3 +43,10 @@ export function processorMsSince(before: ProcessorTimes, pid: number): number {
   for (const [thread, time] of processorTimes(pid)) sum += time - (before.get(thread) ?? 0);
   return sum / 1e6;
 }
+
+/** The processes that a process started itself. */
+export function childrenOf(pid: number): number[] {
+  return [...Deno.readDirSync(`/proc/${pid}/task`)].flatMap(({ name }) =>
+    Deno.readTextFileSync(`/proc/${pid}/task/${name}/children`).split(" ").filter((text) => text)
+  ).map(Number);
+}

@@ -1,5 +1,5 @@
 import { ProcessCluster } from "../../../tests/support/process_cluster.ts";
-import { useOf } from "../../prove/process_use.ts";
+import { childrenOf, useOf } from "../../prove/process_use.ts";
 
 const CLIENTS = new URL("../../clients/", import.meta.url).pathname;
 /** Until all have been asked for the first time whether they live, and rest. */
@@ -30,13 +30,6 @@ export async function measureIdleWorkers(workers: number, seconds: number): Prom
   const share = (total() - before) / seconds;
   await Deno.remove(file);
   return share;
-}
-
-/** The processes that a process started itself. */
-function childrenOf(pid: number): number[] {
-  return [...Deno.readDirSync(`/proc/${pid}/task`)].flatMap(({ name }) =>
-    Deno.readTextFileSync(`/proc/${pid}/task/${name}/children`).split(" ").filter((text) => text)
-  ).map(Number);
 }
 
 function pause(ms: number): Promise<void> {
