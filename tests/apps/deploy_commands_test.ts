@@ -19,7 +19,10 @@ Deno.test("the commands show what changes, and end by saying which release is li
     assertMatch(run.out, /^shop: 3 files, \d+B\nUploaded \d+B to node2\n/);
     assertMatch(run.out, /node2: switching\n(.*\n)* {2}node3: switched\n/);
     assertEquals(ending(run), [0, "shop: release 1 is live"]);
-    assertMatch(await world.succeed("releases", "shop"), /1 +live .* ada \(client:.* First\n/);
+    assertMatch(
+      await world.succeed("releases", "shop"),
+      /1 +live .* ada \(token a\w{10}\) .* First\n/,
+    );
     assertMatch(await world.succeed("releases"), /\nshop +1 .* 2\/2 /);
   });
 

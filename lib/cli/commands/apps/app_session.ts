@@ -84,7 +84,7 @@ export class AppSession implements AsyncDisposable {
   /** Starts a rollout and prints its progress. It throws unless the rollout succeeds. */
   async rollOut(request: Start): Promise<void> {
     const { output, environment } = this.#context;
-    const name = environment("USER") ?? environment("USERNAME");
+    const name = ["USER", "USERNAME", "LOGNAME"].map((each) => environment(each)).find(Boolean);
     const user = name === undefined ? {} : { user: sanitize(name).slice(0, 128) };
     const requestId = this.#context.ports().ids.next();
     this.signal.throwIfAborted();

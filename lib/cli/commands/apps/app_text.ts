@@ -179,9 +179,10 @@ function table(header: string[], rows: string[][], right: number[], paint: Paint
   return formatTable(cells, right, { columns: paint.columns });
 }
 
+/** The token is named as `muster token list` names it. */
 function authorOf({ user, principal }: Author): string {
-  if (user === null || principal === null) return user ?? principal ?? NOTHING;
-  return `${user} (${principal})`;
+  const token = principal?.replace(/^client:/, "token ");
+  return user !== null && token !== undefined ? `${user} (${token})` : user ?? token ?? NOTHING;
 }
 
 function ago(at: number, now: number): string {

@@ -8,7 +8,8 @@ import { h } from "../libraries.js";
 
 /** @param {Author} author The name is self-declared, so the verified token goes with it. */
 export function authorOf({ user, principal }) {
-  return user && principal ? captioned(user, principal) : user ?? principal;
+  const token = principal?.replace(/^client:/, "token ");
+  return user && token ? captioned(user, token) : user ?? token;
 }
 
 /** @param {RolloutView} rollout */
