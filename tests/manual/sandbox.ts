@@ -8,6 +8,7 @@ export const ROOT = new URL("../../", import.meta.url).pathname;
 /** How long one command may take to behave as shown, on a busy machine. */
 const DEADLINE_MS = 60_000;
 const FIRST_RETRY_MS = 200;
+const CACHES = Deno.env.get("XDG_CACHE_HOME") ?? `${Deno.env.get("HOME")}/.cache`;
 
 /** A directory and a private network in which the examples of one page run. */
 export class Sandbox implements AsyncDisposable {
@@ -22,6 +23,10 @@ export class Sandbox implements AsyncDisposable {
     this.#env = {
       PATH: `${directory}/.bin:${Deno.env.get("PATH")}`,
       XDG_CONFIG_HOME: `${directory}/.config`,
+      XDG_CACHE_HOME: `${directory}/.cache`,
+      // These would follow `XDG_CACHE_HOME`, and start empty on a network without a registry.
+      DENO_DIR: Deno.env.get("DENO_DIR") ?? `${CACHES}/deno`,
+      GOCACHE: Deno.env.get("GOCACHE") ?? `${CACHES}/go-build`,
       NO_COLOR: "1",
       no_proxy: "*",
     };
