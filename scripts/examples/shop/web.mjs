@@ -61,7 +61,8 @@ function placeOrder(form) {
 createServer((request, response) => {
   /** @param {[status: number, message: string]} result */
   const send = ([status, message]) => {
-    response.writeHead(status, { "content-type": "text/html; charset=utf-8" }).end(page(message));
+    response.statusCode = status;
+    response.setHeader("content-type", "text/html; charset=utf-8").end(page(message));
   };
   if (request.url === "/up") return void response.end("ok\n");
   if (request.url?.split("?")[0] !== "/") return send([404, "There is no such page"]);

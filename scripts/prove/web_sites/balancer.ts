@@ -15,14 +15,15 @@ const KINDS = {
 } as const;
 
 /** A load balancer in front of one site, with the configuration that the manual shows. */
-export class Balancer implements AsyncDisposable {
+export class Balancer<Backend extends Pick<Site, "name" | "port"> = Site>
+  implements AsyncDisposable {
   readonly name: string;
-  readonly site: Site;
+  readonly site: Backend;
   readonly address: { hostname: string; port: number };
   readonly #child: Deno.ChildProcess;
 
   /** @param checkMs replaces the interval of HAProxy's and Caddy's health checks. */
-  constructor(kind: keyof typeof KINDS, site: Site, directory: string, checkMs?: number) {
+  constructor(kind: keyof typeof KINDS, site: Backend, directory: string, checkMs?: number) {
     const port = site.port + 1_000 * (1 + Object.keys(KINDS).indexOf(kind));
     this.name = `${site.name} behind ${kind}`;
     this.site = site;

@@ -17,12 +17,14 @@ export class Load {
   readonly versions = new Set<string>();
   requests = 0;
   readonly #address: Deno.ConnectOptions;
+  readonly #pauseMs: number;
   readonly #clients: Promise<void>[];
   #isOver = false;
 
-  /** Starts it. Each connection uses the methods in turn. */
-  constructor(address: Deno.ConnectOptions, methods: readonly string[]) {
+  /** Starts it. Each connection uses the methods in turn, and waits `pauseMs` after each. */
+  constructor(address: Deno.ConnectOptions, methods: readonly string[], pauseMs = 0) {
     this.#address = address;
+    this.#pauseMs = pauseMs;
     this.#clients = Array.from({ length: CONNECTIONS }, () => this.#run(methods));
   }
 
@@ -41,6 +43,7 @@ export class Load {
           const timer = setTimeout(() => connection.close(), REQUEST_MS);
           const method = methods[this.requests++ % methods.length] as string;
           isOpen = await this.#request(connection, method).finally(() => clearTimeout(timer));
+          if (this.#pauseMs > 0) await delay(this.#pauseMs);
         }
       } catch (error) {
         this.failures.push(`${new Date().toISOString()} ${error}`);

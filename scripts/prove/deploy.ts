@@ -1,0 +1,356 @@
+/**
+ * Runs the commands of the README's "Three machines" on three hosts that share no directory, then
+ * deploys the example shop through faults, under keep-alive load through HAProxy. Exits with 1 if a
+ * request fails while all hosts are up, if the hosts end on different releases, or if a command
+ * misreports which release is live. It needs root, Node.js and HAProxy.
+ *
+ *     deno run -A scripts/prove/deploy.ts [--short] [--only SCENARIO,...]
+ *
+ * The scenarios are update, bad, off, reboot, cut and master. `--short` tries one bad version
+ * instead of three, and strikes only while the hosts switch, not also while they install.
+ *
+ * @module
+ */
+import { cpSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import type { AppView } from "../../lib/apps/protocol/mod.ts";
+import { examplesOf } from "../../tests/manual/examples.ts";
+import { EXAMPLES, HOME, type HostCommand, IsolatedHost } from "./isolated_host.ts";
+import { MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
+import { Balancer } from "./web_sites/balancer.ts";
+import { Load } from "./web_sites/load.ts";
+
+const SCENARIOS = { update, bad, off, reboot, cut, master };
+const isShort = Deno.args.includes("--short");
+const only = Deno.args.includes("--only")
+  ? (Deno.args[Deno.args.indexOf("--only") + 1] ?? "").split(",")
+  : Object.keys(SCENARIOS);
+if (!only.every((name) => Object.hasOwn(SCENARIOS, name))) {
+  console.error(`--only takes some of: ${Object.keys(SCENARIOS).join()}`);
+  Deno.exit(2);
+}
+const ROOT = new URL("../../", import.meta.url).pathname;
+const SHOP = { name: "shop", port: 3000 };
+const DEPLOY = `muster deploy ${EXAMPLES}/shop`;
+const MOST_COMMANDS = 8;
+const WAIT_MS = 120_000;
+const REQUEST_PAUSE_MS = 25;
+/** What a host is doing when a fault strikes. */
+const MOMENTS = isShort ? ["switching"] : ["installing", "switching"];
+
+const lab = await NetworkLab.enter();
+await using stack = new AsyncDisposableStack();
+const directory = await Deno.makeTempDir({ prefix: "muster-deploy-" });
+stack.defer(() => Deno.remove(directory, { recursive: true }));
+const examples = `${directory}/examples`;
+cpSync(ROOT + EXAMPLES, examples, { recursive: true });
+const original = Deno.readTextFileSync(`${examples}/shop/web.mjs`);
+const hosts = ["ada", "grace", "alan"].map((name, index) =>
+  new IsolatedHost(lab, directory, name, MEMBER_HOSTS[index] as string)
+);
+const [ada, grace, alan] = hosts as [IsolatedHost, IsolatedHost, IsolatedHost];
+/** Each host's node, and the README's command that starts it. */
+const nodes = new Map<IsolatedHost, { command: string; process: HostCommand }>();
+stack.defer(() => powerOff(...nodes.keys()));
+/** The live release, and the latest one. The page of release N says "Edition N". */
+let live = 1;
+let latest = 1;
+
+await scenario(firstDeploy);
+await scenario(isolation);
+const balancer = stack.use(new Balancer("haproxy", SHOP, directory));
+await balancer.listening();
+for (const name of only) await scenario(SCENARIOS[name as keyof typeof SCENARIOS]);
+console.log("Passed");
+
+async function firstDeploy(): Promise<void> {
+  edit(1);
+  const readme = Deno.readTextFileSync(`${ROOT}README.md`);
+  const section = /^## Three machines$[^]*?^## /m.exec(readme)?.[0] ?? "";
+  let count = 0;
+  const show = (command: string) => console.log(`  ${++count}. ${command}`);
+  for (const { kind, text } of examplesOf(section.replace(/^<!--.*/gm, ""))) {
+    const lines = kind === "console" ? text.match(/(?<=^\$ ).*/gm) ?? [] : text.trim().split("\n");
+    for (const line of lines) {
+      const host = hosts.find(({ name }) => line.endsWith(`# on ${name}`)) ?? ada;
+      if (line.includes("@join.token")) {
+        show(`(copy join.token to ${host.name})`);
+        Deno.copyFileSync(`${ada.disk}/home/join.token`, `${host.disk}/home/join.token`);
+      }
+      show(line);
+      const command = line.replace(/10\.7\.0\.(\d)/g, (_, at) => `${MEMBER_HOSTS[at - 1]}`);
+      if (kind === "background") await powerOn(host, command);
+      else await type(command);
+    }
+  }
+  assert(count <= MOST_COMMANDS, `That is over ${MOST_COMMANDS} commands`);
+  assertEquals(await served(), [1, 1, 1]);
+  await order();
+}
+
+/** Searches all that a node can see for the hosts' files, and for the application's source. */
+async function isolation(): Promise<void> {
+  const mark = `mark-${crypto.randomUUID()}`;
+  Deno.writeTextFileSync(`${examples}/${mark}.source`, "");
+  for (const { name, disk } of hosts) Deno.writeTextFileSync(`${disk}/muster/${mark}.${name}`, "");
+  // As root, a process could reach another's files through /proc.
+  const places = `/var/lib ${directory} /proc/[0-9]*/root${directory}`;
+  const search = `find ${places} -name '${mark}.*'; find ${ROOT}${EXAMPLES} -type f`;
+  const own = ({ name }: IsolatedHost) => `/var/lib/muster/${mark}.${name}`;
+  for (const host of hosts) {
+    const found = host.start(`{ ${search}; } 2>/dev/null || true`);
+    await found.ended;
+    assertEquals(found.lines, [own(host)]);
+  }
+  const seenByCli = await type(`find /var/lib -name '${mark}.*' | sort`);
+  assertEquals(seenByCli.split("\n"), [`${HOME}/${EXAMPLES}/${mark}.source`, own(ada)]);
+}
+
+async function update(): Promise<void> {
+  const before = live;
+  const { versions } = await underLoad(async () => {
+    await deploy();
+    assertEquals(await served(), [live, live, live]);
+    assertEquals(lastLine(await type("muster rollback shop")), `shop: release ${before} is live`);
+    live = before;
+    assertEquals(await served(), [live, live, live]);
+  });
+  assertEquals(new Set([...versions].map(releaseOf)), new Set([before, latest]));
+  await order();
+}
+
+async function bad(): Promise<void> {
+  const isLast = `JSON.stringify((await import("node:os")).networkInterfaces())
+    .includes('"${alan.address}"')`;
+  const versions = [
+    // The other two have switched by then, and must go back.
+    [`if (${isLast}) throw new Error("out of luck");`, /: switched[^]*out of luck/],
+    ["not JavaScript", /install failed[^]*SyntaxError/],
+    ['throw new Error("cannot start");', /cannot start/],
+  ] as const;
+  await underLoad(async () => {
+    for (const [code, output] of versions.slice(0, isShort ? 1 : undefined)) {
+      edit(++latest, code);
+      const report = await type(DEPLOY, 1);
+      assertMatch(report, output);
+      const expected = `shop: the deploy of release ${latest} failed; release ${live} is live`;
+      assertEquals(lastLine(report), expected);
+      assertEquals(await served(), [live, live, live]);
+    }
+  });
+}
+
+async function off(): Promise<void> {
+  const heal = lab.cut(grace.address);
+  await powerOff(grace);
+  for (const _ of [1, 2]) {
+    assertMatch(await deploy(), new RegExp(`^${memberOf(grace)} was away`, "m"));
+    assertEquals(await served([ada, alan]), [live, live]);
+  }
+  heal();
+  await powerOn(grace);
+  await converged();
+}
+
+async function reboot(): Promise<void> {
+  await powerOff(...hosts);
+  assertEquals(await served(), [null, null, null]);
+  const first = powerOn(alan);
+  await until("one host serves without a quorum", async () => (await served([alan]))[0] === live);
+  await Promise.all([first, powerOn(ada), powerOn(grace)]);
+  await converged();
+}
+
+/** The master and one other host lose each other's packets. */
+async function cut(): Promise<void> {
+  for (const moment of MOMENTS) {
+    const leader = await masterHost();
+    const other = hosts.findLast((host) => host !== leader) as IsolatedHost;
+    await underLoad(async () => {
+      let heal = () => {};
+      await deployThrough(
+        other,
+        moment,
+        () => void (heal = lab.cut(leader.address, [other.address])),
+      );
+      heal();
+      await converged();
+    });
+  }
+}
+
+async function master(): Promise<void> {
+  for (const moment of MOMENTS) {
+    const leader = await masterHost();
+    await deployThrough(grace, moment, () => powerOff(leader), leader);
+    await powerOn(leader);
+    await converged();
+  }
+}
+
+/** Deploys, strikes when `host` is at `moment`, and compares the report with what is served. */
+async function deployThrough(
+  host: IsolatedHost,
+  moment: string,
+  strike: () => void | Promise<void>,
+  killed?: IsolatedHost,
+): Promise<void> {
+  edit(++latest);
+  const command = ada.start(DEPLOY, examples);
+  const line = `  ${memberOf(host)}: ${moment}`;
+  await until(line, () => command.lines.includes(line) || command.code !== undefined, 5);
+  assertEquals(command.code, undefined, command.lines.join("\n"));
+  await strike();
+  await until("the deploy ends", () => command.code !== undefined).finally(() => {
+    console.log(`  with ${host.name} ${moment}:`);
+    for (const line of command.lines.slice(-3)) console.log(`    ${line}`);
+  });
+  if (command.code === 0) live = latest;
+  const outcome = command.code === 0 ? "" : `the deploy of release ${latest} failed; `;
+  assertEquals(command.lines.at(-1), `shop: ${outcome}release ${live} is live`);
+  const present = hosts.filter((each) =>
+    each !== killed && !command.lines.some((line) => line.startsWith(`${memberOf(each)} was away`))
+  );
+  assert(present.length >= 2, command.lines.join("\n"));
+  assertEquals(await served(present), present.map(() => live), command.lines.join("\n"));
+}
+
+/** Deploys a new version, which must succeed. Returns the output. */
+async function deploy(): Promise<string> {
+  edit(live = ++latest);
+  const report = await type(DEPLOY);
+  assertEquals(lastLine(report), `shop: release ${live} is live`);
+  return report;
+}
+
+function edit(edition: number, firstLine = ""): void {
+  const source = original.replace("Tea costs", `Edition ${edition}. $&`);
+  Deno.writeTextFileSync(`${examples}/shop/web.mjs`, `${firstLine}\n${source}`);
+}
+
+/** Waits until every host serves the live release, and `muster releases` says so. */
+async function converged(): Promise<void> {
+  await until(`all serve release ${live}`, async () => (await served()).every((n) => n === live));
+  await until("all are current", async () => {
+    const view: AppView = JSON.parse(await type("muster releases shop --json"));
+    assertEquals(view.live, live);
+    return view.members.filter(({ state, release }) => state === "current" && release === live)
+      .length === hosts.length;
+  });
+  await type(`muster health --wait --may-fail 1 --timeout ${WAIT_MS}ms`);
+  await order();
+}
+
+/** The release that each host serves, or `null`. */
+function served(chosen: readonly IsolatedHost[] = hosts): Promise<(number | null)[]> {
+  return Promise.all(chosen.map((host) => page(host).then(releaseOf, () => null)));
+}
+
+/** The release of a page, which must have come from that release's files. */
+function releaseOf(html: string): number | null {
+  const [, release, edition] = /release (\d+)<[^]*Edition (\d+)/.exec(html) ?? [];
+  assertEquals(edition, release);
+  return release === undefined ? null : Number(release);
+}
+
+/** Sends the order form to every host. */
+async function order(): Promise<void> {
+  const body = new URLSearchParams({ customer: "ada", quantity: "2" });
+  for (const host of hosts) {
+    assertStringIncludes(await page(host, { method: "POST", body }), "ada would cost 10");
+  }
+}
+
+async function page({ address }: IsolatedHost, init: RequestInit = {}): Promise<string> {
+  const options = {
+    ...init,
+    headers: { connection: "close" },
+    signal: AbortSignal.timeout(30_000),
+  };
+  return await (await fetch(`http://${address}:${SHOP.port}/`, options)).text();
+}
+
+async function underLoad(work: () => Promise<void>): Promise<Load> {
+  const load = new Load(balancer.address, ["GET"], REQUEST_PAUSE_MS);
+  const progress = () => {
+    const before = load.requests;
+    return until("requests flow", () => load.requests > before + 20);
+  };
+  try {
+    await progress();
+    await work();
+    await progress();
+  } finally {
+    await load.stop();
+  }
+  console.log(`  ${load.requests} requests, ${load.failures.length} failed`);
+  assertEquals(load.failures.slice(0, 5), []);
+  return load;
+}
+
+/** Runs a command in the user's clone on `ada`, checks its exit code, and returns its output. */
+async function type(typed: string, expectedCode = 0): Promise<string> {
+  const command = ada.start(typed, examples);
+  await until(typed, () => command.code !== undefined);
+  const output = command.lines.join("\n");
+  assertEquals(command.code, expectedCode, `${typed}\n${output}`);
+  return output;
+}
+
+/** Starts a host's node, by default with the same command as before. */
+async function powerOn(
+  host: IsolatedHost,
+  command = nodes.get(host)?.command ?? "",
+): Promise<void> {
+  const process = host.start(command);
+  nodes.set(host, { command, process });
+  await until(`${host.name} is ready`, () => {
+    assertEquals(process.code, undefined, `${host.name} has exited`);
+    return process.lines.some((line) => /\bready /.test(line));
+  });
+}
+
+async function powerOff(...chosen: IsolatedHost[]): Promise<void> {
+  await Promise.all(chosen.map((host) => nodes.get(host)?.process.kill()));
+}
+
+async function masterHost(): Promise<IsolatedHost> {
+  const { members }: { members: { role: string; address: string }[] } = JSON.parse(
+    await type("muster members --json"),
+  );
+  const address = members.find(({ role }) => role === "master")?.address;
+  const host = hosts.find((each) => memberOf(each) === address);
+  assert(host !== undefined, "There is no master");
+  return host;
+}
+
+function memberOf({ address }: IsolatedHost): string {
+  return `${address}:8001`;
+}
+
+function lastLine(output: string): string | undefined {
+  return output.split("\n").at(-1);
+}
+
+async function scenario(run: () => Promise<void>): Promise<void> {
+  const startedAt = performance.now();
+  console.log(run.name);
+  await run().catch((error) => {
+    for (const [{ name }, { process }] of nodes) {
+      for (const line of process.lines.slice(-20)) console.error(`${name}: ${line}`);
+    }
+    throw error;
+  });
+  console.log(`  passed in ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`);
+}
+
+async function until(
+  what: string,
+  condition: () => boolean | Promise<boolean>,
+  pauseMs = 100,
+): Promise<void> {
+  for (const end = performance.now() + WAIT_MS; !await condition(); await delay(pauseMs)) {
+    assert(performance.now() < end, `Timed out: ${what}`);
+  }
+}
