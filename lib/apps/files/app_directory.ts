@@ -1,4 +1,4 @@
-import { Semaphore, type Timer } from "../../core/mod.ts";
+import { ClusterError, type FileSystem, Semaphore, type Timer } from "../../core/mod.ts";
 import {
   FILE_OVERHEAD_BYTES,
   SPARE_AFTER_MS,
@@ -12,6 +12,28 @@ import type { Transfer } from "./transfer.ts";
 import { WorkingCopy } from "./working_copy.ts";
 
 const SUBDIRECTORIES = ["objects", "complete", "unclaimed", "releases"];
+/** Marks a directory whose contents the node may delete. */
+const OWNER_MARK = ".muster";
+
+/**
+ * Creates a directory for the node's own use, or takes an empty one. The data directory may be one
+ * that the user also keeps files in.
+ *
+ * @throws {ClusterError} `STORE_FAILED` if something else is there.
+ */
+export async function claimDirectory(files: FileSystem, path: string): Promise<void> {
+  if (files.info(`${path}/${OWNER_MARK}`) !== undefined) return;
+  const kind = files.info(path)?.kind;
+  if (kind === undefined) await files.createDirectory(path, 0o700);
+  // It may be the mount point of a disk for releases.
+  else if (kind === "file" || (await files.list(path)).some((name) => name !== "lost+found")) {
+    const advice = "move it, or give the node another --data directory";
+    throw new ClusterError("STORE_FAILED", `${path} was not created by Muster: ${advice}`);
+  }
+  await files.create(`${path}/${OWNER_MARK}`, 0o600, []);
+  await files.syncDirectory(path);
+  await files.syncDirectory(path.slice(0, path.lastIndexOf("/")));
+}
 
 /** A copy that is made ahead of the next release. */
 interface Spare {
@@ -24,6 +46,7 @@ interface Spare {
 /**
  * One application's part of the data directory:
  *
+ *     .muster         shows that the node made the directory
  *     objects/HASH    files, and the pages and indexes of manifests
  *     complete/ID     marks a manifest whose objects are all here
  *     unclaimed/ID    keeps a recent transfer that no release names yet, also across a restart
@@ -91,10 +114,11 @@ export class AppDirectory {
   async #reserve(id: string): Promise<void> {
     const { files } = this.#disk;
     this.#disk.checkRoom(FILE_OVERHEAD_BYTES);
-    for (const path of [this.#path, ...SUBDIRECTORIES.map((name) => `${this.#path}/${name}`)]) {
+    await claimDirectory(files, this.#path);
+    for (const path of SUBDIRECTORIES.map((name) => `${this.#path}/${name}`)) {
       if (files.info(path) !== undefined) continue;
       await files.createDirectory(path, 0o700);
-      await files.syncDirectory(path.slice(0, path.lastIndexOf("/")));
+      await files.syncDirectory(this.#path);
     }
     await replaceFile(this.#disk, `${this.#path}/unclaimed/${id}`, []);
     await files.syncDirectory(`${this.#path}/unclaimed`);
@@ -187,8 +211,8 @@ export class AppDirectory {
   collect(kept: readonly StoredRelease[]): Promise<boolean> {
     const { files } = this.#disk;
     return this.#changes.run(async () => {
-      // The data directory may also hold an `apps` of the user's, even with `releases` in it.
-      const isOurs = SUBDIRECTORIES.every((name) => files.info(`${this.#path}/${name}`));
+      const isOurs = [OWNER_MARK, ...SUBDIRECTORIES]
+        .every((name) => files.info(`${this.#path}/${name}`));
       if (!isOurs) return false;
       const paths = kept.map(({ release, files }) => this.#releasePath(release, files));
       if (kept.length === 0) await this.#takeSpare(false);

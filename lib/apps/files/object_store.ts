@@ -6,7 +6,7 @@ import {
   ROOM_CHECK_BYTES,
   WANTED_OBJECTS,
 } from "./limits.ts";
-import { type Entry, ManifestCheck, parseIndex, parsePage, refusal } from "./manifest.ts";
+import { type Entry, isHash, ManifestCheck, parseIndex, parsePage, refusal } from "./manifest.ts";
 import { FileTasks, pacer } from "./pacing.ts";
 import type { ReleaseFiles } from "./release_store.ts";
 import { concatenated, type Transfer, verified, type Wanted } from "./transfer.ts";
@@ -124,7 +124,7 @@ export class ObjectStore {
   async distrust(): Promise<void> {
     const { files } = this.#disk;
     this.#losses++;
-    for (const id of await files.list(this.#complete)) {
+    for (const id of (await files.list(this.#complete)).filter(isHash)) {
       await files.remove(`${this.#complete}/${id}`);
     }
   }

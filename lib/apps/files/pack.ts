@@ -9,7 +9,7 @@ import {
 } from "../../core/mod.ts";
 import { type Application, programsOf } from "./application.ts";
 import { checkSize, encodeManifest, type Entry, isHash, type Manifest } from "./manifest.ts";
-import { FileTasks } from "./pacing.ts";
+import { FileTasks, pacer } from "./pacing.ts";
 import { verified, type Wanted } from "./transfer.ts";
 
 /** For each path, the file's size, times and inode, and its hash when it had those. */
@@ -31,6 +31,8 @@ export interface PackOptions {
   readonly cache?: HashCache | undefined;
   /** Told how many of the bytes have been hashed. */
   readonly progress?: (bytes: number, totalBytes: number) => void;
+  /** Stops the listing and hashing, with its reason. */
+  readonly signal?: AbortSignal;
 }
 
 /** A directory that is ready to be uploaded. */
@@ -55,22 +57,28 @@ export class ChangedFile extends ClusterError {
 }
 
 /**
- * Returns whether a path is left out. A `!` rule overrides a default only if it names it: otherwise
- * `!src/**` would upload `src/.env`.
+ * Returns which rules leave a path out, if any. A `!` rule overrides a default only if it names it:
+ * otherwise `!src/**` would upload `src/.env`.
  */
 export async function ignoreRules(
   text: string,
   hasInstall: boolean,
-): Promise<(path: string, isDirectory: boolean) => boolean> {
+): Promise<(path: string, isDirectory: boolean) => "listed" | "default" | undefined> {
   const { default: ignore } = await import("npm:ignore@7.0.16");
   const lines = text.replace(/^\ufeff/, "").normalize().split(/\r\n?|\n/);
   const overrides = lines.filter((line) => /^!.*(\.git|\.env|node_modules)[^/]*\/?\s*$/.test(line));
-  const defaults = [".git", ".env*", ...hasInstall ? ["node_modules"] : [], ...overrides];
-  const lists = [defaults, lines]
+  const always = ["*.env", "!*.env/", ".git", ".env*"];
+  const defaults = [...always, ...hasInstall ? ["node_modules"] : [], ...overrides];
+  const [listed, implied] = [lines, defaults]
     .map((rules) => ignore({ ignoreCase: false, allowRelativePaths: true }).add(rules));
-  // macOS may store an accent as a character of its own.
-  return (path, isDirectory) =>
-    lists.some((rules) => rules.ignores(path.normalize() + (isDirectory ? "/" : "")));
+  const hasRules = text.trim() !== "";
+  return (given, isDirectory) => {
+    // macOS may store an accent as a character of its own.
+    const path = given.normalize() + (isDirectory ? "/" : "");
+    if (hasRules && listed?.ignores(path)) return "listed";
+    // Matching is slow, and most paths have none of these names.
+    return /\.git|\.env|node_modules/.test(path) && implied?.ignores(path) ? "default" : undefined;
+  };
 }
 
 /**
@@ -79,7 +87,7 @@ export async function ignoreRules(
  * @throws {ClusterError} naming the file that cannot be read or deployed.
  */
 export async function pack(options: PackOptions): Promise<Packed> {
-  const { files, clock, directory, cache = {}, progress } = options;
+  const { files, clock, directory, cache = {}, progress, signal } = options;
   const startedAt = clock.wallTime();
   const { found, notes, bytes } = await walk(options);
   const entries: Entry[] = [];
@@ -110,7 +118,10 @@ export async function pack(options: PackOptions): Promise<Packed> {
       isCached = false;
       await tasks.add(async () => {
         const digest = createHash("sha256");
-        for await (const piece of contentsOf(path, info.size)) digest.update(piece);
+        for await (const piece of contentsOf(path, info.size)) {
+          signal?.throwIfAborted();
+          digest.update(piece);
+        }
         const after = files.info(`${directory}/${path}`);
         if (after === undefined || stampOf(after) !== stampOf(info)) throw new ChangedFile(path);
         addFile(at, path, info, digest.digest("hex"));
@@ -147,17 +158,26 @@ function isSettled({ changedAt }: FileInfo, now: number): boolean {
 
 /** Lists what is not left out, in the order of a manifest. */
 async function walk(
-  { files, directory, application, ignored }: PackOptions,
+  { files, clock, directory, application, ignored, signal }: PackOptions,
 ): Promise<{ found: [string, FileInfo][]; notes: string[]; bytes: number }> {
-  const isIgnored = await ignoreRules(ignored, application.install !== undefined);
+  const ignoredBy = await ignoreRules(ignored, application.install !== undefined);
+  const pace = pacer(clock);
   const found: [string, FileInfo][] = [];
   const notes: string[] = [];
   let [count, directories, bytes] = [0, 0, 0];
   const visit = async (prefix: string) => {
     for (const name of (await files.list(`${directory}/${prefix}`)).sort()) {
+      await pace();
+      signal?.throwIfAborted();
       const path = prefix + name;
       const info = files.info(`${directory}/${path}`);
-      if (isIgnored(path, info?.kind === "directory")) continue;
+      const rules = ignoredBy(path, info?.kind === "directory");
+      // Everybody expects `.env` to stay behind, but not `prod.env`.
+      if (rules === "default" && /^[^.].*\.env$/.test(name)) {
+        const advice = `to send it, add !${path} to .musterignore`;
+        notes.push(`${path} is left out, since it may hold secrets: ${advice}`);
+      }
+      if (rules !== undefined) continue;
       if (info === undefined) {
         if (!name.includes("\ufffd")) throw new ChangedFile(path);
         throw new ClusterError("BAD_REQUEST", `The name of ${path} is not valid UTF-8`);
@@ -182,6 +202,7 @@ async function walk(
     throw new ClusterError("BAD_REQUEST", `${directory} is a node's data directory: ${advice}`);
   }
   await visit("").catch((error) => {
+    signal?.throwIfAborted();
     throw error instanceof ClusterError ? error : unreadable("the directory", error);
   });
   return { found, notes, bytes };
@@ -193,7 +214,8 @@ function isDataDirectory(files: FileSystem, path: string): boolean {
 }
 
 function unreadable(path: string, cause: unknown): ClusterError {
-  if ((cause as { code?: unknown }).code === "ENOENT") return new ChangedFile(path);
+  const { code } = cause as { code?: unknown };
+  if (code === "ENOENT" || code === "ENOTDIR") return new ChangedFile(path);
   return new ClusterError("NOT_PERMITTED", `Cannot read ${path}: ${diskMessageOf(cause)}`, {
     cause,
   });

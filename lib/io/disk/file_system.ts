@@ -130,7 +130,9 @@ async function makeWritable(path: string): Promise<void> {
 }
 
 function isAbsent(error: unknown): boolean {
-  return (error as { code?: unknown } | undefined)?.code === "ENOENT";
+  const code = (error as { code?: unknown } | undefined)?.code;
+  // The second means that the path leads through a file.
+  return code === "ENOENT" || code === "ENOTDIR";
 }
 
 function orAbsent<T>(error: unknown, absent: T): T {

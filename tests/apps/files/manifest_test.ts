@@ -122,8 +122,8 @@ Deno.test(".musterignore has the syntax of .gitignore, and can override the defa
   const others = ["a.log", "a/b.log", "docs/a/b.md", ".env", "a/.env.local", ".git"];
   assertEquals(left([...kept, ...others], false), kept);
   assertEquals(left(["build", "a/build", ".git", "a/node_modules"], true), ["a/build"]);
-  assertEquals((await ignoreRules("\u00e9", false))("e\u0301", false), true);
-  assertEquals((await ignoreRules("", false))("node_modules", true), false);
+  assertEquals((await ignoreRules("\u00e9", false))("e\u0301", false), "listed");
+  assertEquals((await ignoreRules("", false))("node_modules", true), undefined);
 });
 
 Deno.test("a ! rule overrides a default only if it names it", async () => {
@@ -144,7 +144,7 @@ Deno.test("whatever else .musterignore says, only a ! rule lets an .env file thr
   const property = fc.asyncProperty(text, async (rules) => {
     const isIgnored = await ignoreRules(rules, false);
     assert(isIgnored("a/.env", false));
-    assertEquals(typeof isIgnored("a/b", true), "boolean");
+    assert(isIgnored("a/b", true) !== "default");
   });
   await fc.assert(property, { ...SEEDED, numRuns: 1_000 });
 });

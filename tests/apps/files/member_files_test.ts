@@ -340,12 +340,62 @@ Deno.test("old releases are deleted at once, and an abandoned upload after an ho
   assertEquals(namesIn(`${lab.top}/ada/apps`), [".tmp", "state.json"]);
 });
 
-Deno.test("a directory under apps that the node did not create is not deleted", async () => {
+Deno.test("an application's directory that the node did not create is left alone", async () => {
   await using lab = new Lab();
-  lab.write("apps/blog/releases/2024/index.html", "mine");
-  const ada = await lab.start("ada", SYSTEM_FILES, `${lab.top}/app`);
+  const ada = await lab.start("ada");
   await ada.keepOnly([]);
-  assertEquals(Deno.readTextFileSync(`${lab.top}/app/apps/blog/releases/2024/index.html`), "mine");
+  await ada.load();
+  lab.write("a", "a");
+  const packed = await lab.pack();
+  lab.write("../ada/apps/shop/releases/2024/index.html", "mine");
+  lab.write("../ada/apps/shop/complete/list.txt", "mine");
+  const mine = treeOf(`${lab.top}/ada/apps/shop`);
+  await assertRejects(() => lab.upload("ada", packed), ClusterError, "was not created by Muster");
+  await assertRejects(() => ada.materialize(release(1, packed)), ClusterError);
+  await ada.keepOnly([]);
+  assertEquals(treeOf(`${lab.top}/ada/apps/shop`), mine);
+});
+
+Deno.test("packing leaves out prod.env with a note, and names a path beneath a file", async () => {
+  await using lab = new Lab();
+  for (const path of ["config/prod.env", "known.env", "python.env/x", ".env.d/x"]) {
+    lab.write(path, path);
+  }
+  const { entries, notes } = await lab.pack({ ignored: "known.env" });
+  assertEquals(entries.map(([path]) => path), ["config", "python.env", "python.env/x"]);
+  assertEquals(notes.length, 1);
+  assertStringIncludes(notes.join(), "add !config/prod.env to .musterignore");
+  const allowed = await lab.pack({ ignored: "!config/prod.env\n!known.env" });
+  assertEquals([allowed.files.count, allowed.notes], [3, []]);
+
+  const programs = { web: { ...WEB, envFile: "python.env/x/values" } };
+  const application = readApplication({ name: "shop", programs });
+  await assertRejects(() => lab.pack({ application }), ClusterError, "which does not exist");
+});
+
+Deno.test("packing stops at once when it is interrupted, in the walk or in a file", async () => {
+  await using lab = new Lab();
+  for (const path of ["a/1", "b/2"]) lab.write(path, new Uint8Array(600_000));
+  for (const step of ["list", "read"]) {
+    const abort = new AbortController();
+    let late = 0;
+    const reach = (reached: string) => {
+      if (abort.signal.aborted && reached === step) late++;
+      if (reached === step) abort.abort(new ClusterError("CANCELLED", "Interrupted"));
+    };
+    const files: FileSystem = {
+      ...SYSTEM_FILES,
+      list: (path) => (reach("list"), SYSTEM_FILES.list(path)),
+      async *read(path, limit) {
+        for await (const piece of SYSTEM_FILES.read(path, limit)) {
+          if (path.endsWith("1")) reach("read");
+          yield piece;
+        }
+      },
+    };
+    await assertRejects(() => lab.pack({ files, signal: abort.signal }), Error, "Interrupted");
+    assertEquals(late, 0);
+  }
 });
 
 Deno.test({

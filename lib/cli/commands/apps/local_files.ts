@@ -64,14 +64,12 @@ export class LocalFiles {
     const ignoreFile = `${directory}/.musterignore`;
     const ignored = files.info(ignoreFile) === undefined ? "" : await context.readFile(ignoreFile);
     using line = context.progress("reading");
-    const progress = (bytes: number, totalBytes: number) => {
-      signal.throwIfAborted();
+    const progress = (bytes: number, totalBytes: number) =>
       line.tell(bytes, totalBytes, formatBytes(bytes));
-    };
     const { application } = this;
     const { clock } = context.ports();
     const cache = await this.#readCache();
-    return await pack({ files, clock, directory, application, ignored, cache, progress });
+    return await pack({ files, clock, directory, application, ignored, cache, progress, signal });
   }
 
   /** Saves hashes for the next deploy. Without them it is only slower, so errors are ignored. */
