@@ -5,7 +5,6 @@ import {
   type Json,
   type Metric,
   type Need,
-  NO_NEEDS,
   type NodeId,
   otherMaster,
 } from "../core/mod.ts";
@@ -55,13 +54,17 @@ export class Apps implements Part {
     [ACCESS_SERVICE]: { from: "member", serve: (body) => this.#mayRead(body) },
     "muster.files": {
       from: "anyone",
-      // Only members may read, which the store checks for each application.
-      needs: (body) => isJsonObject(body) && body["op"] === "read" ? NO_NEEDS : ADMIN_NEEDS,
+      needs: () => ADMIN_NEEDS,
       serve: (body, call) => {
-        if (this.#accepting !== undefined) return this.#accepting.files.serve(body, call);
-        const reason = `${this.#node.self.name} does not accept deploys: start it with --deploys`;
-        throw new ClusterError("NOT_SUPPORTED", reason);
+        // A supervised program calls as its node does, and would pass for a member.
+        if (!isJsonObject(body) || body["op"] !== "read") return this.#serveFiles(body, call);
+        throw new ClusterError("FORBIDDEN", "Files can be read only by members");
       },
+    },
+    // Unlike `muster.files`, no program can call it.
+    "muster.files-read": {
+      from: "member",
+      serve: (body, call) => this.#serveFiles({ ...body as object, op: "read" }, call),
     },
   };
   readonly #node: HostNode;
@@ -176,13 +179,19 @@ export class Apps implements Part {
     ) as unknown as Json;
   }
 
+  #serveFiles(body: Json, call: ServedCall): Promise<Json> {
+    if (this.#accepting !== undefined) return this.#accepting.files.serve(body, call);
+    const reason = `${this.#node.self.name} does not accept deploys: start it with --deploys`;
+    throw new ClusterError("NOT_SUPPORTED", reason);
+  }
+
   async #mayRead(body: Json): Promise<boolean> {
     accessRequest(body, ACCESS_SERVICE);
     const { member: id, app } = body as { member: NodeId; app: string };
     const driver = await this.#driver();
     const record = (await driver.read()).get(app);
-    return record !== undefined &&
-      isAdmitted(record, { id, isTrusted: driver.roster.isTrusted(id) });
+    const host = driver.roster.host(id);
+    return record !== undefined && host !== undefined && isAdmitted(record, host);
   }
 }
 

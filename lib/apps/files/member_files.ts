@@ -117,7 +117,7 @@ export class MemberFiles implements ReleaseStore {
       let stream: Stream | undefined;
       let transfer: Transfer | undefined;
       const open = () => {
-        const request = { service: FILES_SERVICE, body: { op: "read", app } };
+        const request = { service: `${FILES_SERVICE}-read`, body: { op: "read", app } };
         stream ??= openStream({ signal }, (all) => members.call(source, { ...request, ...all }));
         const channel = { send: stream.send, incoming: stream };
         return transfer ??= new Transfer(channel, this.#disk.clock, nameOf(source));
