@@ -27,6 +27,8 @@ export const REPORT_WAIT_MS = 4_000;
 export const DEPLOY_RETRY_MS = 250;
 /** Milliseconds of silence until a rollout goes on without a member: three missed reports. */
 export const MEMBER_SILENT_MS = 15_000;
+/** Milliseconds of silence until gossip that a member is down is believed: one missed report. */
+export const MEMBER_DOWN_MS = 5_000;
 /** Milliseconds between checks of time limits, which are all much longer. */
 export const DEPLOY_TICK_MS = 1_000;
 /** Milliseconds for one request to the master, or to the queues: it covers an election. */

@@ -1,5 +1,4 @@
 import type { NodeId } from "../core/mod.ts";
-import { isObserver } from "../membership/swim/mod.ts";
 import type { SecretUsers } from "../secrets/mod.ts";
 import type { AppDependencies } from "./ground.ts";
 import { type AppRecord, isAdmitted, releaseOf, rolloutOf } from "./records.ts";
@@ -21,15 +20,15 @@ export function secretUsers(
 ): SecretUsers {
   return {
     mayHave(id: NodeId, app: string, name: string): boolean {
-      const [record, member] = [recordOf(app), membership.record(id)];
-      if (record === undefined || member === undefined || !consensus.hasCopyHere) return false;
-      const isTrusted = !isObserver(member) && consensus.electorate.mayVote(id);
+      const record = recordOf(app);
+      if (record === undefined || !consensus.hasCopyHere) return false;
+      // A voter's token gives it the key anyway. Forged gossip about its tags must not refuse it.
+      const isTrusted = consensus.electorate.mayVote(id);
       if (!isAdmitted(record, { id, isTrusted })) return false;
-      const rollout = rolloutOf(record);
-      const migrates = rollout?.step === "migrate" && rollout.migration?.node === id;
+      const tags = membership.record(id)?.tags;
       const isHere = ({ on }: Placement) =>
-        migrates || Object.entries(on ?? {}).every(([key, value]) => member.tags[key] === value);
-      return [record.live, rollout?.to ?? null]
+        isTrusted || Object.entries(on ?? {}).every(([key, value]) => tags?.[key] === value);
+      return [record.live, rolloutOf(record)?.to ?? null]
         .flatMap((target) => Object.values(releaseOf(record, target)?.application.programs ?? {}))
         .some((program: Placement) => program.secrets?.includes(name) === true && isHere(program));
     },

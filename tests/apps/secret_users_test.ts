@@ -3,12 +3,14 @@ import type { AppDependencies } from "../../lib/apps/mod.ts";
 import type { AppRecord } from "../../lib/apps/records.ts";
 import { secretUsers } from "../../lib/apps/secret_users.ts";
 
-Deno.test("a member may have a secret only if it is admitted and runs a program that uses it", () => {
+Deno.test("a --join machine may have a secret only if it is approved and runs a program that uses it", () => {
   const db = { role: "db" };
-  const tags = { voter: db, approved: db, unapproved: db, elsewhere: {} };
+  // Any member can forge a voter's tags in gossip.
+  const voter = { "muster.observer": "true" };
+  const tags = { voter, approved: db, unapproved: db, elsewhere: {} };
   const below = {
     membership: { record: (id: keyof typeof tags) => ({ tags: tags[id] }) },
-    consensus: { hasCopyHere: true, electorate: { mayVote: (id: string) => !/approved/.test(id) } },
+    consensus: { hasCopyHere: true, electorate: { mayVote: (id: string) => id === "voter" } },
   } as unknown as AppDependencies;
   const release = (number: number, secret: string) => ({
     number,
@@ -18,7 +20,7 @@ Deno.test("a member may have a secret only if it is admitted and runs a program 
     live: { release: 2, secrets: { KEY: 1 } },
     releases: [release(2, "KEY"), release(1, "OLD")],
     rollouts: [],
-    approved: [{ id: "approved" }],
+    approved: [{ id: "approved" }, { id: "elsewhere" }],
   } as unknown as AppRecord;
   const users = secretUsers(below, (app) => app === "shop" ? record : undefined, async () => {});
   const holders = (app: string, name: string) =>

@@ -115,7 +115,8 @@ export class OperatorRequest {
   #checkVersions({ op }: AppRequest, apps: Records): void {
     const { state, membership } = this.#ground;
     state.log?.checkKnown(APP_TABLE);
-    if (apps.size > 0 && op !== "plan" && op !== "deploy") return;
+    // After the first deploy an older member gets no Raft log, and gossip could only mislead.
+    if (apps.size > 0 && (state.log !== undefined || (op !== "plan" && op !== "deploy"))) return;
     const missing = membership.members().filter(({ id, state, tags, services }) =>
       isLive(state) && !capabilitiesIn(tags, services).includes("deploys") &&
       this.#driver.roster.isTrusted(id)
@@ -192,7 +193,7 @@ export class OperatorRequest {
     checkSpace(apps, application);
     const record = this.#approve(before, approve);
     const hosts = this.#driver.roster.hosts();
-    checkHosts(record, application, hosts, majorityOf(hosts));
+    checkHosts(record, application, hosts, majorityOf(record, hosts));
     checkScheduleNames(application, apps.values());
     const secrets = await this.#secrets(application);
     const live = releaseOf(record, record.live)?.application;

@@ -15,6 +15,7 @@ import {
   APPS,
   FAILURE_CHARACTERS,
   KEPT_INSTALLS,
+  MEMBER_DOWN_MS,
   MEMBER_SILENT_MS,
   OUTPUT_LINE_CHARACTERS,
   OUTPUT_LINES,
@@ -86,7 +87,10 @@ const syncRequest = object({
   ),
 });
 
-/** The members that accept deploys, from gossip and from their reports to this master. */
+/**
+ * The members that accept deploys, from gossip and from their reports to this master. Any member
+ * can forge gossip about another, so a report outweighs it.
+ */
 export class Roster {
   readonly #clock: Clock;
   readonly #below: Pick<AppDependencies, "membership" | "consensus">;
@@ -127,9 +131,11 @@ export class Roster {
     const members = this.#below.membership.members();
     const names = new Set(members.filter(({ state }) => isLive(state)).map(({ name }) => name));
     // A machine that was set up again has a new id, and its old one never returns.
-    return members.filter(({ state, name }) => isLive(state) || !names.has(name))
-      .flatMap((member) => this.#hostOf(member) ?? [])
-      .sort((a, b) => a.name < b.name ? -1 : 1);
+    return members.flatMap((member) => {
+      const host = this.#hostOf(member);
+      const isReplaced = !isLive(member.state) && names.has(member.name) && !host?.isPresent;
+      return host === undefined || isReplaced ? [] : [host];
+    }).sort((a, b) => a.name < b.name ? -1 : 1);
   }
 
   /** Forgets the members that the cluster has forgotten. */
@@ -139,7 +145,7 @@ export class Roster {
     }
   }
 
-  #hostOf({ id, name, address, tags, state, since, removed }: Member): Host | undefined {
+  #hostOf({ id, name, address, tags, state, removed }: Member): Host | undefined {
     const now = this.#clock.now();
     const isTagged = DEPLOYS_TAG in tags;
     if (isTagged && !this.#heard.has(id)) this.#heard.set(id, { at: now });
@@ -147,14 +153,16 @@ export class Roster {
     if (at === undefined || removed) return undefined;
     const silentMs = now - at;
     if (!isTagged && silentMs >= MEMBER_SILENT_MS) return undefined;
-    const isUp = isLive(state) || (state === "dead" && request !== undefined && at > since);
+    const isPresent = isLive(state)
+      ? silentMs < MEMBER_SILENT_MS
+      : request !== undefined && silentMs < MEMBER_DOWN_MS;
     return {
       id,
       name,
       address,
       tags: request?.tags ?? tags,
       isTrusted: this.isTrusted(id),
-      isPresent: isUp && silentMs < MEMBER_SILENT_MS,
+      isPresent,
       hasLeft: state === "left",
       silentMs,
       boot: request?.boot,

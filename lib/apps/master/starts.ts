@@ -98,9 +98,17 @@ export function checkScheduleNames(application: Application, all: Iterable<AppRe
   }
 }
 
-/** A majority of the members that accept deploys and may vote. */
-export function majorityOf(hosts: readonly Host[]): number {
-  return Math.floor(hosts.filter(({ isTrusted, hasLeft }) => isTrusted && !hasLeft).length / 2) + 1;
+/**
+ * A majority of the members that accept deploys and may vote. A tag in gossip may be forged, so a
+ * member counts only if it has reported to this master, or switched in a recent rollout.
+ */
+export function majorityOf({ rollouts }: AppRecord, hosts: readonly Host[]): number {
+  const switched = rollouts.flatMap(({ members }) => members)
+    .filter(({ state }) => state === "switched");
+  const counted = hosts.filter(({ id, isTrusted, hasLeft, boot }) =>
+    isTrusted && !hasLeft && (boot !== undefined || switched.some((each) => each.id === id))
+  );
+  return Math.floor(counted.length / 2) + 1;
 }
 
 /** The release to roll back to: `wanted`, or the newest before the live one. */
@@ -157,7 +165,7 @@ export function started(record: AppRecord, start: Start, hosts: readonly Host[])
     endedAt: null,
     members,
     failure: null,
-    quorum: kind === "deploy" ? majorityOf(hosts) : 1,
+    quorum: kind === "deploy" ? majorityOf(record, hosts) : 1,
   };
   const rollouts = [rollout, ...record.rollouts].slice(0, KEPT_ROLLOUTS);
   return { ...record, lastRelease: pending?.number ?? record.lastRelease, rollouts };

@@ -105,7 +105,9 @@ async function upload(
       session.say(`Uploaded ${formatBytes(sentBytes)} to ${member.name}`);
       return member.id;
     } catch (error) {
-      const mayPass = error instanceof ClusterError && error.retryable && !session.signal.aborted;
+      // The plan may list a member that no longer accepts deploys, or never did.
+      const mayPass = error instanceof ClusterError && !session.signal.aborted &&
+        (error.retryable || error.code === "NOT_SUPPORTED");
       if (!mayPass || tries + 1 >= UPLOAD_TRIES) throw error;
       line[Symbol.dispose]();
       session.say(`The upload to ${member.name} failed, trying again: ${messageOf(error)}`);
