@@ -297,3 +297,10 @@ export class InvariantError extends Error {
 export function invariant(condition: unknown, message: string): asserts condition {
   if (!condition) throw new InvariantError(message);
 }
+
+/** The last lines that fit an error's details as `{log}`. Longer details are not sent at all. */
+export function fittingLog(lines: readonly string[]): string[] {
+  const log = [...lines];
+  while (JSON.stringify({ log }).length > ERROR_CHARACTERS) log.shift();
+  return log;
+}

@@ -1,6 +1,7 @@
 import {
   backoffMs,
   ClusterError,
+  fittingLog,
   messageOf,
   type Millis,
   setNewest,
@@ -234,6 +235,6 @@ function reasonOf(error: unknown, step?: string): string {
 
 function logOf(error: unknown): string[] {
   const log = error instanceof ClusterError ? error.details?.["log"] : undefined;
-  return (Array.isArray(log) ? log : []).slice(-OUTPUT_LINES)
-    .map((line) => String(line).slice(0, OUTPUT_LINE_CHARACTERS));
+  const lines = (Array.isArray(log) ? log : []).slice(-OUTPUT_LINES);
+  return fittingLog(lines.map((line) => String(line).slice(0, OUTPUT_LINE_CHARACTERS)));
 }

@@ -7,13 +7,14 @@ import {
   otherMaster,
   Signal,
   sleep,
+  utf8Bytes,
 } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
 import type { AgreedTable } from "../../state/mod.ts";
 import type { AppCommand, AppTable } from "../app_table.ts";
 import { type AppDependencies, appPrincipal, nextEvent } from "../ground.ts";
-import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS } from "../limits.ts";
+import { APP_TABLE_BYTES, DEPLOY_RETRY_MS, DEPLOY_TICK_MS } from "../limits.ts";
 import { type AppRecord, isAdmitted, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import {
   advance,
@@ -192,7 +193,18 @@ export class Driver {
     const next = rollout === undefined
       ? this.#rollSecrets(record)
       : advance(record, this.#observe(record, rollout));
-    if (next !== record) await this.write(record, next);
+    if (next !== record) await this.write(record, this.#fitted(record, next));
+  }
+
+  /** Leaves out a new failure's output if the table is full: a refused write stalls the rollout. */
+  #fitted(before: AppRecord, after: AppRecord): AppRecord {
+    const [latest, ...earlier] = after.rollouts;
+    if (!latest?.failure?.output.length || before.rollouts[0]?.failure !== null) return after;
+    const all = [...this.#ground.table.copy.apps.values(), latest.failure];
+    if (utf8Bytes(JSON.stringify(all)) <= APP_TABLE_BYTES) return after;
+    const output = ["The output is not kept, because the table of releases is full"];
+    const failure = { ...latest.failure, output };
+    return { ...after, rollouts: [{ ...latest, failure }, ...earlier] };
   }
 
   #observe(record: AppRecord, rollout: Rollout): Observed {
@@ -237,14 +249,13 @@ export class Driver {
     if (secrets === undefined || live === null) return record;
     // After a restore the files are gone too, and a doomed rollout would hold up the next deploy.
     if (!secrets.has(name, live.secrets)) return record;
-    const latest = secrets.latest(name, Object.keys(live.secrets));
-    const isNew = ([secret, version]: [string, number]) =>
-      version !== live.secrets[secret] && version !== failedSecrets[secret];
-    if (!Object.entries(latest).some(isNew) || !this.#hasHosts()) return record;
+    const untried = Object.entries(secrets.latest(name, Object.keys(live.secrets)))
+      .filter(([secret, at]) => at !== live.secrets[secret] && at !== failedSecrets[secret]);
+    if (untried.length === 0 || !this.#hasHosts()) return record;
     return started(record, {
       id: ids.next(),
       kind: "secrets",
-      to: { release: live.release, secrets: { ...live.secrets, ...latest } },
+      to: { release: live.release, secrets: { ...live.secrets, ...Object.fromEntries(untried) } },
       by: { principal: null, user: null },
       startedAt: Math.floor(clock.wallTime()),
     }, this.roster.hosts());

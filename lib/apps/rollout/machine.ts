@@ -208,9 +208,11 @@ function fail(
 }
 
 function end(record: AppRecord, rollout: Rollout, { wallTime }: Observed): AppRecord {
-  const { kind, to, failure } = rollout;
+  const { kind, from, to, failure } = rollout;
   if (failure !== null) {
-    const failedSecrets = kind === "secrets" && to !== null ? to.secrets : record.failedSecrets;
+    const tried = Object.entries(kind === "secrets" ? to?.secrets ?? {} : {})
+      .filter(([name, version]) => version !== from?.secrets[name]);
+    const failedSecrets = { ...record.failedSecrets, ...Object.fromEntries(tried) };
     // A failed release displaces only the failed one before it.
     const latest = record.releases.find(({ wasLive }) => !wasLive);
     const releases = record.releases.filter((release) => release.wasLive || release === latest);
@@ -221,8 +223,9 @@ function end(record: AppRecord, rollout: Rollout, { wallTime }: Observed): AppRe
   if (to === null) {
     return replace({ ...record, live: null, releases: [], approved: [], failedSecrets: {} }, done);
   }
-  const releases = kind === "deploy" ? keptAfter(record.releases, rollout) : record.releases;
-  return replace({ ...record, live: to, releases }, done);
+  if (kind !== "deploy") return replace({ ...record, live: to }, done);
+  const releases = keptAfter(record.releases, rollout);
+  return replace({ ...record, live: to, releases, failedSecrets: {} }, done);
 }
 
 /** The newest releases that have been live. The one just replaced stays, even if it is old. */

@@ -1,6 +1,6 @@
 import {
   type Clock,
-  ERROR_CHARACTERS,
+  fittingLog,
   LOG_LINE_CHARACTERS,
   type Millis,
   piecesOf,
@@ -133,9 +133,7 @@ export class WorkerLogs {
     const { now } = this.#pagesOf(program, worker);
     const log = now.filter(({ level }) => level !== "info").slice(-LAST_WORDS_LINES)
       .map(({ text }) => text.slice(0, LAST_WORDS_CHARACTERS));
-    // An error is sent without its details if they are longer.
-    while (JSON.stringify({ log }).length > ERROR_CHARACTERS) log.shift();
-    return log;
+    return fittingLog(log);
   }
 
   /** Resolves when there may be a line after `after`, or after `waitMs`. */
