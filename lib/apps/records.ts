@@ -1,7 +1,7 @@
 import type { NodeId } from "../core/mod.ts";
 import type { SecretVersions } from "../secrets/mod.ts";
 import type { Application, ReleaseFiles } from "./files/mod.ts";
-import type { Author, Failure, RolloutKind, RolloutMember, RolloutStep } from "./protocol/mod.ts";
+import type { Author, RolloutView } from "./protocol/mod.ts";
 
 /** What a member needs to run a release. */
 export interface ReleaseContents {
@@ -35,30 +35,14 @@ export interface Target {
   readonly secrets: SecretVersions;
 }
 
-/** A rollout, in progress or finished. */
-export interface Rollout {
-  /** Counts the application's rollouts, from 1. */
-  readonly number: number;
+/** A rollout, in progress or finished. Its members are listed with the trusted ones first. */
+export interface Rollout extends Omit<RolloutView, "app" | "version" | "from" | "to" | "live"> {
   /** The id of the request that started it. */
   readonly id: string;
-  /** What started it. */
-  readonly kind: RolloutKind;
   /** What was live before. */
   readonly from: Target | null;
   /** What it switches to. */
   readonly to: Target | null;
-  /** Its step. */
-  readonly step: RolloutStep;
-  /** Who started it. */
-  readonly by: Author;
-  /** When it started, in Unix milliseconds. */
-  readonly startedAt: number;
-  /** When it ended. */
-  readonly endedAt: number | null;
-  /** Its members, the trusted ones first. */
-  readonly members: readonly RolloutMember[];
-  /** Why it failed. */
-  readonly failure: Failure | null;
   /** The trusted members that must hold the files before anything else happens. */
   readonly quorum: number;
   /** The member to which the files were uploaded. */

@@ -1,9 +1,18 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { AppTable } from "../../lib/apps/app_table.ts";
+import { APP_TABLE_BYTES } from "../../lib/apps/limits.ts";
+import { Roster } from "../../lib/apps/master/roster.ts";
+import { newRecord } from "../../lib/apps/master/starts.ts";
+import { Apps } from "../../lib/apps/mod.ts";
+import { ACCESS_SERVICE } from "../../lib/apps/sync.ts";
+import { ERROR_CHARACTERS } from "../../lib/core/mod.ts";
+import { MembershipService } from "../../lib/membership/mod.ts";
+import type { Member } from "../../lib/membership/swim/mod.ts";
 import { METRICS_SERVICE } from "../../lib/metrics/mod.ts";
 import { prometheusText } from "../../lib/metrics/prometheus/mod.ts";
 import type { Run } from "../cli/harness.ts";
 import { DESK } from "../cli/simulated_machines.ts";
-import { DAEMON, DeployWorld } from "./deploy_world.ts";
+import { DAEMON, DeployWorld, inject } from "./deploy_world.ts";
 
 const ACCEPTS = ["--deploys"];
 const THREE = [ACCEPTS, ACCEPTS, ACCEPTS];
@@ -212,6 +221,92 @@ Deno.test("a changed secret rolls the programs that use it, and a bad one reache
   assertEquals(world.record?.rollouts[0]?.number, 3, "the failed value is not tried again");
 });
 
+Deno.test("a secret's failed value is not tried again when another secret changes", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  const set = (name: string, value: string) =>
+    world.machines.until(world.start(["secret", "set", "shop", name], DESK, value).done);
+  for (const name of ["A", "B", "C"]) assertRun(await set(name, "first"), 0);
+  const programs = { app: { ...DAEMON, secrets: ["A", "B", "C"] } };
+  assertRun(await world.deploy({ version: "v1" }, { programs }), 0);
+  for (const name of ["A", "B"]) assertRun(await set(name, "wrong"), 1);
+  assertRun(await set("C", "second"), 0);
+  assertRun(await set("A", "second"), 0);
+  await world.machines.pass(3_000);
+  assertEquals(world.record?.rollouts[0]?.number, 5);
+  assertEquals(world.started.at(-1)?.secrets, { A: "second", B: "first", C: "second" });
+});
+
+Deno.test("long output is cut to its last lines, and is not stored in a full table", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  const verbose = { version: "v1", fails: { install: [1] }, isVerbose: true };
+  const log = () => world.record?.rollouts[0]?.failure?.output;
+  assertRun(await world.deploy(verbose), 1, "install of v1 broke");
+  assert(JSON.stringify({ log: log() }).length <= ERROR_CHARACTERS);
+
+  // Other applications take the space while the hook runs.
+  const apply = AppTable.prototype.apply;
+  AppTable.prototype.apply = function (command) {
+    const other = { ...newRecord("other"), padding: "x".repeat(APP_TABLE_BYTES) };
+    this.apps.set("other", other);
+    return apply.call(this, command);
+  };
+  assertRun(await world.deploy(verbose), 1, "install failed on node1");
+  assertEquals(log(), ["The output is not kept, because the table of releases is full"]);
+});
+
+Deno.test("false gossip about the voters neither blocks nor fails a deploy", async () => {
+  using world = await DeployWorld.of([[], [], ACCEPTS]);
+  // Only the roster sees the lie, and so nobody refutes it.
+  let lie = (member: Member) => member;
+  using _host = inject(Roster.prototype, "host", () =>
+    function (this: Roster, id) {
+      return this.hosts().find((host) => host.id === id);
+    });
+  let isInRoster = false;
+  using _hosts = inject(Roster.prototype, "hosts", (hosts) =>
+    function (this: Roster) {
+      isInRoster = true;
+      const found = hosts.call(this);
+      isInRoster = false;
+      return found;
+    });
+  using _members = inject(
+    MembershipService.prototype,
+    "members",
+    (members) =>
+      function (this: MembershipService) {
+        return isInRoster ? members.call(this).map(lie) : members.call(this);
+      },
+  );
+  const lies: Partial<Member>[] = [
+    { tags: { "muster.deploys": "true" } },
+    { tags: { "muster.observer": "true" } },
+    { state: "dead", since: Infinity },
+    { state: "left" },
+  ];
+  for (const [at, fields] of lies.entries()) {
+    lie = (member) => ({ ...member, ...fields });
+    assertRun(await world.deploy({ version: `v${at}` }), 0);
+    assertEquals(world.running, `3:v${at}`);
+  }
+});
+
+Deno.test("a member whose services fill its record still gets the deploys tag", async () => {
+  const services = Array.from({ length: 64 }, (_, n) => `${n}`.padEnd(n < 30 ? 120 : 9, "s"));
+  using _full = inject(
+    MembershipService.prototype,
+    "joined",
+    (joined) =>
+      function (this: MembershipService) {
+        this.offer(services);
+        joined.call(this);
+      },
+  );
+  using world = await DeployWorld.of([ACCEPTS]);
+  const { members } = JSON.parse(await world.succeed("members", "--json"));
+  assertEquals(members[0].tags["muster.deploys"], "true");
+});
+
 Deno.test("a backup holds the releases, and after a restore they must be deployed again", async () => {
   using world = await DeployWorld.of([ACCEPTS]);
   assertRun(await world.deploy({ version: "v1" }), 0);
@@ -231,7 +326,7 @@ Deno.test("a backup holds the releases, and after a restore they must be deploye
   assertEquals([world.running, (await world.view()).notes], ["2:v1", []]);
 });
 
-Deno.test("a program cannot deploy, and an unapproved member is refused files", async () => {
+Deno.test("a program can neither deploy nor read files", async () => {
   using world = await DeployWorld.of([ACCEPTS]);
   const calling = (call: object) => ({
     programs: { caller: { command: ["caller", JSON.stringify(call)] } },
@@ -241,11 +336,30 @@ Deno.test("a program cannot deploy, and an unapproved member is refused files", 
   await world.until(() => world.answers.length === 1, () => "no answer");
   assertStringIncludes(world.answers.join(), "That requires an admin token");
 
-  const read = { service: "muster.files", node: "node1", body: { op: "read", app: "shop" } };
-  world.machines.files.set("/local.json", JSON.stringify(calling({ ...read, stream: true })));
-  await world.add(2, "--join", [...ACCEPTS, "--services", "/local.json"]);
-  await world.until(() => world.answers.length === 2, () => "no answer");
-  assertStringIncludes(world.answers.join(), "may not have the files of shop");
+  const read = { node: "node1", body: { op: "read", app: "shop" }, stream: true };
+  for (const [at, service] of ["muster.files", "muster.files-read"].entries()) {
+    world.machines.files.set("/local.json", JSON.stringify(calling({ ...read, service })));
+    await world.add(2 + at, "--voter", [...ACCEPTS, "--services", "/local.json"]);
+  }
+  const refusals = () => world.answers.filter((each) => /only by members/.test(each));
+  await world.until(() => refusals().length === 2, () => world.answers.join("\n"));
+});
+
+Deno.test("only members that should run an application may have its files", async () => {
+  const parts: Apps[] = [];
+  using _parts = inject(Apps.prototype, "start", (start) =>
+    function (this: Apps) {
+      parts.push(this);
+      start.call(this);
+    });
+  using world = await DeployWorld.of([ACCEPTS, []]);
+  for (const machine of [3, 4]) await world.add(machine, "--join", ACCEPTS);
+  assertRun(await world.deploy({ version: "v1" }, {}, "--approve", "node4"), 0);
+  const { members } = JSON.parse(await world.succeed("members", "--json"));
+  const answers = (members as Member[]).map(({ id: member }) =>
+    parts[0]?.services[ACCESS_SERVICE]?.serve({ member, app: "shop" }, undefined as never)
+  );
+  assertEquals(await world.machines.until(Promise.all(answers)), [true, false, false, true]);
 });
 
 Deno.test("a program cannot set a secret", async () => {

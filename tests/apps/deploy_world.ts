@@ -25,6 +25,8 @@ export interface Behaviour {
   readonly fails?: Partial<Record<"install" | "migrate" | "app", readonly number[]>>;
   /** The hook that never ends. */
   readonly hangs?: string;
+  /** Whether what fails first prints many long lines. */
+  readonly isVerbose?: boolean;
 }
 
 /** A run of a hook or program. */
@@ -198,7 +200,7 @@ export class DeployWorld implements Disposable {
     const machine = process.number;
     const begin = (world: ScriptWorld, name: string) => {
       const plan = this.machines.fileSystem(machine).text(`${world.start.cwd}/plan`);
-      const { version, fails = {}, hangs }: Behaviour = JSON.parse(plan ?? "{}");
+      const { version, fails = {}, hangs, isVerbose }: Behaviour = JSON.parse(plan ?? "{}");
       const { secrets = {} } = world.start;
       this.started.push({
         ...{ name, machine, version, secrets },
@@ -208,6 +210,7 @@ export class DeployWorld implements Disposable {
       });
       const isFailing = fails[name as "app"]?.includes(machine) ||
         Object.values(secrets).includes("wrong") || (name === "app" && this.broken.has(machine));
+      if (isFailing && isVerbose) { for (let n = 0; n < 30; n++) world.sayError('"é'.repeat(200)); }
       if (isFailing) world.sayError(`${name} of ${version} broke`);
       if (isFailing) world.after(WORK_MS / 2, () => world.exit(3));
       else if (name !== "app" && name !== hangs) world.after(WORK_MS, () => world.exit(0));
@@ -224,4 +227,15 @@ export class DeployWorld implements Disposable {
       sh: (world) => begin(world, world.start.command.at(-1) as string),
     };
   }
+}
+
+/** Replaces a method until the result is disposed. */
+export function inject<Target, Name extends keyof Target>(
+  target: Target,
+  name: Name,
+  alter: (original: Target[Name]) => Target[Name],
+): Disposable {
+  const original = target[name];
+  target[name] = alter(original);
+  return { [Symbol.dispose]: () => void (target[name] = original) };
 }

@@ -3,7 +3,7 @@ import { Reconciler } from "../../lib/apps/agent/reconciler.ts";
 import { Roster } from "../../lib/apps/master/roster.ts";
 import { type AppRecord, rolloutOf } from "../../lib/apps/records.ts";
 import { randomBetween } from "../../lib/core/mod.ts";
-import { DeployWorld } from "./deploy_world.ts";
+import { DeployWorld, inject } from "./deploy_world.ts";
 
 const MACHINES = [1, 2, 3];
 const FAULTS = ["restart", "power loss", "partition"] as const;
@@ -111,17 +111,6 @@ for (const [row, victim] of (["cli", "master", ...MACHINES] as const).entries())
       }
     }
   });
-}
-
-/** Replaces a method until the result is disposed. */
-function inject<Target, Name extends keyof Target>(
-  target: Target,
-  name: Name,
-  alter: (original: Target[Name]) => Target[Name],
-): Disposable {
-  const original = target[name];
-  target[name] = alter(original);
-  return { [Symbol.dispose]: () => void (target[name] = original) };
 }
 
 Deno.test("the checks catch a master that does not notice a restart during migrate", async () => {

@@ -1,8 +1,9 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "../../lib/mod.ts";
 import { type Run, run } from "../cli/harness.ts";
 import { EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
+import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
@@ -10,6 +11,7 @@ import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { TmuxTerminal, WHY_NO_TMUX } from "../support/tmux.ts";
 
 const MAIN = new URL("../../main.ts", import.meta.url).pathname;
+const WAIT_MS = 60_000;
 /** Every value has this in each of its lines, also on both sides of a cut. */
 const CANARY = /canary/i;
 const [FIRST, WRONG, SECOND] = ["canary-1-canary", "canary-wrong-canary", "canary-2-canary"];
@@ -38,8 +40,8 @@ class Site implements AsyncDisposable {
 
   async found(...flags: string[]): Promise<void> {
     await this.start("ada", undefined, "--secure", ...flags);
-    const read = () => Deno.readTextFile(`${this.#folder}/ada/admin.token`).catch(() => "");
-    this.admin = (await until(read, /muster-/)).trim();
+    const path = `${this.#folder}/ada/admin.token`;
+    this.admin = (await shows(() => existsSync(path) ? textOf(path) : "", /muster-/)).trim();
   }
 
   async join(name: string, kind: "--voter" | "--join", ...flags: string[]): Promise<void> {
@@ -67,8 +69,13 @@ class Site implements AsyncDisposable {
   }
 
   /** Repeats a command until its output matches. */
-  until(typed: string, wanted: RegExp): Promise<string> {
-    return until(() => this.run(typed).then(({ out, err }) => out + err), wanted);
+  async until(typed: string, wanted: RegExp, input?: string): Promise<void> {
+    const deadline = performance.now() + WAIT_MS;
+    while (true) {
+      const { out, err } = await this.run(typed, input);
+      if (wanted.test(out + err)) return;
+      assert(performance.now() < deadline, `Expected ${wanted} in: ${out}${err}`);
+    }
   }
 
   /** Waits until the program on a member has that password. */
@@ -137,14 +144,10 @@ function textOf(path: string): string {
   return bytes.toString("latin1", 0, end);
 }
 
-async function until(read: () => Promise<string>, wanted: RegExp): Promise<string> {
-  const deadline = performance.now() + 60_000;
-  while (true) {
-    const text = await read();
-    if (wanted.test(text)) return text;
-    assert(performance.now() < deadline, `Expected ${wanted} in: ${text}`);
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
+/** Waits until a text matches, and returns it. */
+async function shows(read: () => string, wanted: RegExp): Promise<string> {
+  await eventually(`${wanted}`, () => wanted.test(read()), [], WAIT_MS);
+  return read();
 }
 
 Deno.test("secrets reach the programs that name them, and nothing else", () =>
@@ -186,6 +189,8 @@ Deno.test("secrets reach the programs that name them, and nothing else", () =>
         const asking = unapproved.call("muster.secret-values", body, { node: name });
         assertEquals((await failureOf(asking)).code, "FORBIDDEN");
       }
+      const files = unapproved.stream("muster.files-read", { app: "shop" }, { node: "ada" });
+      assertStringIncludes((await failureOf(Array.fromAsync(files))).message, "may not have");
     }
     assertStringIncludes((await site.run('call vault "fail" --json')).err, "denied: ***");
     const logs = await site.ok("logs shop/vault");
@@ -207,10 +212,9 @@ Deno.test("secrets reach the programs that name them, and nothing else", () =>
       return site.start(name, before.get("grace"), "--myport", port, ...flags);
     };
     await restart("edsger", "--deploys");
-    const logOf = (name: string) => () =>
-      Promise.resolve(JSON.stringify(site.nodes.get(name)?.events));
-    await until(logOf("edsger"), /vault is waiting for its secrets: No member that holds/);
-    await until(logOf("edsger"), /"shop\/parrot"[^}]*is ready/);
+    const logOf = (name: string) => () => JSON.stringify(site.nodes.get(name)?.events);
+    await shows(logOf("edsger"), /vault is waiting for its secrets: No member that holds/);
+    await shows(logOf("edsger"), /"shop\/parrot"[^}]*is ready/);
     await Promise.all([
       restart("ada", "--deploys", "--http", "0"),
       restart("grace"),
@@ -232,7 +236,7 @@ Deno.test("secrets reach the programs that name them, and nothing else", () =>
     for (const typed of ["ps", "status", "releases shop", "logs shop/vault", "secret list"]) {
       await site.ok(`${typed} --json`);
     }
-    const url = /http:\/\/127[\d.:]+/.exec(await until(logOf("ada"), /http:\/\/127/))?.[0];
+    const url = /http:\/\/127[\d.:]+/.exec(await shows(logOf("ada"), /http:\/\/127/))?.[0];
     const statuses: number[] = [];
     for (
       const [path, body] of [
@@ -250,7 +254,7 @@ Deno.test("secrets reach the programs that name them, and nothing else", () =>
       site.shown.push(await response.text());
     }
     assertEquals(statuses.map((status) => status === 200), [true, true, false, true, false]);
-    site.shown.push(await until(() => Promise.resolve(traces), /vault/));
+    site.shown.push(await shows(() => traces, /vault/));
     await site.assertNoLeak();
   }));
 
@@ -272,10 +276,7 @@ Deno.test({
       // The first member made every key, and is now gone.
       await site.cluster.kill(site.first);
       site.nodes.set("ada", site.nodes.get("grace") as ProcessNode);
-      await until(
-        () => site.run("secret set shop PASSWORD", SECOND).then(({ out }) => out),
-        /^unchanged/,
-      );
+      await site.until("secret set shop PASSWORD", /^unchanged/, SECOND);
       await site.assertNoLeak(etcd.folder);
 
       const text = (directory: string) => filesUnder(directory).map(textOf).join();
