@@ -40,6 +40,8 @@ export const TRANSIENT_MS = 15_000;
 export const HOOK_MS = 600_000;
 /** Milliseconds from SIGTERM to SIGKILL for a hook that is stopped, as for a worker. */
 export const HOOK_GRACE_MS = 5_000;
+/** Milliseconds that `cancel` waits for a stray `migrate` to end: its grace, and a report. */
+export const CANCEL_WAIT_MS = HOOK_GRACE_MS + 1_000;
 /** Milliseconds for a step, besides its hook and trial: 1 GiB takes as long at 5 Mbit/s. */
 export const ROLLOUT_STEP_MS = 1_800_000;
 /** Milliseconds that a rollout waits for a member that may not vote, which must not block it. */

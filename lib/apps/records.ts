@@ -58,6 +58,24 @@ export interface Rollout extends Omit<RolloutView, "app" | "version" | "from" | 
   readonly migration?: { readonly node: NodeId; readonly boot: string };
   /** Set by a restore or a forced cluster, which may have lost `migration`. */
   readonly isInterrupted?: true;
+  /** Set once an operator has canceled it. */
+  readonly canceledBy?: Author;
+}
+
+/** A run of `migrate` whose deploy has failed before it was seen to end. */
+export interface StrayMigration {
+  /** The member that may still be running it. */
+  readonly node: NodeId;
+  /** That member's name. */
+  readonly name: string;
+  /** The release that it belongs to. */
+  readonly release: number;
+  /** The id of its rollout. */
+  readonly rollout: string;
+  /** By when its time limit has ended it, in Unix milliseconds. */
+  readonly endsBy: number;
+  /** Whether an operator wants it stopped. Otherwise it may run to its end. */
+  readonly isCanceled: boolean;
 }
 
 /** All that the cluster stores about an application. */
@@ -78,6 +96,8 @@ export interface AppRecord {
   readonly approved: readonly { readonly id: NodeId; readonly name: string }[];
   /** The versions of secrets whose rollout failed, and is not repeated. */
   readonly failedSecrets: SecretVersions;
+  /** While it is set, no other `migrate` starts. */
+  readonly strayMigration?: StrayMigration | null;
 }
 
 /** The rollout in progress, if any. */

@@ -175,8 +175,12 @@ Deno.test(
       for (const master of ["ada", "old"]) {
         assertDone(await hosts.muster("transfer", master));
         const commands = [["releases"], ["rollback", "shop"], ["undeploy", "shop"]];
-        const runs = [hosts.deploy("v1"), ...commands.map((args) => hosts.muster(...args))];
-        for (const { code, err } of await Promise.all(runs)) {
+        const runs = [
+          hosts.deploy("v1"),
+          ...commands.map((args) => hosts.muster(...args, "--json")),
+        ];
+        for (const [at, { code, err }] of (await Promise.all(runs)).entries()) {
+          if (at > 0) assertEquals(JSON.parse(err).code, "NOT_READY", err);
           assert(
             code !== 0 && /old has not confirmed|old, does not support|without deploys/.test(err),
             err,

@@ -114,12 +114,34 @@ Deno.test("whatever fails, the previous release serves on and the output is show
   assert(seen.includes("failed on node3") && !seen.includes("broke"), seen);
   const operator = ["--token", await tokenFor("operator")];
   assertStringIncludes(await world.succeed("releases", "shop", ...operator), "broke");
-  for (const args of [["deploy", "/shop"], ["rollback", "shop"], ["undeploy", "shop"]]) {
+  for (
+    const args of [["deploy", "/shop"], ["rollback", "shop"], ["rollback", "shop", "--cancel"], [
+      "undeploy",
+      "shop",
+    ]]
+  ) {
     assertStringIncludes((await world.run(...args, ...operator)).err, "administer the cluster");
   }
 
+  // The only copy of a new file is damaged after its upload.
+  world.onWrite = () => {
+    world.onWrite = () => {};
+    const inodes = [1, 2, 3].flatMap((at) => [...world.machines.fileSystem(at).inodes.values()]);
+    for (const { contents } of inodes) {
+      if (new TextDecoder().decode(contents).includes("damaged")) contents.fill(32, 0, 1);
+    }
+  };
+  assertRun(
+    await world.deploy({ version: "damaged" }),
+    1,
+    "The copy of a file on",
+    "release 2 is live",
+  );
+  assertEquals(world.running, "1:v1 2:v1 3:v1");
+
   world.machines.fileSystem(3).freeBytes = 0;
-  assertRun(await world.deploy({ version: "v3" }), 1, "node3", "release 2 is live");
+  assertRun(await world.deploy({ version: "v3" }), 1, "node3 is too full", "release 2 is live");
+  assertEquals(world.running, "1:v1 2:v1 3:v1");
   assertEquals(world.ran("install", "v3"), []);
 });
 
@@ -137,6 +159,73 @@ Deno.test("of two deploys at once, one is refused and told of the other", async 
     assertMatch(loser.err, new RegExp(`the deploy of release \\d, started by ${winner}`));
     assertEquals(world.running.replaceAll(winner + headStartMs, ""), "1: 2: 3:");
   }
+});
+
+Deno.test("no migrate starts while an earlier one may still be running", async () => {
+  using world = await DeployWorld.of(THREE);
+  const { cuts } = world.machines.world;
+  const migrating = () => world.started.filter((each) => each.name === "migrate" && each.isRunning);
+  const loseMigration = async (version: string, hookTimeoutMs: number) => {
+    world.write({ version, hangs: "migrate" }, { hookTimeoutMs });
+    const { done } = world.start(["deploy", "/shop"]);
+    await world.until(() => migrating().length > 0, () => "no migrate");
+    cuts.partition([[1], [2, 3, DESK]]);
+    assertRun(await world.machines.until(done), 1, "the outcome is unknown");
+  };
+  for (const version of ["v1", "v2"]) assertRun(await world.deploy({ version }), 0);
+  await loseMigration("lost", 3_600_000);
+  const refusal = "migrate of release 3 may still be running on node1";
+  assertRun(await world.deploy({ version: "v3" }), 1, refusal);
+  assertRun(await world.run("rollback", "shop"), 0);
+  cuts.heal();
+  await world.machines.pass(10_000);
+  assertRun(await world.deploy({ version: "v3" }), 1, refusal);
+  assertRun(await world.run("releases", "shop"), 0, refusal);
+  assertEquals(migrating().length, 1);
+  assertRun(await world.run("rollback", "shop", "--cancel"), 0);
+  assertEquals(migrating(), []);
+  assertRun(await world.deploy({ version: "v3" }), 0);
+
+  // Without word from its member, the hook has ended by its time limit.
+  await loseMigration("lost again", 20_000);
+  await world.until(() => !world.record?.strayMigration, () => "it blocks for ever");
+  assertEquals(migrating(), []);
+  assertRun(await world.deploy({ version: "v4" }), 0, "node1 was away");
+});
+
+Deno.test("a rollout that hangs can be canceled, and then blocks nothing", async () => {
+  using world = await DeployWorld.of([ACCEPTS, ACCEPTS]);
+  assertRun(await world.deploy({ version: "v1" }), 0);
+  assertRun(await world.run("rollback", "shop", "--cancel"), 0, "No rollout is in progress");
+  for (const name of ["install", "migrate", "app"]) {
+    const programs = { app: { ...DAEMON, minHealthyMs: 600_000 } };
+    world.write({ version: name, hangs: name }, { programs });
+    const { done } = world.start(["deploy", "/shop"], DESK + 1);
+    await world.until(() => world.ran(name, name).length > 0, () => `no ${name}`);
+    assertRun(await world.run("rollback", "shop"), 1, "muster rollback shop --cancel");
+    assertRun(await world.run("rollback", "shop", "--cancel"), 0, "release 1 is live");
+    assertRun(await world.machines.until(done), 1, "canceled by ada", "release 1 is live");
+    const running = world.started.filter(({ isRunning }) => isRunning);
+    assertEquals(running.map(({ version }) => version), ["v1", "v1"], name);
+  }
+  assertRun(await world.deploy({ version: "v2" }), 0);
+});
+
+Deno.test("an unchanged directory is deployed again only with --force, or to repair", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  await world.add(2, "--join", ACCEPTS);
+  const deploy = (...flags: string[]) => world.deploy({ version: "v1" }, {}, ...flags);
+  assertRun(await deploy(), 0);
+  const starts = world.started.length;
+  assertRun(await deploy(), 0, "--force", "nothing has changed; release 1 is live");
+  assertRun(await deploy("--dry-run"), 0, "--force");
+  assertEquals(world.started.length, starts);
+  assertRun(await deploy("--force"), 0, "shop: release 2 is live");
+  world.broken.add(2);
+  assertRun(await deploy("--approve", "node2"), 0, "left behind", "shop: release 3 is live");
+  world.broken.clear();
+  assertRun(await deploy(), 0, "shop: release 4 is live");
+  assertRun(await deploy("--approve", "node2"), 0, "nothing has changed; release 4 is live");
 });
 
 Deno.test("a member starts what it has without a quorum, and catches up without going down", async () => {

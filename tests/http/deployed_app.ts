@@ -31,7 +31,7 @@ export function withReleases(test: (access: Access) => Promise<void>): Promise<v
         const programs = { idle: { command: ["sleep", "600"], protocol: "none", minHealthyMs: 1 } };
         const file = JSON.stringify({ name: "shop", install, programs });
         Deno.writeTextFileSync(`${folder}/shop/services.json`, file);
-        const args = ["deploy", `${folder}/shop`, "--message", message, ...flags];
+        const args = ["deploy", `${folder}/shop`, "--force", "--message", message, ...flags];
         const { code, err } = await run(args, { environment: { USER: "grace" } });
         assertEquals(code, status, err);
       };

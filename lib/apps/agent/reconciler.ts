@@ -80,7 +80,8 @@ export class Reconciler {
       if (this.local.isStarted) this.#problem = undefined;
     }
     this.#assignment = assignment;
-    if ((this.#working?.goal ?? goal) !== goal) this.#working?.abort.abort();
+    const isPointless = (this.#working?.goal ?? goal) !== goal;
+    if (isPointless || assignment.task?.step === "stop") this.#working?.abort.abort();
     this.#onAssigned.emit();
   }
 
@@ -159,7 +160,7 @@ export class Reconciler {
       } else if (to !== null) {
         if (step === "copy") await local.copy(to.release, signal, source);
         else if (step === "install") await local.install(to, signal, source);
-        else await local.migrate(to, signal);
+        else if (step === "migrate") await local.migrate(to, signal);
       }
     } catch (error) {
       // That a member stops is no fault of the release: the rollout goes on without it.

@@ -21,6 +21,7 @@ import {
   assignmentOf,
   declarationOf,
   type Observed,
+  settle,
   stampOf,
   waitOf,
 } from "../rollout/mod.ts";
@@ -113,7 +114,9 @@ export class Driver {
       const member = { id: from, isTrusted: this.roster.isTrusted(from) };
       return [...apps.values()]
         .filter((record) => isAdmitted(record, member))
-        .filter((record) => record.releases.length > 0 || rolloutOf(record) !== undefined)
+        .filter((record) =>
+          record.releases.length > 0 || rolloutOf(record) || record.strayMigration
+        )
         .map((record) => assignmentOf(record, from, boot));
     };
     const isChanged = (apps: ReadonlyMap<string, AppRecord>) =>
@@ -188,6 +191,8 @@ export class Driver {
   }
 
   async #step(record: AppRecord): Promise<void> {
+    const settled = settle(record, this.#surroundings(record));
+    if (settled !== record) return await this.write(record, settled);
     const rollout = rolloutOf(record);
     if (rollout === undefined) this.#waits.delete(record.name);
     const next = rollout === undefined
@@ -215,10 +220,13 @@ export class Driver {
       this.#waits.set(record.name, wait = { key, since: clock.now() });
       void this.#declare(record, rollout, wait);
     }
+    const waitedMs = clock.now() - wait.since;
+    return { ...this.#surroundings(record), waitedMs, declared: wait.declared };
+  }
+
+  #surroundings(record: AppRecord): Pick<Observed, "wallTime" | "member"> {
     return {
-      wallTime: Math.floor(clock.wallTime()),
-      waitedMs: clock.now() - wait.since,
-      declared: wait.declared,
+      wallTime: Math.floor(this.#ground.node.ports.clock.wallTime()),
       member: (id) => {
         const host = this.roster.host(id);
         if (host === undefined || !isAdmitted(record, host)) return undefined;

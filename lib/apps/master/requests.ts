@@ -10,7 +10,7 @@ import { suggestion } from "../../core/shapes/mod.ts";
 import type { SecretVersions } from "../../secrets/mod.ts";
 import { APP_TABLE } from "../app_table.ts";
 import { type Application, checkSchedules, readApplication } from "../files/mod.ts";
-import { APP_TABLE_BYTES, APPS } from "../limits.ts";
+import { APP_TABLE_BYTES, APPS, CANCEL_WAIT_MS } from "../limits.ts";
 import type { AppReply, AppRequest, RolloutView } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import { checkDeclarations } from "./declarations.ts";
@@ -25,6 +25,7 @@ import {
   secretsOf,
   type Start,
   started,
+  strayNote,
   withApproved,
 } from "./starts.ts";
 import { appView, planView, rolloutView } from "./views.ts";
@@ -75,13 +76,19 @@ export class OperatorRequest {
       case "plan": {
         const application = await parse(request.application);
         const before = apps.get(application.name) ?? newRecord(application.name);
-        const { record, adopted } = await this.#validate(apps, before, application, request);
-        return planView(record, application, roster.hosts(), adopted);
+        const { record, ...checked } = await this.#validate(apps, before, application, request);
+        const plan = planView(record, application, roster.hosts(), checked);
+        // A new approval takes a deploy, even of a member that is away.
+        return record.approved.length > before.approved.length
+          ? { ...plan, isCurrent: false }
+          : plan;
       }
       case "deploy":
         return await this.#deploy(request, apps);
       case "rollback":
         return await this.#rollback(request, apps);
+      case "cancel":
+        return view(await this.#cancel(request, apps));
       case "undeploy": {
         const repeated = this.#repeated(apps.get(request.app), request);
         if (repeated !== undefined) return repeated;
@@ -167,6 +174,25 @@ export class OperatorRequest {
     return await this.#start(record, started(record, start, hosts));
   }
 
+  async #cancel({ app, user }: AppRequest<"cancel">, apps: Records): Promise<AppRecord> {
+    // A `migrate` may outlive an undeploy.
+    const record = apps.get(app)?.strayMigration ? apps.get(app) as AppRecord : find(apps, app);
+    const { strayMigration: stray, rollouts } = record;
+    const rollout = rolloutOf(record);
+    if (rollout === undefined && !stray) return record;
+    const { principal, signal } = this.#operator;
+    const canceledBy = { principal, user: user ?? null };
+    const next = {
+      ...record,
+      ...rollout && { rollouts: [{ canceledBy, ...rollout }, ...rollouts.slice(1)] },
+      ...stray && { strayMigration: { ...stray, isCanceled: true } },
+    };
+    await this.#driver.write(record, next);
+    if (rollout !== undefined) return { ...next, version: record.version + 1 };
+    const hasEnded = (apps: Records) => !apps.get(app)?.strayMigration;
+    return (await this.#driver.until(hasEnded, CANCEL_WAIT_MS, signal)).get(app) ?? next;
+  }
+
   async #follow(request: AppRequest<"follow">): Promise<RolloutView> {
     const { app, rollout: number, seen, waitMs = 0 } = request;
     const rolloutIn = (record: AppRecord | undefined) =>
@@ -190,6 +216,8 @@ export class OperatorRequest {
     { approve = [] }: { readonly approve?: readonly string[] },
   ): Promise<{ record: AppRecord; adopted: string[]; secrets: SecretVersions }> {
     checkIdle(before);
+    const stray = application.migrate === undefined ? undefined : strayNote(before);
+    if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
     checkSpace(apps, application);
     const record = this.#approve(before, approve);
     const hosts = this.#driver.roster.hosts();

@@ -43,10 +43,23 @@ export function checkIdle(record: AppRecord, after = Infinity): void {
   throw new ClusterError(
     "ROLLOUT_CONFLICT",
     endedAt === null
-      ? `${record.name} is busy with ${named} (step: ${step}); try again when it has ended`
+      ? `${record.name} is busy with ${named} (step: ${step}); try again when it has ended, or ` +
+        `stop it with muster rollback ${record.name} --cancel`
       : `${record.name} changed during the upload, through ${named}; deploy again to replace it`,
     { details: { app: record.name, rollout: number } },
   );
+}
+
+/** Says why no `migrate` can start now, if an earlier one may still be running. */
+export function strayNote({ name: app, strayMigration }: AppRecord): string | undefined {
+  if (!strayMigration) return undefined;
+  const { release, name, endsBy, isCanceled } = strayMigration;
+  const stopping = isCanceled
+    ? `It is stopped as soon as ${name} answers`
+    : `To stop it, run muster rollback ${app} --cancel`;
+  return `migrate of release ${release} may still be running on ${name}, until ` +
+    `${isoTime(endsBy)} at the latest, and no other starts before it has ended. ${stopping}; if ` +
+    `that machine is gone for good, run muster remove ${name}`;
 }
 
 /** Throws unless enough members are up, and every program has a member to run on. */

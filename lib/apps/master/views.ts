@@ -17,7 +17,9 @@ import {
 } from "../records.ts";
 import { jsonEquals } from "../../state/store/mod.ts";
 import type { Json } from "../../core/mod.ts";
+import type { SecretVersions } from "../../secrets/mod.ts";
 import type { Host } from "./roster.ts";
+import { strayNote } from "./starts.ts";
 
 /** Describes a rollout. Output may contain anything, so viewers do not get it. */
 export function rolloutView(
@@ -75,7 +77,7 @@ export function appView(record: AppRecord, hosts: readonly Host[], showsOutput: 
     rollout: latest === undefined ? null : rolloutView(record, latest, showsOutput),
     members,
     approved,
-    notes,
+    notes: notes.concat(strayNote(record) ?? []),
   };
 }
 
@@ -84,7 +86,7 @@ export function planView(
   record: AppRecord,
   application: Application,
   hosts: readonly Host[],
-  adopted: readonly string[],
+  { adopted, secrets }: { readonly adopted: readonly string[]; readonly secrets: SecretVersions },
 ): DeployPlan {
   const live = releaseOf(record, record.live);
   const placed = placementOf(application);
@@ -92,11 +94,18 @@ export function planView(
     changes(live?.application[field] ?? {}, application[field]);
   const queues = changesOf("queues");
   const admitted = hosts.filter((host) => isAdmitted(record, host));
+  const runsLive = ({ reports }: Host) =>
+    reports.some(({ app, release, isCurrent }) =>
+      app === record.name && release === live?.number && isCurrent
+    );
+  const isSame = live !== undefined && jsonEquals(secrets, record.live?.secrets ?? {}) &&
+    jsonEquals(application as unknown as Json, live.application as unknown as Json);
   return {
     app: record.name,
     after: record.rollouts[0]?.number ?? 0,
     release: record.lastRelease + 1,
     live: live === undefined ? null : releaseView(record, live),
+    isCurrent: isSame && admitted.every((host) => !host.isPresent || runsLive(host)),
     members: admitted.map((host) => {
       const { id, name, address, isTrusted, isPresent } = host;
       return { id, name, address, isTrusted, isAway: !isPresent, programs: placed(host) };

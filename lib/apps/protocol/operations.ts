@@ -67,6 +67,13 @@ export const APP_OPERATIONS = {
     http: "POST /apps/:app/rollback",
     audited: true,
   }),
+  cancel: operation({
+    description: "Makes the rollout in progress fail, and stops a `migrate` that is still running.",
+    request: object({ app }, { user: author.user }),
+    reply: reply<AppView>("the application"),
+    rights: ["admin"],
+    audited: true,
+  }),
   undeploy: operation({
     description: "Stops an application, and deletes its releases and schedules.",
     request: object({ app }, author),

@@ -172,6 +172,11 @@ export interface DeployPlan {
   readonly release: number;
   /** The live release; `null` if none. */
   readonly live: ReleaseView | null;
+  /**
+   * Whether every member that is up runs the live release, with this application file and the
+   * latest secrets. A deploy of the same files would then change nothing.
+   */
+  readonly isCurrent: boolean;
   /** The members that would take part. Upload to one that is trusted and not away. */
   readonly members: readonly {
     readonly id: NodeId;

@@ -8,11 +8,15 @@ import {
   releaseOf,
   type Rollout,
   rolloutOf,
+  type StrayMigration,
   type Target,
 } from "../records.ts";
 
-/** A step of a rollout that members carry out. */
-export type TaskStep = "copy" | "install" | "migrate" | "switch" | "revert";
+/**
+ * A step that members carry out, one at a time. `wait` and `stop` do nothing, so their outcome
+ * shows that an earlier `migrate` has ended. `stop` interrupts it first.
+ */
+export type TaskStep = "copy" | "install" | "migrate" | "switch" | "revert" | "wait" | "stop";
 
 /** A target, with all that a member needs to run it. */
 export interface Deployment {
@@ -90,12 +94,20 @@ export function taskKey({ number, id }: Rollout, state: MemberProgress): string 
   return `${number}/${id}/${TASKS[state]}`;
 }
 
+/** The task by which a member shows that a stray `migrate` has ended. */
+export function strayTask({ rollout, isCanceled }: StrayMigration): Pick<Task, "key" | "step"> {
+  const step = isCanceled ? "stop" : "wait";
+  return { key: `${rollout}/${step}`, step };
+}
+
 /** What a member's process, identified by `boot`, should do for an application. */
 export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Assignment {
   const rollout = rolloutOf(record);
   const keep = [...record.releases, ...rollout?.pending === undefined ? [] : [rollout.pending]]
     .map(({ number, files }) => ({ number, files }));
   const idle = { app: record.name, run: deploymentOf(record, record.live), keep };
+  const { strayMigration: stray } = record;
+  if (stray?.node === node) return { ...idle, task: { ...strayTask(stray), to: idle.run } };
   const state = rollout?.members.find(({ id }) => id === node)?.state ?? "away";
   const step = TASKS[state];
   if (rollout === undefined || step === undefined) return idle;

@@ -1,6 +1,7 @@
 import { invariant, type Millis, type NodeId } from "../../core/mod.ts";
 import {
   FAILURE_CHARACTERS,
+  HOOK_GRACE_MS,
   HOOK_MS,
   KEPT_RELEASES,
   MEMBER_SILENT_MS,
@@ -10,12 +11,14 @@ import {
 } from "../limits.ts";
 import type { MemberProgress, RolloutMember, RolloutStep } from "../protocol/mod.ts";
 import { type AppRecord, type Release, releaseOf, type Rollout, rolloutOf } from "../records.ts";
-import { type Outcome, taskKey } from "./assignments.ts";
+import { type Outcome, strayTask, taskKey } from "./assignments.ts";
 
 /** What the master knows of a member. */
 export interface MemberStatus {
   /** Whether it is up and reports. */
   readonly isPresent: boolean;
+  /** Whether it stopped gracefully, which ends its hooks. */
+  readonly hasLeft: boolean;
   /** The time since its last report, or since this master took over. */
   readonly silentMs: Millis;
   /** Identifies its process; `undefined` until it has reported to this master. */
@@ -50,6 +53,9 @@ export function advance(record: AppRecord, observed: Observed): AppRecord {
   const before = rolloutOf(record);
   if (before === undefined) return record;
   const rollout = collect(record, before, observed);
+  if (before.step === "migrate" && rollout.step === "revert") {
+    return replace(withStrayMigration(record, before, observed), rollout);
+  }
   const isWaiting = rollout.members.some((member) => isAwaited(rollout, member));
   if (isWaiting || rollout.step !== before.step) return replace(record, rollout);
   const { members, quorum, pending, failure } = rollout;
@@ -86,6 +92,10 @@ export function advance(record: AppRecord, observed: Observed): AppRecord {
       return switchNext(record, rollout, observed);
     default: {
       invariant(failure !== null, "a rollout reverts only after a failure");
+      // A member that answers usually confirms at once, and the next deploy is then not refused.
+      const node = failure.step === "migrate" ? record.strayMigration?.node : undefined;
+      const mayConfirm = node !== undefined && observed.member(node)?.isPresent === true;
+      if (mayConfirm && observed.waitedMs < MEMBER_SILENT_MS) return replace(record, rollout);
       if (declarationOf(rollout) === undefined) return end(record, rollout, observed);
       if (observed.declared === undefined) return replace(record, rollout);
       const { error } = observed.declared;
@@ -94,6 +104,36 @@ export function advance(record: AppRecord, observed: Observed): AppRecord {
       return end(record, { ...rollout, failure: { ...failure, message } }, observed);
     }
   }
+}
+
+/** Forgets a stray `migrate` once it cannot be running. Otherwise returns the same record. */
+export function settle(
+  record: AppRecord,
+  observed: Pick<Observed, "wallTime" | "member">,
+): AppRecord {
+  const { strayMigration: stray } = record;
+  if (!stray) return record;
+  const status = observed.member(stray.node);
+  const hasEnded = status === undefined || (status.hasLeft && !status.isPresent) ||
+    status.outcome?.key === strayTask(stray).key || observed.wallTime >= stray.endsBy;
+  return hasEnded ? { ...record, strayMigration: null } : record;
+}
+
+/** Remembers the `migrate` of a rollout that is failing, unless its outcome is known. */
+function withStrayMigration(record: AppRecord, rollout: Rollout, observed: Observed): AppRecord {
+  const member = rollout.members.find(({ state }) => state === "migrating");
+  const release = releaseOf(record, rollout.to);
+  if (member === undefined || release === undefined) return record;
+  if (observed.member(member.id)?.outcome?.key === taskKey(rollout, "migrating")) return record;
+  const strayMigration = {
+    node: member.id,
+    name: member.name,
+    release: release.number,
+    rollout: rollout.id,
+    endsBy: observed.wallTime + (release.application.hookTimeoutMs ?? HOOK_MS) + HOOK_GRACE_MS,
+    isCanceled: rollout.canceledBy !== undefined,
+  };
+  return { ...record, strayMigration };
 }
 
 /** Names what a rollout is waiting for. Its time limits start again whenever that changes. */
@@ -115,10 +155,17 @@ function isAwaited({ step }: Rollout, { state, isTrusted }: RolloutMember): bool
 
 /** Records the outcomes of the members' tasks. The first failure of a trusted member reverts. */
 function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollout {
-  const { step, migration, isInterrupted } = rollout;
+  const { step, migration, isInterrupted, canceledBy } = rollout;
   if (isInterrupted && ["copy", "install", "migrate"].includes(step)) {
     const message = "The cluster was restored or recovered during the rollout";
     return fail(rollout, `${message}; whether migrate has run is unknown`);
+  }
+  // A declaration in flight would race with the one that undoes it.
+  const isDeclaring = step === "declare" && observed.declared === undefined;
+  if (canceledBy !== undefined && step !== "revert" && !isDeclaring) {
+    const who = canceledBy.user ?? canceledBy.principal ?? "an operator";
+    const advice = step === "migrate" ? ": check the data before you deploy again" : "";
+    return fail(rollout, `The rollout was canceled by ${who} at the step ${step}${advice}`);
   }
   const { hookTimeoutMs = HOOK_MS, programs = {} } = releaseOf(record, rollout.to)?.application ??
     {};

@@ -83,18 +83,37 @@ export class AppSession implements AsyncDisposable {
 
   /** Starts a rollout and prints its progress. It throws unless the rollout succeeds. */
   async rollOut(request: Start): Promise<void> {
-    const { output, environment } = this.#context;
-    const name = ["USER", "USERNAME", "LOGNAME"].map((each) => environment(each)).find(Boolean);
-    const user = name === undefined ? {} : { user: sanitize(name).slice(0, 128) };
     const requestId = this.#context.ports().ids.next();
     this.signal.throwIfAborted();
     this.#rollout = "unknown";
-    let view = await this.ask<Start>({ ...request, ...user, requestId }).catch((error) => {
+    const first = await this.ask<Start>({ ...request, ...this.#user, requestId }).catch((error) => {
       if (!isInDoubt(error) && !this.signal.aborted) this.#rollout = undefined;
       throw error;
     });
-    using progress = this.#context.progress(request.op);
-    const waitMs = output.isTerminal ? ROLLOUT_REDRAW_MS : FOLLOW_WAIT_MS;
+    const view = await this.#follow(request.op, first);
+    if (view.step === "done") return;
+    const { message = "The rollout failed", output: log = [], ...details } = view.failure ?? {};
+    throw ClusterError.from({ code: "ROLLOUT_FAILED", message, details: { ...details, log } });
+  }
+
+  /** Cancels the rollout in progress, if any, and prints how the members go back. */
+  async cancel(app: string): Promise<void> {
+    const { rollout, notes } = await this.ask({ op: "cancel", app, ...this.#user });
+    if (rollout !== null && !isOver(rollout)) return void await this.#follow("cancel", rollout);
+    for (const note of this.facts["notes"] = [...notes]) this.say(`Note: ${note}`);
+    this.say("No rollout is in progress");
+  }
+
+  get #user(): { user?: string } {
+    const { environment } = this.#context;
+    const name = ["USER", "USERNAME", "LOGNAME"].map((each) => environment(each)).find(Boolean);
+    return name === undefined ? {} : { user: sanitize(name).slice(0, 128) };
+  }
+
+  /** Prints a rollout's progress, and returns it once it has ended. */
+  async #follow(title: string, view: RolloutView): Promise<RolloutView> {
+    using progress = this.#context.progress(title);
+    const waitMs = this.#context.output.isTerminal ? ROLLOUT_REDRAW_MS : FOLLOW_WAIT_MS;
     for (let before: RolloutView | undefined;;) {
       this.#rollout = view;
       const lines = changeLines(before, view);
@@ -106,9 +125,7 @@ export class AppSession implements AsyncDisposable {
       view = await this.ask({ op: "follow", app, rollout, seen, waitMs }, ROLLOUT_OUTAGE_MS);
     }
     for (const line of unfinishedLines(view)) this.say(line);
-    if (view.step === "done") return;
-    const { message = "The rollout failed", output: log = [], ...details } = view.failure ?? {};
-    throw ClusterError.from({ code: "ROLLOUT_FAILED", message, details: { ...details, log } });
+    return view;
   }
 
   /**

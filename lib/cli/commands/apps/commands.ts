@@ -16,7 +16,7 @@ const ROLLOUT_FLAGS: readonly Flag[] = [
 export const deployCommand: Command = {
   name: "deploy",
   summary: "upload an application and roll it out to the members",
-  usage: ["deploy [DIR] [--message TEXT] [--dry-run] [--approve NODE]"],
+  usage: ["deploy [DIR] [--message TEXT] [--dry-run] [--force] [--approve NODE]"],
   flags: [
     {
       name: "message",
@@ -25,6 +25,7 @@ export const deployCommand: Command = {
       summary: "a note to show in muster releases",
     },
     { name: "dry-run", summary: "show what would change, and change nothing" },
+    { name: "force", summary: "make a new release even if nothing has changed" },
     {
       name: "approve",
       value: "NODE",
@@ -39,7 +40,7 @@ export const deployCommand: Command = {
     'The cluster runs "install" on every member and "migrate" on one, declares the queues and ' +
     "schedules, and switches one member at a time. If anything fails, all members return to the " +
     "previous release. The exit code is 0 only if the new release is live. Ctrl-C does not stop " +
-    "a rollout that has begun. A secured cluster needs an admin token.",
+    "a rollout that has begun; muster rollback APP --cancel does. A secured cluster needs an admin token.",
   examples: [
     ["muster deploy", "the application in this directory"],
     ['muster deploy ./shop --message "Fix the checkout"', "with a note"],
@@ -80,14 +81,18 @@ export const releasesCommand: Command = {
 export const rollbackCommand: Command = {
   name: "rollback",
   summary: "return an application to an earlier release",
-  usage: ["rollback APP [N]"],
-  flags: ROLLOUT_FLAGS,
+  usage: ["rollback APP [N]", "rollback APP --cancel"],
+  flags: [
+    { name: "cancel", summary: "stop the rollout in progress, and keep the live release" },
+    ...ROLLOUT_FLAGS,
+  ],
   details: "Switches one member at a time to release N, by default the one before the live " +
     'release. It runs neither "install" nor "migrate", and changes no data. The exit code is 0 ' +
     "only if that release is live.",
   examples: [
     ["muster rollback shop", "to the previous release"],
     ["muster rollback shop 7", "to release 7; see muster releases shop"],
+    ["muster rollback shop --cancel", "stop a deploy that hangs"],
   ],
   arguments: [1, 2],
   async run(args, context) {
@@ -95,7 +100,11 @@ export const rollbackCommand: Command = {
     if (number !== undefined && !/^[1-9]\d{0,14}$/.test(number)) {
       throw new UsageError(`Invalid release "${number}": expected a number from muster releases`);
     }
+    if (number !== undefined && args.isOn("cancel")) {
+      throw new UsageError("--cancel keeps the live release, and takes no release number");
+    }
     await using session = await AppSession.open(args, context);
+    if (args.isOn("cancel")) return await session.report(app, () => session.cancel(app));
     const release = number === undefined ? {} : { release: Number(number) };
     return await session.report(app, () => session.rollOut({ op: "rollback", app, ...release }));
   },

@@ -33,6 +33,11 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
     const notes = session.facts["notes"] = [...plan.notes, ...packed.notes];
     for (const note of notes) session.say(`Note: ${note}`);
     session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
+    if (plan.isCurrent && plan.live?.files.id === files.id && !args.isOn("force")) {
+      session.facts["unchanged"] = true;
+      session.say(`Release ${plan.live.number} is up to date; --force deploys it again`);
+      return args.isOn("dry-run") ? undefined : await local.saveCache(packed.cache);
+    }
     if (args.isOn("dry-run")) return await describe(session, plan, packed);
     const saved = local.saveCache(packed.cache);
     const source = await upload(session, context, plan, packed).catch(async (error) => {
