@@ -232,6 +232,8 @@ export interface InternalCallOptions extends CallOptions {
   principal?: string | undefined;
   /** That client's rights, which limit what this node's system services show it. */
   rights?: Rights | undefined;
+  /** Records whether the handler started, before the call fails. */
+  fate?: CallFate | undefined;
 }
 
 /** The longest timeout of a stream or of a plain call. */

@@ -10,13 +10,7 @@ import {
   RenewedMap,
   utf8Bytes,
 } from "../core/mod.ts";
-import {
-  type CallContext,
-  type CallFate,
-  checkBody,
-  isClusterService,
-  unsendable,
-} from "./call_context.ts";
+import { type CallContext, checkBody, isClusterService, unsendable } from "./call_context.ts";
 import type { DrainingCalls } from "./draining_calls.ts";
 import { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
 import {
@@ -182,7 +176,7 @@ export class LocalCall {
   readonly reply: Promise<Json>;
   readonly timeoutMs: Millis;
   readonly deadline: Millis;
-  readonly fate: CallFate;
+  readonly fate: IncomingCall;
   /** Stops listening to the caller's signal. */
   release?: () => void;
   readonly #clock: Clock;
@@ -202,26 +196,33 @@ export class LocalCall {
     this.#request = request;
     this.#incoming = new IncomingCall(0, service, 0, timeoutMs);
     // A client's call that is routed to this node is counted once, as the client's.
-    this.fate = request.fate ?? this.#incoming;
+    this.fate = request.fate instanceof IncomingCall ? request.fate : this.#incoming;
     this.#sentAt = now;
   }
 
   set context(context: CallContext) {
-    if (this.fate instanceof IncomingCall) this.fate.context ??= context;
+    this.fate.context ??= context;
   }
 
   /** Records that the handler was called. */
   begin(): void {
-    if (this.fate instanceof IncomingCall) this.fate.begin();
+    this.fate.begin();
+  }
+
+  #reportFate(): void {
+    const { fate } = this.#request;
+    if (fate !== undefined) fate.isUnstarted = this.fate.isUnstarted;
   }
 
   answer(reply: Json): void {
+    this.#reportFate();
     this.#incoming.end(this.#clock);
     this.#request.follower?.answered(this.#sentAt);
     this.#outcome.resolve(reply);
   }
 
   forward(forward: Forward, follow: FollowForward): void {
+    this.#reportFate();
     endHere(this.fate, this.#clock);
     this.#request.follower?.answered(this.#sentAt);
     settleWith(this.#outcome, follow(this.#request, forward, this.deadline));
@@ -231,6 +232,7 @@ export class LocalCall {
   fail(thrown: unknown, isAnswered: boolean): void {
     const { service, follower } = this.#request;
     const error = failureOf(`Service "${service}"`, thrown);
+    this.#reportFate();
     this.#incoming.end(this.#clock, error.code, error.message);
     if (follower === undefined) return this.#outcome.reject(error);
     const { deadline, fate: { isUnstarted } } = this;

@@ -195,6 +195,8 @@ export class ServiceCalls implements ServiceChooser {
     const { tx, node = this.#fallback(service, tx), timeoutMs, signal, key, idempotent, trace } =
       options;
     const { pipe, forwards, principal, rights, meta } = options;
+    // After a forward or a middleware's retry, a refusal must not hide that a handler has run.
+    const fate = options.fate?.isUnstarted === true ? options.fate : undefined;
     const tracestate = tracestateOf(options.traceparent, options.tracestate);
     checkCall(service, options);
     if (pipe !== undefined) {
@@ -213,6 +215,7 @@ export class ServiceCalls implements ServiceChooser {
         traceparent,
         tracestate,
         meta,
+        fate,
         pipe,
         principal,
         rights,
@@ -239,6 +242,7 @@ export class ServiceCalls implements ServiceChooser {
       forwards,
       inbox: options.inbox,
       meta,
+      fate,
       principal,
       rights,
       tx,

@@ -52,6 +52,8 @@ export interface ParentCall {
 interface OwnCall {
   readonly parent: CallNumber | undefined;
   readonly giveUp: AbortController;
+  /** Whether it continues after the worker has ended. */
+  readonly isDetached: boolean;
   /** Present if it is a stream. */
   pipe?: Pipe;
 }
@@ -89,9 +91,9 @@ export class WorkerCalls {
     for (const own of this.#under.values()) if (own.parent === call) own.giveUp.abort();
   }
 
-  /** Cancels all calls, because the worker has ended. */
+  /** Cancels all but detached calls, because the worker has ended. */
   end(): void {
-    for (const { giveUp } of this.#under.values()) giveUp.abort();
+    for (const own of this.#under.values()) if (!own.isDetached) own.giveUp.abort();
     this.#under.clear();
   }
 
@@ -111,11 +113,15 @@ export class WorkerCalls {
       return this.#answer({ ...errorMessage(objection, { id }), started: false });
     }
     const giveUp = new AbortController();
-    const own: OwnCall = { parent: parent as number | undefined, giveUp };
+    const meta = metaOf(message);
+    const isDetached = meta?.["detached"] === true && parent === undefined && !isStream;
+    const own: OwnCall = { parent: parent as number | undefined, giveUp, isDetached };
+    const fate = { isUnstarted: true };
     this.#under.set(id, own);
     const { tx = served?.tx } = message;
     const options: InternalCallOptions = {
-      meta: metaOf(message),
+      meta,
+      fate,
       ...(tx === undefined ? {} : { tx: tx as string | null }),
       timeoutMs: Math.min(timeoutMs as number, served?.timeoutMs as number),
       signal: giveUp.signal,
@@ -137,8 +143,10 @@ export class WorkerCalls {
         make(options);
     answer.then(
       (reply) => this.#finish(id, own, { type: "reply", id, body: reply }),
-      (error) =>
-        this.#finish(id, own, errorMessage(failureOf(`The call to "${service}"`, error), { id })),
+      (error) => {
+        const failure = errorMessage(failureOf(`The call to "${service}"`, error), { id });
+        this.#finish(id, own, fate.isUnstarted ? { ...failure, started: false } : failure);
+      },
     );
   }
 
