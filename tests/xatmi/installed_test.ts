@@ -18,7 +18,7 @@ import { hooks, until } from "../transactions/support.ts";
 import { FIELD_TABLES, PROGRAMS, STRICT } from "./programs.ts";
 
 const SERVICES = "TOUPPER,ECHO,FAIL,RECORD,ACT,CHAT";
-const FORWARDERS = "TO_ECHO,TO_FAIL,TO_NOBODY,TO_stage";
+const FORWARDERS = "TO_ECHO,TO_FAIL,TO_NOBODY,TO_single,TO_stage";
 const PATIENT = { timeoutMs: 30_000 };
 /** The cases of `client.c` that need nothing but the services. */
 const CASES = [
@@ -54,8 +54,9 @@ function shell(cwd: string, script: string): Promise<string> {
 
 /** Checks that a server does not start, and that its log says why. */
 async function checkRefusal(node: Node, options: ProgramOptions, reason: string): Promise<void> {
-  const program = await node.serve("refusing", options);
-  const logs = () => node.call("muster.serving", { op: "logs", program: "refusing" });
+  const name = `refusing-${crypto.randomUUID()}`;
+  const program = await node.serve(name, options);
+  const logs = () => node.call("muster.serving", { op: "logs", program: name });
   await until(async () => JSON.stringify(await logs()).includes(reason));
   assert(program.status().workers.every(({ state }) => state !== "ready"));
   await program.stop();
@@ -91,7 +92,9 @@ async function offerServices(node: Node, cwd: string, server: string): Promise<v
     new Promise<null>((resolve) => signal.addEventListener("abort", () => resolve(null)));
   node.handle("never", never, { transactional: true });
   node.handle("single", never, { concurrency: 1, queue: 0 });
+  await node.call("muster.policy", { op: "set", service: "single", policy: { retries: 0 } });
   node.handle("mirror", (body) => body);
+  node.handle("pass-on", (_, context) => context.call("NOBODY"));
   node.handle("stage", (body) => body, { transactional: true });
   node.handle("throw", (code: string) => {
     throw ClusterError.from({ code, message: "No", details: { body: "sold out", urcode: 3 } });
@@ -173,7 +176,12 @@ async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolea
     assertEquals((await node.queue("seen").peek()).jobs.length, 1);
   });
   await test.step("a server that exits or crashes is restarted", async () => {
+    const left: AbortSignal[] = [];
+    const end = Promise.withResolvers<void>();
+    node.handle("later", (_, { signal }) => (left.push(signal), end.promise));
     const pid = await run("restarts");
+    assertEquals(left.map(({ aborted }) => aborted), [false], "Its TPNOREPLY call goes on");
+    end.resolve();
     assert(Deno.readTextFileSync(`${cwd}/done`).split("\n").includes(pid));
   });
   if (isSecured) {
@@ -185,20 +193,25 @@ async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolea
     });
     await test.step("a commit whose outcome the client cannot learn is TPEHAZARD", async () => {
       const request = { op: "token-create", kind: "client", roles: ["client"] };
-      const { id, token } = await node.call<{ id: string; token: string }>(
-        "muster.security",
-        request,
-      );
+      let made = { id: "", token: "" };
       const { promise: ended, resolve } = Promise.withResolvers<void>();
       const prepare = () =>
-        node.call("muster.security", { op: "token-revoke", id }).then(() => ended);
+        node.call("muster.security", { op: "token-revoke", id: made.id }).then(() => ended);
       node.handle("revoke-in-commit", () => {}, { transactional: hooks({ prepare }) });
-      await run("hazard", { MUSTER_TOKEN: token }).finally(resolve);
+      try {
+        for (const name of ["hazard", "tx_hazard"]) {
+          made = await node.call<typeof made>("muster.security", request);
+          await run(name, { MUSTER_TOKEN: made.token });
+        }
+      } finally {
+        resolve();
+      }
     });
     return;
   }
   await test.step("a server whose tpsvrinit fails does not start", async () => {
     await checkRefusal(node, { command: ["./linked", "refuse"], cwd }, "tpsvrinit failed");
+    await checkRefusal(node, { command: ["./linked", "begin"], cwd }, "began a transaction");
   });
   await test.step("a server links with pkg-config alone", async () => {
     await node.serve("linked", { command: ["./linked"], cwd });
@@ -228,7 +241,9 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
   await orders.query("create table item (name text)");
   await using cluster = new LocalCluster();
   const resources = { orders: orders.url };
-  const node = await cluster.found({ resources, volatileTransactions: true });
+  const security = { secure: true, profile: "local", onTokens() {} } as const;
+  const node = await cluster.found({ resources, volatileTransactions: true, ...security });
+  const env = { MUSTER_CLUSTERIP: node.address, MUSTER_TOKEN: await tokenFor(node) };
   // It votes against once the others have prepared.
   const prepare = async () => {
     await until(async () => (await orders.query("select 1 from pg_prepared_xacts")).length > 0);
@@ -244,7 +259,6 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
   let keys = 0;
   async function check(end: string, services: string[], expected: string, isStored: boolean) {
     const key = `key ${++keys}`;
-    const env = { MUSTER_CLUSTERIP: node.address, MUSTER_TOKEN: "" };
     assertEquals(await outputOf(["./teller", end, key, ...services], cwd, env), expected);
     await until(async () =>
       (await node.call<{ total: number }>("muster.tx", { op: "list" })).total === 0
@@ -261,7 +275,7 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
   }
 
   await test.step("a server whose xa_open fails does not start", async () => {
-    await checkRefusal(node, optionsFor("absent/directory"), "check XATMI_OPENINFO");
+    await checkRefusal(node, optionsFor("absent/directory"), "TPERMERR");
   });
   Deno.mkdirSync(`${cwd}/berkeley`);
   const bank = await node.serve("bank", optionsFor(`${cwd}/berkeley`));
@@ -281,6 +295,20 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
       assert(![...Deno.readDirSync(cwd)].some(({ name }) => name.startsWith("die-")));
     });
   }
+  await test.step("XAER_NOTA does not finish a branch that is still prepared", async () => {
+    Deno.writeTextFileSync(`${cwd}/deny-branch`, "");
+    await check("commit", ["INSERT"], "0", true);
+  });
+  await test.step("a read-only branch gets no commit", async () => {
+    Deno.writeTextFileSync(`${cwd}/read-only`, "");
+    await check("commit", ["HAS"], "0", false);
+  });
+  await test.step("XAER_RMFAIL fails the call and restarts the server", async () => {
+    const pid = bank.status().workers[0]?.pid;
+    Deno.writeTextFileSync(`${cwd}/fail-start`, "");
+    await assertRejects(() => node.transact((tx) => tx.call("PUT", "x")), Error, "xa_start");
+    await until(() => bank.status().workers.some((w) => w.state === "ready" && w.pid !== pid));
+  });
   await test.step("a branch that the switch loses keeps its transaction unfinished", async () => {
     Deno.writeTextFileSync(`${cwd}/lose-branch`, "");
     await node.transact((tx) => tx.call("PUT", "lost", PATIENT));
@@ -295,9 +323,12 @@ const NEEDS = ["c++", "make", "cJSON", "postgresql", "SQL drivers", "Berkeley DB
 testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
   Deno.writeTextFileSync(
     `${cwd}/linked.c`,
-    `#include <xatmi.h>
+    `#include <atmi.h>
     static void run(TPSVCINFO *request) { tpreturn(TPSUCCESS, 0, 0, 0, 0); }
-    int tpsvrinit(int argc, char **argv) { return argc > 1 ? -1 : tpadvertise("LINKED", run); }`,
+    int tpsvrinit(int argc, char **argv) {
+      if (argc > 1 && (*argv[1] == 'r' || tpbegin(30, 0) < 0)) return -1;
+      return tpadvertise("LINKED", run);
+    }`,
   );
   await shell(
     cwd,
@@ -309,9 +340,16 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
     buildserver -o server -f server.c -s ${SERVICES} -s ${FORWARDERS}:RELAY
     buildserver -o server++ -f server.cpp -s ${SERVICES} -s ${FORWARDERS}:RELAY
     buildclient -o client -f client.c
-    buildclient -o client++ -f client.cpp
+    buildclient -w -o client++ -f client.cpp
+    buildclient -o buffers -f "$PROGRAMS/buffers.c"
     cc $CFLAGS linked.c -o linked $(pkg-config --cflags --libs xatmi)`,
   );
+  await test.step("buffers agree with a model, and refuse misuse", async () => {
+    for (const seed of ["1", "2"]) {
+      const printed = await outputOf(["./buffers", seed], cwd, FIELD_TABLES);
+      assertEquals(printed, "COUNT\t9\nNAME\t7\nNAME\t8");
+    }
+  });
   await test.step("the tools take arguments as text, and explain errors", () => checkTools(cwd));
   await test.step("C, on two members", (test) => checkCalls(cwd, test, false));
   await test.step("C++, secured", (test) => checkCalls(cwd, test, true));

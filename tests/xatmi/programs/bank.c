@@ -69,6 +69,17 @@ void tpsvrdone(void) {
     tpclose();
 }
 
+static bool is_wrapped;
+static _Thread_local bool is_open;
+
+/* Work outside a transaction needs the thread's connection too. */
+int tpsvrthrinit(int argc, char **argv) {
+    (void)argc;
+    (void)argv;
+    CHECK(is_open == is_wrapped);
+    return 0;
+}
+
 /* The same switch, but it kills the server at the point that the test names with a file. */
 struct xa_switch_t dying_switch;
 
@@ -76,7 +87,23 @@ static void die_if(const char *file) {
     if (unlink(file) == 0) raise(SIGKILL);
 }
 
+static int open_rm(char *info, int rmid, long flags) {
+    is_wrapped = is_open = true;
+    return db_xa_switch.xa_open_entry(info, rmid, flags);
+}
+
+static int start(XID *xid, int rmid, long flags) {
+    if (unlink("fail-start") == 0) return XAER_RMFAIL;
+    return db_xa_switch.xa_start_entry(xid, rmid, flags);
+}
+
+static XID read_only;
+
 static int prepare(XID *xid, int rmid, long flags) {
+    if (unlink("read-only") == 0) {
+        read_only = *xid;
+        return db_xa_switch.xa_commit_entry(xid, rmid, TMONEPHASE) == XA_OK ? XA_RDONLY : XAER_RMERR;
+    }
     int result = db_xa_switch.xa_prepare_entry(xid, rmid, flags);
     die_if("die-before-vote");
     return result;
@@ -84,6 +111,8 @@ static int prepare(XID *xid, int rmid, long flags) {
 
 static int commit(XID *xid, int rmid, long flags) {
     die_if("die-before-commit");
+    if (SAME(xid->data, read_only.data)) return XAER_PROTO;
+    if (unlink("deny-branch") == 0) return XAER_NOTA;
     if (unlink("lose-branch") == 0 && db_xa_switch.xa_rollback_entry(xid, rmid, flags) == XA_OK)
         return XAER_RMERR;
     return xatmi_berkeley_db_commit(xid, rmid, flags);
@@ -96,6 +125,8 @@ static int roll_back(XID *xid, int rmid, long flags) {
 
 __attribute__((constructor)) static void wrap_switch(void) {
     dying_switch = db_xa_switch;
+    dying_switch.xa_open_entry = open_rm;
+    dying_switch.xa_start_entry = start;
     dying_switch.xa_prepare_entry = prepare;
     dying_switch.xa_commit_entry = commit;
     dying_switch.xa_rollback_entry = roll_back;

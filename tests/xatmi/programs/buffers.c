@@ -2,6 +2,7 @@
 #include "../../../scripts/clients/c/xatmi/buffers.h"
 #include "check.h"
 
+#include <fml1632.h>
 #include <limits.h>
 #include <math.h>
 #include <ubf.h>
@@ -22,7 +23,7 @@ static FBFR32 *new_fields(long size) { return (FBFR32 *)tpalloc("FML32", NULL, s
 static void typed_buffers(void) {
     const char *types[] = {"STRING", "CARRAY", X_OCTET, "JSON", "FML32", "UBF", "TPINIT"};
     for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
-        char *buffer = tpalloc(types[i], NULL, 0);
+        char *buffer = tpalloc(types[i], NULL, (long)i);
         CHECK(has_type(buffer, types[i]) && tptypes(buffer, NULL, NULL) == 1024);
         char *moved = tprealloc(buffer, 5000);
         CHECK(has_type(moved, types[i]) && tptypes(moved, NULL, NULL) == 5000);
@@ -119,7 +120,8 @@ static void single_calls(void) {
         FLDID32 id;
         const char *given, *read;
     } conversions[] = {{COUNT, "70000", "32767"}, {ACCOUNT, "12.9", "12"},   {GRADE, "AB", "A"},
-                       {RATE, "0.1", "0.1"},      {AMOUNT, "1e21", "1e+21"}, {PHOTO, "ab", "ab"}};
+                       {RATE, "0.1", "0.1"},      {AMOUNT, "1e21", "1e+21"}, {PHOTO, "ab", "ab"},
+                       {RATE, "1.5e6", "1500000"}};
     for (size_t i = 0; i < sizeof conversions / sizeof *conversions; i++) {
         FLDID32 id = conversions[i].id;
         CHECK(Fchgs32(fields, id, 0, conversions[i].given) == 0 &&
@@ -139,6 +141,57 @@ static void single_calls(void) {
     FIELD_IS_NULL(Fname32(UNNAMED), FBADFLD);
     FIELD_IS_NULL(Fmkfldid32(FLD_LONG, 1 << 25), FBADFLD);
     CHECK(Ffree32(fields) == 0);
+}
+
+/* The calls that the other tests use only under another name, or not at all. */
+static void other_names(void) {
+    UBFH *a = Brealloc(Balloc(1, 8), 20, 200), *b = Balloc(20, 200);
+    BFLDID id = BFIRSTFLDID, only[] = {NAME, BBADFLDID};
+    BFLDOCC at = 0;
+    BFLDLEN length = 8;
+    long number = 7;
+    char text[16], *copies[3];
+    CHECK(Bsizeof(a) == Bneeded(20, 200) && Bfldid("NAME") == NAME);
+    CHECK(CBadd(a, NAME, &number, 0, BFLD_LONG) == 0 && Bchgs(a, NAME, 1, "8") == 0);
+    CHECK(CBchg(a, COUNT, 0, "9", 0, BFLD_STRING) == 0 && Bnum(a) == 3 && Boccur(a, NAME) == 2);
+    CHECK(Bpres(a, NAME, 1) && Blen(a, NAME, 1) == 2 && Bfindocc(a, NAME, "8", 0) == 1);
+    CHECK(Bnext(a, &id, &at, text, &length) == 1 && id == COUNT && length == 2);
+    CHECK(Bgetlast(a, NAME, &at, text, NULL) == 0 && at == 1 && SAME(text, "8"));
+    CHECK(SAME(Bfindlast(a, NAME, NULL, NULL), "8") && SAME(Bfinds(a, COUNT, 0), "9"));
+    CHECK(Bgets(a, COUNT, 0, text) == 0 && SAME(text, "9"));
+    CHECK(CBget(a, NAME, 1, &number, NULL, BFLD_LONG) == 0 && number == 8);
+    CHECK(CBfindocc(a, NAME, &number, 0, BFLD_LONG) == 1);
+    CHECK(*CBfind(a, NAME, 0, &length, BFLD_CHAR) == '7' && length == 1);
+    CHECK(SAME(Btypcvt(&length, BFLD_STRING, &number, BFLD_LONG, 0), "8") && length == 2);
+    copies[0] = Bgetalloc(a, NAME, 0, NULL);
+    copies[1] = Bgetsa(a, NAME, 0, NULL);
+    copies[2] = CBgetalloc(a, NAME, 0, BFLD_STRING, NULL);
+    for (int i = 0; i < 3; i++) {
+        CHECK(SAME(copies[i], "7"));
+        free(copies[i]);
+    }
+    length = -1;
+    CHECK(!Bgetalloc(a, NAME, 0, &length) && Berror == BMALLOC);
+    CHECK(strstr(Bstrerror(Berror), "MALLOC"));
+    CHECK(Bprojcpy(b, a, only) == 0 && Bconcat(b, a) == 0 && Bnum(b) == 5);
+    CHECK(Bojoin(b, a) == 0 && Bnum(b) == 5 && Bjoin(b, a) == 0 && Bnum(b) == 3);
+    CHECK(Bproj(b, only) == 0 && Bdel(b, NAME, 0) == 0 && Bnum(b) == 1);
+    CHECK(Bupdate(b, a) == 0 && Bdelete(b, only) == 0 && Bdelall(b, COUNT) == 0 && Bnum(b) == 0);
+    CHECK(Bcpy(b, a) == 0 && Bunindex(b) == 0 && Bidxused(b) == 0 && Brstrindex(b, 0) == 0);
+    FIELD_FAILS(Bindex(NULL, 0), BNOTFLD);
+    FILE *file = tmpfile();
+    CHECK(Bwrite(a, file) == 0 && Bfprint(a, file) == 0 && fseek(file, 0, SEEK_SET) == 0);
+    CHECK(Bread(b, file) == 0 && Bextread(b, file) == 0 && Bnum(b) == 6 && fclose(file) == 0);
+    CHECK(Bprint(a) == 0 && Bfree(a) == 0 && Bfree(b) == 0);
+
+    FBFR *fields = (FBFR *)tpalloc(FMLTYPE, NULL, Fneeded(2, 10));
+    CHECK(Fappend(fields, NAME, "Ada", 0) == 0 && Fadds(fields, COUNT, "-2") == 0);
+    CHECK(SAME(Fvals(fields, NAME, 0), "Ada") && SAME(Fvals(fields, NAME, 1), ""));
+    CHECK(Fvall(fields, COUNT, 0) == -2 && Fvall(fields, ACCOUNT, 0) == 0 && Ferror == FNOTPRES);
+    FIELD_IS_NULL(Fvals(fields, COUNT, 0), FTYPERR);
+    FIELD_IS_NULL(Fvall(fields, NAME, 0), FTYPERR);
+    F_error("expected");
+    tpfree((char *)fields);
 }
 
 static int read_text(FBFR32 *fields, const char *text) {
@@ -476,18 +529,18 @@ int main(int argc, char **argv) {
     state = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
     setenv("FIELDTBLS32", "absent.fd", 1);
     FIELD_IS_NULL(Fldid32("NAME"), FFTOPEN);
-    setenv("FIELDTBLS32", "fields.fd", 1);
+    CHECK(tuxputenv("FIELDTBLS32=fields.fd") == 0 && SAME(tuxgetenv("FIELDTBLS32"), "fields.fd"));
     pthread_t threads[4];
     for (int i = 0; i < 4; i++) pthread_create(&threads[i], NULL, use_own_buffers, NULL);
     typed_buffers();
     for (int i = 0; i < 4; i++) pthread_join(threads[i], NULL);
     wrong_pointers();
     single_calls();
+    other_names();
     text_form();
     against_model(false);
     against_model(true);
     other_mappings();
     field_tables();
-    puts("ok");
     return 0;
 }

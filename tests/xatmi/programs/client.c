@@ -1,4 +1,4 @@
-/* Checks the calls against server.c and the handlers of calls_test.ts. Usage: client CASE */
+/* Checks the calls against server.c and the handlers of installed_test.ts. Usage: client CASE */
 #define _POSIX_C_SOURCE 200809L
 #include "check.h"
 
@@ -7,8 +7,10 @@
 #include <math.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sys/wait.h>
 #include <tx.h>
 #include <ubf.h>
+#include <unistd.h>
 #include <xatmi.h>
 
 static __thread char *reply;
@@ -79,7 +81,7 @@ static void calls(void) {
 
     char foreign[] = "x", *wrong = foreign, *unended = tpalloc("STRING", NULL, 1);
     char *bytes = tpalloc("CARRAY", NULL, 1 << 20);
-    *unended = 'x';
+    memset(unended, 'x', (size_t)tptypes(unended, NULL, NULL));
     FAILS(call(NULL, NULL, 0), TPEINVAL);
     FAILS(call("", NULL, 0), TPEINVAL);
     FAILS(call("ECHO", NULL, TPNOREPLY), TPEINVAL);
@@ -102,7 +104,16 @@ static void calls(void) {
     CHECK(tpsblktime(40, TPBLK_ALL) == 0);
     BRIEFLY();
     FAILS(call("never", NULL, 0), TPETIME);
-    CHECK(tpgblktime(TPBLK_NEXT) == 0 && tpgblktime(0) == 40);
+    CHECK(tpgblktime(TPBLK_NEXT) == 0 && tpgblktime(TPBLK_SECOND) == 40);
+    FAILS(tpgblktime(TPBLK_NEXT | TPBLK_ALL), TPEINVAL);
+    FAILS(tptoutset(0), TPEINVAL);
+
+    /* A child of fork has its own connection, and none of its parent's transaction. */
+    int status;
+    CHECK(tpbegin(60, 0) == 0);
+    pid_t child = fork();
+    if (child == 0) _exit(call("DESCRIBE", NULL, 0) < 0 || !SAME(reply, "none 0 0") || tpterm() < 0);
+    CHECK(waitpid(child, &status, 0) == child && status == 0 && tpcommit(0) == 0);
 }
 
 static void services(void) {
@@ -110,6 +121,7 @@ static void services(void) {
                             "huge",      "outstanding", "connected", "unfinished"};
     for (size_t i = 0; i < sizeof faults / sizeof *faults; i++)
         FAILS(call("ACT", faults[i], 0), TPESVCERR);
+    CHECK(call("ACT", "nobody", 0) == 0);
     CHECK(call("ACT", "grow", 0) == 0 && SAME(reply, "grow"));
     CHECK(call("ACT", "free", 0) == 0 && length == 0);
     CHECK(call("ACT", "no reply", 0) == 0);
@@ -160,6 +172,8 @@ static void limits(void) {
         CHECK(tperrno == TPELIMIT && ++count < 2 && call("echo", NULL, 0) == 0);
     FAILS(tpgetrply(&count, &reply, &length, TPGETANY), TPELIMIT);
     FAILS(call("single", NULL, TPNOBLOCK), TPEBLOCK);
+    FAILS(call("TO_single", NULL, 0), TPESVCERR); /* The first service has run. */
+    CHECK(call("ACT", "full", 0) == 0);
     BRIEFLY();
     FAILS(call("single", NULL, 0), TPETIME);
     CHECK(tpcancel(cd) == 0);
@@ -332,6 +346,15 @@ static void conversations(void) {
     CHECK(tperrno == TPEBLOCK && tpsblktime(50, TPBLK_ALL | TPBLK_MILLISECOND) == 0);
     while (tpsend(cd, reply, 0, 0, &event) == 0) {}
     CHECK(tperrno == TPETIME && tpdiscon(cd) == 0);
+    /* The service takes only the start of a long message. */
+    strcpy(reply = tprealloc(reply, 2000000), "stall");
+    CHECK(tpsblktime(0, TPBLK_ALL) == 0 && (cd = tpconnect("CHAT", reply, 0, TPSENDONLY)) > 0);
+    memset(reply, 'x', 1999999);
+    do {
+        BRIEFLY();
+        FAILS(tpsend(cd, reply, 0, 0, &event), TPETIME);
+    } while (!strstr(tpstrerror(tperrno), "disconnected"));
+    FAILS(tpdiscon(cd), TPEBADDESC);
 }
 
 static void *resume_and_commit(void *id) {
@@ -404,6 +427,18 @@ static void transactions(void) {
     CHECK(tpbegin(60, 0) == 0 && (cd = tpacall("ECHO", NULL, 0, 0)) > 0);
     FAILS(tpcommit(0), TPEABORT);
     FAILS(tpgetrply(&cd, &reply, &length, 0), TPEBADDESC);
+    for (int i = 0; i < 3; i++) {
+        CHECK(tpbegin(60, 0) == 0 && (i != 1 || (cd = tpacall("never", NULL, 0, 0)) > 0));
+        BRIEFLY();
+        FAILS(i == 0   ? call("never", NULL, 0)
+              : i == 1 ? tpgetrply(&cd, &reply, &length, 0)
+                       : dequeue("jobs", TPQWAIT, 0),
+              TPETIME);
+        FAILS(call("ECHO", NULL, 0), TPETRAN);
+        FAILS(tpcommit(0), TPEABORT);
+    }
+    CHECK(tpbegin(60, 0) == 0 && enqueue("absent", "x", NULL, 0) == 0);
+    FAILS(tpcommit(0), TPEABORT);
     IS_EMPTY("jobs");
     CHECK(call("ACT", "transact", 0) == 0 && SAME(reply, "none 16 1"));
     TAKES("seen", "transact");
@@ -497,6 +532,7 @@ static void events(void) {
     FAILS(tpsubscribe("", NULL, &control, 0), TPEINVAL);
     FAILS(tpsubscribe("a(", NULL, &control, 0), TPEINVAL);
     FAILS(tpsubscribe("a", "COUNT == 1", &control, 0), TPEINVAL);
+    FAILS(tpsubscribe("a", "(COUNT > 1)", &control, 0), TPEINVAL);
     FAILS(tpsubscribe("a", NULL, NULL, 0), TPEINVAL);
     FAILS(tppost(NULL, NULL, 0, 0), TPEINVAL);
     FAILS(tppost("two words", NULL, 0, 0), TPEINVAL);
@@ -573,6 +609,12 @@ static void hazard(void) {
     FAILS(tpcommit(0), TPEHAZARD);
 }
 
+static void tx_hazard(void) {
+    CHECK(tx_open() == TX_OK && tx_set_transaction_control(TX_CHAINED) == TX_OK);
+    CHECK(tx_begin() == TX_OK && call("revoke-in-commit", NULL, 0) == 0);
+    CHECK(tx_commit() == TX_HAZARD_NO_BEGIN && tx_info(NULL) == 0);
+}
+
 static void unreachable(void) { FAILS(tpinit(NULL), TPESYSTEM); }
 
 static void refused(void) {
@@ -599,7 +641,7 @@ int main(int argc, char **argv) {
                  CASE(no_reply),     CASE(exact),    CASE(json_services), CASE(conversations),
                  CASE(transactions), CASE(tx),       CASE(queues),        CASE(events),
                  CASE(threads),      CASE(restarts), CASE(failover),      CASE(hazard),
-                 CASE(unreachable),  CASE(refused),  CASE(forbidden)};
+                 CASE(unreachable),  CASE(refused),  CASE(forbidden),     CASE(tx_hazard)};
     size_t i = 0;
     while (argc < 2 || !SAME(cases[i].name, argv[1])) CHECK(++i < sizeof cases / sizeof *cases);
     cases[i].run();

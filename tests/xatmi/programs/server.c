@@ -55,6 +55,7 @@ static void in_callers_transaction(char **data) {
     FAILS(tpdequeue("space", "seen", NULL, data, &length, 0), TPETRAN);
     FAILS(tppost("news", *data, 0, 0), TPETRAN);
     FAILS(tpconnect("CHAT", NULL, 0, TPSENDONLY), TPETRAN);
+    FAILS(tpcall("NOBODY", NULL, 0, data, &length, 0), TPENOENT);
     CHECK(tpcall("stage", NULL, 0, data, &length, 0) == 0);
     CHECK(tpcall("DESCRIBE", NULL, 0, data, &length, TPNOTRAN) == 0 && SAME(*data, "none 0 0"));
     CHECK(tpsuspend(&id, 0) == 0 && tpgetlev() == 0);
@@ -70,7 +71,6 @@ void ACT(TPSVCINFO *request) {
     snprintf(what, sizeof what, "%s", data);
     if (SAME(what, "no return")) return;
     if (SAME(what, "crash")) raise(SIGKILL);
-    if (SAME(what, "exit")) tpreturn(TPEXIT, (long)getpid(), NULL, 0, 0);
     if (SAME(what, "foreign")) tpreturn(TPSUCCESS, 0, what, 0, 0);
     if (SAME(what, "flags")) tpreturn(TPSUCCESS, 0, NULL, 0, TPNOTIME);
     if (SAME(what, "no name")) tpforward(NULL, data, 0, 0);
@@ -83,6 +83,21 @@ void ACT(TPSVCINFO *request) {
     if (SAME(what, "ignore failure")) FAILS(tpcall("FAIL", NULL, 0, &data, &length, 0), TPESVCFAIL);
     if (SAME(what, "participate")) in_callers_transaction(&data);
     if (SAME(what, "no reply")) CHECK(tpacall("RECORD", data, 0, TPNOREPLY) == 0);
+    if (SAME(what, "nobody")) {
+        FAILS(tpcall("NOBODY", NULL, 0, &data, &length, 0), TPENOENT);
+        FAILS(tpacall("NOBODY", NULL, 0, TPNOREPLY), TPENOENT);
+        FAILS(tpconnect("NOBODY", NULL, 0, TPSENDONLY), TPENOENT);
+        FAILS(tpcall("TO_NOBODY", NULL, 0, &data, &length, 0), TPESVCERR);
+        FAILS(tpcall("pass-on", NULL, 0, &data, &length, 0), TPESVCERR);
+    }
+    if (SAME(what, "full")) {
+        FAILS(tpcall("single", NULL, 0, &data, &length, TPNOBLOCK), TPEBLOCK);
+        FAILS(tpcall("TO_single", NULL, 0, &data, &length, 0), TPESVCERR);
+    }
+    if (SAME(what, "exit")) {
+        CHECK(tpacall("later", NULL, 0, TPNOREPLY) == 0);
+        tpreturn(TPEXIT, (long)getpid(), NULL, 0, 0);
+    }
     if (SAME(what, "grow")) data = tprealloc(data, 100000);
     if (SAME(what, "free")) {
         tpfree(data);
@@ -156,7 +171,18 @@ int tpsvrinit(int argc, char **argv) {
     return tpadvertise("DESCRIBE", DESCRIBE);
 }
 
+static int threads;
+
+int tpsvrthrinit(int argc, char **argv) {
+    CHECK(argc == 1 && !argv[1] && tx_open() == TX_OK);
+    __atomic_add_fetch(&threads, 1, __ATOMIC_SEQ_CST);
+    return 0;
+}
+
+void tpsvrthrdone(void) { __atomic_sub_fetch(&threads, 1, __ATOMIC_SEQ_CST); }
+
 void tpsvrdone(void) {
+    CHECK(threads == 0);
     FILE *file = fopen("done", "a");
     fprintf(file, "%ld\n", (long)getpid());
     fclose(file);

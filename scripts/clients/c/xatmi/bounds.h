@@ -5,7 +5,7 @@
 enum {
     /* Bytes of a buffer: lengths in the UBF calls are signed 32-bit integers. */
     BUFFER_BYTES = 0x7ffffff8,
-    /* Bytes of a buffer at least. Programs ask for 0 and expect room for a few values. */
+    /* Bytes of a typed buffer at least. Programs count on the minimum of other implementations. */
     SMALLEST_BUFFER_BYTES = 1024,
     /* Free bytes in a received fielded buffer, since services add their results to the request. */
     SPARE_FIELD_BYTES = 4096,

@@ -43,10 +43,7 @@ const xatmi_type *xatmi_type_of(const void *data, size_t *size) {
 }
 
 char *xatmi_new_buffer(const xatmi_type *type, size_t size) {
-    if (size < SMALLEST_BUFFER_BYTES && (type->kind == XATMI_INIT || size == 0)) {
-        size = SMALLEST_BUFFER_BYTES;
-    }
-    if (type->kind == XATMI_FIELDED && size < sizeof(FBFR32)) size = sizeof(FBFR32);
+    if (type->name && size < SMALLEST_BUFFER_BYTES) size = SMALLEST_BUFFER_BYTES;
     char *data = size > BUFFER_BYTES ? NULL : calloc(1, size);
     if (!data) return NULL;
     if (type->kind == XATMI_FIELDED) xatmi_fields_init((FBFR32 *)data, size);
@@ -131,8 +128,7 @@ char *tpalloc(const char *type, const char *subtype, long size) {
     } else if (!known) {
         xatmi_fail(TPENOENT, "there is no buffer type \"%.16s\"", type);
     } else if (is_size(size)) {
-        bool is_small = known->kind == XATMI_FIELDED && size < SMALLEST_BUFFER_BYTES;
-        return or_out_of_memory(xatmi_new_buffer(known, is_small ? 0 : (size_t)size));
+        return or_out_of_memory(xatmi_new_buffer(known, (size_t)size));
     }
     return NULL;
 }

@@ -136,7 +136,11 @@ static bool reap(xatmi_context *context, int wait_ms) {
     return true;
 }
 
-void xatmi_await_unawaited(xatmi_context *context) {
+void xatmi_end_unawaited(xatmi_context *context, bool is_server) {
+    for (size_t i = 0; is_server && i < UNAWAITED_CALLS; i++) {
+        muster_detach(context->unawaited[i]);
+        context->unawaited[i] = NULL;
+    }
     int64_t deadline = xatmi_now_ms() + xatmi_timeout_ms(0), left;
     while ((left = deadline - xatmi_now_ms()) > 0 && reap(context, (int)left)) {}
     for (size_t i = 0; i < UNAWAITED_CALLS; i++) {
@@ -172,7 +176,10 @@ int tpacall(const char *service, char *data, long length, long flags) {
                                               : &context->pendings[context->call_count];
     if (!slot) return -1;
     cJSON *meta, *body = xatmi_to_request(&buffer, &meta);
-    if (flags & TPNOREPLY) xatmi_put(meta->child, "noReply", cJSON_CreateTrue());
+    if (flags & TPNOREPLY) {
+        xatmi_put(meta->child, "noReply", cJSON_CreateTrue());
+        xatmi_put(meta, "detached", cJSON_CreateTrue());
+    }
     muster_options options = xatmi_options(context, flags);
     options.meta = meta;
     options.timeout_ms = MUSTER_FOREVER; /* The blocking timeout is for tpgetrply. */
@@ -229,8 +236,13 @@ int tpgetrply(int *cd, char **reply, long *reply_length, long flags) {
         if (!pendings[i]) ready = (int)i;
     }
     if (ready < 0) ready = muster_wait_any(pendings, count, flags & TPNOBLOCK ? 0 : timeout_ms);
-    /* The descriptor stays valid, so the call may still succeed. */
-    if (ready < 0) return xatmi_fail(flags & TPNOBLOCK ? TPEBLOCK : TPETIME, "no reply yet");
+    if (ready < 0) { /* The descriptors stay valid. */
+        bool is_transactional = false;
+        for (size_t i = 0; i < count; i++)
+            is_transactional |= context->calls[(size_t)first + i].is_transactional;
+        return settle(context, is_transactional,
+                      xatmi_fail(flags & TPNOBLOCK ? TPEBLOCK : TPETIME, "no reply yet"));
+    }
     xatmi_descriptor call = context->calls[first + ready];
     if (pendings[ready]) call.reply = muster_finish(pendings[ready], &call.error);
     remove_call(context, (size_t)(first + ready));

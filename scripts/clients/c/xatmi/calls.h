@@ -89,6 +89,10 @@ xatmi_context *xatmi_connect(void);
 void xatmi_use_worker(muster_client *client);
 /* The worker's client, or NULL with TPEPROTO. */
 muster_client *xatmi_worker(void);
+/* Records that tpsvrthrinit has succeeded in this thread. */
+void xatmi_start_serving(xatmi_context *context);
+/* Runs tpsvrthrdone in this thread, and waits until the other threads have. */
+void xatmi_stop_serving(void);
 /* Keeps the shared client open for something that outlives its thread (1), or lets it go (-1). */
 void xatmi_hold_client(int change);
 int xatmi_check_flags(long flags, long allowed);
@@ -110,8 +114,9 @@ muster_options xatmi_options(const xatmi_context *context, long flags);
 int xatmi_take_answer(cJSON *reply, muster_error *error, char **target, long *length, long flags);
 /* Cancels outstanding calls, or only those in the transaction, and returns their number. */
 int xatmi_cancel_calls(xatmi_context *context, bool only_transactional);
-/* Waits up to the blocking timeout for the TPNOREPLY calls, and cancels the rest. */
-void xatmi_await_unawaited(xatmi_context *context);
+/* Leaves a server's TPNOREPLY calls to its node. A client's would end with its connection, so it
+ * waits up to the blocking timeout, and cancels the rest. */
+void xatmi_end_unawaited(xatmi_context *context, bool is_server);
 
 /* conversation.c */
 

@@ -4,7 +4,6 @@
 #include <limits.h>
 #include <stdatomic.h>
 #include <time.h>
-#include <unistd.h>
 
 static _Thread_local xatmi_context *current;
 static pthread_once_t once = PTHREAD_ONCE_INIT;
@@ -17,7 +16,8 @@ static atomic_bool is_server;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the rest */
 static muster_client *shared;
 static int users;
-static pid_t owner; /* A child of fork has none of the client's threads. */
+static int serving_threads;
+static pthread_cond_t thread_ended = PTHREAD_COND_INITIALIZER;
 
 void xatmi_hold_client(int change) {
     if (is_server) return;
@@ -30,14 +30,33 @@ void xatmi_hold_client(int change) {
 }
 
 static void leave(xatmi_context *context) {
-    if (!context->client || (is_server ? !worker : owner != getpid())) return;
+    if (!context->client || (is_server && !worker)) return;
     xatmi_cancel_calls(context, false);
     xatmi_disconnect_all(context);
     if (context->own.tx) muster_error_free(muster_abort(context->own.tx, "Its thread has ended"));
     context->own.tx = NULL;
-    xatmi_await_unawaited(context);
+    xatmi_end_unawaited(context, is_server);
     context->client = NULL;
     xatmi_hold_client(-1);
+}
+
+static void set_serving(xatmi_context *context, bool is_serving) {
+    pthread_mutex_lock(&mutex);
+    serving_threads += is_serving - context->is_serving;
+    context->is_serving = is_serving;
+    pthread_cond_broadcast(&thread_ended);
+    pthread_mutex_unlock(&mutex);
+}
+
+void xatmi_start_serving(xatmi_context *context) { set_serving(context, true); }
+
+void xatmi_stop_serving(void) {
+    xatmi_context *context = xatmi_this_thread();
+    if (context->is_serving) tpsvrthrdone();
+    set_serving(context, false);
+    pthread_mutex_lock(&mutex);
+    while (serving_threads > 0) pthread_cond_wait(&thread_ended, &mutex);
+    pthread_mutex_unlock(&mutex);
 }
 
 static void end_thread(void *data) {
@@ -45,6 +64,7 @@ static void end_thread(void *data) {
     if (context->is_serving) tpsvrthrdone();
     leave(context);
     xatmi_close_rm(context);
+    if (context->is_serving) set_serving(context, false);
     current = NULL;
     free(context);
 }
@@ -54,7 +74,17 @@ static void end_process(void) {
     if (current && !is_server) leave(current);
 }
 
+/* A child of fork shares the client's connection but lacks its threads, so it starts over. */
+static void forget_parent(void) {
+    if (is_server) return;
+    pthread_mutex_init(&mutex, NULL);
+    shared = NULL;
+    users = 0;
+    if (current) memset(current, 0, sizeof *current);
+}
+
 static void initialize(void) {
+    pthread_atfork(NULL, NULL, forget_parent);
     pthread_key_create(&exit_key, end_thread);
     atexit(end_process);
     const char *text = getenv("XATMI_TIMEOUT");
@@ -93,7 +123,7 @@ xatmi_context *xatmi_connect(void) {
     muster_error *error = NULL;
     pthread_mutex_lock(&mutex);
     if (!shared) shared = muster_connect(NULL, &error);
-    if (shared && users++ == 0) owner = getpid();
+    if (shared) users++;
     context->client = shared;
     pthread_mutex_unlock(&mutex);
     if (context->client) return context;
@@ -116,6 +146,9 @@ int tpterm(void) {
     context->next_timeout_ms = context->timeout_ms = 0;
     return 0;
 }
+
+char *tuxgetenv(const char *name) { return name ? getenv(name) : NULL; }
+int tuxputenv(char *setting) { return setting ? putenv(setting) : -1; }
 
 int xatmi_check_flags(long flags, long allowed) {
     if (!(flags & ~allowed)) return 0;

@@ -167,7 +167,9 @@ static muster_flow send_chunk(xatmi_conversation *conversation, cJSON *chunk, in
     return flow;
 }
 
-static muster_flow send_message(xatmi_conversation *conversation, cJSON *message, int wait_ms) {
+/* `wait_ms` is for the start of the message, and `timeout_ms` for each further part. */
+static muster_flow send_message(xatmi_conversation *conversation, cJSON *message, int wait_ms,
+                                int timeout_ms) {
     char *text = xatmi_print_exactly(message);
     size_t length = strlen(text);
     size_t limit = conversation->is_exact ? MESSAGE_BYTES : WHOLE_MESSAGE_BYTES;
@@ -184,8 +186,12 @@ static muster_flow send_message(xatmi_conversation *conversation, cJSON *message
         cJSON *part =
             control_chunk("part", xatmi_to_base64(text + at, has_more ? PART_BYTES : length - at));
         if (has_more) xatmi_put(part->child, "more", cJSON_CreateTrue());
+        flow = send_chunk(conversation, part, at == 0 ? wait_ms : timeout_ms);
+        if (flow != MUSTER_WAIT || at == 0) continue;
         /* Half a message cannot be taken back. */
-        flow = send_chunk(conversation, part, at == 0 ? wait_ms : MUSTER_FOREVER);
+        xatmi_end_conversation(conversation);
+        xatmi_fail(TPETIME, "disconnected, since the other end took only part of the message");
+        flow = MUSTER_FAILED;
     }
     cJSON_Delete(message);
     cJSON_free(text);
@@ -209,7 +215,7 @@ int tpsend(int cd, char *data, long length, long flags, long *event) {
         if (conversation->is_exact && (flags & TPRECVONLY)) {
             xatmi_put(message->child, "turn", cJSON_CreateTrue());
         }
-        flow = send_message(conversation, message, flags & TPNOBLOCK ? 0 : timeout_ms);
+        flow = send_message(conversation, message, flags & TPNOBLOCK ? 0 : timeout_ms, timeout_ms);
     }
     if (flow == MUSTER_FAILED) return -1;
     if (flow == MUSTER_END) return report_end(conversation, NULL, NULL, 0, event);

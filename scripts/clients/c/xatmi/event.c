@@ -126,16 +126,24 @@ static void on_event(const cJSON *event, void *data) {
     xatmi_free_buffer(buffer.data);
 }
 
+/* Whether a filter is a Boolean expression on fields rather than a regular expression. */
+static bool is_boolean(const char *filter) {
+    static const char *const operators[] = {"==", "!=", "%%", "!%", "&&", "||", "<=", ">="};
+    for (size_t i = 0; i < sizeof operators / sizeof *operators; i++) {
+        if (strstr(filter, operators[i])) return true;
+    }
+    char name[EXPRESSION_BYTES + 1];
+    filter += strspn(filter, "!( ");
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(filter, "<>[ "), filter);
+    return strpbrk(filter, "<>") && Fldid32(name) != BADFLDID;
+}
+
 static int check_subscription(const char *expression, const char *filter, const TPEVCTL *control) {
     if (!expression || !*expression || strlen(expression) > EXPRESSION_BYTES ||
         strlen(filter) > EXPRESSION_BYTES) {
         return xatmi_fail(TPEINVAL, "an expression has 1 to %d bytes", EXPRESSION_BYTES);
     }
-    static const char *const operators[] = {"==", "!=", "%%", "!%", "&&", "||", "<=", ">="};
-    for (size_t i = 0; i < sizeof operators / sizeof *operators; i++) {
-        if (strstr(filter, operators[i]))
-            return xatmi_fail(TPEINVAL, "Boolean filters are not supported");
-    }
+    if (is_boolean(filter)) return xatmi_fail(TPEINVAL, "Boolean filters are not supported");
     long target = control ? control->flags & ~TPEVPERSIST : 0;
     if (target != TPEVSERVICE && target != TPEVQUEUE) {
         return xatmi_fail(TPEINVAL, "TPEVCTL needs either TPEVSERVICE or TPEVQUEUE");

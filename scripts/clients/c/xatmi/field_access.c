@@ -7,6 +7,10 @@ static bool are_valid(const FBFR32 *buffer, FLDID32 id) {
     return xatmi_is_fielded(buffer) && xatmi_is_field_id(id);
 }
 
+static bool has_type(FLDID32 id, bool is_right) {
+    return is_right || xatmi_field_fail(FTYPERR, "field %u is a %s", id, Ftype32(id)) == 0;
+}
+
 static xatmi_field *find(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence) {
     if (!are_valid(buffer, id)) return NULL;
     FLDOCC32 before;
@@ -74,10 +78,27 @@ int Fadd32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length) {
     return Fchg32(buffer, id, -1, value, length);
 }
 
+int Fappend32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length) {
+    return Fadd32(buffer, id, value, length);
+}
+
 char *Ffind32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, FLDLEN32 *length) {
     xatmi_field *field = find(buffer, id, occurrence);
     if (field && length) *length = field->length;
     return field ? field->value : NULL;
+}
+
+char *Fvals32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence) {
+    if (!are_valid(buffer, id) || !has_type(id, xatmi_field_type(id) == FLD_STRING)) return NULL;
+    char *value = Ffind32(buffer, id, occurrence, NULL);
+    return value ? value : "";
+}
+
+long Fvall32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence) {
+    if (!are_valid(buffer, id) || !has_type(id, xatmi_field_type(id) <= FLD_LONG)) return 0;
+    const void *value = Ffind32(buffer, id, occurrence, NULL);
+    if (!value) return 0;
+    return xatmi_field_type(id) == FLD_SHORT ? *(const short *)value : *(const long *)value;
 }
 
 int Fget32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, void *value, FLDLEN32 *length) {

@@ -25,7 +25,10 @@ void xatmi_print_number(char text[XATMI_NUMBER_TEXT], double value, bool is_floa
     for (int digits = is_float ? 6 : 15; digits <= 17; digits++) {
         snprintf(text, XATMI_NUMBER_TEXT, "%.*g", digits, value);
         double read = strtod(text, NULL);
-        if (is_float ? (float)read == (float)value : read == value) break;
+        if (is_float ? (float)read != (float)value : read != value) continue;
+        /* 1500000, since atol would take 1.5e+06 for 1. */
+        if (digits < 15) snprintf(text, XATMI_NUMBER_TEXT, "%.15g", read);
+        break;
     }
     uselocale(before);
 }

@@ -262,3 +262,14 @@ FLDOCC32 Fnum32(FBFR32 *buffer) { return xatmi_is_fielded(buffer) ? (FLDOCC32)bu
 long Funused32(FBFR32 *buffer) {
     return xatmi_is_fielded(buffer) ? (long)(buffer->size - buffer->used) : -1;
 }
+
+/* Occurrences are always in order, so there is no index to build, measure or drop. */
+long Fidxused32(FBFR32 *buffer) { return xatmi_is_fielded(buffer) ? 0 : -1; }
+FLDOCC32 Funindex32(FBFR32 *buffer) { return (FLDOCC32)Fidxused32(buffer); }
+
+int Findex32(FBFR32 *buffer, FLDOCC32 interval) {
+    (void)interval;
+    return Funindex32(buffer);
+}
+
+int Frstrindex32(FBFR32 *buffer, FLDOCC32 count) { return Findex32(buffer, count); }

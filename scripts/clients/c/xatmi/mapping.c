@@ -90,7 +90,7 @@ cJSON *xatmi_to_stored(const xatmi_buffer *buffer) {
 static int from_bytes(const xatmi_type *type, const char *bytes, size_t length,
                       xatmi_buffer *buffer) {
     size_t used = length + (type->kind != XATMI_BYTES);
-    char *data = xatmi_new_buffer(type, used < SMALLEST_BUFFER_BYTES ? 0 : used);
+    char *data = xatmi_new_buffer(type, used);
     *buffer = (xatmi_buffer){memcpy(xatmi_allocated(data), bytes, length), type, used};
     return 0;
 }

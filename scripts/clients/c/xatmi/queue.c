@@ -231,6 +231,7 @@ int tpdequeue(const char *space, const char *queue, TPQCTL *control, char **data
                  : asked ? xatmi_fail(wait_ms ? TPETIME : TPEBLOCK, "the queue is empty")
                          : diagnose(control, QMENOMSG, "the queue is empty");
     }
+    if (status < 0 && tperrno == TPETIME && !(flags & TPNOTRAN)) xatmi_doom(context);
     control->flags |= asked;
     if (status == 0) xatmi_deliver(&received, data, length);
     xatmi_free_buffer(received.data);

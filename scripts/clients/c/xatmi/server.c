@@ -97,6 +97,25 @@ static void run_function(xatmi_request *request, service_function function, TPSV
     request->is_running = false;
 }
 
+/* Ends what the program has left open in this thread. Returns what that was, or NULL. */
+static const char *end_leftovers(xatmi_context *context) {
+    const char *fault = NULL;
+    if (xatmi_cancel_calls(context, false) > 0) fault = "it has outstanding replies";
+    if (xatmi_disconnect_all(context) > 0) fault = "it has open conversations";
+    if (!context->own.tx) return fault;
+    muster_error_free(muster_abort(context->own.tx, "Its server did not end it"));
+    context->own.tx = NULL;
+    return "it began a transaction and did not end it";
+}
+
+/* Runs tpsvrinit or tpsvrthrinit. A transaction that it left open would take in the next call. */
+static bool initialize(xatmi_context *context, int (*init)(int, char **), const char *name) {
+    const char *fault = init(argument_count, arguments) < 0 ? "it returned an error" : NULL;
+    const char *leftover = end_leftovers(context);
+    if (fault || leftover) userlog("xatmi: %s failed: %s", name, fault ? fault : leftover);
+    return !fault && !leftover;
+}
+
 /* Runs a service on a buffer, which it takes over, and checks what the service left behind. */
 static void run_service(xatmi_context *context, const char *name, service_function function,
                         xatmi_buffer buffer, long flags) {
@@ -113,13 +132,8 @@ static void run_service(xatmi_context *context, const char *name, service_functi
     run_function(request, function, &info);
     if (request->data != request->reply.data) xatmi_free_buffer(request->data);
 
-    if (xatmi_cancel_calls(context, false) > 0) set_fault(request, "it has outstanding replies");
-    if (xatmi_disconnect_all(context) > 0) set_fault(request, "it has open conversations");
-    if (context->own.tx) {
-        muster_error_free(muster_abort(context->own.tx, "Its service did not end it"));
-        context->own.tx = NULL;
-        set_fault(request, "it began a transaction and did not end it");
-    }
+    const char *leftover = end_leftovers(context);
+    if (leftover) set_fault(request, leftover);
     if (request->is_suspended) set_fault(request, "it did not resume its caller's transaction");
     bool has_failed = request->outcome == TPFAIL || request->outcome == TPEXIT;
     if (request->must_abort && !has_failed) set_fault(request, "its transaction is abort-only");
@@ -242,10 +256,13 @@ static cJSON *serve_request(xatmi_context *context, const cJSON *body) {
 static cJSON *handle(muster_call *call, const cJSON *body, void *data) {
     (void)data;
     xatmi_context *context = xatmi_connect();
-    if (context && !context->is_serving)
-        context->is_serving = tpsvrthrinit(argument_count, arguments) >= 0;
-    if (!context || !context->is_serving)
-        return muster_fail(call, "TPESVCERR", "tpsvrthrinit failed");
+    if (!context || (!context->is_serving && xatmi_open_rm(context) < 0))
+        return muster_fail(call, "TPESVCERR", "%s", xatmi_cause());
+    if (!context->is_serving) {
+        if (!initialize(context, tpsvrthrinit, "tpsvrthrinit"))
+            return muster_fail(call, "TPESVCERR", "tpsvrthrinit failed");
+        xatmi_start_serving(context);
+    }
     xatmi_request request = {.call = call};
     context->request = &request;
     cJSON *result = serve_request(context, body);
@@ -306,10 +323,8 @@ static bool start(muster_client *client, void *data) {
     }
     if (status < 0) {
         userlog("xatmi: cannot start: %s", tpstrerror(tperrno));
-    } else if (server->init && server->init(argument_count, arguments) < 0) {
-        userlog("xatmi: tpsvrinit failed");
     } else {
-        has_started = true;
+        has_started = !server->init || initialize(xatmi_this_thread(), server->init, "tpsvrinit");
     }
     fflush(stdout);
     return has_started;
@@ -318,8 +333,11 @@ static bool start(muster_client *client, void *data) {
 static void stop(muster_client *client, void *data) {
     (void)client;
     (void)data;
+    xatmi_stop_serving();
     if (has_started && server->done) server->done();
     xatmi_end_subscriptions();
+    tpterm();
+    xatmi_use_worker(NULL); /* The program's own threads may go on calling. */
 }
 
 int xatmi_serve(int argc, char **argv, const xatmi_server *given) {

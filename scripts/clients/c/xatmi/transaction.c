@@ -107,7 +107,7 @@ int tpcommit(long flags) {
     muster_tx *tx = end_own(flags);
     muster_error *error = tx ? muster_commit(tx) : NULL;
     if (!error) return tx ? 0 : -1;
-    xatmi_fail(strcmp(error->code, "TX_UNKNOWN") == 0 ? TPEHAZARD : TPEABORT, "%s", error->message);
+    xatmi_fail(strcmp(error->code, "TX_ABORTED") == 0 ? TPEABORT : TPEHAZARD, "%s", error->message);
     muster_error_free(error);
     return -1;
 }

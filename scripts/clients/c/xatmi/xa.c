@@ -5,10 +5,17 @@
 #define PREFIX "muster_"
 enum { RMID = 1 };
 
+typedef enum branch_state {
+    UNKNOWN,
+    STARTED,
+    READ_ONLY, /* It ended with its vote, and must not get the decision. */
+    LOST       /* The resource manager rolled it back, although it had to commit. */
+} branch_state;
+
 /* A branch that this process has started and not finished. */
 typedef struct started {
     struct started *next;
-    bool is_lost; /* The resource manager rolled it back, although it had to commit. */
+    branch_state state;
     char id[];
 } started;
 
@@ -29,21 +36,30 @@ XID xatmi_xid_of(const char *branch) {
     return xid;
 }
 
-typedef enum branch_state { UNKNOWN, STARTED, LOST } branch_state;
-
-/* Returns the earlier state. A lost branch stays lost. */
-static branch_state set_state(const char *id, branch_state state) {
-    pthread_mutex_lock(&mutex);
+static started **link_to(const char *id) {
     started **link = &branches;
     while (*link && strcmp((*link)->id, id) != 0) link = &(*link)->next;
-    started *found = *link;
-    branch_state before = !found ? UNKNOWN : found->is_lost ? LOST : STARTED;
-    if (state != UNKNOWN && !found) {
-        *link = xatmi_allocated(calloc(1, sizeof **link + strlen(id) + 1));
+    return link;
+}
+
+static branch_state state_of(const char *id) {
+    pthread_mutex_lock(&mutex);
+    const started *found = *link_to(id);
+    branch_state state = found ? found->state : UNKNOWN;
+    pthread_mutex_unlock(&mutex);
+    return state;
+}
+
+/* Returns the earlier state. */
+static branch_state set_state(const char *id, branch_state state) {
+    pthread_mutex_lock(&mutex);
+    started **link = link_to(id), *found = *link;
+    branch_state before = found ? found->state : UNKNOWN;
+    if (state != UNKNOWN) {
+        if (!found) *link = xatmi_allocated(calloc(1, sizeof **link + strlen(id) + 1));
         strcpy((*link)->id, id);
-    }
-    if (state == LOST) (*link)->is_lost = true;
-    if (state == UNKNOWN && before == STARTED) {
+        (*link)->state = state;
+    } else if (found) {
         *link = found->next;
         free(found);
     }
@@ -112,29 +128,70 @@ static muster_error *prepare(const char *branch, void *data) {
     XID xid = xatmi_xid_of(branch);
     if (xatmi_open_rm(xatmi_this_thread()) < 0) return latest_error(branch);
     int result = rm->xa_prepare_entry(&xid, RMID, TMNOFLAGS);
+    if (result == XA_RDONLY) set_state(branch, READ_ONLY);
     if (result == XA_OK || result == XA_RDONLY) return NULL;
     fail("xa_prepare", result);
     return latest_error(branch);
 }
 
-/* An unknown branch was read-only, or is finished. An outcome that contradicts the decision
- * stays an error, so that the transaction remains in `muster tx list` for an operator. */
-static muster_error *finish(const char *branch, bool commits) {
+/* Adds the ids of the prepared branches that Muster has started to an array. */
+static int list_prepared(cJSON *prepared) {
+    XID xids[RECOVERED_AT_ONCE];
+    for (long flags = TMSTARTRSCAN;; flags = TMNOFLAGS) {
+        memset(xids, 0, sizeof xids);
+        int count = rm->xa_recover_entry(xids, RECOVERED_AT_ONCE, RMID, flags);
+        if (count < 0) return fail("xa_recover", count);
+        for (int i = 0; i < count; i++) {
+            /* After a crash, Berkeley DB has an XID's data, but zeros for the rest. */
+            XID *xid = &xids[i];
+            long length =
+                xid->formatID == FORMAT ? xid->gtrid_length + xid->bqual_length : MAXGTRIDSIZE;
+            if ((xid->formatID != FORMAT && xid->formatID != 0) || length < 0 ||
+                length > MAXGTRIDSIZE)
+                continue;
+            xid->data[length] = '\0';
+            if (strncmp(xid->data, PREFIX, strlen(PREFIX)) != 0 || !xatmi_is_utf8(xid->data))
+                continue;
+            cJSON_AddItemToArray(prepared, xatmi_allocated(cJSON_CreateString(xid->data)));
+        }
+        if (count < RECOVERED_AT_ONCE) return 0;
+    }
+}
+
+/* XAER_NOTA does not prove that a branch is finished: a resource manager may also say so while the
+ * branch belongs to another session, such as that of a server that was just killed. */
+static bool may_be_prepared(const char *branch) {
+    cJSON *prepared = xatmi_allocated(cJSON_CreateArray());
+    bool is_possible = list_prepared(prepared) < 0;
+    for (const cJSON *each = prepared->child; each; each = each->next)
+        is_possible |= strcmp(each->valuestring, branch) == 0;
+    cJSON_Delete(prepared);
+    return is_possible;
+}
+
+/* An outcome that contradicts the decision stays an error, so that the transaction remains in
+ * `muster tx list` for an operator. */
+static int finish_in_rm(const char *branch, bool commits) {
     XID xid = xatmi_xid_of(branch);
-    if (xatmi_open_rm(xatmi_this_thread()) < 0) return latest_error(branch);
+    if (xatmi_open_rm(xatmi_this_thread()) < 0) return -1;
     int result = (commits ? rm->xa_commit_entry : rm->xa_rollback_entry)(&xid, RMID, TMNOFLAGS);
     if (result == (commits ? XA_HEURCOM : XA_HEURRB))
         result = rm->xa_forget_entry(&xid, RMID, TMNOFLAGS);
     bool is_rolled_back = result >= XA_RBBASE && result <= XA_RBEND;
+    if (result == XA_OK || (is_rolled_back && !commits)) return 0;
     /* After these, the resource manager forgets a branch that it did not commit. */
     if (commits && (is_rolled_back || result == XAER_RMERR)) set_state(branch, LOST);
-    if (result != XA_OK && result != XAER_NOTA && (commits || !is_rolled_back)) {
-        fail(commits ? "xa_commit" : "xa_rollback", result);
+    if (result != XAER_NOTA || may_be_prepared(branch))
+        return fail(commits ? "xa_commit" : "xa_rollback", result);
+    if (state_of(branch) != LOST) return 0;
+    return xatmi_fail(TPERMERR, "%.32s has lost a branch that had to commit", rm->name);
+}
+
+static muster_error *finish(const char *branch, bool commits) {
+    if (state_of(branch) != READ_ONLY && finish_in_rm(branch, commits) < 0)
         return latest_error(branch);
-    }
-    if (set_state(branch, UNKNOWN) != LOST || result == XA_OK) return NULL;
-    xatmi_fail(TPERMERR, "%.32s has lost a branch that had to commit", rm->name);
-    return latest_error(branch);
+    set_state(branch, UNKNOWN);
+    return NULL;
 }
 
 static muster_error *commit(const char *branch, void *data) {
@@ -161,24 +218,5 @@ int xatmi_recover(xatmi_context *context) {
     if (xatmi_open_rm(context) < 0) return -1;
     cJSON *prepared = xatmi_allocated(cJSON_CreateArray());
     hooks.prepared = prepared;
-    XID xids[RECOVERED_AT_ONCE];
-    for (long flags = TMSTARTRSCAN;; flags = TMNOFLAGS) {
-        memset(xids, 0, sizeof xids);
-        int count = rm->xa_recover_entry(xids, RECOVERED_AT_ONCE, RMID, flags);
-        if (count < 0) return fail("xa_recover", count);
-        for (int i = 0; i < count; i++) {
-            /* After a crash, Berkeley DB has an XID's data, but zeros for the rest. */
-            XID *xid = &xids[i];
-            long length =
-                xid->formatID == FORMAT ? xid->gtrid_length + xid->bqual_length : MAXGTRIDSIZE;
-            if ((xid->formatID != FORMAT && xid->formatID != 0) || length < 0 ||
-                length > MAXGTRIDSIZE)
-                continue;
-            xid->data[length] = '\0';
-            if (strncmp(xid->data, PREFIX, strlen(PREFIX)) != 0 || !xatmi_is_utf8(xid->data))
-                continue;
-            cJSON_AddItemToArray(prepared, xatmi_allocated(cJSON_CreateString(xid->data)));
-        }
-        if (count < RECOVERED_AT_ONCE) return 0;
-    }
+    return list_prepared(prepared);
 }

@@ -28,6 +28,10 @@ typedef struct tpinfo_t {
 int tpinit(TPINIT *info);
 int tpterm(void);
 
+/* getenv and putenv */
+char *tuxgetenv(const char *name);
+int tuxputenv(char *setting);
+
 /* The blocking timeout: for a thread's next call, for a thread, or for the process. */
 
 #define TPBLK_NEXT 0x1

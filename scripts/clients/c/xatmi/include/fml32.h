@@ -55,13 +55,22 @@ long Fused32(FBFR32 *buffer);
 long Funused32(FBFR32 *buffer);
 int Fielded32(FBFR32 *buffer);
 
+/* Buffers need no index. These only check the buffer, and return 0. */
+int Findex32(FBFR32 *buffer, FLDOCC32 interval);
+FLDOCC32 Funindex32(FBFR32 *buffer);
+int Frstrindex32(FBFR32 *buffer, FLDOCC32 count);
+long Fidxused32(FBFR32 *buffer);
+
 /* Fields. A length that goes in matters only for FLD_CARRAY. */
 int Fadd32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length);
+int Fappend32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length);
 int Fchg32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, const void *value, FLDLEN32 length);
 int Fget32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, void *value, FLDLEN32 *length);
 int Fgetlast32(FBFR32 *buffer, FLDID32 id, FLDOCC32 *occurrence, void *value, FLDLEN32 *length);
 char *Fgetalloc32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, FLDLEN32 *extra);
 char *Ffind32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, FLDLEN32 *length);
+char *Fvals32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence); /* "" if it is absent */
+long Fvall32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence);  /* 0 if it is absent */
 char *Ffindlast32(FBFR32 *buffer, FLDID32 id, FLDOCC32 *occurrence, FLDLEN32 *length);
 FLDOCC32 Ffindocc32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length);
 int Fdel32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence);

@@ -54,6 +54,10 @@ static inline long Bneeded(BFLDOCC fields, BFLDLEN bytes) {
 #define Bused Fused32
 #define Bunused Funused32
 #define Bisubf Fielded32
+#define Bindex Findex32
+#define Bunindex Funindex32
+#define Brstrindex Frstrindex32
+#define Bidxused Fidxused32
 
 static inline int Badd(UBFH *buffer, BFLDID id, const void *value, BFLDLEN length) {
     return Fadd32(buffer, (FLDID32)id, value, (FLDLEN32)length);

@@ -2,6 +2,8 @@
 #ifndef MUSTER_XATMI_H
 #define MUSTER_XATMI_H
 
+#include <stddef.h>
+
 #ifdef __cplusplus
 extern "C" {
 #endif

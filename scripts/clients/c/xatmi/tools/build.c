@@ -210,7 +210,7 @@ int main(int argc, char **argv) {
     const char *usage = is_server ? SERVER_USAGE : CLIENT_USAGE;
     bool is_kept = false, is_verbose = false;
     for (int option;
-         (option = getopt(argc, argv, is_server ? "o:f:a:l:r:vhs:kt" : "o:f:a:l:r:vh")) != -1;) {
+         (option = getopt(argc, argv, is_server ? "o:f:a:l:r:vhs:kt" : "o:f:a:l:r:vhw")) != -1;) {
         switch (option) {
         case 'o': output = optarg; break;
         case 'a':
@@ -220,6 +220,7 @@ int main(int argc, char **argv) {
         case 's': *optarg == '@' ? add_service_file(optarg + 1) : add_services(optarg); break;
         case 'k': is_kept = true; break;
         case 't': break; /* Every server may have threads. */
+        case 'w': break; /* Every client may be remote. */
         case 'v': is_verbose = true; break;
         case 'h': return fputs(usage, stdout) < 0;
         default: fputs(usage, stderr); return 2;
