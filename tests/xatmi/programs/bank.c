@@ -102,7 +102,8 @@ static XID read_only;
 static int prepare(XID *xid, int rmid, long flags) {
     if (unlink("read-only") == 0) {
         read_only = *xid;
-        return db_xa_switch.xa_commit_entry(xid, rmid, TMONEPHASE) == XA_OK ? XA_RDONLY : XAER_RMERR;
+        CHECK(db_xa_switch.xa_commit_entry(xid, rmid, TMONEPHASE) == XA_OK);
+        return XA_RDONLY;
     }
     int result = db_xa_switch.xa_prepare_entry(xid, rmid, flags);
     die_if("die-before-vote");

@@ -112,7 +112,10 @@ static void calls(void) {
     int status;
     CHECK(tpbegin(60, 0) == 0);
     pid_t child = fork();
-    if (child == 0) _exit(call("DESCRIBE", NULL, 0) < 0 || !SAME(reply, "none 0 0") || tpterm() < 0);
+    if (child == 0) {
+        CHECK(call("DESCRIBE", NULL, 0) == 0 && SAME(reply, "none 0 0"));
+        _exit(tpterm());
+    }
     CHECK(waitpid(child, &status, 0) == child && status == 0 && tpcommit(0) == 0);
 }
 
