@@ -92,7 +92,7 @@ Deno.test("whatever fails, the previous release serves on and the output is show
     [{ fails: { install: [2] } }, {}, "install failed on node2: it exited with status 3", "broke"],
     [{ fails: { migrate: [1, 2, 3] } }, {}, "migrate failed on node", "migrate of v2 broke"],
     [{ hangs: "install" }, { hookTimeoutMs: 2_000 }, "it did not end within 2 s"],
-    [{ fails: { app: [3] } }, { schedules }, "failed on node3", "app of v2 broke"],
+    [{ fails: { app: [3] } }, { schedules }, "failed on node3: the new", "app of v2 broke"],
     [{}, { programs: { app: { ...DAEMON, secrets: ["KEY"] } } }, "lacks the secret KEY"],
     [{}, { programs: { app: { ...DAEMON, on: { role: "gpu" } } } }, "--deploys --tag role=gpu"],
     [{}, { schedules: { lost: { ...daily, queue: "nil" } } }, "needs the queue nil"],
@@ -202,6 +202,7 @@ Deno.test("a rollout that hangs can be canceled, and then blocks nothing", async
     world.write({ version: name, hangs: name }, { programs });
     const { done } = world.start(["deploy", "/shop"], DESK + 1);
     await world.until(() => world.ran(name, name).length > 0, () => `no ${name}`);
+    if (name === "app") assertEquals((await world.view()).members[0]?.state, "switching");
     assertRun(await world.run("rollback", "shop"), 1, "muster rollback shop --cancel");
     assertRun(await world.run("rollback", "shop", "--cancel"), 0, "release 1 is live");
     assertRun(await world.machines.until(done), 1, "canceled by ada", "release 1 is live");

@@ -231,7 +231,10 @@ function goalOf({ task, run }: Assignment): string {
 /** An error's message. It names a hook that failed, unless that is the `step` itself. */
 function reasonOf(error: unknown, step?: string): string {
   const hook = (error instanceof ClusterError ? error.details?.["hook"] : undefined) ?? step;
-  return hook === step ? messageOf(error) : `${hook} failed: ${messageOf(error)}`;
+  // A reload's verdict is about this member alone, and would read as that of the rollout.
+  const reason = messageOf(error)
+    .replace(/^(Nothing has changed|The previous version is back)(, because|:) /, "");
+  return hook === step ? reason : `${hook} failed: ${reason}`;
 }
 
 function logOf(error: unknown): string[] {

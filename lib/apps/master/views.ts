@@ -59,7 +59,9 @@ export function appView(record: AppRecord, hosts: readonly Host[], showsOutput: 
     }
     const { release = null, isCurrent = live === undefined, problem } = reportOf(host) ?? {};
     const isOnLive = rolloutOf(record) !== undefined || release === (live?.number ?? null);
-    const state = !host.isPresent ? "away" : isCurrent && isOnLive ? "current" : "behind";
+    const progress = rolloutOf(record)?.members.find(({ id }) => id === host.id)?.state;
+    const lag = progress === "switching" || progress === "reverting" ? progress : "behind";
+    const state = !host.isPresent ? "away" : isCurrent && isOnLive ? "current" : lag;
     return { ...known, state, release, programs: placed(host), ...problem && { problem } };
   });
   // A member that has not reported to this master yet may have them.

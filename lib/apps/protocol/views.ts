@@ -123,9 +123,10 @@ export interface AppMemberView {
   readonly name: string;
   /**
    * `current`: it runs what it should. `behind`: it is catching up. `away`: it is down or silent.
-   * `unapproved`: it may not vote, and gets nothing until it is approved.
+   * `unapproved`: it may not vote, and gets nothing until it is approved. `switching` and
+   * `reverting`: it is its turn in a rollout.
    */
-  readonly state: "current" | "behind" | "away" | "unapproved";
+  readonly state: "current" | "switching" | "reverting" | "behind" | "away" | "unapproved";
   /** The release that it runs, or ran when it last reported; `null` if none, or unknown. */
   readonly release: number | null;
   /** The programs of the live release that are placed on it. */
