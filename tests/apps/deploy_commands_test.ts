@@ -83,8 +83,11 @@ Deno.test("the commands show what changes, and end by saying which release is li
   await t.step("rollback and undeploy", async () => {
     assertEquals(ending(await world.run("rollback", "shop", "2"))[0], 1);
     assertEquals(ending(await world.run("rollback", "shop")), [0, "shop: release 1 is live"]);
-    const undeployed = ending(await world.run("undeploy", "shop"));
-    assertEquals(undeployed, [0, "shop: undeployed; no release is live"]);
+    const { out } = await world.deploy({ version: "v5", fails: { app: [3] } });
+    assertMatch(out, /node3: failed: .*\nThe rollout has failed; reverting\n {2}node2: reverting/);
+    const undeployed = await world.run("undeploy", "shop");
+    assertEquals(ending(undeployed), [0, "shop: undeployed; no release is live"]);
+    assert(!undeployed.out.includes("Declaring"), undeployed.out);
   });
 });
 

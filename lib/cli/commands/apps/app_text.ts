@@ -4,7 +4,6 @@ import type {
   Changes,
   MemberProgress,
   RolloutKind,
-  RolloutStep,
   RolloutView,
 } from "../../../apps/protocol/mod.ts";
 import { formatAge, formatBytes, formatTable, type Paint, sanitize } from "../../terminal/mod.ts";
@@ -26,12 +25,6 @@ const PROGRESS: Readonly<Record<MemberProgress, string>> = {
   away: "away",
 };
 
-/** The steps that no member's progress shows. */
-const STEPS: Readonly<Partial<Record<RolloutStep, string>>> = {
-  declare: "Declaring the queues and schedules",
-  revert: "The rollout has failed; reverting",
-};
-
 /** A count and its noun: `1 file`, `1,200 files`. */
 export function counted(count: number, noun: string): string {
   return `${String(count).replace(/\B(?=(\d{3})+$)/g, ",")} ${noun}${count === 1 ? "" : "s"}`;
@@ -51,14 +44,22 @@ function titleOf({ kind, to }: RolloutView): string {
 
 /** A line for each thing that has happened between two views of a rollout. */
 export function changeLines(before: RolloutView | undefined, view: RolloutView): string[] {
-  const members = view.members.flatMap(({ id, name, state, problem }) => {
-    const earlier = before?.members.find((each) => each.id === id)?.state;
-    const text = earlier === state ? undefined : progressText(view.kind, earlier, state);
-    return text === undefined ? [] : `  ${name}: ${text}${problem ? `: ${problem}` : ""}`;
-  });
-  const step = before?.step === view.step ? undefined : STEPS[view.step];
+  const linesOf = (hasFailed: boolean) =>
+    view.members.flatMap(({ id, name, state, problem }) => {
+      const earlier = before?.members.find((each) => each.id === id)?.state;
+      if (earlier === state || hasFailed !== (state === "failed")) return [];
+      const text = progressText(view.kind, earlier, state);
+      return text === undefined ? [] : `  ${name}: ${text}${problem ? `: ${problem}` : ""}`;
+    });
   const title = `${view.app}: ${titleOf(view)} on ${counted(view.members.length, "member")}`;
-  return [...before === undefined ? [title] : [], ...members, ...step === undefined ? [] : [step]];
+  const startsReverting = view.step === "revert" && before?.step !== "revert";
+  // A failure comes before what it causes.
+  return [
+    ...before === undefined ? [title] : [],
+    ...linesOf(true),
+    ...startsReverting ? ["The rollout has failed; reverting"] : [],
+    ...linesOf(false),
+  ];
 }
 
 /** `undefined` for the hooks' states in a rollout that runs no hooks. */
