@@ -36,8 +36,6 @@ const DEPLOY = `muster deploy ${EXAMPLES}/shop`;
 const MOST_COMMANDS = 8;
 const WAIT_MS = 120_000;
 const REQUEST_PAUSE_MS = 25;
-/** What a host is doing when a fault strikes. */
-const MOMENTS = isShort ? ["switching"] : ["installing", "switching"];
 
 const lab = await NetworkLab.enter();
 await using stack = new AsyncDisposableStack();
@@ -130,7 +128,7 @@ async function bad(): Promise<void> {
     ['throw new Error("cannot start");', /cannot start/],
   ] as const;
   await underLoad(async () => {
-    for (const [code, output] of versions.slice(0, isShort ? 1 : undefined)) {
+    for (const [code, output] of some(versions)) {
       edit(++latest, code);
       const report = await type(DEPLOY, 1);
       assertMatch(report, output);
@@ -162,18 +160,16 @@ async function reboot(): Promise<void> {
   await converged();
 }
 
-/** The master and one other host lose each other's packets. */
+/** The master and one other host lose each other's packets. The command runs on `ada`. */
 async function cut(): Promise<void> {
-  for (const moment of MOMENTS) {
-    const leader = await masterHost();
-    const other = hosts.findLast((host) => host !== leader) as IsolatedHost;
+  const cases = [[grace, ada, "switching"], [ada, alan, "installing"]] as const;
+  for (const [leader, other, moment] of some(cases)) {
+    await makeMaster(leader);
     await underLoad(async () => {
       let heal = () => {};
-      await deployThrough(
-        other,
-        moment,
-        () => void (heal = lab.cut(leader.address, [other.address])),
-      );
+      await deployThrough(other, moment, () => {
+        heal = lab.cut(leader.address, [other.address]);
+      });
       heal();
       await converged();
     });
@@ -181,8 +177,8 @@ async function cut(): Promise<void> {
 }
 
 async function master(): Promise<void> {
-  for (const moment of MOMENTS) {
-    const leader = await masterHost();
+  for (const [leader, moment] of some([[ada, "switching"], [grace, "installing"]] as const)) {
+    await makeMaster(leader);
     await deployThrough(grace, moment, () => powerOff(leader), leader);
     await powerOn(leader);
     await converged();
@@ -315,14 +311,13 @@ async function powerOff(...chosen: IsolatedHost[]): Promise<void> {
   await Promise.all(chosen.map((host) => nodes.get(host)?.process.kill()));
 }
 
-async function masterHost(): Promise<IsolatedHost> {
-  const { members }: { members: { role: string; address: string }[] } = JSON.parse(
-    await type("muster members --json"),
-  );
-  const address = members.find(({ role }) => role === "master")?.address;
-  const host = hosts.find((each) => memberOf(each) === address);
-  assert(host !== undefined, "There is no master");
-  return host;
+async function makeMaster(host: IsolatedHost): Promise<void> {
+  await type(`muster transfer ${memberOf(host)}`);
+}
+
+/** All cases, or with `--short` the first. */
+function some<Case>(cases: readonly Case[]): readonly Case[] {
+  return isShort ? cases.slice(0, 1) : cases;
 }
 
 function memberOf({ address }: IsolatedHost): string {
