@@ -29,12 +29,18 @@ export interface FileSystem {
   read(path: string, limit: number): AsyncIterable<Uint8Array>;
   /** A symbolic link's target. */
   readLink(path: string): string;
-  /** Creates a new file, and makes its contents durable. A piece may be reused once written. */
+  /**
+   * Creates a new file, and makes its contents durable: with `isDeferred`, perhaps only at the next
+   * `flush`. A piece may be reused once written.
+   */
   create(
     path: string,
     mode: number,
     contents: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+    options?: { readonly isDeferred?: boolean },
   ): Promise<void>;
+  /** Makes deferred files on a directory's file system durable. It may wait for others' too. */
+  flush(directory: string): Promise<void>;
   /** Creates a directory that must not exist yet. */
   createDirectory(path: string, mode: number): Promise<void>;
   /** Creates a symbolic link. */

@@ -26,7 +26,7 @@ export interface DeployResult {
   /** The slowest of the key writes that one client made meanwhile, one every 10 ms. */
   readonly slowestWriteMs: number;
   readonly redeployMs: number;
-  /** A deploy that follows another at once, so that the members copy every file. */
+  /** One deploy that follows another at once, so that the members copy every file. */
   readonly backToBackMs: number;
   /** The most that the three members received during a redeploy, for any purpose. */
   readonly redeployBytes: number;
@@ -44,12 +44,13 @@ interface Member {
 export async function measureDeploy(rounds: number): Promise<DeployResult> {
   await using stack = new AsyncDisposableStack();
   const top = Deno.makeTempDirSync({ prefix: "muster-deploy-" });
-  stack.defer(() => Deno.remove(top, { recursive: true }));
+  stack.defer(() => removeTrees(top));
   await writeApplication(`${top}/app`);
   const members: Member[] = [];
   for (const name of MEMBERS) members.push(await start(stack, top, name, members[0]?.address));
   const address = members[0]?.address as string;
-  const env = { XDG_CACHE_HOME: `${top}/cache` };
+  // Deno's own cache would move too, and the first deploy would download and compile everything.
+  const env = { XDG_CACHE_HOME: `${top}/cache`, DENO_DIR: await denoDirectory() };
   const command = ["run", "-A", MAIN, "deploy", `${top}/app`, "--clusterip", address];
   const deploy = async () =>
     await timed(Deno.execPath(), command, env) - MEMBERS.length * HEALTHY_MS;
@@ -64,7 +65,7 @@ export async function measureDeploy(rounds: number): Promise<DeployResult> {
   // The first deploy should not pay for writing out these copies.
   await timed("sync", []);
   const first = await underWrites(members, deploy);
-  const samples = { redeploy: [] as number[], backToBack: [] as number[], rsync: [] as number[] };
+  const samples = { redeploy: [] as number[], rsync: [] as number[] };
   let redeployBytes = 0;
   for (let round = 0; round < rounds; round++) {
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
@@ -73,13 +74,13 @@ export async function measureDeploy(rounds: number): Promise<DeployResult> {
     const before = await receivedBytes(members);
     samples.redeploy.push(await deploy());
     redeployBytes = Math.max(redeployBytes, await receivedBytes(members) - before);
-    await writeFile(`${top}/app`, round);
-    samples.backToBack.push(await deploy());
   }
+  await writeFile(`${top}/app`, rounds);
+  const backToBackMs = await deploy();
   return {
     ...first,
     redeployMs: median(samples.redeploy),
-    backToBackMs: median(samples.backToBack),
+    backToBackMs,
     redeployBytes,
     rsyncMs: hasRsync ? median(samples.rsync) : null,
   };
@@ -98,6 +99,24 @@ export function deployTable(result: DeployResult): string {
     ["  directly after another deploy", seconds(result.backToBackMs)],
     ["rsync -a to three directories", seconds(result.rsyncMs)],
   ].map(([name = "", value = ""]) => name.padEnd(40) + value.padStart(10)).join("\n");
+}
+
+async function denoDirectory(): Promise<string> {
+  const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["info", "--json"] }).output();
+  return JSON.parse(new TextDecoder().decode(stdout)).denoDir;
+}
+
+/** Removes side by side: a disk that discards freed blocks takes a millisecond for each file. */
+async function removeTrees(top: string): Promise<void> {
+  const releases = MEMBERS.map((name) => `${top}/${name}/apps/bench/releases`);
+  for (const directories of [releases, [top]]) {
+    const paths = await Promise.all(directories.map(async (directory) => {
+      const entries = await Array.fromAsync(Deno.readDir(directory)).catch(() => []);
+      return entries.map(({ name }) => `${directory}/${name}`);
+    }));
+    await Promise.all(paths.flat().map((path) => Deno.remove(path, { recursive: true })));
+  }
+  await Deno.remove(top);
 }
 
 async function writeApplication(directory: string): Promise<void> {

@@ -1,4 +1,5 @@
 import { ClusterError, type FileSystem, Semaphore, type Timer } from "../../core/mod.ts";
+import type { Disk } from "./file_writer.ts";
 import {
   FILE_OVERHEAD_BYTES,
   SPARE_AFTER_MS,
@@ -6,7 +7,7 @@ import {
   UNCLAIMED_MS,
   UNCLAIMED_UPLOADS,
 } from "./limits.ts";
-import { type Disk, LostObject, ObjectStore, replaceFile } from "./object_store.ts";
+import { LostObject, ObjectStore, replaceFile } from "./object_store.ts";
 import type { ReleaseFiles, StoredRelease } from "./release_store.ts";
 import type { Transfer } from "./transfer.ts";
 import { WorkingCopy } from "./working_copy.ts";
@@ -147,7 +148,7 @@ export class AppDirectory {
         copy = await this.#takeSpare() ?? new WorkingCopy(this.#disk, this.store);
         await copy.update(pages, () => this.#isStopped);
         if (this.#isStopped) throw new Error("the node is stopping");
-        await this.#discard(path);
+        await this.#remove(await this.#moveAway(path));
         await files.rename(copy.path, path);
         await files.syncDirectory(`${this.#path}/releases`);
         this.#planSpare(wanted, pages);
@@ -165,13 +166,17 @@ export class AppDirectory {
     return `${this.#path}/releases/${release}-${id.slice(0, 12)}`;
   }
 
-  /** Renames first, so that a crash leaves no part of a directory under its name. */
-  async #discard(path: string): Promise<void> {
+  /** Precedes a removal, so that a crash leaves no part of a directory under its name. */
+  async #moveAway(path: string): Promise<string[]> {
     const { files } = this.#disk;
-    if (files.info(path) === undefined) return;
+    if (files.info(path) === undefined) return [];
     const doomed = this.#disk.temporary();
     await files.rename(path, doomed);
-    await files.remove(doomed);
+    return [doomed];
+  }
+
+  async #remove(paths: readonly string[]): Promise<void> {
+    for (const path of paths) await this.#disk.files.remove(path);
   }
 
   #planSpare({ bytes, count }: ReleaseFiles, pages: readonly string[]): void {
@@ -210,6 +215,8 @@ export class AppDirectory {
    */
   collect(kept: readonly StoredRelease[]): Promise<boolean> {
     const { files } = this.#disk;
+    const doomed: string[] = [];
+    // Deleting a large release takes seconds, for which the next deploy need not wait.
     return this.#changes.run(async () => {
       const isOurs = [OWNER_MARK, ...SUBDIRECTORIES]
         .every((name) => files.info(`${this.#path}/${name}`));
@@ -218,18 +225,18 @@ export class AppDirectory {
       if (kept.length === 0) await this.#takeSpare(false);
       for (const name of await files.list(`${this.#path}/releases`)) {
         const path = `${this.#path}/releases/${name}`;
-        if (!paths.includes(path)) await this.#discard(path);
+        if (!paths.includes(path)) doomed.push(...await this.#moveAway(path));
       }
       // A transfer counts on the objects that it has found.
       if (this.#transfers > 0) return true;
       const claimed = kept.map(({ files }) => files.id);
       const unclaimed = await this.#expireUnclaimed(claimed);
       const ids = new Set([...claimed, ...unclaimed]);
-      if (ids.size === 0) await this.#discard(this.#path);
+      if (ids.size === 0) doomed.push(...await this.#moveAway(this.#path));
       else if (this.#collected?.isSubsetOf(ids) !== true) await this.store.keepOnly(ids);
       this.#collected = ids;
       return unclaimed.length > 0;
-    });
+    }).finally(() => this.#remove(doomed));
   }
 
   /** Returns the transfers that are still kept without a release. */

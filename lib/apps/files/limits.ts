@@ -28,8 +28,14 @@ export const INDEX_BYTES = MANIFEST_PAGES * 67 + 64;
 export const WANTED_OBJECTS = 768;
 /** Bytes of files in one chunk: as base64, with separators, they fit a stream's chunk. */
 export const CHUNK_FILE_BYTES = 43_008;
-/** Files that are read or written at once, so that the disk can sync them together. */
+/** Files that are read or written at once, so that their waits for the disk overlap. */
 export const PARALLEL_FILES = 8;
+/** Files from which a whole file system is flushed: that is then cheaper than a sync for each. */
+export const BATCH_FROM_FILES = 32;
+/** Bytes between two such flushes: a sync of the node's log may have to wait for as many. */
+export const FLUSH_BYTES = 4_194_304;
+/** Milliseconds of a flush that has waited for other programs: files are then synced singly. */
+export const SLOW_FLUSH_MS = 5_000;
 /** Bytes that a file system takes for a file besides its contents, as an estimate. */
 export const FILE_OVERHEAD_BYTES = 4_096;
 /** Bytes written between two checks of the free space: little beside the database's reserve. */
@@ -47,6 +53,8 @@ export const UNCLAIMED_UPLOADS = 4;
 /** Bytes, with overhead, from which a release gets a spare copy: less is copied in about 0.1 s. */
 export const SPARE_FROM_BYTES = 2_097_152;
 /** Milliseconds until the spare copy is begun, so that the release's programs start first. */
-export const SPARE_AFTER_MS = 1_000;
+export const SPARE_AFTER_MS = 5_000;
 /** Milliseconds after which a long task pauses: a key write waits for it at each of its hops. */
 export const TURN_MS = 5;
+/** Milliseconds of the same in the command line, which has only Ctrl-C to attend to. */
+export const PACK_TURN_MS = 100;

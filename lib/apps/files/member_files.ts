@@ -13,11 +13,12 @@ import {
 import type { HostNode } from "../../part/mod.ts";
 import type { MemberCalls, ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter, openStream, type Stream } from "../../streams/mod.ts";
-import { AppDirectory } from "./app_directory.ts";
+import { AppDirectory, claimDirectory } from "./app_directory.ts";
 import { isAppName } from "./application.ts";
+import type { Disk } from "./file_writer.ts";
 import { COLLECT_MS, SAVED_STATE_BYTES, UPLOADS } from "./limits.ts";
 import { isReleaseFiles } from "./manifest.ts";
-import { type Disk, replaceFile } from "./object_store.ts";
+import { replaceFile } from "./object_store.ts";
 import {
   type FetchOptions,
   FILES_SERVICE,
@@ -63,7 +64,6 @@ export async function openReleaseFiles(dependencies: FilesDependencies): Promise
 export class MemberFiles implements ReleaseStore {
   readonly #dependencies: FilesDependencies;
   readonly #disk: Disk;
-  readonly #data: string;
   readonly #root: string;
   readonly #apps = new Map<string, AppDirectory>();
   readonly #stopping = new AbortController();
@@ -80,7 +80,6 @@ export class MemberFiles implements ReleaseStore {
     const root = `${data}/apps`;
     let temporaries = 0;
     this.#dependencies = dependencies;
-    this.#data = data;
     this.#root = root;
     const run = clock.wallTime().toString(36);
     this.#disk = {
@@ -305,10 +304,8 @@ export class MemberFiles implements ReleaseStore {
   async #prepare(): Promise<void> {
     const { files } = this.#disk;
     const temporaries = `${this.#root}/.tmp`;
-    for (const path of [this.#root, temporaries]) {
-      if (files.info(path) === undefined) await files.createDirectory(path, 0o700);
-    }
-    await files.syncDirectory(this.#data);
+    await claimDirectory(files, this.#root);
+    if (files.info(temporaries) === undefined) await files.createDirectory(temporaries, 0o700);
     for (const name of await files.list(temporaries)) await files.remove(`${temporaries}/${name}`);
   }
 

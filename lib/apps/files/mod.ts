@@ -19,6 +19,7 @@
  * | one application's directories, and their deletion  | `app_directory.ts` |
  * | verified, durable objects                          | `object_store.ts`  |
  * | filling a release directory                        | `working_copy.ts`  |
+ * | writing many files durably                         | `file_writer.ts`   |
  * | sharing the event loop and the disk                | `pacing.ts`        |
  * | bounds                                             | `limits.ts`        |
  *

@@ -1,11 +1,6 @@
-import { type Clock, ClusterError, type FileSystem } from "../../core/mod.ts";
-import {
-  FILE_OVERHEAD_BYTES,
-  INDEX_BYTES,
-  PAGE_BYTES,
-  ROOM_CHECK_BYTES,
-  WANTED_OBJECTS,
-} from "./limits.ts";
+import { ClusterError } from "../../core/mod.ts";
+import { type Disk, FileWriter } from "./file_writer.ts";
+import { FILE_OVERHEAD_BYTES, INDEX_BYTES, PAGE_BYTES, WANTED_OBJECTS } from "./limits.ts";
 import { type Entry, isHash, ManifestCheck, parseIndex, parsePage, refusal } from "./manifest.ts";
 import { FileTasks, pacer } from "./pacing.ts";
 import type { ReleaseFiles } from "./release_store.ts";
@@ -24,20 +19,6 @@ interface Missing {
   readonly isExact: boolean;
 }
 
-/** A member's disk, which all its applications share. */
-export interface Disk {
-  /** The file operations. */
-  readonly files: FileSystem;
-  /** The node's clock. */
-  readonly clock: Clock;
-  /** The member's name, for error messages. */
-  readonly member: string;
-  /** An unused path in a directory that is emptied at startup. */
-  temporary(): string;
-  /** Throws `NO_SPACE` unless that many bytes fit beside the database's reserve. */
-  checkRoom(bytes: number): void;
-}
-
 /** Writes a file under a temporary name, so that its own never shows a part of it. */
 export async function replaceFile(
   { files, temporary }: Disk,
@@ -51,21 +32,6 @@ export async function replaceFile(
   } catch (error) {
     await files.remove(unfinished);
     throw error;
-  }
-}
-
-/** Passes bytes on while they fit on the disk, which other programs may be filling too. */
-export async function* whileRoom(
-  disk: Disk,
-  contents: AsyncIterable<Uint8Array>,
-  written: { bytes: number },
-): AsyncGenerator<Uint8Array> {
-  for await (const piece of contents) {
-    if ((written.bytes += piece.length + FILE_OVERHEAD_BYTES) >= ROOM_CHECK_BYTES) {
-      written.bytes = 0;
-      disk.checkRoom(piece.length);
-    }
-    yield piece;
   }
 }
 
@@ -83,6 +49,8 @@ export class ObjectStore {
   readonly #complete: string;
   /** Counts lost objects, so that a check that overlaps a loss does not mark anything. */
   #losses = 0;
+  /** The pages of the manifest completed last, whose objects had the sizes that they state. */
+  #measured: ReadonlySet<string> = new Set();
 
   /** Uses `objects` and `complete` in the application's directory. */
   constructor(disk: Disk, directory: string) {
@@ -105,7 +73,7 @@ export class ObjectStore {
       new LostObject("STORE_FAILED", `The copy of ${name} on ${member} ${state}`, {
         retryable: true,
       });
-    if (size === undefined) throw lost("is missing");
+    if (size === undefined) throw lost("is missing or was corrupted; deploy again");
     try {
       // The limit may come from another member, and must not condemn a sound object.
       yield* verified(files.read(path, size), [wanted[0], size], () => lost(CORRUPT));
@@ -124,6 +92,7 @@ export class ObjectStore {
   async distrust(): Promise<void> {
     const { files } = this.#disk;
     this.#losses++;
+    this.#measured = new Set();
     for (const id of (await files.list(this.#complete)).filter(isHash)) {
       await files.remove(`${this.#complete}/${id}`);
     }
@@ -169,6 +138,7 @@ export class ObjectStore {
     await replaceFile(this.#disk, `${this.#complete}/${release.id}`, []);
     if (losses !== this.#losses) await this.complete(release, open, progress);
     await files.syncDirectory(this.#complete);
+    this.#measured = new Set(pages);
     this.corruption = undefined;
   }
 
@@ -176,14 +146,17 @@ export class ObjectStore {
     const check = new ManifestCheck();
     const pace = pacer(this.#disk.clock);
     const missing = new Map<string, Missing>();
+    // One listing takes a tenth of the time of asking about each object.
+    const stored = new Set(await this.#disk.files.list(this.#objects));
     for (const page of pages) {
+      const isMeasured = this.#measured.has(page);
       for (const given of await this.entriesOf(page)) {
         const entry = check.add(given);
         if (entry[1] !== "file") continue;
         const [name, , , size, hash] = entry;
         const known = missing.get(hash)?.wanted[1];
         if (known !== undefined && known !== size) throw wrongSize(name);
-        if (this.#sizeOf(hash) === size) continue;
+        if (stored.has(hash) && (isMeasured || this.#sizeOf(hash) === size)) continue;
         missing.set(hash, { wanted: [hash, size], name, isExact: true });
       }
       await pace();
@@ -216,24 +189,22 @@ export class ObjectStore {
       if (isExact && done !== end) throw wrongSize(name);
       onEnd();
     }
-    const written = { bytes: 0 };
-    await using tasks = new FileTasks(this.#disk.clock);
+    await using writer = new FileWriter(this.#disk, this.#objects, missing.length);
     for (let at = 0; at < missing.length; at += WANTED_OBJECTS) {
       const batch = missing.slice(at, at + WANTED_OBJECTS);
       await transfer.ask(batch.map(({ wanted }) => wanted), total - done);
       for (const each of batch) {
-        // The next object is written as soon as this one is, while this one is being synced.
-        const { promise, resolve, reject } = Promise.withResolvers<void>();
-        const contents = whileRoom(this.#disk, counted(each, resolve), written);
-        await tasks.add(() => {
-          const stored = replaceFile(this.#disk, `${this.#objects}/${each.wanted[0]}`, contents);
-          stored.catch(reject);
-          return stored;
-        });
-        await promise;
+        const name = `${this.#objects}/${each.wanted[0]}`;
+        // Objects share the stream, so each must have been read before the next is begun.
+        const { promise, resolve, reject: onFailure } = Promise.withResolvers<void>();
+        const path = this.#disk.temporary();
+        await Promise.all([
+          writer.add(path, 0o600, counted(each, resolve), { name, onFailure }),
+          promise,
+        ]);
       }
     }
-    await tasks.finish();
+    await writer.finish();
   }
 
   /** Deletes all other manifests, and the objects that these do not need. */

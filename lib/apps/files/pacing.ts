@@ -5,10 +5,10 @@ import { PARALLEL_FILES, TURN_MS } from "./limits.ts";
  * Returns a function to await in a long loop. Now and then it waits for a timer: while file
  * operations keep completing, the runtime polls its sockets only rarely.
  */
-export function pacer(clock: Clock): () => Promise<void> | undefined {
+export function pacer(clock: Clock, turnMs: Millis = TURN_MS): () => Promise<void> | undefined {
   let pausedAt: Millis = clock.now();
   return () => {
-    if (clock.now() - pausedAt < TURN_MS) return undefined;
+    if (clock.now() - pausedAt < turnMs) return undefined;
     return new Promise((resolve) =>
       clock.setTimer(0, () => {
         pausedAt = clock.now();
@@ -26,8 +26,8 @@ export class FileTasks implements AsyncDisposable {
   #onFree: (() => void) | undefined;
 
   /** The clock paces the producer. */
-  constructor(clock: Clock) {
-    this.#pace = pacer(clock);
+  constructor(clock: Clock, turnMs?: Millis) {
+    this.#pace = pacer(clock, turnMs);
   }
 
   /** Starts a task once there is room. It throws if an earlier one has failed. */

@@ -8,6 +8,7 @@ import {
   type FileSystem,
 } from "../../core/mod.ts";
 import { type Application, programsOf } from "./application.ts";
+import { PACK_TURN_MS } from "./limits.ts";
 import { checkSize, encodeManifest, type Entry, isHash, type Manifest } from "./manifest.ts";
 import { FileTasks, pacer } from "./pacing.ts";
 import { verified, type Wanted } from "./transfer.ts";
@@ -107,7 +108,7 @@ export async function pack(options: PackOptions): Promise<Packed> {
     if (isSettled(info, startedAt)) stamps.push([path, [stampOf(info), hash]]);
     progress?.(doneBytes += info.size, bytes);
   };
-  await using tasks = new FileTasks(clock);
+  await using tasks = new FileTasks(clock, PACK_TURN_MS);
   for (const [at, [path, info]] of found.entries()) {
     const known = Object.hasOwn(cache, path) ? cache[path] : undefined;
     if (info.kind === "link") entries[at] = [path, "link", files.readLink(`${directory}/${path}`)];
@@ -161,7 +162,7 @@ async function walk(
   { files, clock, directory, application, ignored, signal }: PackOptions,
 ): Promise<{ found: [string, FileInfo][]; notes: string[]; bytes: number }> {
   const ignoredBy = await ignoreRules(ignored, application.install !== undefined);
-  const pace = pacer(clock);
+  const pace = pacer(clock, PACK_TURN_MS);
   const found: [string, FileInfo][] = [];
   const notes: string[] = [];
   let [count, directories, bytes] = [0, 0, 0];

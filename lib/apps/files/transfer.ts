@@ -2,7 +2,13 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { type Clock, ClusterError, isInteger, isJsonObject, type Json } from "../../core/mod.ts";
 import { CHUNK_BYTES } from "../../streams/mod.ts";
-import { CHUNK_FILE_BYTES, RELEASE_BYTES, TRANSFER_SILENCE_MS, WANTED_OBJECTS } from "./limits.ts";
+import {
+  CHUNK_FILE_BYTES,
+  PARALLEL_FILES,
+  RELEASE_BYTES,
+  TRANSFER_SILENCE_MS,
+  WANTED_OBJECTS,
+} from "./limits.ts";
 import { isHash } from "./manifest.ts";
 import { pacer } from "./pacing.ts";
 
@@ -80,8 +86,8 @@ export class Transfer {
     for (let request; (request = await this.#receive()) !== undefined;) {
       if (!isRequest(request)) throw this.#malformed();
       let { left } = request;
-      for (const wanted of request.want) {
-        for await (const bytes of read(wanted)) {
+      for await (const contents of readAhead(request.want, read)) {
+        for await (const bytes of contents) {
           for (let at = 0; at < bytes.length;) {
             const piece = bytes.subarray(at, at += room);
             await add(piece.toBase64(), piece.length);
@@ -146,6 +152,38 @@ export class Transfer {
 
   #malformed(): PeerFault {
     return new PeerFault("BAD_MESSAGE", `${this.peer} sent an incomplete or malformed transfer`);
+  }
+}
+
+/** Each object's contents in turn, while the next few are already being read from the disk. */
+async function* readAhead(
+  objects: readonly Wanted[],
+  read: (wanted: Wanted) => AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): AsyncGenerator<AsyncIterable<Uint8Array>> {
+  async function* piecesOf(wanted: Wanted) {
+    yield* read(wanted);
+  }
+  const begun: { rest: AsyncGenerator<Uint8Array>; first: Promise<IteratorResult<Uint8Array>> }[] =
+    [];
+  async function* whole({ first, rest }: typeof begun[number]) {
+    const { done, value } = await first;
+    if (done !== true) yield value;
+    yield* rest;
+  }
+  try {
+    for (let at = 0; at < objects.length; at++) {
+      for (const wanted of objects.slice(at + begun.length, at + PARALLEL_FILES)) {
+        const rest = piecesOf(wanted);
+        const first = rest.next();
+        // An error is thrown when the object has its turn.
+        first.catch(() => {});
+        begun.push({ first, rest });
+      }
+      yield whole(begun[0] as typeof begun[number]);
+      begun.shift();
+    }
+  } finally {
+    await Promise.allSettled(begun.map(({ rest }) => rest.return(undefined)));
   }
 }
 

@@ -1,6 +1,7 @@
+import { type Disk, FileWriter } from "./file_writer.ts";
 import { FILE_OVERHEAD_BYTES } from "./limits.ts";
 import type { Entry } from "./manifest.ts";
-import { type Disk, type ObjectStore, whileRoom } from "./object_store.ts";
+import type { ObjectStore } from "./object_store.ts";
 import { FileTasks, pacer } from "./pacing.ts";
 
 /**
@@ -54,54 +55,65 @@ export class WorkingCopy {
     if (files.info(this.path) === undefined) await files.createDirectory(this.path, 0o755);
     const before = this.#pages;
     const added = pages.filter((page) => !before.has(page));
-    const kept = await this.#removeOthers(new Set(pages), added);
-    const written = { bytes: 0 };
+    const { kept, count } = await this.#removeOthers(new Set(pages), added);
     this.#pages = new Map();
-    await using tasks = new FileTasks(clock);
+    await using writer = new FileWriter(this.#disk, this.path, count);
     for (const page of pages) {
-      if (isPaused()) return;
+      if (isPaused()) return await writer.finish();
       if (!before.has(page)) {
         for (const entry of await this.#store.entriesOf(page)) {
-          if (!kept.has(entry[0])) await this.#create(entry, tasks, written);
+          if (!kept.has(entry[0])) await this.#create(entry, writer);
           else if (entry[1] === "directory") await files.setMode(this.#pathOf(entry), entry[2]);
         }
-        await tasks.finish();
+        await writer.settle();
       }
       this.#pages.set(page, before.get(page) ?? clock.wallTime() + 1);
     }
+    await writer.finish();
+    await using tasks = new FileTasks(clock);
     for (const directory of this.#unsynced) await tasks.add(() => files.syncDirectory(directory));
     await tasks.finish();
     this.#unsynced.clear();
   }
 
-  /** Removes the entries that the new pages lack, and returns the paths that they can keep. */
-  async #removeOthers(pages: ReadonlySet<string>, added: readonly string[]): Promise<Set<string>> {
+  /** Removes what the new pages lack. Returns the paths that they keep, and how many they add. */
+  async #removeOthers(
+    pages: ReadonlySet<string>,
+    added: readonly string[],
+  ): Promise<{ kept: Set<string>; count: number }> {
+    const pace = pacer(this.#disk.clock);
     const old = new Map<string, Entry>();
     for (const page of this.#pages.keys()) {
       if (pages.has(page)) continue;
       for (const entry of await this.#store.entriesOf(page)) old.set(entry[0], entry);
+      await pace();
     }
     const kept = new Set<string>();
-    let bytes = 0;
+    let [bytes, count] = [0, 0];
     for (const page of added) {
       for (const entry of await this.#store.entriesOf(page)) {
         const other = old.get(entry[0]);
         const isSame = other?.[1] === entry[1] &&
           (entry[1] === "directory" || other.join() === entry.join());
         if (isSame) kept.add(entry[0]);
-        else bytes += FILE_OVERHEAD_BYTES + (entry[1] === "file" ? entry[3] : 0);
+        else {
+          bytes += FILE_OVERHEAD_BYTES + (entry[1] === "file" ? entry[3] : 0);
+          count++;
+        }
       }
+      await pace();
     }
     for (const entry of [...old.values()].reverse()) {
       if (kept.has(entry[0])) continue;
       await this.#disk.files.remove(this.#changing(entry));
       this.#unsynced.delete(this.#pathOf(entry));
+      await pace();
     }
     this.#disk.checkRoom(bytes);
-    return kept;
+    return { kept, count };
   }
 
-  async #create(entry: Entry, tasks: FileTasks, written: { bytes: number }): Promise<void> {
+  async #create(entry: Entry, writer: FileWriter): Promise<void> {
     const { files } = this.#disk;
     const path = this.#changing(entry);
     // A directory exists before anything in it is begun. So where names ignore case, a link of the
@@ -109,9 +121,7 @@ export class WorkingCopy {
     if (entry[1] === "directory") return await files.createDirectory(path, entry[2]);
     if (entry[1] === "link") return await files.createLink(path, entry[2]);
     const [name, , mode, size, hash] = entry;
-    await tasks.add(() =>
-      files.create(path, mode, whileRoom(this.#disk, this.#store.read([hash, size], name), written))
-    );
+    await writer.add(path, mode, this.#store.read([hash, size], name));
   }
 
   #changing(entry: Entry): string {

@@ -1,18 +1,19 @@
 import { readdir } from "node:fs/promises";
 import { ClusterError, diskMessageOf, type FileInfo, type FileSystem } from "../../core/mod.ts";
 import { checkFilePermission, diskRoom } from "./file_access.ts";
+import { canFlush, flushFileSystem } from "./flush.ts";
 
 /** Bytes of one read: hashing them holds up the event loop for well under a millisecond. */
 const READ_BYTES = 262_144;
 /**
- * Bytes up to which a read or write is synchronous, as opening and renaming are. These use the page
- * cache, and take less time than the handover to a thread. Syncs always go to a thread.
+ * Bytes up to which a write is synchronous, as opening and renaming are. It goes to the page cache,
+ * in less time than the handover to a thread. Reads and syncs may wait for the disk, in a thread.
  */
 const INLINE_BYTES = 65_536;
 /** Bytes written between two syncs: a large file's all at once would hold up the node's log. */
 const SYNC_BYTES = 4_194_304;
-/** Read buffers that are kept: as many as files are read at once. */
-const POOLED_BUFFERS = 8;
+/** Read buffers that are kept: as many as are in use while a few members fetch files. */
+const POOLED_BUFFERS = 32;
 const IS_WINDOWS = Deno.build.os === "windows";
 
 /** This machine's files. */
@@ -32,21 +33,7 @@ export const SYSTEM_FILES: FileSystem = {
   list: (directory) => readdir(directory).catch((error) => orAbsent(error, [])),
   read: pooledReader(),
   readLink: (path) => Deno.readLinkSync(path),
-  async create(path, mode, contents) {
-    using file = Deno.openSync(path, { write: true, createNew: true, mode });
-    let unsynced = 0;
-    for await (const piece of contents) {
-      for (let left = piece; left.length > 0;) {
-        const bytes = left.length <= INLINE_BYTES ? file.writeSync(left) : await file.write(left);
-        left = left.subarray(bytes);
-      }
-      if ((unsynced += piece.length) < SYNC_BYTES) continue;
-      unsynced = 0;
-      await file.syncData();
-    }
-    await undoUmask(path, mode);
-    await file.sync();
-  },
+  ...writer(),
   async createDirectory(path, mode) {
     await Deno.mkdir(path, { mode });
     await undoUmask(path, mode);
@@ -79,6 +66,32 @@ export const SYSTEM_FILES: FileSystem = {
   room: diskRoom,
 };
 
+/** Where a whole file system cannot be flushed, no file is deferred. */
+function writer(): Pick<FileSystem, "create" | "flush"> {
+  let mayDefer: Promise<boolean> | undefined;
+  return {
+    async create(path, mode, contents, options) {
+      const isDeferred = options?.isDeferred === true && await (mayDefer ??= canFlush());
+      using file = Deno.openSync(path, { write: true, createNew: true, mode });
+      let unsynced = 0;
+      for await (const piece of contents) {
+        for (let left = piece; left.length > 0;) {
+          const bytes = left.length <= INLINE_BYTES ? file.writeSync(left) : await file.write(left);
+          left = left.subarray(bytes);
+        }
+        if ((unsynced += piece.length) < SYNC_BYTES) continue;
+        unsynced = 0;
+        await file.syncData();
+      }
+      await undoUmask(path, mode);
+      if (!isDeferred) await file.sync();
+    },
+    async flush(directory) {
+      if (await mayDefer) await flushFileSystem(directory);
+    },
+  };
+}
+
 /** Reuses its buffers: they would outlive minor collections, and add up to tens of megabytes. */
 function pooledReader(): FileSystem["read"] {
   const pool: Uint8Array[] = [];
@@ -88,7 +101,8 @@ function pooledReader(): FileSystem["read"] {
     try {
       for (let left = limit + 1; left > 0;) {
         const buffer = whole.subarray(0, left);
-        const bytes = left <= INLINE_BYTES ? file.readSync(buffer) : await file.read(buffer);
+        // The last byte only checks for the end of the file.
+        const bytes = left === 1 ? file.readSync(buffer) : await file.read(buffer);
         if (bytes === null) return;
         left -= bytes;
         yield buffer.subarray(0, bytes);

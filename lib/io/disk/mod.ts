@@ -26,7 +26,7 @@
  * | diagnosing vague SQLite errors        | `disk_reason.ts`                                     |
  * | the `Store` implementation            | `sqlite_store.ts`, `sqlite_blobs.ts`, `sql.ts`       |
  * | reading and replacing files           | `file_access.ts`, `replaced_file.ts`                 |
- * | trees of files, for releases          | `file_system.ts`                                     |
+ * | trees of files, for releases          | `file_system.ts`, `flush.ts`                         |
  *
  * @module
  */

@@ -337,7 +337,77 @@ Deno.test("old releases are deleted at once, and an abandoned upload after an ho
   lab.clock.fire(COLLECT_MS);
   await eventually("it is collected", () => stored().join() === "shared,two");
   await ada.keepOnly([]);
-  assertEquals(namesIn(`${lab.top}/ada/apps`), [".tmp", "state.json"]);
+  assertEquals(namesIn(`${lab.top}/ada/apps`), [".muster", ".tmp", "state.json"]);
+});
+
+Deno.test("many files are flushed together, and nothing counts on one before that", async () => {
+  await using lab = new Lab();
+  const deferred = new Set<string>();
+  let [syncs, mayFlush] = [0, false];
+  const files: FileSystem = {
+    ...SYSTEM_FILES,
+    async create(path, mode, contents, options) {
+      await SYSTEM_FILES.create(path, mode, contents, options);
+      if (options?.isDeferred) deferred.add(path);
+      else syncs++;
+    },
+    async flush(directory) {
+      if (!mayFlush) throw Object.assign(new Error("No space left"), { code: "ENOSPC" });
+      const flushed = [...deferred];
+      await SYSTEM_FILES.flush(directory);
+      for (const path of flushed) deferred.delete(path);
+      syncs++;
+    },
+    rename(from, to) {
+      assertEquals([...deferred].filter((path) => `${path}/`.startsWith(`${from}/`)), []);
+      return SYSTEM_FILES.rename(from, to);
+    },
+  };
+  const ada = await lab.start("ada", files);
+  for (let at = 0; at < 40; at++) lab.write(`${at}`, `file ${at}`);
+  const packed = await lab.pack();
+  const error = await assertRejects(() => lab.upload("ada", packed), ClusterError);
+  assertEquals([error.code, await ada.holds("shop", packed.files)], ["NO_SPACE", false]);
+  assertEquals(namesIn(`${lab.top}/ada/apps/.tmp`), []);
+
+  [syncs, mayFlush] = [0, true];
+  deferred.clear();
+  const cut: Packed["read"] = (wanted) =>
+    wanted[0] === hashOf(encode("file 9")) ? [encode("wrong!")] : packed.read(wanted);
+  await assertRejects(() => lab.upload("ada", { ...packed, read: cut }), Error, "corrupted");
+  assertEquals(await lab.upload("ada", packed), "file 9".length);
+  assertEquals(treeOf(await ada.materialize(release(1, packed))), treeOf(`${lab.top}/app`));
+  assertEquals(deferred.size, 0);
+  assert(syncs < 20, `${syncs} syncs`);
+});
+
+Deno.test("a deploy does not wait while an old release is being deleted", async () => {
+  await using lab = new Lab();
+  const [begun, allowed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const remove = async (path: string) => {
+    if (SYSTEM_FILES.info(`${path}/a`) !== undefined) await (begun.resolve(), allowed.promise);
+    await SYSTEM_FILES.remove(path);
+  };
+  const ada = await lab.start("ada", { ...SYSTEM_FILES, remove });
+  lab.write("a", "a");
+  const packed = await lab.pack();
+  await lab.upload("ada", packed);
+  await ada.materialize(release(1, packed));
+  const collected = ada.keepOnly([release(2, packed)]);
+  await begun.promise;
+  await ada.materialize(release(2, packed));
+  allowed.resolve();
+  await collected;
+  assertEquals(namesIn(`${lab.top}/ada/apps/.tmp`), []);
+});
+
+Deno.test("a node refuses an apps directory that it did not create, and deletes nothing", async () => {
+  await using lab = new Lab();
+  lab.write("apps/.tmp/draft", "mine");
+  const mine = treeOf(`${lab.top}/app`);
+  const ada = await lab.start("ada", SYSTEM_FILES, `${lab.top}/app`);
+  await assertRejects(() => ada.load(), ClusterError, "apps was not created by Muster");
+  assertEquals(treeOf(`${lab.top}/app`), mine);
 });
 
 Deno.test("an application's directory that the node did not create is left alone", async () => {
@@ -412,7 +482,10 @@ Deno.test({
         await ada.keepOnly([]);
         const error = await assertRejects(() => lab.upload("ada", packed), ClusterError, "ada");
         assertEquals([error.code, await ada.holds("shop", packed.files)], ["NO_SPACE", false]);
-        assertEquals([namesIn(`${data}/apps`), namesIn(`${data}/apps/.tmp`)], [[".tmp"], []]);
+        assertEquals([namesIn(`${data}/apps`), namesIn(`${data}/apps/.tmp`)], [
+          [".muster", ".tmp"],
+          [],
+        ]);
       }
     }),
 });

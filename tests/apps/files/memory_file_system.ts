@@ -103,6 +103,10 @@ export class MemoryFileSystem implements FileSystem {
     return Promise.try(() => void this.#get(path));
   }
 
+  flush(directory: string): Promise<void> {
+    return this.syncDirectory(directory);
+  }
+
   room(): number {
     return this.freeBytes;
   }
