@@ -51,7 +51,8 @@ Deno.test("no node and no command prints what is secret in a secured cluster", a
     // Who shows a wrong token, or one that is used up, is told so without it.
     const again = await run([...NODE, ...through, ...token("join"), "--name", "eve"]);
     assertEquals(again.code, 4, again.err);
-    founder.signal();
+    // The founder may stop before the news of the removal reaches grace.
+    for (const node of [founder, second]) node.signal();
     for (const { out, err } of [again, await founder.done, await second.done]) heard.push(out, err);
     const all = [...heard, Deno.readTextFileSync(`${folder}/state`)].join("\n");
     assert(all.includes("grace"), "they were heard");

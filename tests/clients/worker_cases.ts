@@ -19,6 +19,15 @@ export const NEEDS: Readonly<Record<string, Ability>> = {
   "it ends when its input does, also while a handler runs": "concurrency",
 };
 
+/** How the worker's `wait` calls have ended, once at least `count` have. */
+async function notesOf(host: WorkerHost, count = 0): Promise<string[]> {
+  for (const deadline = performance.now() + 30_000;;) {
+    const notes = await host.call("notes") as string[];
+    if (notes.length >= count) return notes;
+    assert(performance.now() < deadline, `${notes.length} of ${count} handlers have ended`);
+  }
+}
+
 /** What every worker has to do, whatever it is written in. */
 export const WORKER_CASES: Readonly<Record<string, (host: WorkerHost) => Promise<void>>> = {
   "it advertises and withdraws services": async (host) => {
@@ -102,6 +111,7 @@ export const WORKER_CASES: Readonly<Record<string, (host: WorkerHost) => Promise
   },
 
   "calls run beside each other, and each gets its own answer": async (host) => {
+    const before = (await notesOf(host)).length;
     const giveUp = new AbortController();
     const waiting = failureOf(host.call("wait", null, { signal: giveUp.signal }));
     const bodies = Array.from({ length: 200 }, (_, number) => ({ number }));
@@ -110,10 +120,12 @@ export const WORKER_CASES: Readonly<Record<string, (host: WorkerHost) => Promise
     assertEquals(answers, bodies);
     giveUp.abort();
     assertEquals((await waiting).code, "CANCELLED");
+    // Otherwise the next case could count this handler's note as its own.
+    await notesOf(host, before + 1);
   },
 
   "a handler is told when its caller gives up, and when its time is over": async (host) => {
-    const before = (await host.call("notes") as string[]).length;
+    const before = (await notesOf(host)).length;
     const late = host.call("wait", null, { timeoutMs: 50 });
     // A busy node takes an answer that comes in the moment in which the time is over.
     const heard = await late.catch(({ code }) => code);
@@ -123,9 +135,7 @@ export const WORKER_CASES: Readonly<Record<string, (host: WorkerHost) => Promise
     await host.call("same");
     giveUp.abort();
     assertEquals((await waiting).code, "CANCELLED");
-    let notes: Json = [];
-    while ((notes as string[]).length < before + 2) notes = await host.call("notes");
-    assertEquals((notes as string[]).slice(before), ["told", "told"]);
+    assertEquals((await notesOf(host, before + 2)).slice(before), ["told", "told"]);
   },
 
   "it calls other services, and hears their errors": async (host) => {
