@@ -132,6 +132,7 @@ export class ServiceRegistry {
   readonly #system = new Map<string, SystemService>();
   readonly #registered: RegisteredService[] = [];
   readonly #listeners: Array<(names: string[]) => void> = [];
+  #batch: { hasChanged: boolean } | undefined;
   /** Which services accept calls: `system` while the node drains, then `none`. */
   #open: "all" | "system" | "none" = "all";
 
@@ -227,6 +228,7 @@ export class ServiceRegistry {
    * Offers a service, as `Node.handle` does, and returns the function that withdraws it.
    *
    * @throws {TypeError} if the name is invalid or taken here, or the handler is not a function.
+   * @throws {RangeError} if the node's tags leave no room to announce it.
    */
   handle(
     service: string,
@@ -248,9 +250,7 @@ export class ServiceRegistry {
     const offered: OfferedService = bulkhead === undefined
       ? { ...options, handler, counts, interceptor }
       : { ...options, ...bulkhead.options, bulkhead, handler: bulkhead.serve, counts, interceptor };
-    this.#offered.set(service, offered);
-    this.#changed();
-    return () => {
+    const withdraw = () => {
       if (this.#offered.get(service) !== offered) return;
       this.#offered.delete(service);
       interceptor?.close();
@@ -258,6 +258,25 @@ export class ServiceRegistry {
       for (const each of this.#bulkheads) if (each.isOver) this.#bulkheads.delete(each);
       this.#changed();
     };
+    this.#offered.set(service, offered);
+    try {
+      this.#changed();
+    } catch (error) {
+      withdraw();
+      throw error;
+    }
+    return withdraw;
+  }
+
+  /** Announces the changes that `change` makes as one: each costs time for every service. */
+  batch(change: () => void): void {
+    const batch = this.#batch = { hasChanged: false };
+    try {
+      change();
+    } finally {
+      this.#batch = undefined;
+      if (batch.hasChanged) this.#changed();
+    }
   }
 
   /** Withdraws all application services. System services stay available. */
@@ -429,6 +448,7 @@ export class ServiceRegistry {
   }
 
   #changed(): void {
+    if (this.#batch !== undefined) return void (this.#batch.hasChanged = true);
     const { names } = this;
     for (const listener of this.#listeners) listener(names);
   }

@@ -97,6 +97,27 @@ Deno.test("a listener is notified of each change to the offered services, and of
   assertEquals([made.names, made.has("greet"), made.has("other")], [["greet"], true, false]);
 });
 
+Deno.test("a batch of changes is announced once", () => {
+  const made = registry();
+  const withdrawals = ["a", "b", "c"].map((name) => made.handle(name, () => name));
+  const offered: string[][] = [];
+  made.onChange((names) => offered.push(names));
+  made.batch(() => {});
+  made.batch(() => withdrawals.slice(1).forEach((withdraw) => withdraw()));
+  assertEquals(offered, [["a"]]);
+});
+
+Deno.test("a service that cannot be announced is not offered", () => {
+  const made = registry();
+  let announced: string[] = [];
+  made.onChange((names) => announced = names);
+  made.onChange((names) => {
+    if (names.includes("long")) throw new RangeError("No room");
+  });
+  assertThrows(() => made.handle("long", () => 1), RangeError);
+  assertEquals([made.has("long"), announced], [false, []]);
+});
+
 Deno.test("a service that is offered again keeps its counters, unless they were evicted", () => {
   const made = registry();
   const countsOf = (service: string) => {

@@ -12,7 +12,7 @@ export interface OffersHost {
   readonly node: HostNode;
   readonly registry: Pick<
     ServiceRegistry,
-    "handle" | "has" | "isExpected" | "names" | "invalidate"
+    "batch" | "handle" | "has" | "isExpected" | "names" | "invalidate"
   >;
 }
 
@@ -43,12 +43,14 @@ export class ProgramOffers {
   update(isOffered: boolean): void {
     const served = this.services;
     const wanted = isOffered ? served.offered : new Set<string>();
-    for (const [service, withdraw] of this.#withdrawals) {
-      if (wanted.has(service)) continue;
-      this.#withdrawals.delete(service);
-      withdraw();
-    }
     const { registry, node } = this.#host;
+    registry.batch(() => {
+      for (const [service, withdraw] of this.#withdrawals) {
+        if (wanted.has(service)) continue;
+        this.#withdrawals.delete(service);
+        withdraw();
+      }
+    });
     const { calls, supervision } = this.#program;
     const { name, features } = this.#program.plan();
     const participants: ParticipantPool = {
