@@ -18,3 +18,6 @@ export const LOCK_PAGES = 1_024;
 export const QUORUM_READ_MS = 700;
 /** Milliseconds for a quorum read with the `wan` profile: two round trips and a margin. */
 export const WAN_QUORUM_READ_MS = 2_000;
+
+/** The most services that an error lists by name: a few lines of a terminal. */
+export const SERVICES_NAMED = 20;

@@ -16,6 +16,7 @@ import {
   type SurveyAccess,
 } from "./asked_members.ts";
 import { clusterPrograms } from "./cluster_programs.ts";
+import { SERVICES_NAMED } from "./limits.ts";
 import {
   type MemberStats,
   readMemberStats,
@@ -104,7 +105,10 @@ export async function namingServices(
 
 function unknownService(name: string, known: readonly string[]): ClusterError {
   const nearest = nearestOf(name, known);
-  const there = known.length === 0 ? "" : `: there are ${known.join(", ")}`;
+  const listed = known.length > SERVICES_NAMED
+    ? `muster services lists all ${known.length}`
+    : `there are ${known.join(", ")}`;
+  const there = known.length === 0 ? "" : `: ${listed}`;
   const hint = nearest === undefined
     ? `${there}; muster ps shows programs that are not ready`
     : `: did you mean "${nearest}"?`;

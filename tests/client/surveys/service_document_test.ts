@@ -55,6 +55,10 @@ Deno.test("an unknown service gets a suggestion, or the list of services", async
   const table: [offers: string[], words: string][] = [
     [["greet", "sum"], 'No member offers a service "gret": did you mean "greet"?'],
     [["sum", "zip"], `No member offers a service "gret": there are sum, zip${ps}`],
+    [
+      Array.from({ length: 50 }, (_, at) => `s${at}`),
+      `No member offers a service "gret": muster services lists all 50${ps}`,
+    ],
     [[], `No member offers a service "gret"${ps}`],
   ];
   for (const [offers, words] of table) {
