@@ -1,4 +1,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import { X509Certificate } from "node:crypto";
+import { newAuthority, newKeyPair, signMember } from "../../lib/io/tls/authority.ts";
+import { pinOf, publicKeyOf } from "../../lib/io/tls/public_key.ts";
 import type { Json, JsonObject, Node } from "../../lib/mod.ts";
 import { handleAll } from "../streams/stream_cases.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
@@ -90,8 +93,65 @@ testWith(["cc", "cJSON"], "a C client conforms under sanitizers", async (folder,
 
     await test.step("a worker that stops itself answers first, and is replaced", async () => {
       const pid = await inWorker("pid");
-      assertEquals(await inWorker("stop"), null);
-      await until(async () => await inWorker("pid").catch(() => pid) !== pid);
+      // More than its concurrency, so that some are still queued when it stops.
+      const [stopped, ...pids] = await Promise.all(
+        ["stop", ...Array(12).fill("pid")].map((what) => inWorker(what)),
+      );
+      assertEquals([stopped, pids.filter(Number.isInteger).length], [null, 12]);
+      assertEquals(await inWorker("pid") === pid, false);
+    });
+
+    await test.step("a child of fork cannot disturb its parent's connection", async () => {
+      await using parent = start([node.address]);
+      assertEquals([await parent.do("fork"), await parent.call("echo", 1)], [0, 1]);
+    });
+
+    await test.step("an exit handler can still use TLS", async () => {
+      let calls = 0;
+      secured.handle("last", () => ++calls);
+      const more = { MUSTER_CLUSTERIP: secured.address, MUSTER_TOKEN: token, AT_EXIT: "last" };
+      {
+        await using program = start([], more);
+        await program.call("echo");
+      }
+      assertEquals(calls, 1);
+    });
+
+    await test.step("only a member's certificate gets the token", async () => {
+      const times = { notBefore: Date.now() - 60_000, notAfter: Date.now() + 3_600_000 };
+      const [ca, other] = [newAuthority("ca", times), newAuthority("ca", times)];
+      const keys = newKeyPair();
+      const sign = (by: typeof ca, uri = "muster://c/node/n") =>
+        signMember(by, uri, keys.publicKey, times);
+      const member = { certificate: sign(ca), privateKey: keys.privateKey };
+      const pin = pinOf(publicKeyOf(new X509Certificate(ca.certificate)));
+      for (
+        const [chain, kind, expected] of [
+          [[sign(ca)], "c", ["NO_CLUSTER", true]],
+          [[sign(ca)], "a", ["FORBIDDEN", false]],
+          [[sign(other)], "c", ["WRONG_AUTHORITY", false]],
+          [[sign(member, "muster://c/voter/n"), member.certificate], "a", [
+            "WRONG_AUTHORITY",
+            false,
+          ]],
+          [[sign(ca, "https://c/node/n")], "c", ["IDENTITY_MISMATCH", false]],
+        ] as const
+      ) {
+        const cert = [...chain, ca.certificate].join("\n");
+        using server = Deno.listenTls({
+          hostname: "127.0.0.1",
+          port: 0,
+          cert,
+          key: keys.privateKey,
+        });
+        const MUSTER_TOKEN = `muster-1-${pin}-${kind}${"1".repeat(10)}-${"2".repeat(40)}`;
+        await using program = start([`127.0.0.1:${server.addr.port}`], { MUSTER_TOKEN });
+        const code = codeOf(program.call("echo"));
+        const connection = await server.accept();
+        const bytes = await connection.read(new Uint8Array(1_024)).catch(() => null);
+        connection.close();
+        assertEquals([await code, bytes !== null], [...expected]);
+      }
     });
 
     await test.step("closing waits for a detached call", async () => {

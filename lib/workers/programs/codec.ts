@@ -59,6 +59,8 @@ export interface Listener {
   ready(how: ReadyWorker): void;
   /** It advertises services, or withdraws them. Throws if it may not. */
   advertises?(services: readonly string[], isAdded: boolean): void;
+  /** It asks to be drained and stopped. */
+  quits?(): void;
   answered(call: CallNumber, body: Json): void;
   failed(call: CallNumber, error: ClusterError): void;
   /** It rejected a call without a reply line, so its output may now be out of step. */

@@ -147,6 +147,9 @@ export class MessageCodec implements Codec {
       case "withdraw":
         this.#advertise(message, type === "advertise");
         break;
+      case "drain":
+        this.#listener.quits?.();
+        break;
       case "cancel":
         this.#own.cancel(message);
         break;

@@ -157,6 +157,10 @@ export class Worker implements ProcessHandler, Listener {
     this.#handler.advertises?.(this.worker, services, isAdded);
   }
 
+  quits(): void {
+    this.#handler.input({ type: "quits", worker: this.worker });
+  }
+
   answered(call: CallNumber, body: Json): void {
     this.#handler.answered(this.worker, call, body);
   }

@@ -95,6 +95,8 @@ export type WorkerInput =
    * It will not answer a call, which the shell has failed. It is replaced without counting a crash.
    */
   | { type: "skipped"; worker: WorkerNumber; call: CallNumber }
+  /** It wants to exit, and is drained first. It keeps its slot, so its end counts as a crash. */
+  | { type: "quits"; worker: WorkerNumber }
   /** Its process has exited, and others of its group still run. */
   | { type: "leader-ended"; worker: WorkerNumber; how: ProgramEnd }
   /** Its process is gone. */

@@ -311,6 +311,8 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
       case "skipped":
         worker.answer(input.call);
         return this.#pool.discard(worker, "it rejected a call");
+      case "quits":
+        return worker.retire();
       case "leader-ended": {
         const reason = describeEnd(input.how);
         // After a SIGTERM of ours, the rest of the group may still finish its calls.

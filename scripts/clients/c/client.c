@@ -26,7 +26,24 @@ struct muster_waiter {
     pthread_cond_t woken;
 };
 
+static unsigned generation; /* Cheaper than getpid, and written only while there is one thread. */
+
+static void count_fork(void) { generation++; }
+
+static void watch_forks(void) { pthread_atfork(NULL, NULL, count_fork); }
+
+muster_error *muster_check_client(const muster_client *client) {
+    if (!client) return muster_missing("client");
+    if (client->generation == generation) return NULL;
+    /* Both processes would read from one socket, and take each other's replies. */
+    return muster_unstarted(muster_error_new(
+        "BAD_REQUEST", "A child of fork cannot use its parent's client: call muster_connect"));
+}
+
 bool muster_client_init(muster_client *client) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, watch_forks);
+    client->generation = generation;
     client->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (client->wake_fd < 0) return false;
     client->next_expiry = NEVER;

@@ -315,7 +315,10 @@ static bool has_no_detached(const void *client) {
 }
 
 void muster_close(muster_client *client) {
-    if (!client || !client->connector) return;
+    muster_error *refusal = muster_check_client(client);
+    bool is_ours = !refusal;
+    muster_error_free(refusal);
+    if (!is_ours || !client->connector) return;
     muster_client_end_attachments(client);
     pthread_mutex_lock(&client->mutex);
     /* Disconnecting would cancel them. */

@@ -179,14 +179,14 @@ static void reap(muster_client *client) {
 
 muster_subscription *muster_subscribe(muster_client *client, const char *pattern, const char *group,
                                       muster_error **out) {
-    if (!client || !pattern)
-        return muster_report(out, muster_missing(client ? "pattern" : "client"));
+    muster_error *error = pattern ? muster_check_client(client) : muster_missing("pattern");
+    if (error) return muster_report(out, error);
     reap(client);
     muster_subscription *self = muster_allocated(malloc(sizeof *self));
     *self = (muster_subscription){.client = client, .events = muster_array_of(NULL)};
     self->request = muster_object_with("pattern", pattern);
     muster_put_string(self->request, "group", group);
-    muster_error *error = advance(self, muster_deadline(STATE_MS));
+    error = advance(self, muster_deadline(STATE_MS));
     if (!error && !self->is_confirmed) {
         error = muster_retryable(muster_error_new("TIMEOUT", "The subscription was not confirmed"));
     }

@@ -127,6 +127,7 @@ struct muster_client {
     void (*receive)(muster_client *client, cJSON *message, bool is_lossy);
     int timeout_ms;
     int wake_fd;
+    unsigned generation; /* how many forks had led to the process that made it */
     _Atomic int64_t last_id;
 
     pthread_mutex_t mutex; /* guards the fields below */
@@ -159,6 +160,7 @@ struct muster_worker {
     muster_call *calls; /* waiting and running, oldest first */
     muster_branch *branches;
     bool has_advertised, has_failed, is_starting, is_ready, is_exiting, is_stopping;
+    bool wants_drain; /* muster_stop has asked the node for it */
 };
 
 struct muster_call {
@@ -253,9 +255,11 @@ void muster_link_parse(muster_link *link,
 /* Returns NOT_SUPPORTED if the node lacks a protocol extension, and otherwise NULL. */
 muster_error *muster_require(const muster_link *link, const char *capability);
 
-/* client.c. All but the first two are locked. */
+/* client.c. All but the first four are locked. */
 
 bool muster_client_init(muster_client *client);
+/* Returns an error for NULL, and for a client that this process has inherited through fork. */
+muster_error *muster_check_client(const muster_client *client);
 /* Ends the attachments. */
 void muster_client_end_attachments(muster_client *client);
 /* No other thread may use the client any more. Not locked. */

@@ -180,7 +180,8 @@ typedef struct muster_options {
 muster_client *muster_connect(const muster_config *config, muster_error **error);
 
 /* Waits for detached calls, for at most the default timeout, then disconnects. Frees the client and
- * its subscriptions. First end its other calls, transactions and jobs. Accepts NULL. */
+ * its subscriptions. First end its other calls, transactions and jobs. Accepts NULL. In a child of
+ * fork it does nothing to the parent's client. */
 void muster_close(muster_client *client);
 
 /* The worker's own client. Any thread may use it until muster_serve returns. Do not close it. */

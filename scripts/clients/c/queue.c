@@ -314,10 +314,9 @@ static muster_job *take(consumer *self, int64_t deadline, bool *is_lossy, muster
 
 muster_job *muster_dequeue(muster_client *client, const char *queue, int wait_ms,
                            muster_error **out) {
-    if (!client || !queue)
-        return muster_report(out, muster_missing(client ? "queue name" : "client"));
+    muster_error *error = queue ? muster_check_client(client) : muster_missing("queue name");
+    if (error) return muster_report(out, error);
     int64_t deadline = muster_deadline(wait_ms);
-    muster_error *error = NULL;
     muster_job *job = NULL;
     bool is_lossy = false;
     for (int lost_leases = 0; !job && !error;) {

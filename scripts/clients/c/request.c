@@ -144,7 +144,6 @@ static muster_pending *new_pending(muster_client *client) {
 
 static muster_error *check_arguments(const muster_client *client, const char *service,
                                      const muster_options *options) {
-    if (!client) return muster_missing("client");
     if (!service) return muster_missing("service name");
     if ((options->parent && muster_client_of(options->parent) != client) ||
         (options->tx && muster_tx_client(options->tx) != client)) {
@@ -157,7 +156,8 @@ static muster_pending *start(muster_client *client, const char *service, const c
                              const muster_options *options, call_kind kind, muster_error **out) {
     static const muster_options defaults;
     if (!options) options = &defaults;
-    muster_error *error = check_arguments(client, service, options);
+    muster_error *error = muster_check_client(client);
+    if (!error) error = check_arguments(client, service, options);
     if (error) return muster_report(out, muster_unstarted(error));
     muster_pending *pending = new_pending(client);
     pending->is_stream = kind == STREAM;

@@ -38,7 +38,7 @@ muster_tls *muster_tls_new(const muster_settings *settings, const char *authorit
     F(X509_STORE_CTX_get_error) F(X509_STORE_CTX_init) F(X509_STORE_CTX_new)                       \
     F(X509_STORE_CTX_set_default) F(X509_STORE_add_cert) F(X509_STORE_free) F(X509_STORE_new)      \
     F(X509_STORE_set_flags) F(X509_free) F(X509_get_X509_PUBKEY) F(X509_get_ext_d2i)               \
-    F(X509_verify_cert) F(X509_verify_cert_error_string) F(i2d_X509_PUBKEY)
+    F(X509_verify_cert) F(X509_verify_cert_error_string) F(i2d_X509_PUBKEY) F(OPENSSL_init_ssl)
 #define DECLARE(name) __typeof__(name) *name;
 #define QUOTE(text) #text
 #define LIBRARY(version) "libssl.so." QUOTE(version)
@@ -67,6 +67,9 @@ static void load(void) {
     void *library = dlopen(LIBRARY(OPENSSL_SHLIB_VERSION), RTLD_NOW);
 #define FIND(name) &&find(library, #name, &ssl.name)
     is_loaded = library FUNCTIONS(FIND);
+    /* Its cleanup at exit would run under our background thread, and before the program's own exit
+     * handlers, which may still make calls. */
+    if (is_loaded) ssl.OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
 }
 
 /* Returns how many certificates it added. */
@@ -109,22 +112,22 @@ static bool has_pin(X509 *certificate, const char *pin) {
     return strcmp(hex, pin) == 0;
 }
 
-/* Whether its only URI is muster://CLUSTER/voter/ID. */
-static bool is_voter(const X509 *leaf) {
+/* Whether its only URI is muster://CLUSTER/KIND/ID, where `kind` is "/KIND/". */
+static bool is_member(const X509 *leaf, const char *kind) {
     GENERAL_NAMES *names = ssl.X509_get_ext_d2i(leaf, NID_subject_alt_name, NULL, NULL);
-    int uris = 0, voters = 0;
+    int uris = 0, members = 0;
     for (int i = 0; i < ssl.OPENSSL_sk_num((OPENSSL_STACK *)names); i++) {
         const GENERAL_NAME *name = ssl.OPENSSL_sk_value((OPENSSL_STACK *)names, i);
         if (name->type != GEN_URI) continue;
         const ASN1_IA5STRING *value = name->d.uniformResourceIdentifier;
         char *uri = muster_allocated(strndup((const char *)value->data, (size_t)value->length));
         uris++;
-        voters += strncmp(uri, "muster://", 9) == 0 &&
-                  strncmp(uri + 9 + strcspn(uri + 9, "/?#"), "/voter/", 7) == 0;
+        members += strncmp(uri, "muster://", 9) == 0 &&
+                   strncmp(uri + 9 + strcspn(uri + 9, "/?#"), kind, strlen(kind)) == 0;
         free(uri);
     }
     ssl.GENERAL_NAMES_free(names);
-    return uris == 1 && voters == 1;
+    return uris == 1 && members == 1;
 }
 
 /* Certificates name members, not hosts, so this replaces the standard check. */
@@ -148,7 +151,9 @@ static int verify(X509_STORE_CTX *presented, void *argument) {
         error = muster_error_new(
             "WRONG_AUTHORITY", "its certificate is not of the token's CA: %s",
             ssl.X509_verify_cert_error_string(ssl.X509_STORE_CTX_get_error(check)));
-    } else if (self->settings->secret[0] == 'a' && !is_voter(leaf)) {
+    } else if (!is_member(leaf, "/voter/") && !is_member(leaf, "/node/")) {
+        error = muster_error_new("IDENTITY_MISMATCH", "its certificate names no member");
+    } else if (self->settings->secret[0] == 'a' && !is_member(leaf, "/voter/")) {
         error = muster_error_new("FORBIDDEN", "an admin token is sent to voters only");
     }
     ssl.X509_STORE_CTX_free(check);

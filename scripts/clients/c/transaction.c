@@ -38,7 +38,8 @@ static cJSON *ask(muster_client *client, cJSON *body, int timeout_ms, muster_err
 
 muster_tx *muster_begin(muster_client *client, int timeout_ms, const char *idempotency_id,
                         muster_error **error) {
-    if (!client) return muster_report(error, muster_missing("client"));
+    muster_error *refusal = muster_check_client(client);
+    if (refusal) return muster_report(error, refusal);
     cJSON *request = muster_object_with("op", "begin");
     if (timeout_ms != 0) {
         muster_put(request, "timeoutMs",

@@ -145,8 +145,19 @@ static void *run_first(void *argument) {
 void muster_stop(muster_client *client) {
     if (!client || !client->worker) return;
     pthread_mutex_lock(&client->mutex);
-    client->worker->is_exiting = true;
-    muster_interrupt_poll(client);
+    muster_worker *worker = client->worker;
+    muster_error *unsupported = muster_require(client->current, "advertise");
+    if (unsupported || !worker->is_ready) {
+        worker->is_exiting = true;
+        muster_interrupt_poll(client);
+    } else if (!worker->wants_drain) {
+        /* Exiting at once would lose the calls that are on their way. The node ends the input. */
+        static const char drain[] = "{\"type\":\"drain\"}";
+        worker->wants_drain = true;
+        muster_link_queue(client->current, drain, strlen(drain));
+        muster_transmit(client, client->current, false);
+    }
+    muster_error_free(unsupported);
     pthread_mutex_unlock(&client->mutex);
 }
 

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -74,6 +75,23 @@ static cJSON *call_until_interrupted(muster_pending *call, muster_error **error)
     return NULL;
 }
 
+/* Returns 0 if a child of fork cannot use the client, and can close it. */
+static cJSON *use_in_child(muster_client *client, int attempts) {
+    int status = -1;
+    pid_t child = fork();
+    if (child == 0) {
+        alarm(2);
+        muster_error *error;
+        muster_request(client, "echo", NULL, NULL, &error);
+        muster_close(client);
+        _exit(error && strstr(error->message, "fork") ? EXIT_SUCCESS : EXIT_FAILURE);
+    }
+    waitpid(child, &status, 0);
+    /* The sanitizer's allocator hangs if another thread held its lock at the fork. */
+    bool is_hung = WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM;
+    return is_hung && attempts > 1 ? use_in_child(client, attempts - 1) : cJSON_CreateNumber(status);
+}
+
 static cJSON *perform(muster_client *client, muster_call *served, const cJSON *request,
                       muster_error **error) {
     const char *what = FIELD(request, "do")->valuestring;
@@ -116,6 +134,7 @@ static cJSON *perform(muster_client *client, muster_call *served, const cJSON *r
     if (IS("subscribe-service")) {
         return handle_of(muster_subscribe_service(client, TEXT(0), NULL, TEXT(1), error));
     }
+    if (IS("fork")) return use_in_child(client, 4);
     if (IS("pid")) return pid(NULL, NULL, NULL);
     if (IS("cancel")) muster_cancel(OBJECT(0));
     if (IS("detach")) muster_detach(OBJECT(0));
@@ -189,7 +208,15 @@ static bool start(muster_client *client, void *data) {
 
 static void interrupt(int number) { is_interrupted = 1; }
 
+/* It is registered before OpenSSL's own exit handler would be, and so runs after it. */
+static void call_at_exit(void) {
+    muster_client *client = muster_connect(NULL, NULL);
+    cJSON_Delete(muster_request(client, getenv("AT_EXIT"), NULL, NULL, NULL));
+    muster_close(client);
+}
+
 int main(int count, char **words) {
+    if (getenv("AT_EXIT")) atexit(call_at_exit);
     if (count > 1 && strcmp(words[1], "--worker") == 0) {
         return muster_run(&(muster_server){.start = start, .transactional = true});
     }
