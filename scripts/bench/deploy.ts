@@ -23,7 +23,7 @@ export interface DeployResult {
   readonly firstMs: number;
   /** The most that a member's resident memory grew during the first deploy. */
   readonly grownBytes: number;
-  /** The slowest of the key writes that one client made meanwhile, one every 10 ms. */
+  /** The slowest of one client's key writes meanwhile, one every 10 ms; infinite if one failed. */
   readonly slowestWriteMs: number;
   readonly redeployMs: number;
   /** One deploy that follows another at once, so that the members copy every file. */
@@ -70,10 +70,12 @@ export async function measureDeploy(rounds: number): Promise<DeployResult> {
   for (let round = 0; round < rounds; round++) {
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     await writeFile(`${top}/app`, round);
-    if (hasRsync) samples.rsync.push(await rsync());
+    // Whichever goes first brings the directory into the cache for the other, so they take turns.
+    if (hasRsync && round % 2 === 1) samples.rsync.push(await rsync());
     const before = await receivedBytes(members);
     samples.redeploy.push(await deploy());
     redeployBytes = Math.max(redeployBytes, await receivedBytes(members) - before);
+    if (hasRsync && round % 2 === 0) samples.rsync.push(await rsync());
   }
   await writeFile(`${top}/app`, rounds);
   const backToBackMs = await deploy();
@@ -167,8 +169,7 @@ async function underWrites(
   const write = async () => {
     while (!isOver) {
       const startedAt = performance.now();
-      // A write that times out counts with the time that it took.
-      await client.kv.put("bench", 0).catch(() => {});
+      await client.kv.put("bench", 0).catch(() => slowestWriteMs = Infinity);
       slowestWriteMs = Math.max(slowestWriteMs, performance.now() - startedAt);
       const grown = (await sizes()).map((bytes, at) => bytes - (before[at] as number));
       grownBytes = Math.max(grownBytes, ...grown);

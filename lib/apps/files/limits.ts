@@ -33,7 +33,7 @@ export const PARALLEL_FILES = 8;
 /** Files from which a whole file system is flushed: that is then cheaper than a sync for each. */
 export const BATCH_FROM_FILES = 32;
 /** Bytes between two such flushes: a sync of the node's log may have to wait for as many. */
-export const FLUSH_BYTES = 4_194_304;
+export const FLUSH_BYTES = 2_097_152;
 /** Milliseconds of a flush that has waited for other programs: files are then synced singly. */
 export const SLOW_FLUSH_MS = 5_000;
 /** Bytes that a file system takes for a file besides its contents, as an estimate. */

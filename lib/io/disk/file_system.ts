@@ -3,8 +3,8 @@ import { ClusterError, diskMessageOf, type FileInfo, type FileSystem } from "../
 import { checkFilePermission, diskRoom } from "./file_access.ts";
 import { canFlush, flushFileSystem } from "./flush.ts";
 
-/** Bytes of one read: hashing them holds up the event loop for well under a millisecond. */
-const READ_BYTES = 262_144;
+/** Bytes of one read: most files fit, and the pool of buffers stays at 2 MiB. */
+const READ_BYTES = 65_536;
 /**
  * Bytes up to which a write is synchronous, as opening and renaming are. It goes to the page cache,
  * in less time than the handover to a thread. Reads and syncs may wait for the disk, in a thread.
