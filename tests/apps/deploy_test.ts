@@ -177,8 +177,14 @@ Deno.test("no migrate starts while an earlier one may still be running", async (
   const refusal = "migrate of release 3 may still be running on node1";
   assertRun(await world.deploy({ version: "v3" }), 1, refusal);
   assertRun(await world.run("rollback", "shop"), 0);
+  // The next master never hears from node1, which does not mean that it is gone.
+  for (const machine of [2, 3]) world.process(machine).kill();
+  await Promise.all([2, 3].map((machine) => world.boot(machine)));
+  await world.machines.pass(20_000);
+  assertRun(await world.deploy({ version: "v3" }), 1, refusal);
   cuts.heal();
   await world.machines.pass(10_000);
+  assertRun(await world.run("rollback", "shop", "2"), 0, "node1 was away");
   assertRun(await world.deploy({ version: "v3" }), 1, refusal);
   assertRun(await world.run("releases", "shop"), 0, refusal);
   assertEquals(migrating().length, 1);

@@ -190,7 +190,10 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
       const isLost = status === undefined || status.silentMs >= MEMBER_SILENT_MS ||
         (status.boot ?? migration?.boot) !== migration?.boot;
       if (isLost) return failure(UNKNOWN_MIGRATION);
-    } else if (status?.isPresent !== true) return { ...member, state: "away" };
+    } else if (status?.isPresent !== true || record.strayMigration?.node === id) {
+      // A member takes no task while its `migrate` may be running, which can be for hours.
+      return { ...member, state: "away" };
+    }
     const limitMs = trialMs + (isTrusted ? ROLLOUT_STEP_MS + hookTimeoutMs : UNTRUSTED_STEP_MS);
     if (!isAwaited(rollout, member) || observed.waitedMs < limitMs) return member;
     return failure(`it did not finish within ${Math.round(limitMs / 60_000)} minutes`);
