@@ -147,6 +147,11 @@ export class Workers implements Part {
     await programs.become(plans, { ...options, app });
   }
 
+  /** The name of one of an application's programs that is crash-looping, if any. */
+  crashLooping(app: string): string | undefined {
+    return this.#programs?.crashLooping(app);
+  }
+
   #checkStaying(): void {
     const { phase, self } = this.#node;
     if (phase === "leaving" || phase === "stopped") {

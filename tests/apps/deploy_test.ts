@@ -235,6 +235,29 @@ Deno.test("an unchanged directory is deployed again only with --force, or to rep
   assertRun(await deploy("--approve", "node2"), 0, "nothing has changed; release 4 is live");
 });
 
+Deno.test("an unchanged deploy restores what it declares, and replaces a crash loop", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  const schedules = { daily: { cron: "0 3 * * *", queue: "mail" } };
+  const deploy = () =>
+    world.deploy({ version: "v1" }, { queues: { mail: {}, spare: {} }, schedules });
+  assertRun(await deploy(), 0);
+  assertRun(await deploy(), 0, "nothing has changed");
+  await world.succeed("queue", "delete", "spare");
+  assertRun(await deploy(), 0, "shop: release 2 is live");
+  await world.succeed("schedule", "remove", "daily");
+  assertRun(await deploy(), 0, "shop: release 3 is live");
+
+  world.broken.add(1);
+  await world.run("restart", "shop/app");
+  await world.machines.pass(30_000);
+  assertRun(await world.run("releases", "shop"), 0, "shop/app is crash-looping");
+  assertRun(await deploy(), 1, "app of v1 broke");
+  world.broken.clear();
+  await world.runs("1:v1");
+  await world.machines.pass(120_000);
+  assertRun(await deploy(), 0, "nothing has changed; release 3 is live");
+});
+
 Deno.test("a member starts what it has without a quorum, and catches up without going down", async () => {
   using world = await DeployWorld.of(THREE);
   assertRun(await world.deploy({ version: "v1" }), 0);

@@ -28,7 +28,7 @@ export interface AgentGround {
   readonly tags: Readonly<Record<string, string>>;
   readonly store: ReleaseStore;
   readonly processes: Processes;
-  readonly workers: Pick<Workers, "become">;
+  readonly workers: Pick<Workers, "become" | "crashLooping">;
   /** Absent in an open cluster. */
   readonly secrets: AppSecrets | undefined;
   /** The members to fetch files from, as last heard. */
@@ -116,6 +116,12 @@ export class LocalApp {
     this.state.running = deployment;
     this.isStarted = true;
     await this.#ground.save();
+  }
+
+  /** Names a program that is crash-looping here, if any. */
+  crashLoop(): string | undefined {
+    const program = this.#ground.workers.crashLooping(this.name);
+    return program && `${program} is crash-looping`;
   }
 
   #placed({ application }: ReleaseContents): AppProgram[] {

@@ -97,7 +97,7 @@ export class Reconciler {
   report(): AppReport {
     const { name: app, state: { running, installed }, isStarted } = this.local;
     const outcome = this.#outcomes.get(this.#assignment?.task?.key ?? "");
-    const problem = this.isCurrent ? undefined : this.#problem;
+    const problem = this.isCurrent ? this.local.crashLoop() : this.#problem;
     return {
       app,
       release: isStarted ? running?.release.number ?? null : null,

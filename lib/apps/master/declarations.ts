@@ -79,23 +79,44 @@ export async function checkDeclarations(
   application: Application,
   live: Application | undefined,
 ): Promise<string[]> {
-  const exists = (request: QueueRequest, absent: string) =>
-    queues.execute(request, { timeoutMs: DEPLOY_CALL_MS }).then(() => true, (error) => {
-      if (error instanceof ClusterError && error.code === absent) return false;
-      throw error;
-    });
   const [first] = Object.keys(application.queues);
   // It fails if the cluster has no queue engine, or cannot reach it.
-  if (first !== undefined) await exists({ op: "show", queue: first }, "QUEUE_NOT_FOUND");
+  if (first !== undefined) await hasQueue(queues, first);
   const adopted: string[] = [];
   for (const [name, { queue }] of Object.entries(application.schedules)) {
     const isDeclared = Object.hasOwn(application.queues, queue);
-    if (!isDeclared && !await exists({ op: "show", queue }, "QUEUE_NOT_FOUND")) {
+    if (!isDeclared && !await hasQueue(queues, queue)) {
       const reason = `The schedule ${name} needs the queue ${queue}: declare it under "queues"`;
       throw new ClusterError("QUEUE_NOT_FOUND", reason);
     }
     if (Object.hasOwn(live?.schedules ?? {}, name)) continue;
-    if (await exists({ op: "schedule-show", name }, "SCHEDULE_NOT_FOUND")) adopted.push(name);
+    if (await hasSchedule(queues, name)) adopted.push(name);
   }
   return adopted;
+}
+
+/** Whether all queues and schedules of an application exist. An operator may have deleted one. */
+export async function allExist(queues: QueueEngine, application: Application): Promise<boolean> {
+  for (const queue of Object.keys(application.queues)) {
+    if (!await hasQueue(queues, queue)) return false;
+  }
+  for (const name of Object.keys(application.schedules)) {
+    if (!await hasSchedule(queues, name)) return false;
+  }
+  return true;
+}
+
+function hasQueue(queues: QueueEngine, queue: string): Promise<boolean> {
+  return exists(queues, { op: "show", queue }, "QUEUE_NOT_FOUND");
+}
+
+function hasSchedule(queues: QueueEngine, name: string): Promise<boolean> {
+  return exists(queues, { op: "schedule-show", name }, "SCHEDULE_NOT_FOUND");
+}
+
+function exists(queues: QueueEngine, request: QueueRequest, absent: string): Promise<boolean> {
+  return queues.execute(request, { timeoutMs: DEPLOY_CALL_MS }).then(() => true, (error) => {
+    if (error instanceof ClusterError && error.code === absent) return false;
+    throw error;
+  });
 }

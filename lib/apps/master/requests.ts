@@ -13,7 +13,7 @@ import { type Application, checkSchedules, readApplication } from "../files/mod.
 import { APP_TABLE_BYTES, APPS, CANCEL_WAIT_MS } from "../limits.ts";
 import type { AppReply, AppRequest, RolloutView } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../records.ts";
-import { checkDeclarations } from "./declarations.ts";
+import { allExist, checkDeclarations } from "./declarations.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 import {
   checkHosts,
@@ -79,9 +79,9 @@ export class OperatorRequest {
         const { record, ...checked } = await this.#validate(apps, before, application, request);
         const plan = planView(record, application, roster.hosts(), checked);
         // A new approval takes a deploy, even of a member that is away.
-        return record.approved.length > before.approved.length
-          ? { ...plan, isCurrent: false }
-          : plan;
+        const isCurrent = plan.isCurrent && record.approved.length === before.approved.length &&
+          await allExist(this.#ground.queues, application);
+        return { ...plan, isCurrent };
       }
       case "deploy":
         return await this.#deploy(request, apps);

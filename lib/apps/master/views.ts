@@ -97,8 +97,8 @@ export function planView(
   const queues = changesOf("queues");
   const admitted = hosts.filter((host) => isAdmitted(record, host));
   const runsLive = ({ reports }: Host) =>
-    reports.some(({ app, release, isCurrent }) =>
-      app === record.name && release === live?.number && isCurrent
+    reports.some(({ app, release, isCurrent, problem }) =>
+      app === record.name && release === live?.number && isCurrent && problem === undefined
     );
   const isSame = live !== undefined && jsonEquals(secrets, record.live?.secrets ?? {}) &&
     jsonEquals(application as unknown as Json, live.application as unknown as Json);

@@ -131,7 +131,7 @@ export interface AppMemberView {
   readonly release: number | null;
   /** The programs of the live release that are placed on it. */
   readonly programs: readonly string[];
-  /** Why it is behind, in one line. */
+  /** Why it is behind, or which program is crash-looping, in one line. */
   readonly problem?: string;
 }
 
@@ -175,7 +175,8 @@ export interface DeployPlan {
   readonly live: ReleaseView | null;
   /**
    * Whether every member that is up runs the live release, with this application file and the
-   * latest secrets. A deploy of the same files would then change nothing.
+   * latest secrets, no program is crash-looping, and its queues and schedules exist. A deploy of
+   * the same files would then change nothing.
    */
   readonly isCurrent: boolean;
   /** The members that would take part. Upload to one that is trusted and not away. */

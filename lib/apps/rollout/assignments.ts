@@ -72,7 +72,7 @@ export interface AppReport {
   readonly installed: readonly string[];
   /** The outcome of its current task, once that has ended. */
   readonly outcome?: Outcome | undefined;
-  /** Why its last attempt to start or catch up failed. */
+  /** Why its last attempt to start or catch up failed, or which program is crash-looping. */
   readonly problem?: string | undefined;
 }
 

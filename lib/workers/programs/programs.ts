@@ -288,6 +288,11 @@ export class Programs implements OperatedPrograms {
     });
   }
 
+  /** See `Workers.crashLooping`. */
+  crashLooping(app: string): string | undefined {
+    return this.#programsOf(app).find((each) => each.view().state === "crash-looping")?.plan.name;
+  }
+
   /** Reports which programs are in a crash loop, and the traffic of web programs. */
   *metrics(): Iterable<Metric> {
     for (const [program, running] of this.#programs) {
