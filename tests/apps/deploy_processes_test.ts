@@ -12,6 +12,14 @@ import { HAS_RELEASES, mainOf } from "../support/release.ts";
 /** A filter that answers every call with its version and what `install` has written. */
 const ANSWER = 'while read -r _; do echo "\\"$(cat version built | tr -d \'\\n\')\\""; done';
 
+/** A web server that answers with its version. The version `sick` passes only its first check. */
+const WEB = `const version = Deno.readTextFileSync("version");
+  let checks = 0;
+  Deno.serve({ hostname: "127.0.0.1", port: Number(Deno.env.get("PORT")) }, ({ url }) => {
+    const isSick = url.endsWith("/up") && version === "sick" && checks++ > 0;
+    return new Response(version, { status: isSick ? 500 : 200 });
+  });`;
+
 /** Real nodes with data directories in `folder`, and an application to deploy on them. */
 class Hosts implements AsyncDisposable {
   readonly cluster = new ProcessCluster();
@@ -120,6 +128,17 @@ Deno.test("real hosts catch up, return after a reboot, and leave no hook behind"
     assertStringIncludes(out, "release 4 is live");
     await hosts.serve("v3", "ada", "bob", "cy");
     assertEquals(textOf(`${folder}/migrations`), "1\n2\n4\n");
+
+    // A release whose health check fails leaves the previous one serving.
+    const command = [Deno.execPath(), "eval", "--no-config", WEB];
+    const programs = { web: { command, http: { port: 0, health: "/up" }, minHealthyMs: 0 } };
+    assertDone(await hosts.deploy("v5", { programs }));
+    const sick = await hosts.deploy("sick", { programs });
+    assertEquals(sick.code, 1);
+    assertStringIncludes(sick.err, "GET /up answered 500");
+    assertStringIncludes(sick.out, "release 6 is live");
+    const [{ http }] = JSON.parse(assertDone(await hosts.muster("ps", "--json"))).programs;
+    assertEquals(await (await fetch(`http://127.0.0.1:${http.port}`)).text(), "v5");
   }));
 
 const withEtcd = needing(
@@ -157,6 +176,11 @@ Deno.test(
       assert(!assertDone(await hosts.muster("schedule", "list")).includes("nightly"));
       await hosts.start("ada");
       await hosts.serve("v2", "ada", "bob");
+      const hung = hosts.deploy("v3", { migrate: `echo $$ > ${folder}/pid; exec sleep 600` });
+      await eventually("migrate runs", () => textOf(`${folder}/pid`).endsWith("\n"));
+      assertDone(await hosts.muster("rollback", "shop", "--cancel"));
+      assertStringIncludes((await hung).err, "canceled");
+      await eventually("the hook ends", () => !isAlive(Number(textOf(`${folder}/pid`))));
       assertDone(await hosts.muster("rollback", "shop"));
       await hosts.serve("v1", "ada", "bob");
       assertEquals(textOf(`${folder}/migrations`), "1\n2\n");

@@ -1,8 +1,10 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Reconciler } from "../../lib/apps/agent/reconciler.ts";
+import { Driver } from "../../lib/apps/master/driver.ts";
 import { Roster } from "../../lib/apps/master/roster.ts";
 import { type AppRecord, rolloutOf } from "../../lib/apps/records.ts";
-import { randomBetween } from "../../lib/core/mod.ts";
+import { ClusterError, randomBetween } from "../../lib/core/mod.ts";
+import { DESK, type MachineProgram } from "../cli/simulated_machines.ts";
 import { DeployWorld, inject } from "./deploy_world.ts";
 
 const MACHINES = [1, 2, 3];
@@ -112,6 +114,33 @@ for (const [row, victim] of (["cli", "master", ...MACHINES] as const).entries())
     }
   });
 }
+
+Deno.test("a rollout can be canceled at any step, even if the master then fails", async () => {
+  using world = await startWorld(SEED * 10 + 9);
+  const isCanceled = (record: AppRecord | null) => record?.rollouts[0]?.canceledBy !== undefined;
+  for (const [at, [point, isThere]] of Object.entries(POINTS).entries()) {
+    let cancel: MachineProgram | undefined;
+    // The rollout waits at that point until it is canceled.
+    using _hold = inject(
+      Driver.prototype,
+      "write",
+      (write) =>
+        function (this: Driver, before, after) {
+          if (!isThere(before) || isCanceled(after)) return write.call(this, before, after);
+          cancel ??= world.start(["rollback", "shop", "--cancel", "--json"], DESK + 1);
+          return Promise.reject(new ClusterError("UNAVAILABLE", "Held"));
+        },
+    );
+    const fault = FAULTS[(SEED + at) % FAULTS.length] as Case["fault"];
+    const isStruck = (record: AppRecord) => rolloutOf(record) !== undefined && isCanceled(record);
+    const plan = { victim: "master", fault, isStruck, isBad: point === "revert" } as const;
+    const where = `Seed ${SEED}, ${fault} at ${point}`;
+    assertEquals(await play(world, `v${at + 1}`, "v0", plan), "v0", where);
+    const { code, out, err } = await world.machines.until((cancel as MachineProgram).done);
+    assertEquals([code, JSON.parse(out).live], [0, 1], `${where}: ${err}`);
+    await world.until(() => !world.record?.strayMigration, () => `${where}: migrate blocks`);
+  }
+});
 
 Deno.test("the checks catch a master that does not notice a restart during migrate", async () => {
   using _bug = inject(Roster.prototype, "hear", (hear) =>
